@@ -36,7 +36,7 @@ VARIABLES
     down,          \* replicas that do not run
     term,          \* of the latest leader
     inc,           \* incarnations begun
-    old,           \* journals of the one before; only a defect still looks at them
+    old,           \* better journals of the one before, of whom it did not wait for: none, but by a defect
     ghost_losses   \* number of power losses, of disks that were lost and of stops
 
 vars == <<agreement, journal, stable, suspect, down, term, inc, old, ghost_losses>>
@@ -235,25 +235,26 @@ Elect(r, Q) ==
    anything may be missing: that is left out. *)
 NewIncarnation(j) ==
     /\ MayBegin
-    /\ down = {}
+       \* DEFECT TwoIncarnations: it begins without those who are down, and again when they show more
+    /\ TwoIncarnations \/ down = {}
     /\ \/ /\ Trusted \notin Quorums
           \* DEFECT FewShown: what is left is taken, though what is gone may have been more
-          /\ FewShown \/ Showing \in Quorums
+          /\ FewShown \/ Showing \ down \in Quorums
           \* DEFECT SuspectsUnheard: what a suspect says that it holds does not count
           /\ ~SuspectsUnheard
-          /\ j \in {journal[r] : r \in Replicas}
-          /\ \A r \in Replicas : AtLeast(j, journal[r])
-       \* DEFECT TwoIncarnations: a second one goes on from the same one before
-       \/ TwoIncarnations /\ j \in old
+          /\ j \in {journal[r] : r \in Replicas \ down}
+          /\ \A r \in Replicas \ down : AtLeast(j, journal[r])
+          /\ UNCHANGED down
+       \/ j \in old /\ down' = {}
     /\ log' = j
     /\ commit' = Len(j)
     /\ journal' = [r \in Replicas |-> j]
     /\ stable' = [r \in Replicas |-> Len(j)]
-    /\ suspect' = [r \in Replicas |-> -1]
+    /\ suspect' = [r \in Replicas |-> IF r \in down' THEN Gone ELSE -1]
     /\ term' = term + 1   \* it begins anew, which nothing can tell
     /\ inc' = inc + 1
-    /\ old' = IF TwoIncarnations THEN {journal[r] : r \in Replicas} ELSE {}
-    /\ UNCHANGED <<down, ghost_losses>>
+    /\ old' = {x \in {journal[r] : r \in down'} : ~AtLeast(j, x)}
+    /\ UNCHANGED ghost_losses
 
 AgreedNext ==
     \/ \E r \in Replicas, v \in Values : ProposeAt(r, v)

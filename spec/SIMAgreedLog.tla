@@ -158,8 +158,12 @@ Track ==
     /\ basis' = IF a = "NewIncarnation" THEN Len(log') ELSE basis
 
 (* Of behaviours of models with a defect: who goes on acknowledging has forgotten something; *)
-(* and power fails where something was committed that is not durable.                       *)
+(* power fails where something was committed that is not durable; and who is not waited for *)
+(* has one op that nobody else has, keeps its memory, and stays down until it shows that.   *)
 Led ==
+    /\ TwoIncarnations => /\ last'.a # "Return"
+                          /\ last'.a = "LosePower" => journal[last'.r] = <<>>
+                          /\ inc = 1 => Len(log') = 1 \/ old' # {}
     /\ SuspectAcks /\ last'.a = "LosePower" => last'.n < Acked(last'.r)
     /\ AckCarried => /\ last'.a \notin {"ReplaceDisk", "Rejoin", "NewIncarnation"}
                      /\ last'.a = "LosePower" => commit > 0

@@ -51,7 +51,9 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 		return undecidedError("%w", err)
 	}
 	c, err := scenario.FromCounterexample(cmd.Context(), b, cmp.Or(m.Defect, m.Name), property, m.Why)
-	if err != nil {
+	if none := (*scenario.NoStepError)(nil); errors.As(err, &none) {
+		return undecidedError("%w", err)
+	} else if err != nil {
 		return err
 	}
 	t := roundTrip{File: filepath.Join(dir, c.Name+".txt"), Model: m.Name, Property: property, Actions: len(b.Acts) - 1, Defect: c.Defect, Calm: properties(c.Calm)}

@@ -39,7 +39,7 @@ defect-marker-no-dirsync of one replica or defect-stale-read of a group, or one 
 shows what a design cannot give, such as limit-reset-record-offset. What TLC finds
 becomes a scenario, tlc-<defect>.txt (docs/scenarios.md): a replica or a group is led
 the same way, with the defect of that name and without it, and what was done is judged
-by the specification again. docs/replay.md says which models are led.
+by the specification again. Of the contract, clients ask what it says.
 
 Behaviours go into <model>-<seed>.ndjson or <model>-cover.ndjson, in the schema of
 docs/replay.md: of each action its name, its parameters, and the state after it.

@@ -97,6 +97,9 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	}
 	b.MustSync = b.State != nil && promises || b.After != nil || n.anyPersisted(b.Entries)
 	n.noteOffers(rd.Messages)
+	if n.defects.Has(defect.NoFirstEntry) {
+		n.withholdFirst(rd.Messages)
+	}
 	n.carried = n.defects.Has(defect.AckCarried) && n.carriedOver(rd.Entries)
 	if b.Early, b.Late = n.split(n.mute(rd.Messages)); n.silent() {
 		b.Early = nil

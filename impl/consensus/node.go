@@ -140,6 +140,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 			return err
 		}
 	}
+	if n.defects.Has(defect.AnyoneLeads) {
+		flatter(m)
+	}
 	votedFor := n.vote
 	if n.term != term {
 		votedFor = raft.None // a vote of another term

@@ -1,6 +1,6 @@
 // Package defect names the bugs that can be switched on, by name, through a
-// replica's configuration. Each one is a rule left out, read at exactly one
-// place in the code; off, it costs one comparison. A check that does not
+// replica's configuration. Each one is a rule left out, read where the rule
+// stands; off, it costs one comparison there. A check that does not
 // catch the defect made for it is itself defective.
 package defect
 

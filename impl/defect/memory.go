@@ -24,6 +24,9 @@ const (
 	LostDiskUnnoticed
 	// JoinOnce: a member that must join asks for it once, and does not ask again.
 	JoinOnce
+	// AgreedToTheEnd: all of the log that a new incarnation goes on from counts as agreed
+	// on, also what was never committed.
+	AgreedToTheEnd
 )
 
 func init() {
@@ -35,4 +38,5 @@ func init() {
 	names["boundary-outlives"] = BoundaryOutlives
 	names["lost-disk-unnoticed"] = LostDiskUnnoticed
 	names["join-once"] = JoinOnce
+	names["agreed-to-the-end"] = AgreedToTheEnd
 }

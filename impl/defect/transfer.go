@@ -29,6 +29,12 @@ const (
 	OlderGenerationInstalled
 	// StalePullKept: what nobody offers any more is not given up.
 	StalePullKept
+	// EmptyLeaderOverwrites: a replica that is behind offers what it has, as the state of
+	// the op that it knows to be committed.
+	EmptyLeaderOverwrites
+	// JournaledOpsDropped: a state is taken if it is above what the receiver has applied,
+	// whatever its journal holds beyond that.
+	JournaledOpsDropped
 )
 
 func init() {
@@ -42,4 +48,6 @@ func init() {
 	names["deleted-travels"] = DeletedTravels
 	names["older-generation-installed"] = OlderGenerationInstalled
 	names["stale-pull-kept"] = StalePullKept
+	names["empty-leader-overwrites"] = EmptyLeaderOverwrites
+	names["journaled-ops-dropped"] = JournaledOpsDropped
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/journal"
 	"purgelab/impl/raftlog"
@@ -216,10 +217,11 @@ func (o *oldLog) open(was *Config) error {
 	if o.jr, _, err = journal.Open(journal.Options{FS: was.FS, Dir: was.journalDir(), Identity: was.identity(), FileBytes: was.JournalBytes}); err != nil {
 		return err
 	}
-	o.segments = append(segments, segment{
-		Incarnation: was.Incarnation, Last: o.jr.Last() + o.shift,
-		Agreed: min(o.jr.State().Commit, o.jr.Last()) + o.shift,
-	})
+	agreed := min(o.jr.State().Commit, o.jr.Last())
+	if was.Defects.Has(defect.AgreedToTheEnd) {
+		agreed = o.jr.Last()
+	}
+	o.segments = append(segments, segment{Incarnation: was.Incarnation, Last: o.jr.Last() + o.shift, Agreed: agreed + o.shift})
 	if err := o.openState(was); err != nil {
 		return fmt.Errorf("base: the state that the log of incarnation %d goes on from: %w", was.Incarnation, err)
 	}

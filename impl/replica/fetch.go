@@ -169,14 +169,18 @@ func (r *Replica) offers(member, offer uint64) bool {
 
 // ownState is what this replica has, to be compared with a manifest.
 func (r *Replica) ownState() transfer.Own {
-	return transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.committed, Facts: r.eng.Facts(), Agrees: r.cfg.Design.Agrees(), Defects: r.cfg.Defects}
+	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.committed, Facts: r.eng.Facts(), Agrees: r.cfg.Design.Agrees(), Defects: r.cfg.Defects}
+	if r.cfg.Defects.Has(defect.JournaledOpsDropped) {
+		own.Committed = r.applied
+	}
+	return own
 }
 
 // fresh refuses a manifest of what this replica has, committed or not: its log goes on
 // from there, and what it acknowledged of that is not forgotten.
 func (r *Replica) fresh(m *transfer.Manifest) error {
 	own := r.ownState()
-	if err := own.Fresh(m); err != nil || r.cfg.Defects.Has(defect.OlderOfferAccepted) {
+	if err := own.Fresh(m); err != nil || r.cfg.Defects.Has(defect.OlderOfferAccepted, defect.JournaledOpsDropped) {
 		return err
 	}
 	if held := r.has(m); held >= m.Point.Applied {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
@@ -31,10 +32,14 @@ type TransferOptions struct {
 // and whoever copies the two promises nothing beyond the base.
 func (r *Replica) serve(by *Message, q *transfer.Request) error {
 	to, member, must := by.From, by.Member, op.Number(0)
+	state, standing := r.eng, r.standing()
+	if r.cfg.Defects.Has(defect.EmptyLeaderOverwrites) && r.applied < r.committed {
+		state, standing.Applied = passedOff{r.eng, r.committed}, r.committed
+	}
 	if copies := by.Base != nil && len(r.line.segments) > 0; !copies {
 		must = r.committed
 		if held := r.sender != nil && r.sender.Holds(member); !held {
-			if err := r.standing().Check(); err != nil {
+			if err := standing.Check(); err != nil {
 				return r.notOffered(err)
 			}
 		}
@@ -58,7 +63,7 @@ func (r *Replica) serve(by *Message, q *transfer.Request) error {
 	m := r.sender.Manifest(member)
 	if m == nil {
 		var err error
-		if m, err = r.sender.Offer(member, r.eng, r.termOf); err != nil {
+		if m, err = r.sender.Offer(member, state, r.termOf); err != nil {
 			return r.notOffered(err)
 		}
 		r.tooLarge = false
@@ -66,6 +71,20 @@ func (r *Replica) serve(by *Message, q *transfer.Request) error {
 	}
 	r.sendTransfer(to, &transfer.Message{Offer: m, ID: m.ID()})
 	return nil
+}
+
+// passedOff is an engine whose checkpoint a defect offers as that of a later op.
+type passedOff struct {
+	engine.Engine
+	as op.Number
+}
+
+func (p passedOff) Export() (engine.Export, error) {
+	x, err := p.Engine.Export()
+	if err == nil {
+		x.Point().Applied = p.as
+	}
+	return x, err
 }
 
 // notOffered handles that there is nothing to offer: not before the next checkpoint, or not

@@ -175,6 +175,12 @@ func TestEachPropertyIsSeenToFail(t *testing.T) {
 		{"NoHiddenFresh", "a stale read", with(func(c *Checker, m *subject) {
 			c.Answered(9, 1, &op.Request{Kind: op.Poll}, &op.Reply{Count: 1}, 4, 5)
 		})},
+		{"NoPhantomEmpty", "an offer of who is behind", with(func(c *Checker, m *subject) {
+			c.Observe(observe.Event{Action: "OfferTransfer", Replica: 1, Op: 4, Last: 7, Applied: 6})
+		})},
+		{"NoPhantomEmpty", "an offer of more than is applied", with(func(c *Checker, m *subject) {
+			c.Observe(observe.Event{Action: "OfferTransfer", Replica: 1, Op: 7, Applied: 6})
+		})},
 		{"NoPhantomEmpty", "an empty stale read", with(func(c *Checker, m *subject) {
 			c.Answered(9, 1, &op.Request{Kind: op.Poll}, &op.Reply{}, 4, 5)
 		})},

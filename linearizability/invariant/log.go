@@ -15,6 +15,9 @@ func (c *Checker) Observe(e observe.Event) {
 	}
 	r := &p.replicas[e.Replica]
 	c.now = e.Time
+	if e.Action == "OfferTransfer" && e.Applied < max(e.Op, e.Last) {
+		c.report(p, e.Replica, "NoPhantomEmpty", "offers the state as of op %d, and knows op %d to be committed: it has applied op %d", e.Op, e.Last, e.Applied)
+	}
 	if c.resets != nil {
 		c.observeReset(p, &e)
 		if e.Action != "BecomeLeader" && e.Action != "Commit" {

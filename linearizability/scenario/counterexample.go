@@ -122,19 +122,10 @@ var limited = regexp.MustCompile(`^what .* cannot give: `)
 func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, property, why string) (*Counterexample, error) {
 	c := &Counterexample{Name: "tlc-" + name}
 	c.Defect = inImplementation(name)
-	on, err := defect.Parse(c.Defect)
+	steps, policy, err := c.steps(b)
 	if err != nil {
 		return nil, err
 	}
-	follow := replay.Follow
-	if b.Replicas > 0 {
-		follow = replay.FollowGroup
-	}
-	steps, diff, err := follow(b, on)
-	if err != nil {
-		return nil, err
-	}
-	c.Difference = diff
 	file := c.Name + ".txt"
 	says := "It never happens that " + why
 	if what, ok := strings.CutPrefix(why, reached); ok {
@@ -147,8 +138,8 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 	}
 	head := fmt.Sprintf("# purgelab trace behaviours --model %s --counterexample\nscenario: %s\nsays: %s.\n"+
 		"origin: TLC, %s violated\nreplicas: %d\ndesign: %s\n", b.Model, c.Name, says, property, max(b.Replicas, 1), b.Design)
-	if p := replay.PolicyOf(b); p != (replica.Policy{}) {
-		head += fmt.Sprintf("messages: %s\nbookmarks: %s\n", p.Messages, p.Bookmarks)
+	if policy != (replica.Policy{}) {
+		head += fmt.Sprintf("messages: %s\nbookmarks: %s\n", policy.Messages, policy.Bookmarks)
 	}
 	if v := replay.VariantsOf(b); v != (replica.Variants{}) {
 		head += fmt.Sprintf("variant: %s\n", strings.ReplaceAll(v.String(), ",", " "))
@@ -168,6 +159,13 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 		s.Defect = c.Defect
 		c.Red = Play(ctx, s, s.Ways()[0], true)
 		wrong = c.Red.Answers
+	}
+	for i, x := range steps {
+		if c.Difference == nil && x.want != "" && x.want != wrong[i] {
+			c.Difference = &replay.Difference{Behaviour: b.Number, Act: x.act, Action: string(b.Acts[x.act].Action), Field: x.text, Want: x.want, Got: wrong[i]}
+		}
+	}
+	if c.Red != nil {
 		if c.Reproduced() {
 			red := c.Red.unlisted()[0].Property
 			if c.Red.violates(property) {
@@ -182,17 +180,52 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 	return c, nil
 }
 
+// said is a step that is to be written.
+type said struct {
+	text   string
+	silent bool   // it has no answer
+	want   string // the answer by the behaviour, if that is how the two are compared
+	act    int    // of the behaviour, that want is of
+}
+
+// steps are those of b, with the policy to play them under. Replicas that are led are
+// compared with b on the way.
+func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []said, policy replica.Policy, err error) {
+	if b.OfContract() { // whatever may be lost can be, then
+		steps, err = asked(b)
+		return steps, replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}, err
+	}
+	on, err := defect.Parse(c.Defect)
+	if err != nil {
+		return nil, policy, err
+	}
+	follow := replay.Follow
+	if b.Replicas > 0 {
+		follow = replay.FollowGroup
+	}
+	var actions []string
+	actions, c.Difference, err = follow(b, on)
+	for _, x := range actions {
+		steps = append(steps, said{text: "take " + x})
+	}
+	return steps, replay.PolicyOf(b), err
+}
+
 // written are steps with what is answered, and what the defect makes of it.
-func written(steps, answers, wrong []string) string {
+func written(steps []said, answers, wrong []string) string {
 	width := 0
 	for _, x := range steps {
-		if len(x) <= 40 {
-			width = max(width, len(x))
+		if len(x.text) <= 45 && !x.silent {
+			width = max(width, len(x.text))
 		}
 	}
 	var out strings.Builder
 	for i, x := range steps {
-		fmt.Fprintf(&out, "take %-*s -> %s\n", width, x, answers[i])
+		if x.silent {
+			fmt.Fprintln(&out, x.text)
+			continue
+		}
+		fmt.Fprintf(&out, "%-*s -> %s\n", width, x.text, answers[i])
 		if wrong[i] != answers[i] {
 			fmt.Fprintf(&out, "!! %s\n", wrong[i])
 		}

@@ -224,7 +224,7 @@ func (d *driven) rest() string {
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
-		if x.act.Action == "BeginSequence" || x.act.Action == "Recreate" {
+		if x.act != nil && (x.act.Action == "BeginSequence" || x.act.Action == "Recreate") {
 			n++
 		}
 	}
@@ -239,7 +239,7 @@ func (d *driven) beginsAnew() error {
 	return err
 }
 
-// DrivenTrace is what the replicas of a scenario that leads them did.
+// DrivenTrace is what the replicas of a scenario did that was made of a counterexample.
 func (r *Result) DrivenTrace() (*traces.Trace, error) {
 	var out bytes.Buffer
 	w := traces.NewWriter(&out, traces.Header{

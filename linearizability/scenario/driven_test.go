@@ -27,29 +27,12 @@ const (
 	page    = "../../docs/replay.md"
 )
 
-// notLed are models that violate a property by actions through which no replica is led,
-// and why.
-var notLed = map[string]string{
-	"defect-two-incarnations": "in the specification the second takes the place of the first everywhere; in the implementation both have one number, and who has begun it stays where it is",
-}
-
-// noSuchDefect are models whose defect the implementation cannot have as one rule left
-// out, and why. They are followed as far as that goes.
+// noSuchDefect are models whose defect the implementation cannot have by a rule left out,
+// since its layout has no place for it. They are followed as far as that goes.
 var noSuchDefect = map[string]string{
-	"defect-anyone-leads":                  "raft itself votes for no log that ends before its own",
-	"defect-chunk-of-another-offer":        "two rules forbid it: a sender sends chunks of the offer that it is asked for, or none, and a receiver takes those of the offer that it pulls",
-	"defect-empty-leader-overwrites":       "two rules forbid it: who has not applied what it knows to be committed offers nothing, and what is offered is a checkpoint, under the number of its own op",
-	"defect-journaled-ops-dropped":         "two rules forbid it: a replica takes no state of ops that it knows to be committed, as it still does after a crash, and none of ops that its journal holds",
-	"defect-no-first-entry":                "raft itself begins each term of a leader with an entry",
-	"defect-older-incarnation-accepted":    "three rules forbid it: a message of another incarnation has no effect, what a replica takes lies in the folder of its incarnation, and an offer of an older one is refused",
-	"defect-replay-covered-ops":            "two rules forbid it: a replay begins above the op of the checkpoint, and so does the journal of a home that was installed",
-	"defect-reset-empty-leader-overwrites": "two rules forbid it, as of `tlc-empty-leader-overwrites`",
-}
-
-// modulesNotLed are the modules of models of which no replica is led the way of a
-// counterexample, and why.
-var modulesNotLed = map[string]string{
-	"MCPartition.tla": "the contract is no replica: `model` is compared with it",
+	"defect-chunk-of-another-offer":     "bookmarks and sessions come with the manifest and in no chunk, and messages are held to the checksums of that manifest",
+	"defect-older-incarnation-accepted": "what was staged lies in the folder of its incarnation, and the replica that was taking it ends with that",
+	"defect-replay-covered-ops":         "a home that is installed has a journal of its own, which holds no op that the state covers",
 }
 
 // ofItself tells whether a model shows something without any defect: what can happen, or
@@ -58,12 +41,11 @@ func ofItself(model string) bool {
 	return strings.HasPrefix(model, "witness-") || strings.HasPrefix(model, "limit-")
 }
 
-// led are the scenarios that lead a replica, by the model that they come from.
+// led are the scenarios that were made of counterexamples, by the model that they come from.
 func led(t *testing.T) map[string]*Scenario {
 	out := map[string]*Scenario{}
 	for _, s := range own(t) {
-		if s.driven {
-			name := strings.TrimPrefix(s.Name, "tlc-")
+		if name, ok := strings.CutPrefix(s.Name, "tlc-"); ok {
 			if !ofItself(name) {
 				name = "defect-" + name
 			}
@@ -90,17 +72,7 @@ func TestRoundTrips(t *testing.T) {
 			continue
 		}
 		s := files[m.Name]
-		why, known := notLed[m.Name]
-		if behaviours.Drivable(m) != nil {
-			require.False(t, known, m.Name)
-			why, known = modulesNotLed[m.Module]
-			require.True(t, known, "%s: no scenario, and no reason why of a model of %s there is none", m.Name, m.Module)
-		}
-		if known {
-			require.Nil(t, s, m.Name)
-			rows = append(rows, fmt.Sprintf("| `%s` | not led: %s | | | |\n", m.Name, why))
-			continue
-		}
+		require.NoError(t, behaviours.Drivable(m))
 		require.NotNil(t, s, "%s: purgelab trace behaviours --model %s --counterexample --out linearizability/scenario/files", m.Name, m.Name)
 		require.Contains(t, s.Origin, m.Expect)
 		if name := inImplementation(m.Defect); name != "" {
@@ -148,10 +120,10 @@ func TestRoundTrips(t *testing.T) {
 		rows[len(rows)-1] += fmt.Sprintf(" %s | %s |\n", strings.Join(red, ", "), map[bool]string{true: "accepted", false: "rejected"}[reports[i].Verdict == tlc.Pass])
 	}
 	slices.Sort(rows)
-	table := "| scenario, or model | actions | violated in the model | violated with the defect | trace with it |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
+	table := "| scenario | steps | violated in the model | violated with the defect | trace with it |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
 	b, err := os.ReadFile(page)
 	require.NoError(t, err)
-	before, rest, ok := strings.Cut(string(b), "| scenario, or model |")
+	before, rest, ok := strings.Cut(string(b), "| scenario | steps |")
 	require.True(t, ok)
 	_, after, ok := strings.Cut(rest, "\n\n")
 	require.True(t, ok)
@@ -172,7 +144,7 @@ func TestFoundAgain(t *testing.T) {
 	model := func(name string) models.Model {
 		return all[slices.IndexFunc(all, func(m models.Model) bool { return m.Name == name })]
 	}
-	for _, name := range []string{"limit-reset-record-boundary", "defect-marker-no-dirsync", "defect-settled-at-proposal", "defect-stale-pull-kept", "defect-suspects-unheard"} {
+	for _, name := range []string{"limit-reset-record-boundary", "defect-marker-no-dirsync", "defect-two-incarnations", "defect-settled-at-proposal", "defect-stale-pull-kept", "defect-suspects-unheard"} {
 		t.Run(name, func(t *testing.T) {
 			m := model(name)
 			b, property, err := behaviours.Counterexample(context.Background(), tool, specDir, m)
@@ -191,13 +163,13 @@ func TestFoundAgain(t *testing.T) {
 		})
 	}
 
-	// A model that holds has none, one of what never ends is not led.
+	// A model that holds has none, and not every module is one of a model.
 	holds := model("defect-marker-no-dirsync")
 	holds.Cfg = "MCOrderedLocalFew.cfg"
 	_, _, err = behaviours.Counterexample(context.Background(), tool, specDir, holds)
 	var none *behaviours.HoldsError
 	require.ErrorAs(t, err, &none)
-	holds.Module = "MCPartition.tla"
+	holds.Module = "Disk.tla"
 	var other *behaviours.NotDrivableError
 	require.ErrorAs(t, behaviours.Drivable(holds), &other)
 }

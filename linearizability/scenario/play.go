@@ -31,8 +31,8 @@ type Result struct {
 	Red       []verdict.Result
 	Undecided string
 	History   []history.Event
-	Trace     []observe.Event // of a replica that is led
-	seen      int             // replicas that a trace shows of which one is led
+	Trace     []observe.Event // what replicas did
+	seen      int             // replicas that the trace shows
 	places    []int           // per step: of the answer to it in History; -1: none
 }
 
@@ -120,6 +120,7 @@ func Play(ctx context.Context, s *Scenario, way Way, defective bool) *Result {
 		}
 	}
 	stuck := w.finish()
+	r.Trace, r.seen = w.trace, s.Replicas
 	r.judge(ctx, w, stuck)
 	return r
 }

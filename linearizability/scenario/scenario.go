@@ -18,6 +18,8 @@
 //	play.go      plays a scenario and judges it
 //	driven.go    one replica that is led through actions of the specification
 //	drivengroup.go  a group that is
+//	counterexample.go  a scenario that is made of what TLC found
+//	contract.go  its steps, if that is a behaviour of the contract
 //	observed.go  the history as a report tells it, which must be rejected
 //
 // A scenario is judged three times: each step must answer what its line says; the

@@ -61,6 +61,7 @@ type cluster struct {
 	shards    op.Partition // given out
 
 	rec      history.Recorder
+	trace    []observe.Event
 	place    int // of the last answer in the history
 	watch    *invariant.Checker
 	restless bool // some work had no end
@@ -247,6 +248,7 @@ func (s sink) Observe(e observe.Event) {
 	case "Rejoin":
 		s.w.nodes[s.id].members++
 	}
+	s.w.trace = append(s.w.trace, e)
 	s.w.watch.Observe(e)
 }
 

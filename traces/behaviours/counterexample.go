@@ -115,8 +115,8 @@ func (e *HoldsError) Error() string {
 
 // Drivable tells whether Counterexample can be asked for a model.
 func Drivable(m models.Model) error {
-	if _, ok := drivables[m.Module]; !ok {
-		return &NotDrivableError{m.Name, m.Module, "one of " + strings.Join(slices.Sorted(maps.Keys(drivables)), ", ")}
+	if _, ok := drivables[m.Module]; !ok && m.Module != contractModule {
+		return &NotDrivableError{m.Name, m.Module, contractModule + " or one of " + strings.Join(slices.Sorted(maps.Keys(drivables)), ", ")}
 	}
 	return nil
 }
@@ -133,6 +133,9 @@ func Counterexample(ctx context.Context, tool tlc.Tool, spec string, m models.Mo
 	cfg, err := os.ReadFile(filepath.Join(spec, m.Cfg))
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: model %s: %w", m.Name, err)
+	}
+	if m.Module == contractModule {
+		return violation(ctx, tool, tlc.Options{Dir: spec, Module: m.Module, Config: m.Cfg}, m, contractHeader(cfg))
 	}
 	if x, ok := beginning[m.Module]; ok && begins.Match(cfg) {
 		at = x
@@ -165,7 +168,13 @@ func Counterexample(ctx context.Context, tool tlc.Tool, spec string, m models.Mo
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: %w", err)
 	}
-	res, err := tlc.Run(ctx, tool, tlc.Options{Dir: dir, Module: "Counterexample.tla", Config: "Counterexample.cfg", Library: []string{library}, Deadlock: true, Short: true})
+	return violation(ctx, tool, tlc.Options{Dir: dir, Module: "Counterexample.tla", Config: "Counterexample.cfg", Library: []string{library}}, m, h)
+}
+
+// violation runs TLC, and gives the behaviour that it finds and the property that it violates.
+func violation(ctx context.Context, tool tlc.Tool, o tlc.Options, m models.Model, h Header) (*Behaviour, string, error) {
+	o.Deadlock, o.Short = true, true
+	res, err := tlc.Run(ctx, tool, o)
 	switch {
 	case err != nil:
 		return nil, "", fmt.Errorf("behaviours: model %s: %w", m.Name, err)

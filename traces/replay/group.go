@@ -36,7 +36,6 @@ type group struct {
 	moves *moves // states that they take from each other, nil: they take none
 
 	incarnation op.Incarnation
-	goesOn      *replica.Base // that it goes on from, nil in the first one
 	begun       []int         // ops of the specification with which later ones began
 	basis       op.Number     // the last op of the ones before, 1 if there are none
 	change      change        // of members, the last that was proposed
@@ -55,6 +54,9 @@ type member struct {
 	seen  []observe.Event
 	pull  pulling
 	saved op.Number // its last checkpoint
+
+	goesOn  *replica.Base   // what its incarnation goes on from, nil in the first one
+	unheard *replica.Config // of the incarnation that ended while it was down, nil: none did
 
 	home      string // of its files
 	losses    uint64 // of power
@@ -138,7 +140,7 @@ func (m *member) Observe(e observe.Event) {
 func (m *member) config() replica.Config {
 	cfg := replica.Config{
 		ID: m.id, Members: machines(len(m.g.members) - 1), Cluster: identity.Cluster, Design: m.g.design, Policy: m.g.policy, FS: m.disk.FS(), Dir: m.dir(),
-		Incarnation: m.g.incarnation, Base: m.g.goesOn, BootID: 1 + m.losses,
+		Incarnation: m.g.incarnation, Base: m.goesOn, BootID: 1 + m.losses,
 		HeartbeatTicks: heartbeatTicks, ElectionTicks: electionTicks, CheckpointOps: 1 << 20, Sessions: 1, JournalBytes: journalBytes,
 		Rand: rand.New(&alike{boot: m.boots, id: uint64(m.id)}), Sink: m, Defects: m.g.defects,
 	}
@@ -160,6 +162,11 @@ func (l *alike) Uint64() uint64 {
 
 // open opens the replica, which may have no base yet.
 func (m *member) open() error {
+	if m.unheard != nil {
+		if err := m.reportsLate(); err != nil {
+			return err
+		}
+	}
 	m.boots++
 	m.pull.interrupted()
 	r, err := replica.Open(m.config())

@@ -29,6 +29,9 @@ func settled(a *behaviours.Act) *behaviours.Act {
 		if by, ok := a.With["by"].([]any); ok {
 			out.With["by"] = joined(by)
 		}
+		if down := a.State["down"].([]any); a.Action == "NewIncarnation" && len(down) > 0 {
+			out.With["without"] = joined(down)
+		}
 		return &out
 	}
 	switch a.Action {

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -236,25 +237,23 @@ func takeNewIncarnation(g *group, a *behaviours.Act) error {
 	if most, ok := a.With["most"].(map[string]any); ok {
 		g.most = append(g.most, op.Position{Incarnation: g.incarnation, Generation: op.Generation(integer(most["g"])), Offset: op.Offset(integer(most["o"]))})
 	}
-	if err := g.openAll(); err != nil {
-		return err
+	again := false
+	for _, m := range g.members[1:] {
+		if m.r != nil || slices.Contains(g.named(a, "without"), m.id) {
+			continue
+		}
+		again = again || m.unheard != nil
+		if err := m.open(); err != nil {
+			return err
+		}
+	}
+	if again { // it has begun, and the plane has heard the rest now
+		return g.copyBases()
 	}
 	return g.begins(false)
 }
 
-// openAll opens those that are down.
-func (g *group) openAll() error {
-	for _, m := range g.members[1:] {
-		if m.r == nil {
-			if err := m.open(); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// begins has all replicas say what they hold, as far as they have not lost that, the plane
+// begins has all that run say what they hold, as far as they have not lost that, the plane
 // decide, or an operator, and all go on from what it chose.
 func (g *group) begins(operator bool) error {
 	if g.watch != nil {
@@ -263,17 +262,15 @@ func (g *group) begins(operator bool) error {
 	if err := g.plane.decide(g, operator); err != nil {
 		return err
 	}
-	old := g.members[1].dir()
-	past := []replica.Past{{Incarnation: g.incarnation, Dir: old}}
-	if g.goesOn != nil {
-		past = append(past, g.goesOn.Past...)
-	}
-	p := g.plane.decided(1)
-	g.incarnation = p.Incarnation
-	g.goesOn = &replica.Base{From: p.Source.From, Machine: p.Source.Machine, Term: p.Source.Term, Last: p.Source.Last, Forced: p.Source.Forced, Past: past}
+	old, was := g.members[1].dir(), make([]replica.Config, len(g.members))
 	for _, m := range g.members[1:] {
-		m.formatted, m.apart, m.pull, m.saved = false, false, pulling{}, 0
-		if err := errors.Join(m.makeDir(), m.open()); err != nil {
+		was[m.id] = m.config()
+	}
+	g.incarnation = g.plane.decided(1).Incarnation
+	for _, m := range g.members[1:] {
+		if m.r == nil {
+			m.unheard = cmp.Or(m.unheard, &was[m.id])
+		} else if err := errors.Join(m.follows(was[m.id]), m.open()); err != nil {
 			return err
 		}
 	}
@@ -281,19 +278,32 @@ func (g *group) begins(operator bool) error {
 	if err := g.copyBases(); err != nil {
 		return err
 	}
-	g.basis = g.members[1].r.View().Base
+	g.basis = g.up()[0].r.View().Base
 	if g.agreed != nil {
 		g.agreed.begins(len(g.members))
 	} else {
 		g.begun = append(g.begun, int(g.reached(g.basis))+1)
 	}
-	for _, m := range g.members[1:] {
+	for _, m := range g.up() {
 		m.home = m.r.View().Home
 		if err := errors.Join(m.replayBase(), removeAll(m.disk.FS(), old)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// follows prepares a member, which was of an incarnation before, for the present one as the
+// plane has it.
+func (m *member) follows(was replica.Config) error {
+	past := []replica.Past{{Incarnation: was.Incarnation, Dir: was.Dir}}
+	if was.Base != nil {
+		past = append(past, was.Base.Past...)
+	}
+	s := m.g.plane.decided(m.id).Source
+	m.goesOn = &replica.Base{From: s.From, Machine: s.Machine, Term: s.Term, Last: s.Last, Forced: s.Forced, Past: past}
+	m.formatted, m.apart, m.pull, m.saved = false, false, pulling{}, 0
+	return m.makeDir()
 }
 
 // claims looks at up to where a replica says that an incarnation agrees with the one before.

@@ -34,11 +34,7 @@ func (p *plane) fewShown(g *group) bool {
 func (p *plane) force(g *group) error {
 	for i, r := range []meta.Request{{Kind: meta.Register}, {Kind: meta.ForceIncarnation, Incarnation: g.incarnation}} {
 		r.Session, r.Sequence = p.reply.Session, op.Sequence(i)
-		p.reply = meta.Reply{}
-		if err := p.step(p.leads(), meta.Input{Call: &meta.Call{Request: &r}}); err != nil {
-			return err
-		}
-		if err := p.drain(); err != nil {
+		if err := p.ask(&r); err != nil {
 			return err
 		}
 	}

@@ -92,19 +92,33 @@ func (p *plane) drain() error {
 
 // hears of how a replica stands that is in an incarnation.
 func (p *plane) hears(id int, in op.Incarnation, s replica.Standing) {
+	p.of[id].Stands(meta.Local{Incarnation: in, Standing: standing(s)})
+}
+
+// standing is what a machine reports of its replica.
+func standing(s replica.Standing) meta.Standing {
 	if !s.Suspect && !s.Sealed {
 		s.Evidence = replica.Evidence{} // it goes on
 	}
-	p.of[id].Stands(meta.Local{Incarnation: in, Standing: meta.Standing{
+	return meta.Standing{
 		Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless,
 		Evidence: meta.Evidence{Intact: s.Evidence.Intact, Term: s.Evidence.Term, Last: s.Evidence.Last},
-	}})
+	}
+}
+
+// ask puts a request to who leads, and lets all that comes of it arrive.
+func (p *plane) ask(r *meta.Request) error {
+	p.reply = meta.Reply{}
+	if err := p.step(p.leads(), meta.Input{Call: &meta.Call{Request: r}}); err != nil {
+		return err
+	}
+	return p.drain()
 }
 
 // decided is what the replica of a machine knows of the partition.
 func (p *plane) decided(id int) *meta.Partition { return p.of[id].State().Partition(0) }
 
-// decide has the plane begin the next incarnation of a group. All replicas run. An operator,
+// decide has the plane begin the next incarnation of a group. It hears those that run. An operator,
 // if there is one, goes on with what is left where the plane must not.
 func (p *plane) decide(g *group, operator bool) error {
 	const most = 1000 // ticks: it waits for none as long
@@ -114,6 +128,8 @@ func (p *plane) decide(g *group, operator bool) error {
 			switch is := p.decided(m.id); {
 			case is.Incarnation > g.incarnation:
 				later++
+				continue
+			case m.r == nil:
 				continue
 			case is.Sealed && !m.r.View().Sealed:
 				if err := g.step(m, replica.Input{Seal: true}); err != nil {

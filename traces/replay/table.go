@@ -210,5 +210,5 @@ var agreedRows = []GroupRow{
 	groupRow("Return", "open replica `r` on its disk", "impl/replica: Open", "", takeReturn),
 	groupRow("Rejoin", "let all talk and time pass, but for elections, until replica `r` counts", "impl/replica: joinGroup, admitMember", "Three ops take it in, which AgreedLog has not.", takeAdmission),
 	groupRow("Elect", "let replica `r` campaign, and the others of `by` vote", "impl/consensus: Tick; impl/replica: followRole", "Who led hears of it.", takeElect),
-	groupRow("NewIncarnation", "let the plane decide, seal all as it says; let all copy the log that it chose", "impl/meta: begin; impl/replica: seal, openCopying", "", takeNewIncarnation),
+	groupRow("NewIncarnation", "let the plane decide, seal all as it says; let all copy the log that it chose", "impl/meta: begin; impl/replica: seal, openCopying", "In counterexamples those of `without` stay down; at the next one they say what they hold, and go on from what the plane names then.", takeNewIncarnation),
 }
