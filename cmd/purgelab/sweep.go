@@ -102,9 +102,9 @@ was not made, 3 bad usage.`,
 				return err
 			}
 			if jsonWanted(cmd) {
-				err = sweepJSON(cmd.OutOrStdout(), &s, sum)
+				err = sweepJSON(cmd.OutOrStdout(), &s, sum, judge)
 			} else {
-				err = printSweep(cmd.OutOrStdout(), &s, sum)
+				err = printSweep(cmd.OutOrStdout(), &s, sum, judge)
 			}
 			if err != nil {
 				return err
@@ -192,16 +192,21 @@ func prepareSweep(dir string, fresh bool) error {
 	return nil
 }
 
-func printSweep(w io.Writer, of *run.Settings, s *run.Summary) error {
+func printSweep(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJudge) error {
 	var b bytes.Buffer
 	if err := effects(of, s.Faults, &s.Effects).write(&b); err != nil {
 		return err
 	}
 	fmt.Fprintf(&b, "\nseeds %d..%d: %d of %s made, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
 	printTicks(&b, s.Rested, s.Served)
+	traced, beside := sumTraces(s, judge)
+	if traced != nil {
+		fmt.Fprintf(&b, "traces: %d accepted, %d rejected, %d undecided, by %s\n", traced.Accepted, traced.Rejected, traced.Undecided, traced.Tool)
+	}
 	groups := run.Groups(s.Reds)
 	printGroups(&b, groups)
 	printGroups(&b, run.Groups(s.Undecided))
+	printGroups(&b, run.Groups(beside))
 	if len(s.Reds) > 0 {
 		b.WriteByte('\n')
 		if err := byProperty(of, s.Reds).write(&b); err != nil {
@@ -215,6 +220,34 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary) error {
 	fmt.Fprintf(&b, "verdict %s: %d pass, %d fail, %d undecided, %d not made\n", s.Verdict(), pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// traceSum is what came of the traces of a sweep, and which TLC said so.
+type traceSum struct {
+	Accepted  int    `json:"accepted"`
+	Rejected  int    `json:"rejected"`
+	Undecided int    `json:"undecided"`
+	Tool      string `json:"tlc"`
+}
+
+// sumTraces is nil if nobody judged them. Those beside were not accepted, and their runs are
+// told of under another property.
+func sumTraces(s *run.Summary, judge *run.TraceJudge) (sum *traceSum, beside []run.Red) {
+	if judge == nil {
+		return nil, nil
+	}
+	count := map[verdict.Verdict]int{}
+	for _, r := range slices.Concat(s.Reds, s.Undecided) {
+		if r.Trace != nil {
+			r = *r.Trace
+			beside = append(beside, r)
+		}
+		if r.Property == run.TraceAccepted {
+			count[r.Verdict]++
+		}
+	}
+	rejected, undecided := count[verdict.Fail], count[verdict.Undecided]
+	return &traceSum{s.Runs - rejected - undecided, rejected, undecided, judge.Tool.String()}, beside
 }
 
 // printGroup tells of runs that look alike how many there are, and the cheapest.
@@ -266,7 +299,7 @@ func manyRuns() {
 }
 
 // sweepJSON prints each run that did not pass, then the sum.
-func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary) error {
+func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJudge) error {
 	for _, list := range [][]run.Red{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
@@ -277,6 +310,7 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary) error {
 			}
 		}
 	}
+	traced, _ := sumTraces(s, judge)
 	return writeJSON(w, struct {
 		From       uint64              `json:"from"`
 		To         uint64              `json:"to"`
@@ -292,5 +326,6 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary) error {
 		Faults     map[faults.Kind]int `json:"faultsInEffect"`
 		Effects    sim.Effects         `json:"effects"`
 		Groups     []run.Group         `json:"groups,omitempty"` // of red runs, the cheapest first
-	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds)})
+		Traces     *traceSum           `json:"traces,omitempty"`
+	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced})
 }

@@ -54,6 +54,8 @@ type Red struct {
 	Steps    uint64          `json:"steps"` // that the run took
 	Replay   string          `json:"replay"`
 	Dir      string          `json:"dir,omitempty"`
+	// Trace is what is said of the run's trace, if that was not accepted and Property is another.
+	Trace *Red `json:"trace,omitempty"`
 }
 
 // Summary is what a sweep has found so far.
@@ -240,6 +242,7 @@ func (w *Sweep) add(sum *Summary, r *Result) error {
 			red.Property, red.Reason = r.undecided()
 		}
 		red.Dir = w.folder(r)
+		red.Trace = r.traceBeside(red)
 		if r.Verdict == verdict.Fail {
 			sum.Reds = append(sum.Reds, red)
 		} else {

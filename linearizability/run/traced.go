@@ -112,6 +112,18 @@ func (r *Result) judged(report *traces.Report) {
 	r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 }
 
+// traceBeside is Red.Trace. A design that violates something by nature would hide it.
+func (r *Result) traceBeside(red Red) *Red {
+	for _, x := range r.Results {
+		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && red.Property != TraceAccepted {
+			red.Verdict, red.Property, red.Reason, red.Violated = x.Verdict, x.Property, x.Reason, nil
+			red.Replay = r.Settings.ReplayOf(TraceAccepted)
+			return &red
+		}
+	}
+	return nil
+}
+
 // replay is the line that comes to the same verdict again: the run, unless only its trace,
 // which is judged last, has that verdict.
 func (r *Result) replay() string {
