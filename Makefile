@@ -21,6 +21,9 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
+# Compilers and tests live briefly: memory is cheaper there than collecting it.
+test check: export GOGC ?= 400
+
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
@@ -60,10 +63,10 @@ replay: tools ## every transition of a model of each design, and REPLAYS drawn b
 	$(BIN) trace replay $(OUT)/replay/*.ndjson
 	$(GO) test ./traces/behaviours -run TestCoversAreShort -states 50000
 
-traces-all: tools ## traces of 2,160 runs of 60 operations, every design, policy and size, half of them compacted: whether all are accepted
+traces-all: tools ## traces of 2,160 runs of 60 operations, every design, policy, size and kind of fault, half of them compacted: whether all are accepted
 	rm -rf $(OUT)/traces-all
-	for d in ordered reset-record advance; do for m in replicated persisted; do for b in replicated persisted; do for n in 1 3 5; do for f in network process power; do for c in 0 6; do \
-	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed 1 --ops 60 --count 10 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; \
+	seed=1; for d in ordered reset-record advance; do for m in replicated persisted; do for b in replicated persisted; do for n in 1 3 5; do for f in network process power storage all; do for c in 0 6; do \
+	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed $$seed --ops 60 --count 6 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; seed=$$((seed + 6)); \
 	done; done; done; done; done; done
 	$(BIN) trace validate $(OUT)/traces-all/*/*.ndjson
 

@@ -20,7 +20,7 @@ import (
 
 // traceOnly are events that the trace module takes by itself: no action of the
 // specification is to be enabled for them.
-var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true}
+var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true}
 
 // TestEnabledIsWhatMayHappen: what a rejection lists as enabled holds, in every state of
 // good traces, the action that was taken there; and of each action there are states in

@@ -180,6 +180,9 @@ func agreedOp(e observe.Event) string {
 	return `[k |-> "other"]`
 }
 
+// failsRule is of all designs: a disk refuses the effect of an op, which changes nothing.
+var failsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
+
 // agreedRules are those of the events that only the group makes, where all that it
 // does is in one agreed log.
 var agreedRules = []Rule{

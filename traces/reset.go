@@ -43,6 +43,7 @@ var resetRecord = design{
 		{Action: Journal, Needs: words("op last"),
 			Local: words("op does u n ap st en"),
 			Spec:  "ResetRecord!Journal", Code: "impl/replica: consensusStage"},
+		failsRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),
 			Spec: "ResetRecord!Materialize", Code: "impl/replica: materialize"},

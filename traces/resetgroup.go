@@ -93,6 +93,10 @@ func (b *resetGroup) add(l Line) {
 			return // replayed
 		}
 		r.applied = l.Op
+	case MaterializeFails:
+		if l.Op <= r.applied {
+			return // in a replay
+		}
 	case BecomeLeader:
 		b.leader = l.Replica
 	case Commit:

@@ -41,6 +41,9 @@ var judged = []run.Settings{
 	{Design: "reset-record", Replicas: 5, Faults: "process", Messages: "replicated", CompactOps: 6, Seed: 6, Ops: 60}, // an op told by a leader that crashes then
 	{Design: "reset-record", Replicas: 5, Faults: "power-all", Variant: "keep-floor", Messages: "replicated", Bookmarks: "replicated", Seed: 2},
 	{Design: "reset-record", Replicas: 3, Faults: "cleanup", Variant: "tagged-bookmarks,retry-sync", Seed: 2},
+	{Design: "advance", Replicas: 3, Faults: "all", Seed: 2666, Ops: 60},                     // the disk of who comes first to an op refuses it
+	{Design: "reset-record", Replicas: 3, Faults: "all", CompactOps: 6, Seed: 5106, Ops: 60}, // the same
+	{Design: "ordered", Replicas: 3, Faults: "all", Seed: 83, Ops: 60},                       // stops over damage, and joins anew
 }
 
 // What replicas do is what the specification allows, with members that join anew and
@@ -60,7 +63,7 @@ func TestRunsAreAccepted(t *testing.T) {
 		}
 		list = append(list, tr)
 	}
-	for _, a := range []string{"Rejoin", "Joined", "ChangeMembers", "NewIncarnation", "Compact", "CommitInstall", "CopyState", "BeginSequence", "PurgeDuplicate", "Filtered", "Hold"} {
+	for _, a := range []string{"Rejoin", "Joined", "ChangeMembers", "NewIncarnation", "Compact", "CommitInstall", "CopyState", "BeginSequence", "PurgeDuplicate", "Filtered", "Hold", "MaterializeFails"} {
 		require.Positive(t, seen[a], "%s: choose other seeds", a)
 	}
 	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)

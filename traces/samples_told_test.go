@@ -5,7 +5,19 @@ import (
 	"testing"
 
 	"purgelab/impl/observe"
+	"purgelab/model/op"
 )
+
+// refusedWrite has a disk refuse the op that lies so many below the first append, so many events
+// after that is told.
+func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) ([]observe.Event, int) {
+	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
+		i := first(t, ev, 0, is(Commit), of("append"))
+		e := ev[i]
+		e.Action, e.Op, e.Term, e.Kind, e.Count = MaterializeFails, e.Op-below, 0, "", 0
+		return slices.Insert(ev, i+after, e), i + after
+	}
+}
 
 // toldCorruptions are of what the group tells besides its specification: who comes to
 // an op first, in which term, who leads.
@@ -15,6 +27,9 @@ var toldCorruptions = []corruption{
 		ev[i].Replica = ev[i].Replica%3 + 1
 		return ev, i + 1
 	}},
+	{"refused-before-it-is-committed", "three-replicas", refusedWrite(0, 0)},
+	{"reset-refused-before-it-is-committed", "reset-record-three-replicas", refusedWrite(0, 0)},
+	{"refused-after-it-is-applied", "three-replicas", refusedWrite(1, 1)},
 	{"term-that-nobody-leads", "three-replicas", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit), of("append"))
 		ev[i].Term += 7

@@ -24,6 +24,8 @@ func toldReason(s step, f facts) string {
 		return fmt.Sprintf("replica %d told op %d and comes to it next: this is a step of replica %d", comes, commit, s.Replica)
 	case s.Action == Commit && !s.Old && int64(s.Op) == commit+1:
 		return termReason(s, f)
+	case s.Action == MaterializeFails && (s.Op != s.Applied+1 || int64(s.Op) > commit):
+		return fmt.Sprintf("the disk refuses op %d: the replica has applied op %d, and ops up to %d are committed", s.Op, s.Applied, commit)
 	case s.Action == Answer && f.text("up") == "TRUE" && !f.holds("leaders", int64(s.Replica)):
 		return fmt.Sprintf("replica %d answers: it has not begun to lead since it came up", s.Replica)
 	}

@@ -47,7 +47,7 @@ type Header struct {
 	Variant   string `json:"variant,omitempty"`
 	Messages  string `json:"messages,omitempty"`
 	Bookmarks string `json:"bookmarks,omitempty"`
-	// Silent are the ways in which a disk lost a write and said nothing: no
+	// Silent are the ways in which a disk wrote or read wrongly and said nothing: no
 	// specification has such a disk, so what it does not explain says nothing of replicas.
 	Silent []string `json:"silent,omitempty"`
 	// Events is how many there are, 0 if nobody counted: a file that has fewer lost its
@@ -75,24 +75,25 @@ type Trace struct {
 
 // Actions that several designs have; each design has its own besides.
 const (
-	Materialize    observe.Action = "Materialize"
-	PurgeBegin     observe.Action = "PurgeBegin"
-	PurgeSwitch    observe.Action = "PurgeSwitch"
-	PurgeComplete  observe.Action = "PurgeComplete"
-	PurgeDuplicate observe.Action = "PurgeDuplicate"
-	Checkpoint     observe.Action = "Checkpoint"
-	Reclaim        observe.Action = "Reclaim"
-	ProcessCrash   observe.Action = "ProcessCrash"
-	PowerLoss      observe.Action = "PowerLoss"
-	Boot           observe.Action = "Boot"
-	Serve          observe.Action = "Serve"
-	BecomeLeader   observe.Action = "BecomeLeader"
-	Commit         observe.Action = "Commit"
-	Answer         observe.Action = "Answer"
-	Rejoin         observe.Action = "Rejoin"
-	ChangeMembers  observe.Action = "ChangeMembers"
-	Joined         observe.Action = "Joined"
-	NewIncarnation observe.Action = "NewIncarnation"
+	Materialize      observe.Action = "Materialize"
+	PurgeBegin       observe.Action = "PurgeBegin"
+	PurgeSwitch      observe.Action = "PurgeSwitch"
+	PurgeComplete    observe.Action = "PurgeComplete"
+	PurgeDuplicate   observe.Action = "PurgeDuplicate"
+	Checkpoint       observe.Action = "Checkpoint"
+	Reclaim          observe.Action = "Reclaim"
+	ProcessCrash     observe.Action = "ProcessCrash"
+	PowerLoss        observe.Action = "PowerLoss"
+	Boot             observe.Action = "Boot"
+	Serve            observe.Action = "Serve"
+	BecomeLeader     observe.Action = "BecomeLeader"
+	Commit           observe.Action = "Commit"
+	Answer           observe.Action = "Answer"
+	Rejoin           observe.Action = "Rejoin"
+	ChangeMembers    observe.Action = "ChangeMembers"
+	MaterializeFails observe.Action = "MaterializeFails"
+	Joined           observe.Action = "Joined"
+	NewIncarnation   observe.Action = "NewIncarnation"
 )
 
 // Level is one of the two ways in which events are judged.

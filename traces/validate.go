@@ -126,16 +126,17 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 }
 
 // conclude turns what the pieces said into the verdict of the trace. No specification has
-// a disk that loses a write and says nothing. A trace with one in which nobody missed it is
-// accepted as any other; one that is rejected says no more than that somebody may have.
+// a disk that writes or reads wrongly and says nothing. A boot may take what such a one spoiled
+// for torn, so nobody can tell whose fault it is if it finds less; all else is judged as ever.
 func (r *Report) conclude(silent []string) {
 	// On the same line the local level says more.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), -cmp.Compare(a.Piece.Level, b.Piece.Level))
 	})
+	blamed := slices.ContainsFunc(r.Rejections, func(x Rejection) bool { return x.Event.Action != Boot })
 	switch {
-	case len(r.Rejections) > 0 && len(silent) > 0:
-		r.Verdict, r.Reason = tlc.Undecided, fmt.Sprintf("a disk lost a write and said nothing (%s), and line %d is not explained: %s",
+	case len(r.Rejections) > 0 && len(silent) > 0 && !blamed:
+		r.Verdict, r.Reason = tlc.Undecided, fmt.Sprintf("a disk wrote or read wrongly and said nothing (%s), and line %d is not explained: %s",
 			strings.Join(silent, ", "), r.Rejections[0].Line, r.Rejections[0].Reason)
 		r.Rejections = nil
 	case len(r.Rejections) > 0:

@@ -38,15 +38,18 @@ func TestLegalTracesAreAccepted(t *testing.T) {
 }
 
 // Where a disk lost a write and said nothing, a trace is accepted if nobody missed it;
-// what is not explained may be the disk's doing, so it is undecided.
+// what a boot finds may be the disk's doing, so it is undecided. Nothing else is excused.
 func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
-	missed := readSample(t, "testdata/rejected/purge-begin-dropped.ndjson")
+	missed := readSample(t, "testdata/rejected/reset-bookmark-back-at-boot.ndjson")
+	wrong := readSample(t, "testdata/rejected/purge-begin-dropped.ndjson")
+	wrong.Header.Silent = []string{"drop-write"}
 	unmissed := readSample(t, "testdata/accepted/one-replica.ndjson")
 	missed.Header.Silent, unmissed.Header.Silent = []string{"drop-write"}, []string{"drop-write"}
-	out := validate(t, unmissed, missed)
+	out := validate(t, unmissed, missed, wrong)
+	require.Equal(t, tlc.Fail, out[2].Verdict)
 	require.Equal(t, tlc.Pass, out[0].Verdict, out[0].Reason)
 	require.Equal(t, tlc.Undecided, out[1].Verdict)
-	require.Contains(t, out[1].Reason, "a disk lost a write and said nothing (drop-write), and line")
+	require.Contains(t, out[1].Reason, "a disk wrote or read wrongly and said nothing (drop-write), and line")
 	require.Less(t, out[1].Judged, out[1].Steps) // those behind that line are not
 }
 

@@ -159,6 +159,9 @@ func checkSession(s *session, req *op.Request) (reply op.Reply, refused bool) {
 func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Action) error {
 	base := r.eng.Facts().End
 	if err := r.eng.Apply(n, eff); err != nil {
+		if retryable(err) {
+			r.emit(observe.Event{Action: "MaterializeFails", Op: n})
+		}
 		return err
 	}
 	r.applied = n

@@ -191,7 +191,8 @@ func (c *Cluster) stopped(m *machine, p int, err error) {
 		}
 		if p == metaSlotNumber {
 			c.reopenMeta(m, err)
-		} else if ran {
+		} else if ran { // its program ends, and what it wrote stays
+			c.trace.of[m.id][p].Observe(observe.Event{Action: "ProcessCrash"})
 			c.reopen(m, p, err)
 		}
 		return

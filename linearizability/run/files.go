@@ -101,14 +101,15 @@ func (r *Result) WriteTrace(w io.Writer) error {
 	return t.Close()
 }
 
-// silent are the ways in which a disk lost a write and said nothing.
+// silent are the ways in which a disk wrote or read wrongly and said nothing.
 func (r *Result) silent() []string {
 	var out []string
 	for _, x := range []struct {
 		action faultfs.Action
 		count  int
 	}{
-		{faultfs.DropWrite, r.Effects.LostWrites}, {faultfs.Misdirect, r.Effects.Misdirected}, {faultfs.BitFlip, r.Effects.FlippedWrites},
+		{faultfs.DropWrite, r.Effects.LostWrites}, {faultfs.Misdirect, r.Effects.Misdirected},
+		{faultfs.BitFlip, r.Effects.FlippedWrites + r.Effects.FlippedReads}, {faultfs.StaleRead, r.Effects.StaleReads},
 	} {
 		if x.count > 0 {
 			out = append(out, string(x.action))

@@ -10,7 +10,7 @@ import (
 	"purgelab/traces"
 )
 
-// A trace says if a disk lost a write and said nothing: nobody could judge it.
+// A trace says if a disk wrote or read wrongly and said nothing: nobody could judge it.
 func TestTraceTellsOfSilentDisks(t *testing.T) {
 	header := func(plan *faults.Plan) (traces.Header, *Result) {
 		r := mustRun(t, Settings{Seed: 1, Ops: 120, Plan: plan})
@@ -31,4 +31,7 @@ func TestTraceTellsOfSilentDisks(t *testing.T) {
 		require.Positive(t, r.Faults[faults.Lie], rule)
 		require.Equal(t, []string{want}, h.Silent, rule)
 	}
+	var r Result
+	r.Effects.FlippedReads, r.Effects.StaleReads = 1, 1
+	require.Equal(t, []string{"bit-flip", "stale-read"}, r.silent())
 }

@@ -294,6 +294,14 @@ TakeMaterialize ==
     /\ SameTerms
     /\ Knows
 
+TakeMaterializeFails ==
+    /\ Takes("MaterializeFails")
+    /\ Refusable(E, rep[E.r], commit)
+    /\ UNCHANGED vars
+    /\ ShowsAll
+    /\ SameTerms
+    /\ SameMoves
+
 TakePurgeComplete ==
     /\ Takes("PurgeComplete")
     /\ PurgeComplete(E.r, E.op, E.g)
@@ -419,6 +427,7 @@ TraceNext ==
     \/ TakeCommit
     \/ TakeBecomeLeader
     \/ TakeMaterialize
+    \/ TakeMaterializeFails
     \/ TakePurgeComplete
     \/ TakePurgeDuplicate
     \/ TakeProcessCrash

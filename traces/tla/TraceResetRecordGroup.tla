@@ -177,6 +177,14 @@ TakeMaterialize ==
     /\ UNCHANGED <<transfer, offers>>
     /\ SameTerms
 
+TakeMaterializeFails ==
+    /\ Takes("MaterializeFails")
+    /\ Refusable(E, rep[E.r], commit)
+    /\ UNCHANGED vars
+    /\ Showing
+    /\ SameTerms
+    /\ SameMoves
+
 TakeFiltered ==
     /\ Takes("Filtered")
     /\ E.op = rep[E.r].applied + 1
@@ -277,6 +285,7 @@ TraceNext ==
     \/ TakeCommit /\ SameMoves
     \/ TakeBecomeLeader /\ SameMoves
     \/ TakeMaterialize
+    \/ TakeMaterializeFails
     \/ TakeFiltered /\ SameMoves
     \/ TakeRequestPurge /\ SameMoves
     \/ TakeResetRecord

@@ -29,6 +29,9 @@ ComesNext(e, waits) ==
     ELSE /\ comes \in {0, e.r}
          /\ comes' = IF e.a = "Commit" /\ ~waits THEN e.r ELSE 0
 
+(* The disk of a replica with facts f refuses the op that it has come to: it comes again. *)
+Refusable(e, f, committed) == f.up /\ e.op = f.applied + 1 /\ e.op <= committed
+
 (* In each term one replica begins to lead; a new incarnation has terms of its own.     *)
 Leading(e, anew) ==
     /\ e.a = "BecomeLeader" => e.t \notin led
