@@ -122,36 +122,43 @@ var allAnswers = []string{
 
 func TestModelIsSpec(t *testing.T) {
 	total, answers := 0, map[string]bool{}
-	distinct := map[string]bool{} // whatever model they are of
-	for _, x := range []struct {  // the smallest first
-		cfg string
-		sem Semantics
-	}{
-		{"MCPartitionContinue.cfg", Semantics{Numbering: Continue}},
-		{"MCPartitionSessionsFew.cfg", Semantics{Sessions: 1}},
-		{"MCPartitionSuccession.cfg", Semantics{}},
-		{"MCPartition.cfg", Semantics{}},
-	} {
-		all := transitions(t, specDir, x.cfg)
-		difference, replayed, aside := judge(x.sem, all)
-		require.Empty(t, difference, x.cfg)
-		t.Logf("%s: %d transitions replayed, %d aside", x.cfg, replayed, aside)
-		total += replayed
-		for _, one := range all {
-			if a := one.answer(); a != "" {
-				answers[a] = true
-			}
-			if !one.aside() {
-				distinct[fmt.Sprint(x.sem.Numbering, one.core, one.last, one.next, one.sent)] = true
+	distinct := map[string]bool{}         // whatever model they are of
+	t.Run("follows", func(t *testing.T) { // this alone is asked of a guard that was changed
+		for _, x := range []struct { // the smallest first
+			cfg string
+			sem Semantics
+		}{
+			{"MCPartitionContinue.cfg", Semantics{Numbering: Continue}},
+			{"MCPartitionSessionsFew.cfg", Semantics{Sessions: 1}},
+			{"MCPartitionSuccession.cfg", Semantics{}},
+			{"MCPartition.cfg", Semantics{}},
+		} {
+			all := transitions(t, specDir, x.cfg)
+			difference, replayed, aside := judge(x.sem, all)
+			require.Empty(t, difference, x.cfg)
+			t.Logf("%s: %d transitions replayed, %d aside", x.cfg, replayed, aside)
+			total += replayed
+			for _, one := range all {
+				if a := one.answer(); a != "" {
+					answers[a] = true
+				}
+				if !one.aside() {
+					distinct[fmt.Sprint(x.sem.Numbering, one.core, one.last, one.next, one.sent)] = true
+				}
 			}
 		}
+	})
+	if t.Failed() {
+		return
 	}
-	require.Equal(t, allAnswers, slices.Sorted(maps.Keys(answers)))
-	t.Logf("%d transitions replayed, %d distinct", total, len(distinct))
-	require.GreaterOrEqual(t, len(distinct), 40000)
-	page, err := os.ReadFile("../docs/spec.md")
-	require.NoError(t, err)
-	require.Contains(t, string(page), fmt.Sprintf("each of the %d,%03d is made again", len(distinct)/1000, len(distinct)%1000))
+	t.Run("enough", func(t *testing.T) {
+		require.Equal(t, allAnswers, slices.Sorted(maps.Keys(answers)))
+		t.Logf("%d transitions replayed, %d distinct", total, len(distinct))
+		require.GreaterOrEqual(t, len(distinct), 40000)
+		page, err := os.ReadFile("../docs/spec.md")
+		require.NoError(t, err)
+		require.Contains(t, string(page), fmt.Sprintf("each of the %d,%03d is made again", len(distinct)/1000, len(distinct)%1000))
+	})
 }
 
 // TestDriftIsSeen: one guard of the specification that is a little different is

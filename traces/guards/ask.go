@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ import (
 // Asker asks for changes of one specification, and keeps what was answered.
 type Asker struct {
 	root         string
+	page         string // as it was written last: it says whom to ask first, and is no answer
 	texts, paths map[string]string
 	checks       []check // ties, those that read the fewest modules first; models, the cheapest first
 	tool         tlc.Tool
@@ -36,6 +38,9 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	}
 	if a.texts, a.paths, err = modulesOf(root); err != nil {
 		return nil, fmt.Errorf("guards: %w", err)
+	}
+	if page, err := os.ReadFile(filepath.Join(root, "docs", "spec-mutations.md")); err == nil {
+		a.page = string(page)
 	}
 	checks, err := a.all(list)
 	if err != nil {
@@ -127,32 +132,28 @@ func (a *Asker) able(g *Guard, k Kind) (n int) {
 // one that has no answer in time is not.
 func (a *Asker) notices(ctx context.Context, w *workspace, c *check, g *Guard) (bool, error) {
 	says, err := a.says(ctx, w, c, g)
-	if err == nil && says != "" && says != senseless {
-		_, err, _ = a.green.Do(c.name, func() (any, error) {
-			says, err := a.says(ctx, w, c, nil)
-			if err == nil && says != "" {
-				err = fmt.Errorf("is red without a change: %s", says)
-			}
-			return nil, err
-		})
-		if err == nil {
-			return true, nil
-		}
-	}
 	if err == nil || errors.Is(err, errLate) {
-		return false, nil
+		return says != "" && says != senseless, nil
 	}
 	return false, fmt.Errorf("%v: %s: %w", g, c.name, err)
 }
 
 // says is what a check says of a change, or, without one, of the specification as it is:
-// nothing if it is green. Nobody is asked twice.
+// nothing if it is green. Nobody is asked twice. A red is kept only of a check that is green
+// without the change: what is wrong with another may be mended outside of what it reads.
 func (a *Asker) says(ctx context.Context, w *workspace, c *check, g *Guard) (string, error) {
 	q := c.question(g)
 	if says, ok := a.kept.answer(q); ok {
 		return says, nil
 	}
 	says, err := a.red(ctx, w, c, g)
+	switch {
+	case err != nil || says == "":
+	case g == nil:
+		err = fmt.Errorf("is red without a change: %s", says)
+	case says != senseless:
+		_, err, _ = a.green.Do(c.name, func() (any, error) { return a.says(ctx, w, c, nil) })
+	}
 	if err != nil {
 		return "", err
 	}

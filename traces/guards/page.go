@@ -30,10 +30,12 @@ a model is left out.
 
 `+"`make spec-mutations`"+` changes guards of each module, from the middle one on, until one is noticed: ties are asked for
 %d guards, each tie for all of them before the next one is; models only if no tie reads the module, or none notices
-these, or most guards are properties.
+these, or most guards are properties. It begins with the guard and the check that this page names; without the page it
+searches anew, which takes much longer.
 `+"`make spec-mutations GUARDS=all`"+` asks for all guards, of each first ties and then models; `+"`GUARDS=Ordered,Advance`"+` for
 those of two modules. What a check answered is not asked again while the modules, configurations and samples that it reads
-are the same. This page has all that is answered so far; where nobody notices a change it says why that does no harm.
+are the same. This page has all that is answered so far. One guard of a module says little of the others: those of
+which it is known that nobody notices a change stand at the end.
 
 | module | guards | asked for | noticed by ties | by models | cannot be evaluated | not noticed |
 |---|---|---|---|---|---|---|
@@ -58,7 +60,7 @@ are the same. This page has all that is answered so far; where nobody notices a 
 			case x.Unnoticed():
 				n[5]++
 			}
-			fmt.Fprintf(&rows, "| %s | %s | `%s` | %s | %s |\n", m, g.Name, cell(clip(g.Text, 90)), g.Change, cell(x.said(g)))
+			fmt.Fprintf(&rows, "%s%s |\n", g.row(), cell(x.said(g)))
 		}
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d |\n", m, n[0], n[1], n[2], n[3], n[4], n[5])
 		for i := range n {
@@ -68,7 +70,16 @@ are the same. This page has all that is answered so far; where nobody notices a 
 	fmt.Fprintf(&b, "| all | %d | %d | %d | %d | %d | %d |\n", all[0], all[1], all[2], all[3], all[4], all[5])
 	b.WriteString("\n| module | definition | guard | change | noticed by |\n|---|---|---|---|---|\n")
 	b.WriteString(rows.String())
+	b.WriteString("\n## Known not to be noticed\n\n| module | definition | guard begins | why |\n|---|---|---|---|\n")
+	for _, l := range listed {
+		fmt.Fprintf(&b, "| %s | %s | `%s` | %s |\n", l.module, l.name, cell(l.text), l.why)
+	}
 	return b.String()
+}
+
+// row is how the row of a guard begins.
+func (g *Guard) row() string {
+	return fmt.Sprintf("| %s | %s | `%s` | %s | ", g.Module, g.Name, cell(clip(g.Text, 90)), g.Change)
 }
 
 // said is who notices a change, or how many do not.

@@ -46,7 +46,7 @@ func ties(root string, list []models.Model) ([]check, error) {
 	} {
 		out = append(out, testCheck("round trip of "+r.defect, "linearizability/scenario", pattern("TestFoundAgain", "defect-"+r.defect), r.module+".tla", "defects/"+r.defect+".cfg"))
 	}
-	return append(out, testCheck("model ≡ specification", "model", pattern("TestModelIsSpec"), "MCPartition.tla",
+	return append(out, testCheck("model ≡ specification", "model", pattern("TestModelIsSpec", follows), "MCPartition.tla",
 		"MCPartition.cfg", "MCPartitionContinue.cfg", "MCPartitionSessionsFew.cfg", "MCPartitionSuccession.cfg")), nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -110,9 +111,12 @@ func (a *Asker) each(list []Guard, ask asking) error {
 	return nil
 }
 
-// noticedBy is the check that noticed a guard when it was asked last, if there is one.
+// noticedBy is the check that noticed a guard when it was asked last, here or for the page, if
+// there is one.
 func (a *Asker) noticedBy(g *Guard) *check {
-	name := a.kept.noticedBy(g)
+	_, rest, _ := strings.Cut(a.page, g.row())
+	onPage, _, _ := strings.Cut(rest, ": ")
+	name := cmp.Or(a.kept.noticedBy(g), onPage)
 	i := slices.IndexFunc(a.checks, func(c check) bool { return c.name == name && c.can(g) })
 	if i < 0 {
 		return nil

@@ -144,7 +144,14 @@ func TestRedWithoutAChange(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, says{Model, "six"})
 	err := a.Walk(context.Background(), [][]Guard{list}, false, 1, func(*Guard, Answer) {})
 	require.ErrorContains(t, err, "check of six: is red without a change: six is not there")
-	require.Empty(t, a.Answer(&list[0]).By)
+	require.Zero(t, a.Answer(&list[0]).Asked, "once it is mended it is asked again")
+}
+
+// Where nothing is kept the page says whom to ask first, and is not believed.
+func TestPageIsAHint(t *testing.T) {
+	a, list := toy(t, t.TempDir(), nil, says{Tie, "one"}, says{Model, "five"})
+	a.page = list[3].row() + "check of five: it said so |\n" + list[4].row() + "check of five: it said so |\n"
+	require.Equal(t, []string{"check of five: four", "check of five: five", "check of five: nothing"}, asked(t, a, list, false))
 }
 
 // A change of which TLC makes nothing is not noticed, and needs no reason.
