@@ -4,7 +4,7 @@
 (*                                                                           *)
 (*   - who leads offers, as of a checkpoint that it saves for it; the next one when it has     *)
 (*     let that one go, since it purged or leads anew, or nobody asked while much was         *)
-(*     committed, or one booted, which takes long;                                 *)
+(*     committed, or one booted, which takes long, or it deleted records: these never travel; *)
 (*   - who is given a state is brought nothing of the log meanwhile, and gives it up only if    *)
 (*     it has purged more than that;                                              *)
 (*   - the journal of who installed begins after that, so it leads only those who need no       *)
@@ -53,6 +53,7 @@ TransferTrack ==
     /\ offering' =
          CASE last'.a = "OfferTransfer" -> TRUE
            [] last'.a = "Boot" \/ leader' # leader \/ pin'[leader] = NoOffer \/ commit' > pin'[leader].n + 2 -> FALSE
+           [] pin'[leader] # NoOffer /\ rep'[leader].start > pin'[leader].f.start -> FALSE
            [] OTHER -> offering
     /\ begins' = IF last'.a = "CommitInstall" THEN [begins EXCEPT ![last'.r] = last'.n] ELSE begins
 

@@ -53,7 +53,7 @@ func TestGroups(t *testing.T) {
 		{"sim-transfer-group", 150, 20, []string{"older-offer-accepted"}},
 		{"sim-transfer-group-succession", 20, 2, []string{"older-offer-accepted", "two-incarnations"}},
 		{"sim-transfer-advance-group", 100, 20, []string{"older-offer-accepted"}},
-		{"sim-transfer-reset-group", 60, 20, []string{"boundary-not-rebased", "bookmark-no-dirsync"}},
+		{"sim-transfer-reset-group", 300, 20, []string{"boundary-not-rebased", "bookmark-no-dirsync"}},
 		{"sim-advance-group-succession", 15, 2, []string{"two-incarnations", "suspect-votes", "stale-auto-commit"}},
 	} {
 		t.Run(c.model, func(t *testing.T) {
