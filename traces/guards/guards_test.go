@@ -83,13 +83,12 @@ func TestGuards(t *testing.T) {
 	}
 }
 
-// What is listed are guards, and the page has each module that has some.
+// What is listed are guards, and of each module the page has one that is there, with a check
+// that noticed it.
 func TestListed(t *testing.T) {
-	_, of := asker(t, t.TempDir())
-	page, err := os.ReadFile("../../docs/spec-mutations.md")
-	require.NoError(t, err)
+	a, of := asker(t, t.TempDir())
 	for m := range of {
-		assert.True(t, strings.Contains(string(page), "\n| "+m+" | "), "%s: make spec-mutations", m)
+		assert.True(t, slices.ContainsFunc(of[m], func(g Guard) bool { return a.noticedBy(&g) != nil }), "%s: make spec-mutations", m)
 	}
 	for _, l := range listed {
 		require.True(t, slices.ContainsFunc(of[l.module], func(g Guard) bool { return g.Name == l.name && strings.HasPrefix(g.Text, l.text) }), "%v: is listed, and no guard", l)

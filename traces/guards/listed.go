@@ -19,6 +19,7 @@ var listed = []struct{ module, name, text, why string }{
 	{"SIMTransferGroup", "TransferDrivable", "\\E r \\in Replicas : shared[r] < commit", notDrawn},
 	{"SIMTransferGroup", "TransferDrivable", "leader # {}", notDrawn},
 	{"SIMTransferGroup", "TransferDrivable", "Running \\ leader # {}", notDrawn},
+	{"SIMTransferGroup", "TransferDrivable", "~Resumable", notDrawn},
 	{"SIMTransferResetGroup", "TransferDrivable", "\\E r \\in Replicas : rep[r].held < commit", notDrawn},
 	{"SIMTransferGroupSuccession", "BeginsMayLosePower", "Voters # Replicas", notDrawn},
 	// Of these nothing is known but that samples of traces lack what would tell.
