@@ -299,8 +299,7 @@ TakeMaterializeFails ==
     /\ Refusable(E, rep[E.r], commit)
     /\ UNCHANGED vars
     /\ ShowsAll
-    /\ SameTerms
-    /\ SameMoves
+    /\ SameTerms /\ SameMoves
 
 TakePurgeComplete ==
     /\ Takes("PurgeComplete")
