@@ -1,7 +1,6 @@
 package foreign
 
 import (
-	"cmp"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -43,7 +42,6 @@ func readCSV(file string, r io.Reader) ([]Op, error) {
 		}
 		return nil, placed(file, err)
 	}
-	rank(t.ops)
 	return t.ops, nil
 }
 
@@ -217,37 +215,4 @@ func record(part string, line, column int) form.Value {
 		return word(part)
 	}
 	return form.Value{Kind: form.Map, Line: line, Column: column, Items: []form.Value{word("at"), word(at), word("p"), word(payload)}}
-}
-
-// rank gives every call and every return an instant of its own. Of those at the
-// same time calls come first, so that such operations overlap.
-func rank(ops []Op) {
-	type instant struct {
-		time int64
-		end  bool
-		op   int
-	}
-	all := make([]instant, 0, 2*len(ops))
-	for i := range ops {
-		all = append(all, instant{ops[i].Call, false, i})
-		if ops[i].Return != history.Never {
-			all = append(all, instant{ops[i].Return, true, i})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b instant) int {
-		if c := cmp.Compare(a.time, b.time); c != 0 || a.end == b.end {
-			return c
-		}
-		if b.end {
-			return -1
-		}
-		return 1
-	})
-	for i, x := range all {
-		if x.end {
-			ops[x.op].Return = int64(i + 1)
-		} else {
-			ops[x.op].Call = int64(i + 1)
-		}
-	}
 }

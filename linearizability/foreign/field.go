@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/history"
 	"purgelab/model/op"
 )
 
@@ -30,7 +31,24 @@ var fields = map[string]field{
 	"subject":     {set: func(o *Op, v *form.Value) error { return text(v, &o.Ask.Subject) }},
 	"before":      {set: func(o *Op, v *form.Value) error { return position(v, &o.Before) }},
 	"keep":        {set: func(o *Op, v *form.Value) error { return optional(v, &o.Ask.Keep) }},
+	"at_time":     {set: func(o *Op, v *form.Value) error { return timestamp(v, &o.Ask.Timestamp) }},
+	"session":     {set: func(o *Op, v *form.Value) error { return unsigned(v, &o.Ask.Session) }},
+	"sequence": {set: func(o *Op, v *form.Value) error {
+		o.Ask.Sequence = new(op.Sequence)
+		return unsigned(v, o.Ask.Sequence)
+	}},
+	"intent":     {set: func(o *Op, v *form.Value) error { return unsigned(v, &o.Ask.Intent) }},
+	"expected":   {set: func(o *Op, v *form.Value) error { return position(v, &o.Ask.Expected) }},
+	"from_start": {set: func(o *Op, v *form.Value) error { return truth(v, &o.FromStart) }},
+	"follows":    {set: func(o *Op, v *form.Value) error { return truth(v, &o.Follows) }},
 
+	"again": {answer: true, set: func(o *Op, v *form.Value) error { return nil }},
+	"accepted": {answer: true, set: func(o *Op, v *form.Value) error {
+		if v.Text == "true" {
+			o.Outcome = history.Accepted
+		}
+		return truth(v, new(bool))
+	}},
 	"code":      {answer: true, set: func(o *Op, v *form.Value) error { return named(v, op.ParseCode, &o.Answer.Code) }},
 	"position":  {answer: true, set: func(o *Op, v *form.Value) error { return position(v, &o.Answer.Position) }},
 	"records":   {answer: true, list: true, set: func(o *Op, v *form.Value) error { return records(v, &o.Answer.Records) }},
@@ -190,5 +208,14 @@ func (r *Record) read(v *form.Value) error {
 	if !payload {
 		return v.Errorf("want p, the payload of the record, got none")
 	}
+	return nil
+}
+
+func unsigned[T ~uint32 | ~uint64](v *form.Value, to *T) error {
+	n, err := strconv.ParseUint(v.Text, 10, 64)
+	if err != nil || n > uint64(^T(0)) {
+		return v.Errorf("want a whole number from 0 to %d, got %s", ^T(0), v)
+	}
+	*to = T(n)
 	return nil
 }

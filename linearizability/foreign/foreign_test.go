@@ -112,7 +112,7 @@ func TestCSV(t *testing.T) {
 	require.Len(t, ops, 3)
 	require.Equal(t, []op.Payload{"a", "b"}, ops[0].Ask.Payloads)
 	require.Equal(t, "7:3", ops[0].Answer.Position.String())
-	require.Less(t, ops[1].Call, ops[0].Return, "they are at the same time, so they overlap")
+	require.LessOrEqual(t, ops[1].Call, ops[0].Return, "they are at the same time, so they overlap")
 	require.Equal(t, []Record{{At: &Position{Ledger: 7, Offset: 3}, Payload: "a"}, {Payload: "b"}}, ops[1].Answer.Records)
 	require.Nil(t, ops[1].Answer.Position)
 	require.Equal(t, history.Unknown, ops[2].Outcome)
@@ -141,7 +141,7 @@ func TestErrors(t *testing.T) {
 		{Purgelab, `{"process":1,"type":"ok","f":"append","time":1}`, "f:1:1: process 1: want an invoke before its ok of append"},
 		{Purgelab, `{"process":1,"type":"ok","f":"append","time":1,"tyme":2}`, `f:1:48: want process, type, f, value, time or partition, got "tyme"`},
 		{Purgelab, `[1]`, "f:1:2: want an object, got a number"},
-		{Purgelab, line + `{"process":1,"type":"ok","f":"append","value":{"max":1},"time":2}`, `f:2:48: want one of [code`},
+		{Purgelab, line + `{"process":1,"type":"ok","f":"append","value":{"max":1},"time":2}`, `f:2:48: want one of [`},
 		{Purgelab, line + `{"process":1,"type":"okay","f":"append","time":2}`, `f:2:21: type: want one of`},
 		{Purgelab, line + `{"process":1,"type":"ok","f":"append","value":{"code":"transient"},"time":2}`, `f:2:21: code: want an answer that can be judged`},
 		{Purgelab, line[:40], "f:1:34: want the end of the string that begins here"},
@@ -185,7 +185,7 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		for _, o := range ops {
-			require.Less(t, o.Call, o.Return)
+			require.LessOrEqual(t, o.Call, o.Return)
 		}
 	})
 }

@@ -18,9 +18,10 @@ import (
 // transaction promises beyond that is not told. What the nemesis does, and
 // operations that ask no log, are passed over.
 type jepsen struct {
-	ops  []Op
-	now  int64 // place in the file: their times are not unique
-	open map[int]*invoked
+	ops     []Op
+	now     int64 // place in the file: their times are not unique
+	open    map[int]*invoked
+	rewound map[int]bool // the consumer sought to the beginning
 	// next is for each process, while it keeps an assignment, the last record that
 	// it got of each partition.
 	next map[int]map[op.Partition]Position
@@ -35,7 +36,7 @@ type invoked struct {
 }
 
 func readJepsen(file string, in *form.Reader) ([]Op, error) {
-	j := &jepsen{open: map[int]*invoked{}, next: map[int]map[op.Partition]Position{}}
+	j := &jepsen{rewound: map[int]bool{}, open: map[int]*invoked{}, next: map[int]map[op.Partition]Position{}}
 	for {
 		v, err := in.Next()
 		if err == io.EOF {
@@ -109,6 +110,7 @@ func (j *jepsen) event(v *form.Value) error {
 	switch kind {
 	case "ok":
 		if f == "assign" {
+			j.rewound[who] = where(v, "seek-to-beginning?").Text == "true"
 			j.next[who] = map[op.Partition]Position{}
 		} else if slices.Contains(moves, f) {
 			delete(j.next, who) // partitions come and go without a word
@@ -141,6 +143,7 @@ func micro(v *form.Value) ([]form.Value, error) {
 // unknown takes in the sends of an operation without an answer. What it polled
 // was told to nobody, and where its consumer stands is not known any more.
 func (j *jepsen) unknown(who int, o *invoked, outcome history.Outcome) error {
+	delete(j.rewound, who)
 	if _, assigned := j.next[who]; assigned {
 		j.next[who] = map[op.Partition]Position{}
 	}
@@ -214,6 +217,9 @@ func (j *jepsen) send(who int, o *invoked, m *form.Value) (Op, error) {
 	var err error
 	if s.Partition, err = partition(&m.Items[1]); err != nil {
 		return s, err
+	}
+	for i := len(j.ops) - 1; i >= 0 && j.ops[i].Call == s.Call; i-- {
+		s.Follows = s.Follows || j.ops[i].F == Append && j.ops[i].Partition == s.Partition
 	}
 	v := &m.Items[2]
 	if v.Kind == form.Seq {
@@ -304,5 +310,6 @@ func (j *jepsen) follow(p *Op) {
 	if before, ok := mine[p.Partition]; ok {
 		p.Before = &before
 	}
+	p.FromStart = p.Before == nil && j.rewound[p.Process]
 	mine[p.Partition] = *last
 }

@@ -169,8 +169,11 @@ func (o *Op) read(v *form.Value, answer bool) error {
 	}
 	for i := 0; i < len(v.Items); i += 2 {
 		name, _ := v.Items[i].Name()
+		if name == "timestamp" && !answer {
+			name = "at_time"
+		}
 		f, ok := fields[name]
-		if !ok || f.answer != answer {
+		if !ok || f.answer != answer && name != "intent" {
 			return v.Items[i].Errorf("want one of %v, got %q", fieldNames(answer), name)
 		}
 		if err := about(name, f.set(o, &v.Items[i+1])); err != nil {
@@ -196,9 +199,12 @@ func (o *Op) end(kind string, time int64, at *form.Value) error {
 		if !history.Judged(o.Answer.Code) {
 			return at.Errorf("code: want an answer that can be judged on an ok, got %s, which belongs to a fail", o.Answer.Code)
 		}
-		o.Outcome, o.Return = history.Answered, time
+		o.Outcome, o.Return = max(o.Outcome, history.Answered), time
 	case "fail":
 		o.Outcome, o.Return = history.NoEffect, time
+		if o.Answer.Code != op.OK && history.Judged(o.Answer.Code) {
+			o.Outcome = history.Answered
+		}
 	case "info":
 		o.Outcome, o.Return = history.Unknown, history.Never
 	default:

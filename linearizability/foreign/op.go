@@ -46,15 +46,22 @@ type Op struct {
 	F         string
 	Partition op.Partition
 	Ask       Ask
-	Answer    Answer // if Answered
+	Answer    Answer // if Answered or Accepted
 	Outcome   history.Outcome
-	// Call < Return; no two operations share an instant. Return is history.Never
-	// if the outcome is unknown.
+	// 1 <= Call <= Return. The interval is closed: operations that share an instant
+	// overlap. Return is history.Never if the outcome is unknown.
 	Call, Return int64
 	Line, Column int // of the invocation, from 1
 	// Before is the last record that the same consumer got before this poll, if
 	// nothing came between that lets it go on elsewhere.
 	Before *Position
+	// FromStart marks the first poll that returned records of this partition after
+	// its consumer sought to the beginning.
+	FromStart bool
+	// Follows marks a send that comes after the previous send of the same Jepsen
+	// operation to the same partition: the nearest earlier append in the list with
+	// the same Process and Partition.
+	Follows bool
 }
 
 // Ask is what was asked. Fields that were not written are nil or empty.
@@ -69,6 +76,12 @@ type Ask struct {
 	Which      op.Which // of list-offsets
 	Subject    string   // of append, poll and purge: what the message is about
 	Keep       *uint32  // of purge: how many of the newest stay
+
+	Timestamp *op.Timestamp // of a poll or list-offsets by time
+	Session   op.Session    // the producer; 0 is a valid id
+	Sequence  *op.Sequence  // a request is numbered if and only if this is not nil
+	Intent    op.Generation // of purge; 0: none
+	Expected  *Position     // of a conditional purge or delete-records
 }
 
 // Answer is what was told. Fields that were not written are nil.

@@ -57,6 +57,7 @@ func Write(w io.Writer, ops []Op) error {
 		e := event{F: o.F, Time: int64(n + 1), Partition: o.Partition}
 		if x.end {
 			e.Type, e.Value = "ok", o.Answer.value()
+			putNonZero(e.Value, "accepted", o.Outcome == history.Accepted)
 			if o.Outcome == history.NoEffect {
 				e.Type, e.Value = "fail", nil
 			}
@@ -78,6 +79,13 @@ func Write(w io.Writer, ops []Op) error {
 func put[T any](v map[string]any, name string, x *T) {
 	if x != nil {
 		v[name] = *x
+	}
+}
+
+func putNonZero[T comparable](v map[string]any, name string, x T) {
+	var zero T
+	if x != zero {
+		v[name] = x
 	}
 }
 
@@ -111,13 +119,18 @@ func (o *Op) value() map[string]any {
 	case ListOffsets:
 		v["which"] = a.Which.String()
 	}
-	if a.AutoCommit {
-		v["auto_commit"] = true
-	}
 	putPosition(v, "at", a.At)
 	putPosition(v, "before", o.Before)
 	put(v, "max", a.Max)
 	put(v, "keep", a.Keep)
+	put(v, "timestamp", a.Timestamp)
+	put(v, "sequence", a.Sequence)
+	putPosition(v, "expected", a.Expected)
+	putNonZero(v, "session", a.Session)
+	putNonZero(v, "intent", a.Intent)
+	putNonZero(v, "auto_commit", a.AutoCommit)
+	putNonZero(v, "from_start", o.FromStart)
+	putNonZero(v, "follows", o.Follows)
 	return v
 }
 

@@ -226,7 +226,7 @@ func encodeReply(e *Event) ([]byte, error) {
 		if p.Code != op.OK {
 			v.Code = p.Code.String()
 		}
-		if p.Position != (op.Position{}) || !e.Partial && tellsPosition(e.Kind, p) {
+		if p.Position != (op.Position{}) || !e.Partial && HasPosition(e.Kind, p) {
 			v.Position = &position{p.Position, p.Position.Incarnation == 0}
 		}
 		if (e.Kind == op.GetBookmark || e.Kind == op.ListOffsets) && (p.Found || !e.Partial) {

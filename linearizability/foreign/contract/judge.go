@@ -12,71 +12,9 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )
-
-// History is what was read from a file: operations of docs/contract.md, or of
-// another contract.
-type History struct {
-	Path    string
-	Ours    []history.Op
-	Foreign []foreign.Op
-}
-
-// Len is the number of its operations.
-func (h *History) Len() int { return len(h.Ours) + len(h.Foreign) }
-
-// Read reads a file that is to be judged by the contract.
-func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
-	f, err := history.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	found, r := foreign.Detect(f)
-	if format == foreign.Auto {
-		format = found
-	}
-	if format == foreign.Purgelab && c.machine == dense {
-		return c.readOurs(path, r)
-	}
-	ops, err := foreign.Read(path, format, r)
-	if err == nil {
-		err = c.accepts(path, ops)
-	}
-	return &History{Path: path, Foreign: ops}, err
-}
-
-// readOurs reads the events of docs/history.md. If an answer does not tell its position, or
-// if they have what only another system knows, it reads them once more, as those of one.
-func (c *Contract) readOurs(path string, r io.Reader) (*History, error) {
-	ops, bad := history.ReadOps(path, r)
-	if bad == nil && !c.allows(staleReads) && !c.gapsOf(ops).wide() {
-		return &History{Path: path, Ours: ops}, nil
-	}
-	f, err := history.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	_, again := foreign.Detect(f)
-	theirs, err := foreign.Read(path, foreign.Purgelab, again)
-	if err == nil {
-		err = c.accepts(path, theirs)
-	}
-	switch {
-	case err == nil:
-		return &History{Path: path, Foreign: theirs}, nil
-	case bad == nil:
-		return &History{Path: path, Ours: ops}, nil
-	}
-	return nil, bad
-}
-
-// wide tells whether a position is lacking that others of its history tell, or all are.
-func (g *gaps) wide() bool { return g.partial || g.nameless && (g.tagged || !g.bare) }
 
 func tellsPosition(o foreign.Op) bool {
 	at, _ := named(&o)

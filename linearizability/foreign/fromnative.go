@@ -1,0 +1,110 @@
+package foreign
+
+import (
+	"errors"
+
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+)
+
+var errNewIncarnation = errors.New("f: new-incarnation can only be checked in a replica's own history, under the strict restart or continue contract")
+
+// FromNative converts operations of package history. A register is left out; a
+// new-incarnation is an *Error that names file. The result shares memory with ops.
+func FromNative(file string, ops []history.Op) ([]Op, error) {
+	out := make([]Op, 0, len(ops))
+	for i := range ops {
+		n := &ops[i]
+		switch n.Request.Kind {
+		case op.Register:
+			continue
+		case op.NewIncarnation:
+			return nil, &Error{file, n.Line, 1, errNewIncarnation}
+		}
+		o := Op{
+			Process: n.Process, F: n.Request.Kind.String(), Partition: n.Request.Partition, Ask: nativeAsk(n.Request),
+			Outcome: n.Outcome, Call: n.Call, Return: n.Return, Line: n.Line, Column: 1,
+		}
+		if n.Reply != nil {
+			o.Answer = nativeAnswer(n)
+		}
+		out = append(out, o)
+	}
+	return out, nil
+}
+
+func nativePosition(p op.Position) *Position {
+	return &Position{p.Incarnation, p.Generation, noLedger, int64(p.Offset)}
+}
+
+func nativeAsk(r *op.Request) Ask {
+	a := Ask{
+		Payloads: r.Payloads, Strategy: r.Strategy, Reset: r.Reset, AutoCommit: r.AutoCommit,
+		Which: r.Which, Session: r.Session, Intent: r.Intent, Timestamp: nonZero(&r.Timestamp),
+	}
+	f := r.Kind.String()
+	if a.needsKey(f) || r.AutoCommit || r.Key != (op.Key{}) {
+		a.Key = r.Key.String()
+	}
+	if a.needsAt(f) {
+		a.At = nativePosition(r.At)
+		if r.Bare {
+			a.At = At(a.At.Offset)
+		}
+	}
+	if r.Kind == op.Poll {
+		a.Max = &r.Max
+	}
+	if r.Sequence != 0 {
+		a.Sequence = &r.Sequence
+	}
+	if r.Expected != nil {
+		a.Expected = nativePosition(*r.Expected)
+	}
+	return a
+}
+
+func nativeAnswer(n *history.Op) Answer {
+	kind, r := n.Request.Kind, n.Reply
+	a := Answer{Code: r.Code, Timestamp: nonZero(&r.Timestamp)}
+	complete := !n.Partial && n.Outcome == history.Answered
+	if r.Position != (op.Position{}) || complete && (history.HasPosition(kind, r) || history.HasBounds(r.Code)) {
+		a.Position = nativePosition(r.Position)
+	}
+	if history.HasBounds(r.Code) && complete || r.Start != 0 || r.End != 0 {
+		a.Start, a.End = (*int64)(&r.Start), (*int64)(&r.End)
+	}
+	if (kind == op.GetBookmark || kind == op.ListOffsets) && r.Code == op.OK && (complete || r.Found) {
+		a.Found = &r.Found
+	}
+	if r.Code == op.Gone {
+		a.Count = &r.Count
+	}
+	if len(r.Records) > 0 || kind == op.Poll && a.Position != nil {
+		a.Records = make([]Record, len(r.Records))
+		for i := range r.Records {
+			a.Records[i] = Record{Payload: r.Records[i].Payload, Timestamp: nonZero(&r.Records[i].Timestamp)}
+		}
+	}
+	return a
+}
+
+// nonZero is nil for the timestamp 0, which package history uses for "not recorded".
+func nonZero(t *op.Timestamp) *op.Timestamp {
+	if *t == 0 {
+		return nil
+	}
+	return t
+}
+
+func (a *Ask) needsAt(f string) bool {
+	return f == StoreBookmark || f == DeleteRecords || f == Poll && a.Strategy == op.AtOffset
+}
+
+func (a *Ask) needsKey(f string) bool {
+	switch f {
+	case StoreBookmark, GetBookmark, DeleteBookmark, Settle, Return:
+		return true
+	}
+	return f == Poll && a.Strategy == op.Next
+}
