@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"purgelab/linearizability/internal/excerpt"
 	"purgelab/model/op"
 )
 
@@ -31,11 +32,13 @@ type ParseError struct {
 }
 
 func (e *ParseError) Error() string {
+	file, cause := excerpt.Escape(e.File), excerpt.Message(fmt.Sprint(e.Err))
 	if e.Column == 0 {
-		return fmt.Sprintf("%s:%d: %v", e.File, e.Line, e.Err)
+		return fmt.Sprintf("%s:%d: %s", file, e.Line, cause)
 	}
-	return fmt.Sprintf("%s:%d:%d: %v", e.File, e.Line, e.Column, e.Err)
+	return fmt.Sprintf("%s:%d:%d: %s", file, e.Line, e.Column, cause)
 }
+
 func (e *ParseError) Unwrap() error { return e.Err }
 
 // Write writes events as JSON lines. The same events give the same bytes.
@@ -82,9 +85,13 @@ type Reader struct {
 // NewReader reads JSON lines; file is the name that errors give. Empty lines are
 // skipped.
 func NewReader(file string, r io.Reader) *Reader {
+	return &Reader{file: file, in: scanLines(r), fast: newPlain()}
+}
+
+func scanLines(r io.Reader) *bufio.Scanner {
 	in := bufio.NewScanner(r)
 	in.Buffer(make([]byte, 64<<10), maxLine)
-	return &Reader{file: file, in: in, fast: newPlain()}
+	return in
 }
 
 // Next reads one event; at the end the error is io.EOF, every other one is a

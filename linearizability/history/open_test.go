@@ -57,3 +57,37 @@ func TestOpenTorn(t *testing.T) {
 		require.NoError(t, r.Close())
 	}
 }
+
+func readThroughOpen(t *testing.T, content string) (string, error) {
+	path := filepath.Join(t.TempDir(), "history")
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+	r, err := Open(path)
+	require.NoError(t, err)
+	defer r.Close()
+	text, err := io.ReadAll(r)
+	return string(text), err
+}
+
+func TestOpenEncodings(t *testing.T) {
+	const want, skippable = "a\U0001f600", "\x53\x2a\x4d\x18\x02\x00\x00\x00xy"
+	for name, content := range map[string]string{
+		"BOM in gzip":      string(zipped(t, "\ufeff"+want)),
+		"UTF-16LE":         "\xff\xfea\x00\x3d\xd8\x00\xde",
+		"UTF-16BE":         "\xfe\xff\x00a\xd8\x3d\xde\x00",
+		"skippable frames": skippable + string(zstandard(t, want)) + skippable,
+	} {
+		got, err := readThroughOpen(t, content)
+		require.NoError(t, err, name)
+		require.Equal(t, want, got, name)
+	}
+	_, err := readThroughOpen(t, "\xff\xfea")
+	require.ErrorIs(t, err, errUTF16)
+}
+
+func TestOpenLimitsExpansion(t *testing.T) {
+	text := string(make([]byte, 2*ratioFrom))
+	for _, content := range [][]byte{zipped(t, text), zstandard(t, text)} {
+		_, err := readThroughOpen(t, string(content))
+		require.ErrorContains(t, err, "limit of 250 times its size")
+	}
+}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,6 +22,43 @@ func Pair(file string, events []Event) ([]Op, error) {
 		}
 	}
 	return p.ops, nil
+}
+
+// Unpair is the inverse of Pair. An operation of unknown outcome gets an info right
+// after its invoke, and times are renumbered from 1. An operation that overlaps
+// another of its process gets a process of its own.
+func Unpair(ops []Op) []Event {
+	events := make([]Event, 0, 2*len(ops))
+	unused := 0
+	for i := range ops {
+		unused = max(unused, ops[i].Process+1)
+	}
+	busyUntil := map[int]int64{}
+	for _, o := range ops {
+		if o.Call < busyUntil[o.Process] {
+			o.Process = unused
+			unused++
+		}
+		call := Event{Process: o.Process, Kind: o.Request.Kind, Partition: o.Request.Partition, Time: o.Call, Line: o.Line}
+		end := call
+		call.Request = o.Request
+		end.Reply, end.Again, end.Partial, end.Accepted = o.Reply, o.Again, o.Partial, o.Outcome == Accepted
+		switch o.Outcome {
+		case Unknown:
+			end.Type = Info
+		case NoEffect:
+			end.Type, end.Time = Fail, o.Return
+		default:
+			end.Type, end.Time = OK, o.Return
+		}
+		busyUntil[o.Process] = end.Time
+		events = append(events, call, end)
+	}
+	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
+	for i := range events {
+		events[i].Time = int64(i + 1)
+	}
+	return events
 }
 
 // pairing joins events as they come.

@@ -12,6 +12,8 @@ type plain struct {
 	b   []byte
 	at  int
 	bad bool // it is not plain
+	// lossy: the event drops something that the line says, such as an explicit sequence 0.
+	lossy bool
 
 	room *room
 	// What the parts of a value are read into. The next line overwrites it.
@@ -27,7 +29,7 @@ func newPlain() *plain { return &plain{room: &room{}, records: []record{}} }
 
 // parse reads a line, if it is plain and right.
 func (p *plain) parse(text []byte) (Event, bool) {
-	p.b, p.at, p.bad = text, 0, false
+	p.b, p.at, p.bad, p.lossy = text, 0, false, false
 	var e Event
 	var typed, named, processed, timed, partitioned, valued bool
 	var err error
@@ -86,11 +88,13 @@ func (p *plain) value(e *Event) {
 		v := p.request()
 		if !p.bad {
 			e.Request, err = v.decode(e.Kind, 0, p.room)
+			p.lossy = p.lossy || err == nil && v.lossy(e.Request)
 		}
 	} else {
 		v := p.reply()
 		if !p.bad {
 			err = v.decode(e, p.room)
+			p.lossy = p.lossy || v.lossy(e)
 		}
 	}
 	p.bad = p.bad || err != nil
@@ -114,6 +118,7 @@ func (p *plain) request() (v request) {
 			v.At = p.position(&seen[3], &p.first)
 		case "timestamp":
 			v.Timestamp = op.Timestamp(p.number(&seen[4]))
+			p.lossy = p.lossy || v.Timestamp == 0
 		case "reset":
 			v.Reset = p.word(&seen[5])
 		case "max":
@@ -131,6 +136,7 @@ func (p *plain) request() (v request) {
 			v.Session = op.Session(p.unsigned(&seen[11], 1<<62))
 		case "sequence":
 			v.Sequence = op.Sequence(p.unsigned(&seen[12], 1<<62))
+			p.lossy = p.lossy || v.Sequence == 0
 		case "incarnation":
 			v.Incarnation = op.Incarnation(p.unsigned(&seen[13], 1<<32-1))
 		case "may_lose":
@@ -163,6 +169,7 @@ func (p *plain) reply() (v reply) {
 			p.records = v.Records
 		case "count":
 			v.Count = uint32(p.unsigned(&seen[5], 1<<32-1))
+			p.lossy = p.lossy || v.Count == 0
 		case "start":
 			v.Start = op.Offset(p.number(&seen[6]))
 		case "end":

@@ -21,6 +21,7 @@ func TestPlainIsStrict(t *testing.T) {
 		[]byte(`{"process":-1,"type":"ok","f":"new-incarnation","value":{"position":"i2:g0:-1","end":1,"agreed":"i1:g0:1"},"time":6}`),
 		[]byte(`{"process":0,"type":"ok","f":"poll","value":{"position":3,"records":["c",{"p":"d","t":4}]},"time":8}`),
 		[]byte(`{"process":0,"type":"ok","f":"purge","value":{"position":"i1:g1:0","accepted":true,"intent":1},"time":4}`),
+		[]byte(`{"process":0,"type":"info","f":"purge","value":{"note":"\"é\"\n"},"time":3}`),
 		[]byte(`{"process":0,"type":"invoke","f":"purge","time":3}`),
 		[]byte(`{"process":0,"type":"info","f":"purge","value":{"note":"no answer","again":true},"time":3}`),
 		[]byte(`{"process":2,"type":"invoke","f":"delete-records","value":{"at":"i1:g0:-1","expected":"i1:g0:7","session":4,"sequence":9},"time":3,"partition":2}`),

@@ -1,5 +1,11 @@
 package history
 
+import (
+	"bytes"
+	"encoding/json"
+	"unicode/utf8"
+)
+
 // The tokens of a plain line. After the first that is not plain, the others mean
 // nothing.
 
@@ -89,7 +95,23 @@ func (p *plain) raw() []byte {
 	return out
 }
 
-func (p *plain) text() string { return p.room.texts.of(p.raw()) }
+// text is any string. The rare one with escapes goes through encoding/json.
+func (p *plain) text() string {
+	if p.bad || p.peek() != '"' {
+		p.bad = true
+		return ""
+	}
+	from := p.at
+	if raw := p.raw(); !p.bad {
+		return p.room.texts.of(raw)
+	}
+	var s string
+	d := json.NewDecoder(bytes.NewReader(p.b[from:]))
+	err := d.Decode(&s)
+	p.at = from + int(d.InputOffset())
+	p.bad = err != nil || !utf8.Valid(p.b[from:p.at])
+	return s
+}
 
 func (p *plain) word(seen *bool) string {
 	p.once(seen)
