@@ -1,218 +1,202 @@
 package foreign
 
 import (
-	"encoding/csv"
-	"errors"
+	"cmp"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
-	"purgelab/model/op"
 )
 
-// The columns of a table besides those of fields. A row is an operation with
-// both its ends.
-var rowColumns = []string{"process", "call", "return", "outcome", "f", "partition"}
+const (
+	separators   = ",;\t|"
+	maxTitleRows = 100
+)
 
-// unknownCell says that nobody knows what a poll got: an empty cell of records says that
-// it got nothing.
-const unknownCell = "?"
+var (
+	requiredColumns = []string{"process", "call", "return", "f"}
+	knownColumns    = slices.Concat(requiredColumns, []string{"outcome", "partition"}, fieldNames)
+	// textColumns hold free text, which may begin with #.
+	textColumns = []string{"payloads", "records", "key", "subject", "note"}
+)
 
-// table reads rows under their header.
+// table finds the header of a table and tells its operations from its other lines.
 type table struct {
-	in      *csv.Reader
-	columns []string
-	ops     []Op
+	*Reader
+	rows      *rowScanner
+	separator byte
+	columns   []string // canonical names
+
+	process, call, end, f int // indexes of the required columns
+	hasRecords            bool
 }
 
-func readCSV(file string, r io.Reader) ([]Op, error) {
-	t := &table{in: csv.NewReader(r)}
-	t.in.Comment = '#'
-	t.in.ReuseRecord, t.in.TrimLeadingSpace = true, true
-	err := t.header()
+func (r *Reader) readTable(in io.Reader) error {
+	t := &table{Reader: r, rows: newRowScanner(in)}
+	err := t.findHeader()
 	for err == nil {
-		err = t.row()
-	}
-	if err != io.EOF {
-		var e *csv.ParseError
-		if errors.As(err, &e) {
-			return nil, &Error{file, e.Line, max(e.Column, 1), e.Err}
+		if err = t.rows.next(); err == nil {
+			err = t.readLine()
 		}
-		return nil, placed(file, err)
 	}
-	return t.ops, nil
+	if err == io.EOF {
+		return nil
+	}
+	return err
 }
 
-func (t *table) header() error {
-	row, err := t.in.Read()
-	if err == io.EOF {
-		return &form.Error{Line: 1, Column: 1, Err: errors.New("want a header with the names of the columns, got nothing")}
+// findHeader skips comments and titles up to the line with the required columns.
+func (t *table) findHeader() error {
+	const want = "want a header with the columns process, call, return and f, separated by commas, semicolons or tabs"
+	var incomplete error // about the first line that is nearly a header
+	for titles := 0; titles <= maxTitleRows; {
+		if err := t.rows.next(); err == io.EOF {
+			break
+		} else if err != nil {
+			return err
+		}
+		line := t.rows.text
+		if strings.Trim(line, separators+` "`) == "" {
+			continue
+		}
+		// A lone # is the name of a column of row numbers.
+		if line[0] == '#' && strings.IndexAny(line, separators) != 1 {
+			continue
+		}
+		for _, t.separator = range []byte(separators) {
+			missing := t.tryHeader()
+			switch {
+			case len(missing) == 0:
+				return t.checkHeader()
+			case len(missing) <= 2:
+				incomplete = cmp.Or(incomplete, t.rows.errorf("want the columns process, call, return and f, got no %s", missing[0]))
+			case t.resemblesOperation():
+				return cmp.Or(incomplete, t.rows.errorf(want+", before the first operation"))
+			}
+		}
+		titles++
+		t.notes.count(titleRows)
 	}
-	if err != nil {
-		return err
+	return cmp.Or(incomplete, (&form.Value{Line: 1, Column: 1}).Errorf(want+", got none"))
+}
+
+// tryHeader takes the current line as the header and returns the columns it lacks.
+func (t *table) tryHeader() (missing []string) {
+	t.columns = nil
+	if t.rows.split(t.separator, false) == nil {
+		for i := range t.rows.cells {
+			t.columns = append(t.columns, canonicalName(t.rows.cells[i].Text))
+		}
 	}
-	t.columns = slices.Clone(row)
+	return slices.DeleteFunc(slices.Clone(requiredColumns), t.hasColumn)
+}
+
+func (t *table) hasColumn(name string) bool { return slices.Contains(t.columns, name) }
+
+func (t *table) checkHeader() error {
 	for i, name := range t.columns {
-		cell := t.cell(i, name)
-		name = strings.TrimSpace(name)
-		t.columns[i] = name
-		if slices.Index(t.columns, name) < i {
+		switch cell := &t.rows.cells[i]; {
+		case name == "": // listed if a row has something in it
+		case !slices.Contains(knownColumns, name):
+			if err := t.ignoreField(cell, knownColumns, t.hasColumn); err != nil {
+				return err
+			}
+		case slices.Index(t.columns, name) < i:
 			return cell.Errorf("want every column once, got %q twice", name)
 		}
-		if _, ok := fields[name]; !ok && !slices.Contains(rowColumns, name) {
-			return cell.Errorf("want one of the columns %v, got %q", slices.Concat(rowColumns, fieldNames(false), fieldNames(true)), name)
-		}
 	}
-	for _, name := range []string{"process", "call", "return", "f"} {
-		if !slices.Contains(t.columns, name) {
-			return (&form.Value{Line: 1, Column: 1}).Errorf("want the columns process, call, return and f, got no %s", name)
-		}
-	}
+	index := func(name string) int { return slices.Index(t.columns, name) }
+	t.process, t.call, t.end, t.f = index("process"), index("call"), index("return"), index("f")
+	t.hasRecords = t.hasColumn("records")
 	return nil
 }
 
-// cell is a cell of the current row as a value with a place.
-func (t *table) cell(i int, text string) *form.Value {
-	line, column := t.in.FieldPos(i)
-	return &form.Value{Kind: form.String, Text: text, Line: line, Column: column}
+// resemblesOperation reports whether the cells include an operation's name and a time.
+func (t *table) resemblesOperation() bool {
+	var named, timed bool
+	for i := range t.rows.cells {
+		text := strings.TrimLeft(t.rows.cells[i].Text, "# ")
+		_, number := parseDecimal(text)
+		_, _, iso := parseISO(text)
+		named, timed = named || isFunction(text), timed || number || iso
+	}
+	return named && timed && len(t.rows.cells) >= len(requiredColumns)
 }
 
-func (t *table) row() error {
-	row, err := t.in.Read()
-	if err != nil {
+func isFunction(text string) bool { return slices.Contains(Functions, strings.ToLower(text)) }
+
+// readLine handles one line below the header.
+func (t *table) readLine() error {
+	if comment, err := t.isComment(); comment || err != nil {
 		return err
 	}
-	o := Op{Return: history.Never}
-	kind := ""
-	first := t.cell(0, "")
-	o.Line, o.Column = first.Line, first.Column
-	end := first
-	unread := !slices.Contains(t.columns, "records")
-	for i, text := range row {
-		if text == "" {
-			continue
-		}
-		cell := t.cell(i, text)
-		if t.columns[i] == "records" && text == unknownCell {
-			unread = true
-			continue
-		}
-		if err := about(t.columns[i], t.set(&o, &kind, cell, t.columns[i])); err != nil {
-			return err
-		}
-		if t.columns[i] == "outcome" || t.columns[i] == "return" {
-			end = cell
-		}
-	}
-	if o.F == Poll {
-		o.unread(unread)
-	}
-	if !slices.Contains(Functions, o.F) {
-		return first.Errorf("f: want one of %v, got %q", Functions, o.F)
-	}
-	if kind == "" {
-		if kind = "ok"; o.Return == history.Never {
-			kind = "info"
-		}
-	}
-	if kind == "ok" && o.Return == history.Never {
-		return end.Errorf("return: want the time at which the answer came, got none")
-	}
-	if err := o.end(kind, o.Return, end); err != nil {
+	if err := t.rows.split(t.separator, true); err != nil {
 		return err
 	}
-	if o.Return < o.Call {
-		return end.Errorf("return: want no less than the call, %d, got %d", o.Call, o.Return)
-	}
-	t.ops = append(t.ops, o)
-	return o.complete(first)
-}
-
-// set takes in one cell.
-func (t *table) set(o *Op, kind *string, cell *form.Value, column string) error {
-	n := *cell
-	n.Kind = form.Number
-	var w *int64
-	switch column {
-	case "process":
-		if err := whole(&n, &w); err != nil {
-			return err
-		}
-		o.Process = int(*w)
-	case "call", "return":
-		if err := whole(&n, &w); err != nil {
-			return err
-		}
-		if *w < 0 || *w == history.Never {
-			return n.Errorf("want a time from 0 to %d, got %d", int64(history.Never)-1, *w)
-		}
-		if column == "call" {
-			o.Call = *w
-		} else {
-			o.Return = *w
-		}
-	case "outcome":
-		*kind = cell.Text
-	case "f":
-		o.F = cell.Text
-	case "partition":
-		var p *uint32
-		if err := optional(&n, &p); err != nil {
-			return err
-		}
-		o.Partition = op.Partition(*p)
-	default:
-		f := fields[column]
-		return f.set(o, typed(cell, column, f.list))
-	}
-	return nil
-}
-
-// unread settles what a poll got whose cell is empty; where that is not known, its position
-// says nothing.
-func (o *Op) unread(unknown bool) {
-	switch a := &o.Answer; {
-	case unknown:
-		a.Position = nil
-	case a.Records == nil:
-		a.Records = []Record{}
-	}
-}
-
-// typed makes of a cell what a field wants to read: parts divided by semicolons, a
-// truth, or a number if it is one. Texts and positions are read from either.
-func typed(cell *form.Value, name string, list bool) *form.Value {
-	v := *cell
+	cells := t.rows.cells
 	switch {
-	case list:
-		v.Kind, v.Text = form.Seq, ""
-		column := cell.Column
-		for _, part := range strings.Split(cell.Text, ";") {
-			if name == "records" {
-				v.Items = append(v.Items, record(part, cell.Line, column))
-			} else {
-				v.Items = append(v.Items, form.Value{Kind: form.String, Text: part, Line: cell.Line, Column: column})
-			}
-			column += len(part) + 1
-		}
-	case v.Text == "true" || v.Text == "false":
-		v.Kind = form.Bool
-	case v.Text != "" && strings.Trim(v.Text, "-0123456789") == "":
-		v.Kind = form.Number
+	case !slices.ContainsFunc(cells, func(c form.Value) bool { return c.Text != "" }):
+		return nil
+	case len(cells) != len(t.columns):
+		return t.wrongWidth()
+	case slices.EqualFunc(cells, t.columns, namesColumn):
+		t.notes.count(repeatedHeaders)
+		return nil
+	case cells[t.process].Text == nemesis && !isFunction(cells[t.f].Text):
+		t.notes.count(nemesisRows)
+		return nil
+	case t.rows.unended:
+		t.notes.count(unendedRows)
 	}
-	return &v
+	return t.operation(cells)
 }
 
-// record is a payload, or position=payload.
-func record(part string, line, column int) form.Value {
-	word := func(s string) form.Value {
-		return form.Value{Kind: form.String, Text: s, Line: line, Column: column}
+func namesColumn(cell form.Value, column string) bool {
+	return len(cell.Text) == len(column) && canonicalName(cell.Text) == column
+}
+
+// isComment tells a comment from a row whose first cell begins with #.
+func (t *table) isComment() (bool, error) {
+	if !strings.HasPrefix(t.rows.text, "#") {
+		return false, nil
 	}
-	at, payload, ok := strings.Cut(part, "=")
-	if !ok {
-		return word(part)
+	_ = t.rows.split(t.separator, false) // a comment may have stray quotes; the cells before them suffice
+	spaced := strings.HasPrefix(t.rows.text, "# ")
+	freeText := slices.Contains(textColumns, t.columns[0]) || !slices.Contains(knownColumns, t.columns[0])
+	switch {
+	case !t.resemblesOperation() && (spaced || len(t.rows.cells) != len(t.columns) || t.rows.cells[t.call].Text == ""):
+		return true, nil
+	case spaced:
+		t.notes.count(commentedRows)
+		return true, nil
+	case freeText:
+		return false, nil
 	}
-	return form.Value{Kind: form.Map, Line: line, Column: column, Items: []form.Value{word("at"), word(at), word("p"), word(payload)}}
+	return false, t.rows.errorf("%s: %q may be a value or start a comment: quote the cell, or put a space after # to skip the row",
+		t.columns[0], t.rows.cells[0].Text)
+}
+
+func (t *table) wrongWidth() error {
+	cells, cause := t.rows.cells, "the row is cut off or is not an operation"
+	if len(cells) > len(t.columns) {
+		cause = fmt.Sprintf("quote cells that contain %q", t.separator)
+	}
+	return cells[0].Errorf("wrong number of fields: want %d as in the header, got %d; %s", len(t.columns), len(cells), cause)
+}
+
+func (r *Reader) finishTable() ([]Op, error) {
+	marks := r.marks.pointers()
+	slices.SortFunc(marks, byTime)
+	r.rank(marks, false) // rows may be in any order, and a process may pipeline requests
+	for _, m := range marks {
+		if e := r.entries.at(m.item); m.kind == history.Invoke {
+			e.Process, e.Call = r.processes.number(m.process), m.instant
+		} else {
+			e.Return = m.instant
+		}
+	}
+	return r.operations(r.entries.pointers())
 }

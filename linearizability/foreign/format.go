@@ -3,9 +3,9 @@ package foreign
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"purgelab/linearizability/foreign/form"
 )
@@ -24,45 +24,58 @@ const (
 // Formats lists them.
 var Formats = []string{string(Auto), string(Purgelab), string(Jepsen), string(CSV)}
 
-// looksFar is how much of a file tells its format: a few operations.
-const looksFar = 8 << 10
+const (
+	byteOrderMark = "\ufeff"
+	headSize      = 64 << 10 // bytes that decide the format
+)
 
-// edn finds the map of an operation, or what may stand around it; jepsenJSON what
-// an operation of Jepsen has and one of ours has not: an index, and a list as its
-// value, or none at all.
 var (
-	edn        = regexp.MustCompile(`^[\s,]*(;|[\[(]?[\s,]*(\{\s*:|#jepsen))`)
-	jepsenJSON = regexp.MustCompile(`^\s*(\[|\{[^{}\n]*"(index"|value"\s*:\s*(\[|null)))`)
+	ednStart  = regexp.MustCompile(`^([\s,\[(]|;.*\n)*(\{\s*:|#jepsen|#_)`)
+	jsonStart = regexp.MustCompile(`^(\{|\[\s*[{\]])`)
 )
 
 // Detect tells the format of a stream, and gives it back from its beginning.
 func Detect(r io.Reader) (Format, *bufio.Reader) {
-	b := bufio.NewReaderSize(r, looksFar)
-	head, _ := b.Peek(looksFar)
-	switch text := bytes.TrimLeft(head, " \t\r\n"); {
-	case edn.Match(head), jepsenJSON.Match(head):
+	b := bufio.NewReaderSize(r, headSize)
+	switch text := head(b); {
+	case ednStart.Match(text):
 		return Jepsen, b
-	case len(text) == 0, text[0] == '{':
+	case len(text) == 0:
 		return Purgelab, b
+	case jsonStart.Match(text):
+		return detectJSON(text), b
 	}
 	return CSV, b
 }
 
-// Read reads a history that is written in a format, which is not Auto; file is
-// the name that errors give. Every error is an *Error. Operations come in the
-// order of their calls, but for a table, in the order of its rows.
-func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
-	switch format {
-	case Purgelab:
-		return readLines(file, r)
-	case CSV:
-		return readCSV(file, r)
-	case Jepsen:
-		head, _ := r.Peek(looksFar)
-		if edn.Match(head) || len(bytes.TrimSpace(head)) == 0 {
-			return readJepsen(file, form.NewEDN(r))
-		}
-		return readJepsen(file, form.NewJSON(r))
+// head is the beginning of a stream without leading white space.
+func head(b *bufio.Reader) []byte {
+	text, _ := b.Peek(headSize)
+	return bytes.TrimLeft(text, " \t\r\n"+byteOrderMark)
+}
+
+// detectJSON looks for the first event that only one of the JSON formats can have.
+func detectJSON(text []byte) Format {
+	guess := Purgelab
+	if text[0] == '[' {
+		guess = Jepsen
 	}
-	return nil, fmt.Errorf("format %q: want one of %v", format, Formats[1:])
+	for in := form.NewJSON(bytes.NewReader(text)); ; {
+		v, err := in.Next()
+		if err != nil {
+			return guess
+		}
+		switch f := where(&v, "f").Text; {
+		case where(&v, "process").Text == nemesis:
+			guess = Jepsen
+		case f == Poll && where(&v, "value").Kind == form.Seq:
+			return Jepsen
+		case slices.Contains(lineFunctions, f):
+			return Purgelab
+		case slices.Contains(jepsenFunctions, f):
+			return Jepsen
+		case v.Get("index") != nil:
+			guess = Jepsen
+		}
+	}
 }

@@ -96,15 +96,3 @@ func nonZero(t *op.Timestamp) *op.Timestamp {
 	}
 	return t
 }
-
-func (a *Ask) needsAt(f string) bool {
-	return f == StoreBookmark || f == DeleteRecords || f == Poll && a.Strategy == op.AtOffset
-}
-
-func (a *Ask) needsKey(f string) bool {
-	switch f {
-	case StoreBookmark, GetBookmark, DeleteBookmark, Settle, Return:
-		return true
-	}
-	return f == Poll && a.Strategy == op.Next
-}

@@ -2,314 +2,234 @@ package foreign
 
 import (
 	"cmp"
-	"io"
+	"maps"
 	"slices"
-	"strconv"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/model/op"
 )
 
-// jepsen reads what Jepsen's kafka workload leaves: operations whose value is a
-// list of micro-operations, [:send k v], which ends as [:send k [offset v]], and
-// [:poll], which ends as [:poll {k [[offset v] ...]}]; k is a partition. Each
-// becomes an operation of its own, within the interval of the whole: what a
-// transaction promises beyond that is not told. What the nemesis does, and
-// operations that ask no log, are passed over.
-type jepsen struct {
-	ops     []Op
-	now     int64 // place in the file: their times are not unique
-	open    map[int]*invoked
-	rewound map[int]bool // the consumer sought to the beginning
-	// next is for each process, while it keeps an assignment, the last record that
-	// it got of each partition.
-	next map[int]map[op.Partition]Position
+// workload turns the operations of Jepsen's kafka workload into Ops: one for each
+// send and for each key of a poll, all with the interval of the whole operation.
+// Consumers are tracked as by the checker in jepsen.tests.kafka.
+type workload struct {
+	*Reader
+	ops       []Op
+	consumers []consumer // by process index
+	failed    map[message]bool
 }
 
-// invoked is an operation that has no end yet.
-type invoked struct {
-	process int
-	f       string
-	call    int64
-	at      form.Value // its event, whose value holds the micro-operations
+// consumer maps keys to where their next poll must begin. It is nil without a manual
+// assignment, because a subscriber can be rebalanced between any two operations.
+type consumer map[int]cursor
+
+// cursor is the zero value if the next poll may begin anywhere.
+type cursor struct {
+	after   *Position
+	atStart bool
 }
 
-func readJepsen(file string, in *form.Reader) ([]Op, error) {
-	j := &jepsen{rewound: map[int]bool{}, open: map[int]*invoked{}, next: map[int]map[op.Partition]Position{}}
-	for {
-		v, err := in.Next()
-		if err == io.EOF {
-			break
-		}
-		if err == nil {
-			j.now++
-			err = j.event(&v)
-		}
-		if err != nil {
-			return nil, placed(file, err)
-		}
-	}
-	var left []*invoked
-	for _, o := range j.open {
-		left = append(left, o)
-	}
-	slices.SortFunc(left, func(a, b *invoked) int { return cmp.Compare(a.call, b.call) })
-	for _, o := range left {
-		if err := j.unknown(o.process, o, history.Unknown); err != nil {
-			return nil, placed(file, err)
-		}
-	}
-	slices.SortStableFunc(j.ops, func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
-	return j.ops, nil
+type message struct {
+	key     int
+	payload op.Payload
 }
 
-// asks are the operations that reach a log; those that move a consumer; and those
-// that mean nothing here.
-var (
-	asks  = []string{"send", "poll", "txn"}
-	moves = []string{"assign", "subscribe", "crash"}
-	other = []string{"debug-topic-partitions", "await-topics"}
-)
-
-func (j *jepsen) event(v *form.Value) error {
-	if v.Kind != form.Map {
-		return v.Errorf("want the map of an operation, got %s", v.Kind)
+func (r *Reader) finishJepsen() ([]Op, error) {
+	w := &workload{Reader: r, consumers: make([]consumer, len(r.processes.all)), failed: map[message]bool{}}
+	marks := r.marks.pointers()
+	if err := w.order(marks); err != nil {
+		return nil, err
 	}
-	process := v.Get("process")
-	if process == nil {
-		return v.Errorf("process: want a number or nemesis, got none")
-	}
-	if process.Kind != form.Number {
-		if _, ok := process.Name(); !ok {
-			return process.Errorf("process: want a number or nemesis, got %s", process)
-		}
-		return nil // of the nemesis
-	}
-	who, err := strconv.Atoi(process.Text)
+	spans, err := r.pair(marks, func(m *mark) string { return w.event(m).f })
 	if err != nil {
-		return process.Errorf("process: want a number, got %s", process)
+		return nil, err
 	}
-	f, _ := where(v, "f").Name()
-	kind, _ := where(v, "type").Name()
-	if !slices.Contains(asks, f) && !slices.Contains(moves, f) && !slices.Contains(other, f) {
-		return where(v, "f").Errorf("f: want one of %v %v %v, got %q", asks, moves, other, f)
-	}
-	o := j.open[who]
-	if kind == "invoke" {
-		if o != nil {
-			return v.Errorf("process %d: want the end of its %s of line %d before it invokes again", who, o.f, o.at.Line)
+	w.findFailedSends(spans)
+	w.ops = make([]Op, 0, len(spans))
+	for _, s := range spans {
+		switch w.event(s.call).f {
+		case "send", "poll", "txn":
+			if err := w.transaction(s); err != nil {
+				return nil, err
+			}
+		case "assign":
+			w.assign(s)
+		case "subscribe":
+			if s.outcome() != history.Fail {
+				w.consumers[s.call.process] = nil
+			}
+		case "crash":
+			w.consumers[s.call.process] = nil
+		default:
+			r.notes.count(adminOperations)
 		}
-		j.open[who] = &invoked{who, f, j.now, *v}
+	}
+	return w.ops, nil
+}
+
+func (w *workload) event(m *mark) *jepsenEvent { return w.jepsen.at(m.item) }
+
+func (s span) outcome() history.Type {
+	if s.end == nil {
+		return history.Info
+	}
+	return s.end.kind
+}
+
+// order sorts the events and gives them instants. Jepsen logs events in real-time
+// order, so indexes or else lines decide, unless files are merged or times go back.
+func (w *workload) order(marks []*mark) error {
+	untimed := slices.IndexFunc(marks, func(m *mark) bool { return !w.event(m).timed })
+	merged := len(w.source.files) > 1
+	if merged && untimed >= 0 {
+		return w.errorAt(marks[untimed].line, marks[untimed].column, "time: want it on every event of merged files, got none")
+	}
+	indexed := !merged && w.sortByIndex(marks)
+	monotonic := slices.IsSortedFunc(marks, func(a, b *mark) int { return a.time.compare(b.time) })
+	if merged || !indexed && untimed < 0 && !monotonic {
+		slices.SortFunc(marks, byTime)
+		w.rank(marks, true)
 		return nil
 	}
-	if o == nil || o.f != f {
-		return v.Errorf("process %d: want an invoke before its %s of %s", who, kind, f)
-	}
-	delete(j.open, who)
-	switch kind {
-	case "ok":
-		if f == "assign" {
-			j.rewound[who] = where(v, "seek-to-beginning?").Text == "true"
-			j.next[who] = map[op.Partition]Position{}
-		} else if slices.Contains(moves, f) {
-			delete(j.next, who) // partitions come and go without a word
+	w.source.clock, w.source.untimed = w.clock, untimed >= 0 || !monotonic
+	for i, m := range marks {
+		m.instant = int64(i + 1)
+		if untimed < 0 {
+			w.source.times = append(w.source.times, m.time)
 		}
-		if !slices.Contains(asks, f) {
-			return nil
-		}
-		return j.answered(who, o, v)
-	case "fail":
-		return j.unknown(who, o, history.NoEffect)
-	case "info":
-		return j.unknown(who, o, history.Unknown)
-	}
-	return where(v, "type").Errorf("type: want one of invoke, ok, fail, info, got %q", kind)
-}
-
-// micro gives the micro-operations of an event: a list of lists, or, as some
-// tests of one operation write it, the one alone.
-func micro(v *form.Value) ([]form.Value, error) {
-	x := v.Get("value")
-	if x == nil || x.Kind != form.Seq {
-		return nil, where(v, "value").Errorf("value: want a list of [:send k v] and [:poll], got %s", where(v, "value").Kind)
-	}
-	if len(x.Items) > 0 && x.Items[0].Kind != form.Seq {
-		return []form.Value{*x}, nil
-	}
-	return x.Items, nil
-}
-
-// unknown takes in the sends of an operation without an answer. What it polled
-// was told to nobody, and where its consumer stands is not known any more.
-func (j *jepsen) unknown(who int, o *invoked, outcome history.Outcome) error {
-	delete(j.rewound, who)
-	if _, assigned := j.next[who]; assigned {
-		j.next[who] = map[op.Partition]Position{}
-	}
-	if !slices.Contains(asks, o.f) {
-		return nil
-	}
-	list, err := micro(&o.at)
-	if err != nil {
-		return err
-	}
-	for i := range list {
-		m := &list[i]
-		if name, _ := first(m); name == "poll" {
-			continue
-		}
-		s, err := j.send(who, o, m)
-		if err != nil {
-			return err
-		}
-		s.Outcome = outcome
-		if s.Answer.Position = nil; outcome == history.NoEffect {
-			s.Return = j.now
-		}
-		j.ops = append(j.ops, s)
 	}
 	return nil
 }
 
-func first(m *form.Value) (string, bool) {
-	if m.Kind != form.Seq || len(m.Items) == 0 {
-		return "", false
+// sortByIndex does so if every event has an index of its own.
+func (w *workload) sortByIndex(marks []*mark) bool {
+	if slices.ContainsFunc(marks, func(m *mark) bool { return w.event(m).index == nil }) {
+		return false
 	}
-	return m.Items[0].Name()
+	byIndex := func(a, b *mark) int { return cmp.Compare(*w.event(a).index, *w.event(b).index) }
+	sorted := slices.SortedFunc(slices.Values(marks), byIndex)
+	for i := 1; i < len(sorted); i++ {
+		if byIndex(sorted[i-1], sorted[i]) == 0 {
+			return false
+		}
+	}
+	copy(marks, sorted)
+	return true
 }
 
-func (j *jepsen) answered(who int, o *invoked, v *form.Value) error {
-	list, err := micro(v)
-	if err != nil {
-		return err
-	}
-	asked, err := micro(&o.at)
-	if err != nil {
-		return err
-	}
-	if len(asked) != len(list) {
-		return where(v, "value").Errorf("value: want %d micro-operations as invoked at line %d, got %d", len(asked), o.at.Line, len(list))
-	}
-	for i := range list {
-		if name, _ := first(&list[i]); name == "poll" {
-			err = j.poll(who, o, &list[i])
-		} else {
-			var s Op
-			if s, err = j.send(who, o, &list[i]); err == nil {
-				s.Outcome, s.Return = history.Answered, j.now
-				j.ops = append(j.ops, s)
+func (w *workload) findFailedSends(spans []span) {
+	for _, s := range spans {
+		for _, step := range w.event(s.call).steps {
+			if step.send && s.outcome() == history.Fail {
+				w.failed[message{step.batches[0].key, step.batches[0].records[0].Payload}] = true
 			}
 		}
-		if err != nil {
-			return err
-		}
 	}
-	return nil
 }
 
-// send reads [:send k v] or [:send k [offset v]].
-func (j *jepsen) send(who int, o *invoked, m *form.Value) (Op, error) {
-	s := Op{Process: who, F: Append, Call: o.call, Return: history.Never, Line: o.at.Line, Column: o.at.Column}
-	if name, _ := first(m); name != "send" || len(m.Items) != 3 {
-		return s, m.Errorf("want [:send k v] or [:poll], got %s", m)
-	}
-	var err error
-	if s.Partition, err = partition(&m.Items[1]); err != nil {
-		return s, err
-	}
-	for i := len(j.ops) - 1; i >= 0 && j.ops[i].Call == s.Call; i-- {
-		s.Follows = s.Follows || j.ops[i].F == Append && j.ops[i].Partition == s.Partition
-	}
-	v := &m.Items[2]
-	if v.Kind == form.Seq {
-		r, err := pair(v)
-		if err != nil {
-			return s, err
-		}
-		s.Answer.Position, s.Ask.Payloads = r.At, []op.Payload{r.Payload}
-		return s, nil
-	}
-	s.Ask.Payloads = []op.Payload{op.Payload(v.String())}
-	return s, nil
-}
-
-// partition reads a key.
-func partition(k *form.Value) (op.Partition, error) {
-	n, err := strconv.ParseUint(k.Text, 10, 32)
-	if err != nil || k.Kind != form.Number && k.Kind != form.String && k.Kind != form.Keyword {
-		return 0, k.Errorf("key: want the number of a partition, got %s", k)
-	}
-	return op.Partition(n), nil
-}
-
-// pair reads [offset value]; the offset may be nil.
-func pair(v *form.Value) (Record, error) {
-	if v.Kind != form.Seq || len(v.Items) != 2 {
-		return Record{}, v.Errorf("want [offset value], got %s", v)
-	}
-	r := Record{Payload: op.Payload(v.Items[1].String())}
-	if v.Items[0].Kind == form.Nil {
-		return r, nil
-	}
-	var n *int64
-	if err := whole(&v.Items[0], &n); err != nil {
-		return r, err
-	}
-	r.At = At(*n)
-	return r, nil
-}
-
-// poll reads [:poll {k [[offset value] ...]}]: a read of every partition that
-// gave something. One that gave nothing tells nothing: a consumer may not have
-// fetched from it yet.
-func (j *jepsen) poll(who int, o *invoked, m *form.Value) error {
-	if len(m.Items) == 1 {
-		return nil
-	}
-	if len(m.Items) != 2 || m.Items[1].Kind != form.Map {
-		return m.Errorf("want [:poll {k [[offset value] ...]}], got %s", m)
-	}
-	keys := m.Items[1].Items
-	for i := 0; i < len(keys); i += 2 {
-		p := Op{
-			Process: who, F: Poll, Call: o.call, Return: j.now, Line: o.at.Line, Column: o.at.Column,
-			Ask: Ask{Strategy: op.AtOffset}, Outcome: history.Answered,
-		}
-		var err error
-		if p.Partition, err = partition(&keys[i]); err != nil {
-			return err
-		}
-		list := &keys[i+1]
-		if list.Kind != form.Seq {
-			return list.Errorf("want [[offset value] ...], got %s", list)
-		}
-		for n := range list.Items {
-			r, err := pair(&list.Items[n])
-			if err != nil {
-				return err
-			}
-			p.Answer.Records = append(p.Answer.Records, r)
-		}
-		if n := uint32(len(list.Items)); n > 0 {
-			p.Ask.Max, p.Ask.At, p.Answer.Position = &n, p.Answer.Records[0].At, p.Answer.Records[0].At
-			j.follow(&p)
-			j.ops = append(j.ops, p)
-		}
-	}
-	return nil
-}
-
-// follow notes from where a consumer that keeps its assignment goes on.
-func (j *jepsen) follow(p *Op) {
-	last := p.Answer.Records[len(p.Answer.Records)-1].At
-	mine, assigned := j.next[p.Process]
-	if !assigned || last == nil {
+// assign keeps the cursors of the keys that stay assigned, unless it rewinds them.
+func (w *workload) assign(s span) {
+	e, old := w.event(s.call), w.consumers[s.call.process]
+	done := s.outcome() == history.OK
+	if s.outcome() == history.Fail || !done && old == nil {
 		return
 	}
-	if before, ok := mine[p.Partition]; ok {
-		p.Before = &before
+	rewinds := e.rewinds || s.end != nil && w.event(s.end).rewinds
+	next := consumer{}
+	for _, key := range e.assigned {
+		if rewinds {
+			next[key] = cursor{atStart: done}
+		} else {
+			next[key] = old[key]
+		}
 	}
-	p.FromStart = p.Before == nil && j.rewound[p.Process]
-	mine[p.Partition] = *last
+	w.consumers[s.call.process] = next
+}
+
+// transaction adds the sends and polls of one operation.
+func (w *workload) transaction(s span) error {
+	invoked, completed := w.event(s.call), &jepsenEvent{}
+	if s.end != nil {
+		completed = w.event(s.end)
+	}
+	committed := s.outcome() == history.OK
+	if committed && len(completed.steps) != len(invoked.steps) {
+		return w.errorAt(s.end.line, s.end.column, "value: want %d micro-operations as invoked at line %d, got %d",
+			len(invoked.steps), w.fileLine(s.call.line), len(completed.steps))
+	}
+	if invoked.f == "txn" {
+		w.notes.count(transactions)
+	}
+	sent, moved := map[int]bool{}, consumer{}
+	for i, step := range invoked.steps {
+		var result microOp
+		if i < len(completed.steps) {
+			result = completed.steps[i]
+		}
+		if committed {
+			step = result
+		}
+		switch {
+		case step.send:
+			b := step.batches[0]
+			w.send(s, b, sent[b.key])
+			sent[b.key] = true
+		case result.send || len(result.batches) == 0:
+			w.notes.count(emptyPolls)
+		default:
+			for _, b := range result.batches {
+				w.poll(s, b, moved)
+			}
+		}
+	}
+	// The consumer of an operation that did not commit must return to where it was.
+	if c := w.consumers[s.call.process]; c != nil && committed {
+		maps.Copy(c, moved)
+	}
+	return nil
+}
+
+func (w *workload) add(s span, f string, key int) *Op {
+	w.ops = append(w.ops, Op{
+		Process: w.processes.number(s.call.process), F: f, Partition: op.Partition(w.partitions.number(key)),
+		Call: s.call.instant, Return: history.Never, Line: s.call.line, Column: s.call.column,
+	})
+	return &w.ops[len(w.ops)-1]
+}
+
+func (w *workload) send(s span, b batch, follows bool) {
+	o := w.add(s, Append, b.key)
+	o.Ask.Payloads, o.Follows = []op.Payload{b.records[0].Payload}, follows
+	switch s.outcome() {
+	case history.OK:
+		o.Outcome, o.Return, o.Answer.Position = history.Answered, s.end.instant, b.records[0].At
+	case history.Fail:
+		o.Outcome, o.Return = history.NoEffect, s.end.instant
+	}
+}
+
+// poll adds what a poll returned of one key; moved has the cursors that earlier polls
+// of the same operation left. Records count even if the operation did not commit,
+// but only a committed read of a failed send is an anomaly.
+func (w *workload) poll(s span, b batch, moved consumer) {
+	from, ok := moved[b.key]
+	if !ok {
+		from = w.consumers[s.call.process][b.key]
+	}
+	moved[b.key] = cursor{after: b.records[len(b.records)-1].At}
+	failed := func(r Record) bool { return w.failed[message{b.key, r.Payload}] }
+	if s.outcome() != history.OK && slices.ContainsFunc(b.records, failed) {
+		w.notes.count(abortedReads)
+		return
+	}
+	contiguous := len(b.records)
+	if slices.Contains(w.event(s.end).rebalanced, b.key) {
+		from, contiguous = cursor{}, 1
+	}
+	for records := range slices.Chunk(b.records, contiguous) {
+		o := w.add(s, Poll, b.key)
+		o.Outcome, o.Return, o.Before, o.FromStart = history.Answered, s.end.instant, from.after, from.atStart
+		o.Ask = Ask{Strategy: op.AtOffset, At: records[0].At, Max: new(uint32(len(records)))}
+		o.Answer = Answer{Position: records[0].At, Records: records}
+	}
 }

@@ -1,250 +1,216 @@
 package foreign
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"io"
+	"math/bits"
 	"slices"
-	"strconv"
-	"strings"
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/model/op"
 )
 
-// lines reads events, one JSON object each: process, type, f, value, time and
-// partition, as docs/history.md has them.
-type lines struct {
-	ops  []Op
-	open map[int]int // process → index in ops
-	time int64
-	any  bool // an event was read
-}
+var (
+	lineFunctions = slices.Concat(Functions, []string{register, newIncarnation})
+	// The first requiredLineFields of lineFields must be present.
+	lineFields = [...]string{"process", "type", "f", "time", "value", "partition"}
+	// valueOnly are fields of a value that no logger adds to an event for its own purposes.
+	valueOnly = []string{"payloads", "records", "position", "code", "strategy", "auto_commit", "accepted", "keep"}
+)
 
-func readLines(file string, r io.Reader) ([]Op, error) {
-	in := form.NewJSON(r)
-	l := &lines{open: map[int]int{}}
-	for {
-		v, err := in.Next()
-		if err == io.EOF {
-			return l.ops, nil
-		}
-		if err == nil {
-			err = l.event(&v)
-		}
-		if err != nil {
-			return nil, placed(file, err)
-		}
-	}
-}
+const requiredLineFields = 4
 
-// placed makes an *Error of one that a form gave.
-func placed(file string, err error) error {
-	var e *form.Error
-	if errors.As(err, &e) {
-		return &Error{file, e.Line, e.Column, e.Err}
-	}
-	return &Error{file, 1, 1, err}
-}
-
-// header is an event without its value.
-type header struct {
-	process   int
-	kind, f   string
-	time      int64
+// completion is an ok, fail or info event that has not been paired yet.
+type completion struct {
+	replyExtras
+	f         string
 	partition op.Partition
-	value     *form.Value // nil: none
-	at        *form.Value // the event itself
+	intent    op.Generation
+	answer    Answer
+	echoed    fieldSet // fields of a request
 }
 
-func readHeader(v *form.Value) (header, error) {
-	h := header{at: v}
+// lineParser reads the events of the purgelab format.
+type lineParser struct {
+	*Reader
+	scratch entry // what a completion is decoded into
+}
+
+func (p *lineParser) event(v *form.Value) error {
 	if v.Kind != form.Map {
-		return h, v.Errorf("want an object, got %s", v.Kind)
+		return v.Errorf("want an object, got %s", v.Kind)
 	}
-	var process, time bool
-	for i := 0; i < len(v.Items); i += 2 {
-		name, _ := v.Items[i].Name()
-		x := &v.Items[i+1]
-		var n *int64
-		var err error
-		switch name {
-		case "process":
-			if err = whole(x, &n); err == nil {
-				h.process, process = int(*n), true
-			}
-		case "time":
-			if err = whole(x, &n); err == nil {
-				h.time, time = *n, true
-			}
-		case "partition":
-			var p *uint32
-			if err = optional(x, &p); err == nil {
-				h.partition = op.Partition(*p)
-			}
-		case "type":
-			err = text(x, &h.kind)
-		case "f":
-			err = text(x, &h.f)
-		case "value":
-			if h.value = x; x.Kind == form.Nil {
-				h.value = nil
-			}
-		default:
-			err = v.Items[i].Errorf("want process, type, f, value, time or partition, got %s", &v.Items[i])
-		}
-		if err != nil {
-			return h, err
-		}
+	if where(v, "process").Text == nemesis && !slices.Contains(lineFunctions, where(v, "f").Text) {
+		p.notes.count(nemesisRows)
+		return nil
 	}
-	switch {
-	case !process:
-		return h, v.Errorf("process: want a number, got none")
-	case !time:
-		return h, v.Errorf("time: want a number, got none")
-	case !slices.Contains(Functions, h.f):
-		return h, where(v, "f").Errorf("f: want one of %v, got %q", Functions, h.f)
-	}
-	return h, nil
-}
-
-// where is the value of a field, or, without one, the map that lacks it.
-func where(v *form.Value, name string) *form.Value {
-	if x := v.Get(name); x != nil {
-		return x
-	}
-	return v
-}
-
-func (l *lines) event(v *form.Value) error {
-	h, err := readHeader(v)
+	var values [len(lineFields)]*form.Value
+	extra, err := p.pick(v, lineFields[:], values[:])
 	if err != nil {
 		return err
 	}
-	if l.any && h.time <= l.time {
-		return where(v, "time").Errorf("time: want more than that of the event before, %d, got %d", l.time, h.time)
+	if i := slices.Index(values[:requiredLineFields], nil); i >= 0 {
+		return v.Errorf("%s: want it on every event, got none", lineFields[i])
 	}
-	l.any, l.time = true, h.time
-	at, busy := l.open[h.process]
-	if h.kind == "invoke" {
-		if busy {
-			return v.Errorf("process %d: want the end of its %s of line %d before it invokes again", h.process, l.ops[at].F, l.ops[at].Line)
-		}
-		l.open[h.process] = len(l.ops)
-		o := Op{Process: h.process, F: h.f, Partition: h.partition, Call: h.time, Return: history.Never, Line: v.Line, Column: v.Column}
-		if err := o.read(h.value, false); err != nil {
+	process, kind, f, time, value, partition := values[0], values[1], values[2], values[3], values[4], values[5]
+	if extra {
+		if err := outsideValue(v, value); err != nil {
 			return err
 		}
-		l.ops = append(l.ops, o)
-		return o.complete(v)
 	}
-	if !busy {
-		return v.Errorf("process %d: want an invoke before its %s of %s", h.process, h.kind, h.f)
-	}
-	o := &l.ops[at]
-	switch {
-	case o.F != h.f:
-		return where(v, "f").Errorf("f: want %s as invoked at line %d, got %s", o.F, o.Line, h.f)
-	case o.Partition != h.partition:
-		return where(v, "partition").Errorf("partition: want %d as invoked at line %d, got %d", o.Partition, o.Line, h.partition)
-	}
-	delete(l.open, h.process)
-	if err := o.read(h.value, true); err != nil {
+	m, err := p.addMark(v, process, kind, time)
+	if err != nil {
 		return err
 	}
-	if a := &o.Answer; a.Records == nil && a.Position != nil && o.F == Poll { // as docs/history.md writes an empty one
-		a.Records = []Record{}
+	function, err := oneOf("f", f, lineFunctions)
+	if err != nil {
+		return err
 	}
-	return o.end(h.kind, h.time, where(v, "type"))
+	var number op.Partition
+	if partition != nil {
+		if err := unsigned(partition, &number); err != nil {
+			return about("partition", err)
+		}
+	} else if value != nil && value.Get("partition") != nil {
+		return value.Errorf("partition: want it beside value, got it inside")
+	}
+	if m.kind == history.Invoke {
+		return p.invocation(m, lineFunctions[function], number, value)
+	}
+	return p.completion(m, lineFunctions[function], number, value)
 }
 
-// read takes in the fields of a value that belong to a beginning or to an end.
-func (o *Op) read(v *form.Value, answer bool) error {
-	if v == nil {
-		return nil
-	}
-	if v.Kind != form.Map {
-		return v.Errorf("value: want an object, got %s", v.Kind)
-	}
-	for i := 0; i < len(v.Items); i += 2 {
-		name, _ := v.Items[i].Name()
-		if name == "timestamp" && !answer {
-			name = "at_time"
-		}
-		f, ok := fields[name]
-		if !ok || f.answer != answer && name != "intent" {
-			return v.Items[i].Errorf("want one of %v, got %q", fieldNames(answer), name)
-		}
-		if err := about(name, f.set(o, &v.Items[i+1])); err != nil {
-			return err
+// outsideValue refuses a field that stands beside the value it belongs in.
+func outsideValue(event, value *form.Value) error {
+	for _, name := range valueOnly {
+		if x := event.Get(name); x != nil && (value == nil || value.Get(name) == nil) {
+			return x.Errorf("%s: want it inside value, got it beside", name)
 		}
 	}
 	return nil
 }
 
-// about puts the name of a field before what is wrong with it.
-func about(name string, err error) error {
-	var e *form.Error
-	if errors.As(err, &e) && !strings.HasPrefix(e.Err.Error(), name) {
-		return &form.Error{Line: e.Line, Column: e.Column, Err: fmt.Errorf("%s: %w", name, e.Err)}
+// addMark records an event of JSON lines or Jepsen; time may be nil.
+func (r *Reader) addMark(event, process, kind, time *form.Value) (m *mark, err error) {
+	m = r.marks.add()
+	m.line, m.column = r.line(event.Line), event.Column
+	if m.process, err = r.process(process); err != nil {
+		return nil, err
+	}
+	if m.kind, err = eventType(kind); err != nil {
+		return nil, err
+	}
+	if time != nil {
+		m.time, err = r.clock.parse(time)
+	}
+	return m, about("time", err)
+}
+
+func (p *lineParser) invocation(m *mark, f string, partition op.Partition, value *form.Value) error {
+	m.item = p.entries.len
+	e := p.entries.add()
+	e.F, e.Partition, e.Line, e.Column = f, partition, m.line, m.column
+	_, err := p.value(e, value, onInvoke)
+	return err
+}
+
+func (p *lineParser) completion(m *mark, f string, partition op.Partition, value *form.Value) error {
+	e := &p.scratch
+	*e = entry{}
+	echoed, err := p.value(e, value, onEnd)
+	e.issued = e.Ask.Session
+	m.item = p.completions.len
+	*p.completions.add() = completion{e.replyExtras, f, partition, e.Ask.Intent, e.Answer, echoed}
+	return err
+}
+
+// value decodes the value of an event, which may be nil, into e. It returns the
+// request fields that a completion repeats.
+func (p *lineParser) value(e *entry, v *form.Value, on side) (echoed fieldSet, err error) {
+	if v == nil {
+		return 0, nil
+	}
+	if v.Kind != form.Map {
+		return 0, v.Errorf("value: want an object, got %s", v.Kind)
+	}
+	for i := 0; i < len(v.Items) && err == nil; i += 2 {
+		key, x := &v.Items[i], &v.Items[i+1]
+		name := canonicalName(key.Text)
+		if name == "timestamp" && on == onInvoke {
+			name = "at_time"
+		}
+		index, known := fieldIndex[name]
+		bit := fieldSet(1) << index
+		switch {
+		case !known:
+			err = p.ignoreField(key, fieldNames, hasField(v))
+		case x.Kind == form.Nil, name == "note":
+		case e.written&bit != 0:
+			err = key.Errorf("want every field once, got %s twice", name)
+		case fields[index].side == on, name == "intent", name == "session":
+			e.written |= bit
+			err = about(key.Text, fields[index].set(p.Reader, e, x))
+		case on == onEnd:
+			echoed |= bit
+			p.notes.ignore(name + " on completions")
+		default:
+			err = key.Errorf("%s: want it on the completion, got it on the invoke", name)
+		}
+	}
+	return echoed, err
+}
+
+func (r *Reader) finishLines(out *Recording) error {
+	marks := r.marks.pointers()
+	slices.SortFunc(marks, byTime)
+	if !useTimesAsInstants(marks) {
+		r.rank(marks, true)
+	}
+	spans, err := r.pair(marks, func(m *mark) string {
+		if m.kind == history.Invoke {
+			return r.entries.at(m.item).F
+		}
+		return r.completions.at(m.item).f
+	})
+	if err != nil {
+		return err
+	}
+	entries := make([]*entry, len(spans))
+	for i, s := range spans {
+		e := r.entries.at(s.call.item)
+		e.Process, e.Call, e.Return = r.processes.number(s.call.process), s.call.instant, history.Never
+		if s.end != nil {
+			if err := r.join(e, s.end); err != nil {
+				return r.errorAt(s.end.line, s.end.column, "%w", err)
+			}
+		}
+		entries[i] = e
+	}
+	r.marks, r.completions = blocks[mark]{}, blocks[completion]{} // free them before the result is built
+	if out.Native, err = r.native(entries); out.Native == nil && err == nil {
+		out.Ops, err = r.operations(entries)
 	}
 	return err
 }
 
-// end settles how the operation came out: kind is ok, fail or info.
-func (o *Op) end(kind string, time int64, at *form.Value) error {
-	switch kind {
-	case "ok":
-		if !history.Judged(o.Answer.Code) {
-			return at.Errorf("code: want an answer that can be judged on an ok, got %s, which belongs to a fail", o.Answer.Code)
-		}
-		o.Outcome, o.Return = max(o.Outcome, history.Answered), time
-	case "fail":
-		o.Outcome, o.Return = history.NoEffect, time
-		if o.Answer.Code != op.OK && history.Judged(o.Answer.Code) {
-			o.Outcome = history.Answered
-		}
-	case "info":
-		o.Outcome, o.Return = history.Unknown, history.Never
-	default:
-		return at.Errorf("type: want one of invoke, ok, fail, info, got %s", strconv.Quote(kind))
+// join adds its completion to an invocation.
+func (r *Reader) join(e *entry, end *mark) error {
+	c := r.completions.at(end.item)
+	switch misplaced := c.echoed &^ e.written; {
+	case c.partition != e.Partition:
+		return fmt.Errorf("partition: want %d as invoked at line %d, got %d", e.Partition, r.fileLine(e.Line), c.partition)
+	case c.intent != 0 && e.Ask.Intent != 0 && c.intent != e.Ask.Intent:
+		return fmt.Errorf("intent: want %d as invoked at line %d, got %d", e.Ask.Intent, r.fileLine(e.Line), c.intent)
+	case misplaced != 0:
+		return fmt.Errorf("%s: want it on the invoke, got it only on the completion", fieldNames[bits.TrailingZeros64(uint64(misplaced))])
 	}
-	return nil
-}
-
-// complete refuses an operation that lacks what it cannot be without.
-func (o *Op) complete(at *form.Value) error {
-	need := func(name string, has bool) error {
-		if has {
-			return nil
-		}
-		return at.Errorf("%s: want it on a %s, got none", name, o.F)
+	e.Answer, e.replyExtras, e.Ask.Intent = c.answer, c.replyExtras, cmp.Or(e.Ask.Intent, c.intent)
+	if a := &e.Answer; e.F == Poll && a.Position != nil && a.Records == nil {
+		a.Records = []Record{}
 	}
-	var errs []error
-	switch o.F {
-	case Append:
-		errs = append(errs, need("payloads", len(o.Ask.Payloads) > 0))
-	case Settle, Return:
-		errs = append(errs, need("key", o.Ask.Key != ""), need("payloads", len(o.Ask.Payloads) > 0))
-	case StoreBookmark:
-		errs = append(errs, need("key", o.Ask.Key != ""), need("at", o.Ask.At != nil))
-	case GetBookmark, DeleteBookmark:
-		errs = append(errs, need("key", o.Ask.Key != ""))
-	case DeleteRecords:
-		errs = append(errs, need("at", o.Ask.At != nil))
-	case Poll:
-		if o.Ask.Strategy == op.AtOffset {
-			errs = append(errs, need("at", o.Ask.At != nil))
-		}
-		if o.Ask.Strategy == op.Next {
-			errs = append(errs, need("key", o.Ask.Key != ""))
-		}
+	if end.returns() {
+		e.Return = end.instant
 	}
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.complete(e, end.kind)
 }

@@ -1,5 +1,5 @@
 // Package foreign reads histories that other systems left: operations as those
-// systems know them, from three formats (docs/foreign.md).
+// systems know them, from three formats (docs/history.md).
 //
 //	purgelab  JSON lines, the events of docs/history.md, with a few fields more
 //	jepsen    what Jepsen's kafka workload leaves, as EDN or JSON
@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/excerpt"
 	"purgelab/model/op"
 )
 
@@ -60,7 +61,7 @@ type Op struct {
 	FromStart bool
 	// Follows marks a send that comes after the previous send of the same Jepsen
 	// operation to the same partition: the nearest earlier append in the list with
-	// the same Process and Partition.
+	// the same Partition.
 	Follows bool
 }
 
@@ -150,25 +151,33 @@ func (p Position) String() string {
 
 // ParsePosition reads what String prints.
 func ParsePosition(s string) (Position, error) {
-	if strings.HasPrefix(s, "i") {
-		p, err := op.ParsePosition(s)
-		return Position{p.Incarnation, p.Generation, noLedger, int64(p.Offset)}, err
-	}
-	p := Position{Ledger: noLedger}
-	rest := s
-	var errs [2]error
-	if ledger, entry, ok := strings.Cut(s, ":"); ok {
-		p.Ledger, errs[0] = strconv.ParseInt(ledger, 10, 64)
-		rest = entry
-		if p.Ledger < 0 {
-			errs[0] = strconv.ErrRange
-		}
-	}
-	p.Offset, errs[1] = strconv.ParseInt(rest, 10, 64)
-	if errs[0] != nil || errs[1] != nil {
-		return Position{}, fmt.Errorf("position %q: want a number, <ledger>:<entry> or i<incarnation>:g<generation>:<offset>", s)
+	p, ok := parsePosition(s)
+	if !ok {
+		return Position{}, fmt.Errorf("position %q: want a number, <ledger>:<entry> or i<incarnation>:g<generation>:<offset>", excerpt.Value(s))
 	}
 	return p, nil
+}
+
+func parsePosition(s string) (Position, bool) {
+	colon := strings.LastIndexByte(s, ':')
+	offset, err := strconv.ParseInt(s[colon+1:], 10, 64)
+	p := Position{Ledger: noLedger, Offset: offset}
+	if err != nil || colon < 0 {
+		return p, err == nil
+	}
+	prefix, tagged := strings.CutPrefix(s[:colon], "i")
+	if !tagged {
+		p.Ledger, err = strconv.ParseInt(prefix, 10, 64)
+		return p, err == nil && p.Ledger >= 0
+	}
+	first, second, _ := strings.Cut(prefix, ":g")
+	incarnation, err := strconv.ParseUint(first, 10, 32)
+	if err != nil {
+		return p, false
+	}
+	generation, err := strconv.ParseUint(second, 10, 32)
+	p.Incarnation, p.Generation = op.Incarnation(incarnation), op.Generation(generation)
+	return p, err == nil
 }
 
 // Error says why a history cannot be read, and where.
@@ -178,5 +187,8 @@ type Error struct {
 	Err          error
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("%s:%d:%d: %v", e.File, e.Line, e.Column, e.Err) }
+func (e *Error) Error() string {
+	return fmt.Sprintf("%s:%d:%d: %s", excerpt.Escape(e.File), e.Line, e.Column, excerpt.Message(fmt.Sprint(e.Err)))
+}
+
 func (e *Error) Unwrap() error { return e.Err }

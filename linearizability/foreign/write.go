@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// event is a line of JSON as readLines takes it.
+// event is a line of JSON as Read takes it.
 type event struct {
 	Process   int            `json:"process"`
 	Type      string         `json:"type"`

@@ -60,3 +60,23 @@ func told(ops []Op) (out []any) {
 func sortByCall(ops []Op) {
 	slices.SortStableFunc(ops, func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
 }
+
+func TestWriteKeepsEveryField(t *testing.T) {
+	ops, err := read(t, CSV, `process,call,return,outcome,f,payloads,session,sequence,follows,strategy,at_time,from_start,intent,expected,accepted,code
+1,1,2,,append,a,0,0,true,,,,,,,
+1,3,4,fail,poll,,7,1,,timestamp,0,true,,,,offset-out-of-range
+1,5,6,,purge,,,,,,,,2,i1:g1:4,true,
+`)
+	require.NoError(t, err)
+	require.Zero(t, *ops[0].Ask.Sequence)
+	require.Zero(t, *ops[1].Ask.Timestamp)
+	require.True(t, ops[0].Follows && ops[1].FromStart)
+	require.Equal(t, history.Answered, ops[1].Outcome)
+	require.Equal(t, history.Accepted, ops[2].Outcome)
+	require.Equal(t, Ask{Intent: 2, Expected: &Position{1, 1, noLedger, 4}}, ops[2].Ask)
+	var b bytes.Buffer
+	require.NoError(t, Write(&b, ops))
+	got, err := read(t, Purgelab, b.String())
+	require.NoError(t, err)
+	require.Equal(t, told(ops), told(got))
+}

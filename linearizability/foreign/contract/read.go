@@ -1,12 +1,9 @@
 package contract
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
-	"io"
-	"slices"
-	"strconv"
+	"strings"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
@@ -16,78 +13,90 @@ import (
 // History is a history that was read from one file or merged from several.
 // Exactly one of Ours and Foreign is set.
 type History struct {
-	Path    string
+	Path    string // of merged files: their paths, joined by " + "
 	Format  foreign.Format
 	Ours    []history.Op
 	Foreign []foreign.Op
 	Notes   []NotJudged // what the reader ignored or skipped
+
+	source foreign.Source
+}
+
+// Read reads a history file; the path "-" is standard input.
+func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
+	return c.ReadMerged([]string{path}, format)
+}
+
+// ReadMerged reads one history from one file per client. The files share a format
+// and a clock; equal process ids in different files are different clients.
+func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
+	var reader foreign.Reader
+	if c.Name == "restart" || c.Name == "continue" {
+		reader.Native = c.readsAsOurs
+	}
+	r, err := reader.ReadFiles(paths, format)
+	if err != nil {
+		return nil, err
+	}
+	h := &History{Path: strings.Join(paths, " + "), Format: r.Format, Ours: r.Native, Foreign: r.Ops, source: r.Source}
+	for _, n := range r.Notes {
+		h.Notes = append(h.Notes, NotJudged{Promise: n.What, Why: n.Why})
+	}
+	return h, nil
+}
+
+// readsAsOurs reports whether a history uses a feature that only replicas have, or
+// has complete answers. Under restart, a purge among plain offsets needs no position.
+func (c *Contract) readsAsOurs(ops []history.Op) bool {
+	var incomplete, unplacedPurge, offsets bool
+	for i := range ops {
+		switch o, kind := &ops[i], ops[i].Request.Kind; {
+		case kind == op.Register || kind == op.NewIncarnation:
+			return true
+		case o.Reply == nil:
+		case o.Reply.Position.Incarnation != 0:
+			return true
+		case !o.Partial:
+			offsets = offsets || history.HasPosition(kind, o.Reply) || history.HasBounds(o.Reply.Code)
+		case kind == op.Purge && c.Name == "restart":
+			unplacedPurge = true
+		default:
+			incomplete = true
+		}
+	}
+	return !incomplete && (offsets || !unplacedPurge)
 }
 
 // Len is the number of its operations.
 func (h *History) Len() int { return len(h.Ours) + len(h.Foreign) }
 
 // Locate maps the Line of an operation to its file and the line in that file.
-func (h *History) Locate(line int) (file string, fileLine int) { return h.Path, line }
-
-// ProcessName is a process as the file names it.
-func (h *History) ProcessName(p int) string { return strconv.Itoa(p) }
-
-// PartitionName is a partition as the file names it.
-func (h *History) PartitionName(p op.Partition) string { return fmt.Sprint(p) }
-
-// TimeText is the time of a call or return as the file has it.
-func (h *History) TimeText(instant int64) string { return fmt.Sprint(instant) }
-
-func (h *History) delayed(by string) (func(instant int64) int64, error) {
-	d, err := strconv.ParseInt(by, 10, 64)
-	return func(instant int64) int64 { return instant + min(d, history.Never-instant) }, err
+func (h *History) Locate(line int) (file string, fileLine int) {
+	file, fileLine = h.source.Locate(line)
+	return cmp.Or(file, h.Path), fileLine
 }
 
+// ProcessName is a process as the file names it, not escaped.
+func (h *History) ProcessName(p int) string { return h.source.ProcessName(p) }
+
+// PartitionName is a partition as the file names it, not escaped.
+func (h *History) PartitionName(p op.Partition) string { return h.source.PartitionName(p) }
+
+// TimeText is the time of a call or return as the file has it.
+func (h *History) TimeText(instant int64) string { return h.source.TimeText(instant) }
+
+// delayed is foreign.Source.Delayed.
+func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
+
+// operations returns Ours or Foreign as foreign operations. A register is left out;
+// a new-incarnation is a *foreign.Error.
 func (h *History) operations() ([]foreign.Op, error) {
 	if h.Ours == nil {
 		return h.Foreign, nil
 	}
-	return foreign.FromNative(h.Path, h.Ours)
-}
-
-// ReadMerged reads one history from one file per client.
-func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
-	if len(paths) != 1 {
-		return nil, errors.ErrUnsupported
+	ops, err := foreign.FromNative(h.Path, h.Ours)
+	if e, ok := errors.AsType[*foreign.Error](err); ok {
+		e.File, e.Line = h.Locate(e.Line)
 	}
-	return c.Read(paths[0], format)
-}
-
-// Read reads a history file; the path "-" is standard input.
-func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
-	name := path
-	if path == "-" {
-		name = "/dev/stdin"
-	}
-	f, err := history.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(f)
-	if err != nil {
-		return nil, err
-	}
-	found, r := foreign.Detect(bytes.NewReader(text))
-	if format == foreign.Auto {
-		format = found
-	}
-	h := &History{Path: path, Format: format}
-	if format == foreign.Purgelab && (c.Name == "restart" || c.Name == "continue") {
-		h.Ours, err = history.ReadOps(path, bytes.NewReader(text))
-		if err == nil && !slices.ContainsFunc(h.Ours, func(o history.Op) bool { return o.Partial }) {
-			return h, nil
-		}
-	}
-	h.Foreign, err = foreign.Read(path, format, r)
-	if err != nil && h.Ours != nil {
-		return h, nil
-	}
-	h.Ours = nil
-	return h, err
+	return ops, err
 }

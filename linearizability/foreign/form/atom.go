@@ -2,6 +2,8 @@ package form
 
 import (
 	"encoding/json"
+	"fmt"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
@@ -9,15 +11,17 @@ import (
 )
 
 // number is a number of EDN, as Clojure prints it: ratios too.
-var number = regexp.MustCompile(`^[+-]?[0-9]+(N|/[0-9]+|(\.[0-9]*)?([eE][+-]?[0-9]+)?M?)$`)
+var number = regexp.MustCompile(`^[+-]?[0-9]+(N|x[0-9a-fA-F]+|/[0-9]+|(\.[0-9]*)?([eE][+-]?[0-9]+)?M?)$`)
 
 // symbol is a name, perhaps with a namespace.
-var symbol = regexp.MustCompile(`^[^0-9:#'\x60~^@\\][^'\x60~^@\\]*$`)
+var symbol = regexp.MustCompile(`^[^0-9:#'\x60~^@\\][^\x60~^@\\]*$`)
 
 // literal reads what JSON has besides strings, arrays and objects.
-func (r *Reader) literal(v Value) (Value, error) {
+func (r *Reader) literal(v *Value) error {
 	v.Text = r.word()
 	switch {
+	case natural(v.Text):
+		v.Kind = Number
 	case v.Text == "null":
 		v.Kind = Nil
 	case v.Text == "true" || v.Text == "false":
@@ -25,9 +29,27 @@ func (r *Reader) literal(v Value) (Value, error) {
 	case v.Text != "" && strings.IndexByte("-0123456789", v.Text[0]) >= 0 && json.Valid([]byte(v.Text)):
 		v.Kind = Number
 	default:
-		return v, v.Errorf("want a JSON value, got %s", r.shown(v.Text))
+		return r.badWord(v, "a JSON value")
 	}
-	return v, nil
+	return nil
+}
+
+// natural recognizes the common number: digits without a leading zero.
+func natural(s string) bool {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return false
+		}
+	}
+	return len(s) == 1 || len(s) > 1 && s[0] != '0'
+}
+
+// badWord blames the end of the stream if that cut the word short.
+func (r *Reader) badWord(v *Value, want string) error {
+	if _, err := r.peek(); err != nil && (r.depth > 1 || err != io.EOF) {
+		return r.torn(err)
+	}
+	return v.Errorf("want %s, got %s", want, r.shown(v.Text))
 }
 
 // shown is a word for a message, or the byte that stands where one was wanted.
@@ -53,7 +75,7 @@ func (r *Reader) atom(v Value) (Value, error) {
 		v.Kind, v.Text = Nil, ""
 	case v.Text == "true" || v.Text == "false":
 		v.Kind = Bool
-	case number.MatchString(v.Text):
+	case natural(v.Text), !keyword && number.MatchString(v.Text):
 		v.Kind = Number
 		v.Text = strings.TrimRight(strings.TrimPrefix(v.Text, "+"), "NM")
 	case keyword && name != "" && !strings.HasPrefix(name, ":"):
@@ -61,7 +83,7 @@ func (r *Reader) atom(v Value) (Value, error) {
 	case symbol.MatchString(v.Text) && !startsNumber(v.Text):
 		v.Kind = Symbol
 	default:
-		return v, v.Errorf("want a number, a keyword or a name, got %s", r.shown(v.Text))
+		return v, r.badWord(&v, "a number, a keyword or a name")
 	}
 	return v, nil
 }
@@ -71,7 +93,7 @@ func startsNumber(s string) bool {
 	return len(s) > 1 && (s[0] == '-' || s[0] == '+') && s[1] >= '0' && s[1] <= '9'
 }
 
-// dispatch reads a set, a tagged value or ##NaN.
+// dispatch reads a value that begins with #.
 func (r *Reader) dispatch(v Value) (Value, error) {
 	r.take()
 	c, err := r.peek()
@@ -79,9 +101,18 @@ func (r *Reader) dispatch(v Value) (Value, error) {
 	case err != nil:
 		return v, r.torn(err)
 	case c == '{':
-		v.Kind = Set
-		v.Items, err = r.items('}')
+		err = r.collection(&v, Set, '}')
 		return v, err
+	case c == '"': // a regular expression, whose escapes are not a string's
+		v.Kind = String
+		v.Text, _, err = r.rawString(&v)
+		return v, err
+	case c == '\'': // a var
+		r.take()
+		return r.atom(v)
+	case c == ':': // the namespace of a map's keys
+		r.word()
+		return r.value()
 	case c == '#':
 		r.take()
 		v.Kind, v.Text = Number, "##"+r.word()
@@ -124,32 +155,51 @@ func (r *Reader) char(v Value) (Value, error) {
 
 // quoted reads a string. JSON's own reader says what its escapes mean; EDN's are
 // among them.
-func (r *Reader) quoted() (string, error) {
-	line, column := r.line, r.column
-	bad := func(format string, args ...any) error {
-		v := Value{Line: line, Column: column}
-		return v.Errorf(format, args...)
+func (r *Reader) quoted(v *Value) error {
+	raw, plain, err := r.rawString(v)
+	v.Kind, v.Text = String, raw
+	if plain || err != nil {
+		return err
 	}
-	var b []byte
-	for escaped := false; ; {
-		c, err := r.peek()
-		if err != nil {
-			return "", bad("want the end of the string that begins here, got none")
+	b := []byte{'"'}
+	for _, c := range []byte(raw) {
+		if c < ' ' && !r.json { // EDN lets a string go over lines
+			b = fmt.Appendf(b, `\u%04x`, c)
+		} else {
+			b = append(b, c)
 		}
-		r.take()
-		if !r.json && c < ' ' { // EDN lets a string go over lines
-			b = append(b, []byte("\\u00"+string("0123456789abcdef"[c>>4])+string("0123456789abcdef"[c&15]))...)
-			continue
-		}
-		b = append(b, c)
-		if c == '"' && !escaped && len(b) > 1 {
-			break
-		}
-		escaped = c == '\\' && !escaped
 	}
 	var text string
-	if err := json.Unmarshal(b, &text); err != nil {
-		return "", bad("%s", err)
+	if err := json.Unmarshal(append(b, '"'), &text); err != nil {
+		return v.Errorf("%s", err)
 	}
-	return text, nil
+	v.Text = text
+	return nil
+}
+
+// rawString reads what stands between the quotes of v. It is plain if it has no
+// escapes or control characters.
+func (r *Reader) rawString(v *Value) (raw string, plain bool, err error) {
+	r.at++
+	raw = r.until(endsPlainText)
+	if r.at < len(r.text) && r.text[r.at] == '"' {
+		r.at++
+		return raw, true, nil
+	}
+	b := []byte(raw)
+	for escaped := false; ; {
+		c, err := r.peek()
+		switch {
+		case err != nil:
+			return "", false, r.torn(err)
+		case r.json && (c == '\n' || c == '\r'):
+			return "", false, r.errorf("it ends before the string of column %d does: the line is cut off", v.Column)
+		}
+		r.take()
+		if c == '"' && !escaped {
+			return string(b), false, nil
+		}
+		b = append(b, c)
+		escaped = c == '\\' && !escaped
+	}
 }

@@ -5,13 +5,16 @@
 //
 // Of EDN it knows what Clojure prints of data: nil, booleans, numbers (with N, M
 // and ratios), strings, characters, keywords, symbols, lists, vectors, maps,
-// sets, tagged values (whose tag is passed over), comments and #_. JSON is read
-// as it is defined, and nothing more is let through.
+// sets, tagged values (whose tag is passed over), comments and #_, and what
+// printed exceptions contain: hexadecimal numbers, regular expressions, vars and
+// namespaced maps. JSON is read strictly. Byte order marks between values are skipped.
 package form
 
 import (
 	"fmt"
 	"strings"
+
+	"purgelab/linearizability/internal/excerpt"
 )
 
 // Kind of a value.
@@ -107,7 +110,15 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%d:%d: %v", e.Line, e.Column, e.Err) }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf is an error about a value.
+// Errorf is an error about a value. Long string and *Value arguments are shortened.
 func (v *Value) Errorf(format string, args ...any) error {
+	for i, arg := range args {
+		switch arg := arg.(type) {
+		case string:
+			args[i] = excerpt.Value(arg)
+		case *Value:
+			args[i] = excerpt.Value(arg.String())
+		}
+	}
 	return &Error{v.Line, v.Column, fmt.Errorf(format, args...)}
 }

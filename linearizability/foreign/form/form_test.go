@@ -35,6 +35,8 @@ func TestEDN(t *testing.T) {
 		{`#inst "2020" \a \newline \u0041 \)`, "\"2020\"\na\n\n\nA\n)\n"},
 		{"12N -3.5e4 1/2 +7 2M ##NaN -", "12\n-3.5e4\n1/2\n7\n2\n##NaN\n-\n"},
 		{"\"two\nlines\"", "\"two\\nlines\"\n"},
+		{`#object[a.B 0x1f] #:a{:b c'} #"\d" #'a/b`, "[a.B 0x1f]\n{:b c'}\n\"\\\\d\"\na/b\n"},
+		{"\ufeff1 [[2] #_[3] #t[4] [5]]", "1\n[[2] [4] [5]]\n"},
 		{"", ""},
 	} {
 		got, err := printed(NewEDN(strings.NewReader(x.text)))
@@ -65,12 +67,12 @@ func TestErrorsNameThePlace(t *testing.T) {
 		{false, "{:a 1\n :b}", "1:1: want a value for every key of the map, got 3 forms"},
 		{false, "{:a 1\n :a 2}", "2:2: want every key once, got :a twice"},
 		{false, "{:a (1]}", `1:7: want a value, got "]"`},
-		{false, "{:a [1", "1:7: it ends before the value does"},
-		{false, "\n \"abc", "2:2: want the end of the string that begins here, got none"},
+		{false, "{:a [1", "1:7: it ends before the value does: the file is cut off"},
+		{false, "\n \"abc", "2:6: it ends before the value does: the file is cut off"},
 		{false, "1x", `1:1: want a number, a keyword or a name, got "1x"`},
 		{false, "-3x", `1:1: want a number, a keyword or a name, got "-3x"`},
 		{false, "::a", `1:1: want a number, a keyword or a name, got "::a"`},
-		{false, "#", "1:2: it ends before the value does"},
+		{false, "#", "1:2: it ends before the value does: the file is cut off"},
 		{false, `\abc`, `1:1: want one character after \, got "abc"`},
 		{false, "[1 2] 3", "1:7: want nothing after the end of the sequence, got more"},
 		{false, deep, "1:102: want values that nest at most 100 deep, got more"},
@@ -94,6 +96,24 @@ func TestErrorsNameThePlace(t *testing.T) {
 		var e *Error
 		require.ErrorAs(t, err, &e)
 	}
+}
+
+// TestWindowBoundary: a form reads the same wherever a refill divides it.
+func TestWindowBoundary(t *testing.T) {
+	const text = "\ufeff" + `{:name "a\"b" #_ 1 :n [12345 "plain"]}`
+	for i := range len(text) + 1 {
+		v, err := NewEDN(strings.NewReader(strings.Repeat(" ", windowSize-i) + text)).Next()
+		require.NoError(t, err)
+		require.Equal(t, `{:name "a\"b" :n [12345 "plain"]}`, v.String())
+		require.Equal(t, windowSize-i+strings.Index(text, "[")+1, v.Get("n").Column)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	_, err := NewEDN(strings.NewReader("{:x [" + strings.Repeat("1 ", MaxValues))).Next()
+	require.ErrorContains(t, err, "limit of 1000000 values")
+	_, err = NewJSON(strings.NewReader(`{"x":"` + strings.Repeat("a", MaxBytes))).Next()
+	require.ErrorContains(t, err, "limit of 64 MiB")
 }
 
 // TestReadError: a stream that fails is no end of the file.

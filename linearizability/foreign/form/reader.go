@@ -1,24 +1,37 @@
 package form
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 )
 
-// maxDepth bounds how deep values nest: histories need five or so.
-const maxDepth = 100
+// Limits on one form, that is, one event of a history.
+const (
+	// MaxBytes limits its text.
+	MaxBytes = 64 << 20
+	// MaxValues limits the number of values in it, at any depth.
+	MaxValues = 1_000_000
+
+	maxDepth = 100
+)
 
 // Reader reads forms from a stream. After an error it must not be used again.
 type Reader struct {
-	in           *bufio.Reader
-	json         bool
-	line, column int // of the next byte
-	depth        int
-	open         bool // the file is one sequence, and Next is inside of it
-	first        bool // Next was not called yet
+	// ReuseItems lets Next overwrite the Items of the form it returned before.
+	ReuseItems bool
+
+	scanner
+	json   bool
+	depth  int
+	values int  // in the current form
+	open   bool // the file is one sequence, and Next is inside of it
+	first  bool // Next was not called yet
+	// levels[d] holds the current form's values of depth d. The items of one
+	// collection are adjacent there, so they need no allocation of their own.
+	levels  [maxDepth + 1][]Value
+	deepest int // highest index of levels in use
 }
 
 // NewEDN reads EDN.
@@ -28,13 +41,21 @@ func NewEDN(r io.Reader) *Reader { return newReader(r, false) }
 func NewJSON(r io.Reader) *Reader { return newReader(r, true) }
 
 func newReader(r io.Reader, json bool) *Reader {
-	return &Reader{in: bufio.NewReaderSize(r, 64<<10), json: json, line: 1, column: 1, first: true}
+	return &Reader{scanner: scanner{in: r, line: 1}, json: json, first: true}
 }
 
 // Next reads one form; at the end the error is io.EOF. If the whole file is one
 // vector, list or array, its elements come one by one, so that a history need
 // not be held as a tree. Every other error is an *Error.
 func (r *Reader) Next() (Value, error) {
+	r.formStart, r.values = r.offset(), 0
+	for d := range r.deepest + 1 {
+		if r.ReuseItems {
+			r.levels[d] = r.levels[d][:0]
+		} else {
+			r.levels[d] = nil
+		}
+	}
 	if r.open {
 		return r.element(false)
 	}
@@ -60,10 +81,10 @@ func (r *Reader) element(first bool) (Value, error) {
 	if c == ']' || c == ')' && !r.json {
 		r.take()
 		r.open = false
-		if _, err := r.skip(); err != io.EOF {
+		if _, err = r.skip(); err == nil {
 			return Value{}, r.errorf("want nothing after the end of the sequence, got more")
 		}
-		return Value{}, io.EOF
+		return Value{}, err
 	}
 	if r.json && !first {
 		if err := r.want(','); err != nil {
@@ -77,7 +98,7 @@ func (r *Reader) element(first bool) (Value, error) {
 }
 
 func (r *Reader) errorf(format string, args ...any) error {
-	return &Error{r.line, r.column, fmt.Errorf(format, args...)}
+	return &Error{r.line, r.column(), fmt.Errorf(format, args...)}
 }
 
 // torn is the error where more was wanted and the stream had none.
@@ -87,32 +108,16 @@ func (r *Reader) torn(err error) error {
 	case errors.As(err, &e):
 		return err
 	case errors.Is(err, io.EOF):
-		return r.errorf("it ends before the value does")
+		return r.errorf("it ends before the value does: the file is cut off")
 	}
 	return r.errorf("%w", err)
 }
 
-// peek is the next byte.
-func (r *Reader) peek() (byte, error) {
-	b, err := r.in.Peek(1)
-	if len(b) == 0 {
-		return 0, err
-	}
-	return b[0], nil
-}
-
-// take consumes a byte that was peeked.
-func (r *Reader) take() {
-	c, err := r.in.ReadByte()
-	if err != nil {
-		return
-	}
-	if r.column++; c == '\n' {
-		r.line, r.column = r.line+1, 1
-	}
-}
-
 func (r *Reader) want(c byte) error {
+	if r.at < len(r.text) && r.text[r.at] == c {
+		r.at++
+		return nil
+	}
 	got, err := r.skip()
 	if err != nil {
 		return r.torn(err)
@@ -127,6 +132,9 @@ func (r *Reader) want(c byte) error {
 // skip passes over what stands between values and tells the next byte; at the
 // end the error is io.EOF.
 func (r *Reader) skip() (byte, error) {
+	if r.at < len(r.text) && !maySkip[r.text[r.at]] {
+		return r.text[r.at], nil
+	}
 	for {
 		c, err := r.peek()
 		if err == io.EOF {
@@ -145,13 +153,8 @@ func (r *Reader) skip() (byte, error) {
 					break
 				}
 			}
-		case !r.json && c == '#':
-			b, _ := r.in.Peek(2)
-			if len(b) < 2 || b[1] != '_' {
-				return c, nil
-			}
-			r.take()
-			r.take()
+		case c == byteOrderMark[0] && r.accept(byteOrderMark):
+		case !r.json && c == '#' && r.accept("#_"):
 			if err := r.leaveOut(); err != nil {
 				return 0, err
 			}
@@ -174,44 +177,45 @@ func (r *Reader) leaveOut() error {
 	return err
 }
 
-// value reads the value whose first byte is next.
-func (r *Reader) value() (Value, error) {
-	if r.depth++; r.depth > maxDepth {
-		return Value{}, r.errorf("want values that nest at most %d deep, got more", maxDepth)
-	}
-	defer func() { r.depth-- }()
-	c, err := r.peek()
+// value reads the next value.
+func (r *Reader) value() (v Value, err error) {
+	err = r.read(&v)
+	return v, err
+}
+
+// read reads the next value into v, which is zero.
+func (r *Reader) read(v *Value) error {
+	c, err := r.skip()
 	if err != nil {
-		return Value{}, r.torn(err)
+		return r.torn(err)
 	}
-	v := Value{Line: r.line, Column: r.column}
+	if r.depth++; r.depth > maxDepth {
+		return r.errorf("want values that nest at most %d deep, got more", maxDepth)
+	}
+	if r.values++; r.values > MaxValues {
+		return r.errorf("one event has more than the limit of %d values", MaxValues)
+	}
+	v.Line, v.Column = r.line, r.column()
 	switch {
 	case c == '"':
-		v.Kind = String
-		v.Text, err = r.quoted()
+		err = r.quoted(v)
 	case c == '[', c == '(' && !r.json:
-		v.Kind = Seq
-		v.Items, err = r.items(closing(c))
+		err = r.collection(v, Seq, closing(c))
 	case c == '{':
-		v.Kind = Map
-		if r.json {
-			v.Items, err = r.object()
-		} else if v.Items, err = r.items('}'); err == nil && len(v.Items)%2 != 0 {
-			err = v.Errorf("want a value for every key of the map, got %d forms", len(v.Items))
-		}
-		if err == nil {
-			err = v.distinct()
+		if err = r.collection(v, Map, '}'); err == nil {
+			err = v.checkMap()
 		}
 	case r.json:
-		return r.literal(v)
+		err = r.literal(v)
 	case c == '#':
-		return r.dispatch(v)
+		*v, err = r.dispatch(*v)
 	case c == '\\':
-		return r.char(v)
+		*v, err = r.char(*v)
 	default:
-		return r.atom(v)
+		*v, err = r.atom(*v)
 	}
-	return v, err
+	r.depth--
+	return err
 }
 
 func closing(c byte) byte {
@@ -221,106 +225,96 @@ func closing(c byte) byte {
 	return ']'
 }
 
-// items reads up to the closing byte. In JSON commas stand between them.
-func (r *Reader) items(end byte) ([]Value, error) {
+// collection reads the items of v, from its opening byte to its closing one.
+func (r *Reader) collection(v *Value, kind Kind, end byte) error {
 	r.take()
-	var out []Value
+	r.deepest = max(r.deepest, r.depth)
+	level := &r.levels[r.depth]
+	from := len(*level)
 	for {
 		c, err := r.skip()
 		if err != nil {
-			return nil, r.torn(err)
+			return r.torn(err)
 		}
 		if c == end {
-			if r.take(); len(out) == 0 {
-				return []Value{}, nil
-			}
-			return out, nil
-		}
-		if r.json && len(out) > 0 {
-			if err := r.want(','); err != nil {
-				return nil, err
-			}
-			if _, err := r.skip(); err != nil {
-				return nil, r.torn(err)
-			}
-		}
-		v, err := r.value()
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, v)
-	}
-}
-
-// object reads the fields of a JSON object.
-func (r *Reader) object() ([]Value, error) {
-	r.take()
-	var out []Value
-	for {
-		c, err := r.skip()
-		if err != nil {
-			return nil, r.torn(err)
-		}
-		if c == '}' {
 			r.take()
-			return out, nil
+			v.Kind, v.Items = kind, slices.Clip((*level)[from:])
+			return nil
 		}
-		if len(out) > 0 {
+		if r.json && len(*level) > from {
 			if err := r.want(','); err != nil {
-				return nil, err
-			}
-			if c, err = r.skip(); err != nil {
-				return nil, r.torn(err)
+				return err
 			}
 		}
-		if c != '"' {
-			return nil, r.errorf("want the name of a field in quotes, got %q", c)
+		if r.json && kind == Map {
+			if err := r.fieldName(push(level)); err != nil {
+				return err
+			}
 		}
-		key, err := r.value()
-		if err != nil {
-			return nil, err
+		if err := r.read(push(level)); err != nil {
+			return err
 		}
-		if err := r.want(':'); err != nil {
-			return nil, err
-		}
-		if _, err := r.skip(); err != nil {
-			return nil, r.torn(err)
-		}
-		v, err := r.value()
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, key, v)
 	}
 }
 
-// distinct refuses a map that names a key twice.
-func (v *Value) distinct() error {
+func push(list *[]Value) *Value {
+	*list = append(*list, Value{})
+	return &(*list)[len(*list)-1]
+}
+
+// fieldName reads the name of a JSON field and its colon.
+func (r *Reader) fieldName(v *Value) error {
+	c, err := r.skip()
+	if err != nil {
+		return r.torn(err)
+	}
+	if c != '"' {
+		return r.errorf("want the name of a field in quotes, got %q", c)
+	}
+	v.Line, v.Column = r.line, r.column()
+	if err := r.quoted(v); err != nil {
+		return err
+	}
+	return r.want(':')
+}
+
+// smallMap is the number of items up to which comparing keys beats hashing them.
+const smallMap = 32
+
+// checkMap refuses a map that lacks a value or names a key twice.
+func (v *Value) checkMap() error {
+	if len(v.Items)%2 != 0 {
+		return v.Errorf("want a value for every key of the map, got %d forms", len(v.Items))
+	}
 	type name struct {
 		kind Kind
 		text string
 	}
-	seen := make(map[name]bool, len(v.Items)/2)
+	var seen map[name]bool
+	if len(v.Items) > smallMap {
+		seen = map[name]bool{}
+	}
 	for i := 0; i < len(v.Items); i += 2 {
-		k := &v.Items[i]
-		n := name{k.Kind, k.Text}
-		if seen[n] && len(k.Items) == 0 {
+		k, twice := &v.Items[i], false
+		if seen != nil {
+			twice = seen[name{k.Kind, k.Text}]
+			seen[name{k.Kind, k.Text}] = true
+		} else {
+			for j := 0; j < i && !twice; j += 2 {
+				twice = v.Items[j].Text == k.Text && v.Items[j].Kind == k.Kind
+			}
+		}
+		if twice && len(k.Items) == 0 {
 			return k.Errorf("want every key once, got %s twice", k)
 		}
-		seen[n] = true
 	}
 	return nil
 }
 
 // word reads up to what cannot be part of a name or a number.
 func (r *Reader) word() string {
-	var b strings.Builder
-	for {
-		c, err := r.peek()
-		if err != nil || strings.IndexByte(" \t\n\r\f,;\"()[]{}", c) >= 0 || r.json && c == ':' {
-			return b.String()
-		}
-		b.WriteByte(c)
-		r.take()
+	if r.json {
+		return r.until(endsJSONWord)
 	}
+	return r.until(endsWord)
 }

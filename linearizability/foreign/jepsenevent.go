@@ -1,0 +1,194 @@
+package foreign
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+)
+
+var (
+	jepsenFunctions = []string{"send", "poll", "txn", "assign", "subscribe", "crash", "debug-topic-partitions", "await-topics"}
+	// The first requiredJepsenFields of jepsenFields must be present.
+	jepsenFields = [...]string{"process", "type", "f", "time", "value", "index", "seek_to_beginning", "rebalance_log"}
+)
+
+const requiredJepsenFields = 3
+
+// jepsenEvent is an event of Jepsen's kafka workload. Keys are indexes in Reader.partitions.
+type jepsenEvent struct {
+	f          string
+	index      *int64
+	timed      bool
+	steps      []microOp // of send, poll and txn
+	rebalanced []int     // keys that were reassigned during the operation
+	assigned   []int     // keys of an assign
+	rewinds    bool      // the assign seeks to the beginning
+}
+
+// microOp is a send, which has one batch of one record, or a poll.
+type microOp struct {
+	send    bool
+	batches []batch
+}
+
+// batch is at least one record of a key.
+type batch struct {
+	key     int
+	records []Record
+}
+
+// isNemesis also recognizes a nemesis of another name: it logs only info events,
+// of functions that clients do not have.
+func isNemesis(event *form.Value) bool {
+	name, named := where(event, "process").Name()
+	return name == nemesis ||
+		named && where(event, "type").Text == "info" && !slices.Contains(jepsenFunctions, where(event, "f").Text)
+}
+
+func (r *Reader) jepsenEvent(v *form.Value) error {
+	if v.Kind != form.Map {
+		return v.Errorf("want the map of an operation, got %s", v.Kind)
+	}
+	if isNemesis(v) {
+		r.notes.count(nemesisRows)
+		return nil
+	}
+	var values [len(jepsenFields)]*form.Value
+	if _, err := r.pick(v, jepsenFields[:], values[:]); err != nil {
+		return err
+	}
+	if i := slices.Index(values[:requiredJepsenFields], nil); i >= 0 {
+		return v.Errorf("%s: want it on every event, got none", jepsenFields[i])
+	}
+	process, kind, f, time := values[0], values[1], values[2], values[3]
+	value, index, seek, rebalances := values[4], values[5], values[6], values[7]
+	m, err := r.addMark(v, process, kind, time)
+	if err != nil {
+		return err
+	}
+	function, err := oneOf("f", f, jepsenFunctions)
+	if err != nil {
+		return err
+	}
+	m.item = r.jepsen.len
+	e := r.jepsen.add()
+	e.f, e.timed, e.rebalanced = jepsenFunctions[function], time != nil, r.rebalancedKeys(rebalances)
+	if index != nil {
+		if err := signed(index, &e.index); err != nil {
+			return about("index", err)
+		}
+	}
+	switch e.f {
+	case "assign":
+		e.assigned = r.keys(value)
+		if seek != nil {
+			return about("seek-to-beginning?", truth(seek, &e.rewinds))
+		}
+	case "send", "poll", "txn":
+		if value != nil && value.Kind == form.Seq {
+			return r.microOps(value, &e.steps)
+		}
+		if m.kind == history.Invoke || m.kind == history.OK {
+			return where(v, "value").Errorf("value: want a list of [:send k v] and [:poll]")
+		}
+	}
+	return nil
+}
+
+// key registers a key. 5 and "5" are the same one, because JSON quotes the keys of maps.
+func (r *Reader) key(v *form.Value) int {
+	name, ok := v.Name()
+	if !ok {
+		name = v.String()
+	}
+	return r.partitions.index(name, 0, math.MaxUint32)
+}
+
+// keys reads a collection of keys, which may be nil.
+func (r *Reader) keys(v *form.Value) (keys []int) {
+	for i := range orZero(v).Items {
+		keys = append(keys, r.key(&v.Items[i]))
+	}
+	return keys
+}
+
+// rebalancedKeys reads [{:keys [k ...]} ...], which may be nil.
+func (r *Reader) rebalancedKeys(log *form.Value) (keys []int) {
+	for i := range orZero(log).Items {
+		keys = append(keys, r.keys(log.Items[i].Get("keys"))...)
+	}
+	return keys
+}
+
+// microOps reads a list of micro-operations, or a single one without the list.
+func (r *Reader) microOps(v *form.Value, to *[]microOp) error {
+	if len(v.Items) > 0 && v.Items[0].Kind != form.Seq {
+		*to = make([]microOp, 1)
+		return r.microOp(v, &(*to)[0])
+	}
+	return list(v, to, r.microOp)
+}
+
+func (r *Reader) microOp(v *form.Value, to *microOp) (err error) {
+	switch items := v.Items; {
+	case len(items) > 0 && items[0].Text == "poll":
+		return r.polled(v, to)
+	case len(items) == 3 && items[0].Text == "send" && items[1].Kind != form.Nil:
+		var sent Record
+		if items[2].Kind == form.Seq {
+			err = offsetAndValue(&items[2], &sent)
+		} else {
+			sent.Payload = printed(&items[2])
+		}
+		*to = microOp{send: true, batches: []batch{{r.key(&items[1]), []Record{sent}}}}
+		return err
+	}
+	return v.Errorf("want [:send k v] or [:poll], got %s", v)
+}
+
+// polled reads [:poll] or [:poll {k [[offset value] ...]}].
+func (r *Reader) polled(v *form.Value, to *microOp) error {
+	if len(v.Items) == 1 {
+		return nil
+	}
+	byKey := &v.Items[1]
+	if len(v.Items) != 2 || byKey.Kind != form.Map && byKey.Kind != form.Nil {
+		return v.Errorf("want [:poll {k [[offset value] ...]}], got %s", v)
+	}
+	for i := 0; i < len(byKey.Items); i += 2 {
+		b, pairs := batch{key: r.key(&byKey.Items[i])}, &byKey.Items[i+1]
+		if pairs.Kind != form.Seq {
+			return pairs.Errorf("want [[offset value] ...], got %s", pairs)
+		}
+		if err := list(pairs, &b.records, offsetAndValue); err != nil {
+			return err
+		}
+		if len(b.records) > 0 {
+			to.batches = append(to.batches, b)
+		}
+	}
+	return nil
+}
+
+// offsetAndValue reads [offset value]; the offset may be nil.
+func offsetAndValue(v *form.Value, to *Record) error {
+	if v.Kind != form.Seq || len(v.Items) != 2 {
+		return v.Errorf("want [offset value], got %s", v)
+	}
+	to.Payload = printed(&v.Items[1])
+	if v.Items[0].Kind == form.Nil {
+		return nil
+	}
+	var offset *int64
+	if err := signed(&v.Items[0], &offset); err != nil {
+		return err
+	}
+	to.At = At(*offset)
+	return nil
+}
+
+func printed(v *form.Value) op.Payload { return op.Payload(strings.Clone(v.String())) }

@@ -1,0 +1,87 @@
+package foreign
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"purgelab/linearizability/foreign/form"
+)
+
+// names numbers processes or partitions. While files are read, each name has an
+// index; numbers are assigned at the end, when it is known which ones are taken.
+type names struct {
+	all     []numberedName
+	scope   string
+	indexes map[string]int // within the scope
+}
+
+type numberedName struct {
+	scope, text string
+	number      int
+	numeric     bool // text is number
+}
+
+// newScope makes the names that follow distinct from equal names before.
+func (n *names) newScope(scope string) { n.scope, n.indexes = scope, nil }
+
+// index registers a name. One that is a number from lowest to highest asks for that number.
+func (n *names) index(text string, lowest, highest int64) int {
+	if i, ok := n.indexes[text]; ok {
+		return i
+	}
+	if n.indexes == nil {
+		n.indexes = map[string]int{}
+	}
+	text = strings.Clone(text)
+	number, err := strconv.ParseInt(integral(text), 10, 64)
+	i := len(n.all)
+	if canonical := strconv.FormatInt(number, 10); err == nil && canonical != text {
+		i = n.index(canonical, lowest, highest)
+	} else {
+		n.all = append(n.all, numberedName{n.scope, text, int(number), err == nil && lowest <= number && number <= highest})
+	}
+	n.indexes[text] = i
+	return i
+}
+
+// assign gives every name its own number if that is free, and else the lowest free
+// one. It returns the names by number, with their scopes if qualified.
+func (n *names) assign(qualified bool) map[int]string {
+	byNumber := map[int]string{}
+	take := func(x *numberedName) bool {
+		if _, taken := byNumber[x.number]; taken {
+			return false
+		}
+		byNumber[x.number] = x.text
+		if qualified {
+			byNumber[x.number] += " of " + x.scope
+		}
+		return true
+	}
+	var rest []*numberedName
+	for i := range n.all {
+		if x := &n.all[i]; !x.numeric || !take(x) {
+			rest = append(rest, x)
+		}
+	}
+	free := 0
+	for _, x := range rest {
+		x.number = free
+		for !take(x) {
+			x.number++
+		}
+		free = x.number + 1
+	}
+	return byNumber
+}
+
+func (n *names) number(index int) int { return n.all[index].number }
+
+// process returns the index of the process that v names.
+func (r *Reader) process(v *form.Value) (int, error) {
+	if _, named := v.Name(); !named && v.Kind != form.Number || v.Text == "" {
+		return 0, v.Errorf("process: want a number or a name, got %s", v)
+	}
+	return r.processes.index(v.Text, math.MinInt, math.MaxInt), nil
+}

@@ -1,0 +1,71 @@
+package foreign
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/internal/excerpt"
+)
+
+// Note names a part of the input that did not become an operation, and says why.
+type Note struct{ What, Why string }
+
+// Notes with a count; Why is a format for it.
+var (
+	emptyFiles      = Note{"empty files", "%d skipped"}
+	titleRows       = Note{"title rows", "%d skipped above the header"}
+	repeatedHeaders = Note{"repeated headers", "%d skipped"}
+	commentedRows   = Note{"commented-out rows", "%d skipped"}
+	unendedRows     = Note{"last rows without a newline", "%d taken as complete; a cut-off last cell cannot be detected"}
+	nemesisRows     = Note{"nemesis rows", "%d skipped"}
+	registrations   = Note{"register operations", "%d skipped"}
+	unusedAnswers   = Note{"answers of info and fail operations", "%d ignored"}
+	unorderedCalls  = Note{"order within a process", "a call at the time of its process's previous return overlaps that operation (%d of them)"}
+	transactions    = Note{"transactions", "transactions are not checked, only their sends and polls (%d in this history)"}
+	adminOperations = Note{"administrative operations", "%d skipped"}
+	emptyPolls      = Note{"polls without records", "%d skipped: the consumer may not have fetched yet"}
+	abortedReads    = Note{"uncommitted polls of failed sends", "%d skipped"}
+)
+
+// maxListed limits how many ignored fields are named.
+const maxListed = 20
+
+type notes struct {
+	ignored []string // at most maxListed+1
+	order   []Note
+	counts  map[Note]int
+}
+
+func (n *notes) count(kind Note) {
+	if n.counts == nil {
+		n.counts = map[Note]int{}
+	}
+	if n.counts[kind]++; n.counts[kind] == 1 {
+		n.order = append(n.order, kind)
+	}
+}
+
+func (n *notes) ignore(field string) {
+	if len(n.ignored) <= maxListed && !slices.Contains(n.ignored, field) {
+		n.ignored = append(n.ignored, field)
+	}
+}
+
+func (n *notes) list() []Note {
+	var out []Note
+	var fields []string
+	for i, name := range n.ignored {
+		if i == maxListed {
+			name = "and more"
+		}
+		fields = append(fields, excerpt.Escape(excerpt.Value(name)))
+	}
+	if fields != nil {
+		out = append(out, Note{"ignored fields", strings.Join(fields, ", ")})
+	}
+	for _, kind := range n.order {
+		out = append(out, Note{kind.What, fmt.Sprintf(kind.Why, n.counts[kind])})
+	}
+	return out
+}

@@ -1,0 +1,145 @@
+package foreign
+
+import (
+	"cmp"
+	"slices"
+
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/excerpt"
+)
+
+// mark is what ordering and pairing need to know of an event, in any format.
+type mark struct {
+	time         stamp
+	instant      int64 // set by rank
+	process      int   // index in Reader.processes
+	item         int   // index of the rest of the event, in its format's list
+	line, column int
+	kind         history.Type
+}
+
+func (m *mark) returns() bool { return m.kind == history.OK || m.kind == history.Fail }
+
+// byTime orders events by time, and those of equal time as they were written.
+func byTime(a, b *mark) int {
+	if c := a.time.compare(b.time); c != 0 {
+		return c
+	}
+	return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.column, b.column))
+}
+
+// noProcess is not the index of any process.
+const noProcess = -1
+
+// rank gives events, which are sorted byTime, the instants 1, 2, ...
+//
+// Among events of equal time calls come first, so their operations overlap. With
+// processOrder, one process keeps its own order: its events go after the others'
+// calls and before the others' returns, which orders nothing across processes.
+// Two processes cannot both keep theirs: for intervals, a < b and c < d imply
+// a < d or c < b, and the file says neither.
+func (r *Reader) rank(marks []*mark, processOrder bool) {
+	times := make([]stamp, 0, len(marks))
+	for len(marks) > 0 {
+		n := 1
+		for n < len(marks) && marks[n].time.compare(marks[0].time) == 0 {
+			n++
+		}
+		tied, ordered := marks[:n], noProcess
+		if processOrder && n > 1 {
+			ordered = r.firstToCallAgain(tied)
+		}
+		number := func(selected func(*mark) bool) {
+			for _, m := range tied {
+				if selected(m) {
+					times = append(times, m.time)
+					m.instant = int64(len(times))
+				}
+			}
+		}
+		number(func(m *mark) bool { return m.process != ordered && m.kind == history.Invoke })
+		number(func(m *mark) bool { return m.process == ordered })
+		number(func(m *mark) bool { return m.process != ordered && m.kind != history.Invoke })
+		marks = marks[n:]
+	}
+	r.source.times, r.source.clock = times, r.clock
+}
+
+// firstToCallAgain finds the first process that returns and then calls among events
+// of equal time, and counts the calls of other processes that do.
+func (r *Reader) firstToCallAgain(tied []*mark) int {
+	first, returned := noProcess, map[int]bool{}
+	for _, m := range tied {
+		if m.returns() {
+			returned[m.process] = true
+		}
+		if m.kind != history.Invoke || !returned[m.process] {
+			continue
+		}
+		if first == noProcess {
+			first = m.process
+		} else if m.process != first {
+			r.notes.count(unorderedCalls)
+		}
+	}
+	return first
+}
+
+// useTimesAsInstants does so if the sorted times are distinct positive integers,
+// so that a file has the same instants here as in package history.
+func useTimesAsInstants(marks []*mark) bool {
+	var last int64
+	for _, m := range marks {
+		if m.time.text != 0 || m.time.whole <= last || m.time.whole == history.Never {
+			return false
+		}
+		m.instant, last = m.time.whole, m.time.whole
+	}
+	return true
+}
+
+// span is an invocation with its completion, or nil if it has none.
+type span struct{ call, end *mark }
+
+// pair joins sorted events and returns them in the order of the calls' instants;
+// function gives the f of an event.
+func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error) {
+	spans := make([]span, 0, len(marks)/2)
+	open := make([]int, len(r.processes.all)) // 1 + index in spans; 0: idle
+	for i, m := range marks {
+		at := open[m.process]
+		switch {
+		case at == 0 && m.kind == history.Invoke:
+			spans = append(spans, span{call: m})
+			open[m.process] = len(spans)
+			continue
+		case at == 0:
+			return nil, r.notInvoked(m, marks[i+1:], function(m))
+		}
+		call := spans[at-1].call
+		if m.kind == history.Invoke {
+			return nil, r.errorAt(m.line, m.column, "process %s: want the end of its %s of line %d before it invokes again",
+				r.processOf(m), function(call), r.fileLine(call.line))
+		}
+		if function(call) != function(m) {
+			return nil, r.errorAt(m.line, m.column, "f: want %s as invoked at line %d, got %s",
+				function(call), r.fileLine(call.line), function(m))
+		}
+		spans[at-1].end, open[m.process] = m, 0
+	}
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.call.instant, b.call.instant) })
+	return spans, nil
+}
+
+// notInvoked explains a completion that has no invocation before it in time.
+func (r *Reader) notInvoked(end *mark, later []*mark, f string) error {
+	for _, m := range later {
+		if m.process == end.process && m.kind == history.Invoke && m.line < end.line && m.time.compare(end.time) > 0 {
+			return r.errorAt(end.line, end.column, "time: want no less than that of the invoke at line %d, %s, got %s",
+				r.fileLine(m.line), r.clock.text(m.time), r.clock.text(end.time))
+		}
+	}
+	return r.errorAt(end.line, end.column, "process %s: want an invoke before its %s of %s", r.processOf(end), end.kind, f)
+}
+
+func (r *Reader) processOf(m *mark) string { return excerpt.Value(r.processes.all[m.process].text) }

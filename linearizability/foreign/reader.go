@@ -1,0 +1,152 @@
+package foreign
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+
+	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/history"
+)
+
+// nemesis is the process that injects faults. Its rows are counted and skipped.
+const nemesis = "nemesis"
+
+// Recording is a history with what is needed to describe it in its files' terms.
+// Exactly one of Ops and Native is set.
+type Recording struct {
+	Format Format
+	Ops    []Op
+	Native []history.Op
+	Notes  []Note
+	Source Source
+}
+
+// Reader reads one history from one file, or from one file per client. Add parses
+// a file into events; Finish orders the events of all files and pairs them. The
+// zero value is ready to use. After an error it must not be used again.
+type Reader struct {
+	// Native, if not nil, is offered the operations of a JSON-lines history that
+	// package history can represent. If it returns true they become the result.
+	Native func([]history.Op) bool
+
+	format     Format
+	source     Source
+	lineBase   int // the lines of the current file are numbered after this one
+	lastLine   int // highest line of an event so far
+	clock      clock
+	processes  names
+	partitions names
+	notes      notes
+
+	marks       blocks[mark]
+	entries     blocks[entry]       // of JSON lines and tables
+	completions blocks[completion]  // of JSON lines
+	jepsen      blocks[jepsenEvent] // of Jepsen
+}
+
+// Read reads a history; file is the name that errors give. Every error about the
+// content is an *Error. Operations come in the order of their calls, but for a
+// table, in the order of its rows.
+func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
+	var reader Reader
+	if err := reader.Add(file, format, r); err != nil {
+		return nil, err
+	}
+	recording, err := reader.Finish()
+	if err != nil {
+		return nil, err
+	}
+	return recording.Ops, nil
+}
+
+// Add reads one file. All files of a history share a format and a clock, but no process.
+func (r *Reader) Add(file string, format Format, in io.Reader) error {
+	detected, b := Detect(in)
+	r.lineBase = r.lastLine
+	r.source.files = append(r.source.files, sourceFile{file, r.lineBase})
+	r.processes.newScope(file)
+	if format == Auto {
+		if _, err := b.Peek(headSize); err == io.EOF && len(head(b)) == 0 {
+			r.notes.count(emptyFiles)
+			return nil
+		}
+		format = detected
+	}
+	if r.format != "" && r.format != format {
+		return &Error{file, 1, 1, fmt.Errorf("cannot merge a %s file with %s files", format, r.format)}
+	}
+	r.format = format
+	var err error
+	switch {
+	case format == CSV:
+		err = r.readTable(b)
+	case format == Purgelab:
+		err = eachForm(form.NewJSON(b), (&lineParser{Reader: r}).event)
+	case format != Jepsen:
+		return fmt.Errorf("format %q: want one of %v", format, Formats)
+	case jsonStart.Match(head(b)) && !ednStart.Match(head(b)):
+		err = eachForm(form.NewJSON(b), r.jepsenEvent)
+	default:
+		err = eachForm(form.NewEDN(b), r.jepsenEvent)
+	}
+	if e, ok := errors.AsType[*form.Error](err); ok {
+		return &Error{file, e.Line, e.Column, e.Err}
+	}
+	return err
+}
+
+// Finish returns the history of the files that were added.
+func (r *Reader) Finish() (*Recording, error) {
+	r.source.processes = r.processes.assign(len(r.source.files) > 1)
+	r.source.partitions = r.partitions.assign(false)
+	out := &Recording{Format: r.format}
+	var err error
+	switch r.format {
+	case Jepsen:
+		out.Ops, err = r.finishJepsen()
+	case CSV:
+		out.Ops, err = r.finishTable()
+	default:
+		out.Format = Purgelab
+		err = r.finishLines(out)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out.Notes, out.Source = r.notes.list(), r.source
+	return out, nil
+}
+
+// line numbers a line of the current file so that it is unique across files.
+func (r *Reader) line(inFile int) int {
+	r.lastLine = r.lineBase + inFile
+	return r.lastLine
+}
+
+// fileLine undoes line.
+func (r *Reader) fileLine(line int) int {
+	_, inFile := r.source.Locate(line)
+	return inFile
+}
+
+// errorAt is an error at a line that is numbered across files.
+func (r *Reader) errorAt(line, column int, format string, args ...any) error {
+	file, inFile := r.source.Locate(line)
+	return &Error{file, inFile, column, fmt.Errorf(format, args...)}
+}
+
+func eachForm(in *form.Reader, visit func(*form.Value) error) (err error) {
+	in.ReuseItems = true
+	var v form.Value
+	for err == nil {
+		if v, err = in.Next(); err == nil {
+			err = visit(&v)
+		}
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,160 @@
+package foreign
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+)
+
+// unknownCell in the records column says that a poll's result was not recorded.
+// An empty cell says that the poll returned nothing.
+const unknownCell = "?"
+
+// operation reads a row that has a cell for every column.
+func (t *table) operation(cells []form.Value) error {
+	f, err := oneOf("f", &cells[t.f], Functions)
+	if err != nil {
+		return err
+	}
+	e := t.entries.add()
+	e.F, e.Return, e.Line, e.Column = Functions[f], history.Never, t.line(cells[0].Line), cells[0].Column
+	var outcome *form.Value
+	recorded := t.hasRecords
+	for i, column := range t.columns {
+		switch cell := &cells[i]; {
+		case cell.Text == "":
+		case column == "":
+			t.notes.ignore(fmt.Sprintf("unnamed column %d", i+1))
+		case column == "outcome":
+			outcome = cell
+		case column == "records" && cell.Text == unknownCell:
+			recorded = false
+		default:
+			if err := t.set(e, column, cell); err != nil {
+				return about(column, err)
+			}
+		}
+	}
+	end := &cells[t.end]
+	kind, err := rowOutcome(e, outcome, end)
+	if err != nil {
+		return err
+	}
+	if err := t.complete(e, kind); err != nil {
+		return cells[0].Errorf("%w", err)
+	}
+	if e.answered() && end.Text == "" {
+		return end.Errorf("return: want the time at which the answer came, got none; if none came, set outcome to info")
+	}
+	if a := &e.Answer; e.F == Poll && !recorded {
+		a.Position = nil
+	} else if e.F == Poll && a.Records == nil {
+		a.Records = []Record{}
+	}
+	return t.addMarks(e, cells, kind)
+}
+
+// rowOutcome reads the outcome cell, or infers the outcome if that is nil.
+func rowOutcome(e *entry, outcome, end *form.Value) (history.Type, error) {
+	switch a := &e.Answer; {
+	case outcome != nil:
+		i, err := oneOf("outcome", outcome, eventTypes[history.OK:])
+		return history.OK + history.Type(i), err
+	case end.Text != "", a.hasData(), a.Code != op.OK && history.Judged(a.Code):
+		return history.OK, nil
+	}
+	return history.Info, nil
+}
+
+// addMarks records the call and the return of the latest entry.
+func (t *table) addMarks(e *entry, cells []form.Value, kind history.Type) (err error) {
+	call := mark{item: t.entries.len - 1, line: e.Line, kind: history.Invoke}
+	if call.process, err = t.Reader.process(&cells[t.process]); err != nil {
+		return err
+	}
+	if call.time, err = t.time(&cells[t.call]); err != nil {
+		return about("call", err)
+	}
+	*t.marks.add() = call
+	cell := &cells[t.end]
+	if cell.Text == "" || kind == history.Info {
+		return nil
+	}
+	end := call
+	end.kind = kind
+	if end.time, err = t.time(cell); err != nil {
+		return about("return", err)
+	}
+	if end.time.compare(call.time) < 0 {
+		return cell.Errorf("return: want no less than the call, %s, got %s", cells[t.call].Text, cell.Text)
+	}
+	*t.marks.add() = end
+	return nil
+}
+
+// time reads a time, and refuses the ways in which spreadsheets damage one.
+func (t *table) time(cell *form.Value) (stamp, error) {
+	switch {
+	case allDigits(cell.Text):
+		return t.clock.parse(cell)
+	case cell.Text == "":
+		return stamp{}, cell.Errorf("want a time, got an empty cell")
+	case cell.Text[0] == '-':
+		return stamp{}, cell.Errorf("want a time from 0, got %s", cell.Text)
+	}
+	if whole, fraction, _ := strings.Cut(cell.Text, ","); allDigits(whole) && allDigits(fraction) {
+		if len(fraction) == 3 && len(whole) <= 3 && whole != "0" {
+			return stamp{}, cell.Errorf("the comma in %s may separate thousands or decimals: remove it, or write a point", cell)
+		}
+		cell.Text = whole + "." + fraction
+	}
+	if digits, point, ok := splitDecimal(cell.Text); ok && point > len(digits) && len(digits) > 1 {
+		return stamp{}, cell.Errorf("%s looks rounded by a spreadsheet: export all digits", cell)
+	}
+	return t.clock.parse(cell)
+}
+
+// set decodes a cell that is not empty, unless its column is ignored or read elsewhere.
+func (t *table) set(e *entry, column string, cell *form.Value) (err error) {
+	switch column {
+	case "process", "call", "return", "f":
+	case "partition":
+		err = unsigned(cell, &e.Partition)
+	case "payloads":
+		e.Ask.Payloads, err = splitList(cell, func(part string) op.Payload { return op.Payload(part) })
+	case "records":
+		e.Answer.Records, err = splitList(cell, parseRecord)
+	default:
+		if i, known := fieldIndex[column]; known {
+			err = fields[i].set(t.Reader, e, cell)
+		}
+	}
+	return err
+}
+
+func splitList[T any](cell *form.Value, parse func(string) T) ([]T, error) {
+	n := strings.Count(cell.Text, ";") + 1
+	if n > form.MaxValues {
+		return nil, cell.Errorf("one cell has more than the limit of %d values", form.MaxValues)
+	}
+	out := make([]T, 0, n)
+	for part := range strings.SplitSeq(strings.Clone(cell.Text), ";") {
+		out = append(out, parse(strings.TrimSpace(part)))
+	}
+	return out, nil
+}
+
+// parseRecord reads position=payload, or a payload, which may contain = itself.
+func parseRecord(part string) Record {
+	prefix, payload, found := strings.Cut(part, "=")
+	base64Padding := len(part)%4 == 0 && (payload == "" || payload == "=")
+	if found && !base64Padding {
+		if at, ok := parsePosition(strings.TrimSpace(prefix)); ok {
+			return Record{At: &at, Payload: op.Payload(strings.TrimSpace(payload))}
+		}
+	}
+	return Record{Payload: op.Payload(part)}
+}

@@ -1,0 +1,99 @@
+package foreign
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+)
+
+// Source maps the numbers in operations back to what their files say. In the zero
+// value every number stands for itself.
+type Source struct {
+	files                 []sourceFile
+	processes, partitions map[int]string
+	clock                 clock
+	times                 []stamp // of instants 1, 2, ...; nil: an instant is its time
+	untimed               bool    // instants only count events
+}
+
+// sourceFile has the lines above base, up to the base of the next file.
+type sourceFile struct {
+	name string
+	base int
+}
+
+// Locate maps the Line of an operation to its file, or "", and the line in that file.
+func (s *Source) Locate(line int) (file string, fileLine int) {
+	for _, f := range slices.Backward(s.files) {
+		if line > f.base {
+			return f.name, line - f.base
+		}
+	}
+	return "", line
+}
+
+// ProcessName is a process as its file names it; in a merged history, "3 of a.csv".
+func (s *Source) ProcessName(process int) string { return nameOf(s.processes, process) }
+
+// PartitionName is a partition as the files name it.
+func (s *Source) PartitionName(p op.Partition) string { return nameOf(s.partitions, int(p)) }
+
+func nameOf(names map[int]string, number int) string {
+	if name, ok := names[number]; ok {
+		return name
+	}
+	return strconv.Itoa(number)
+}
+
+// TimeText is the time of a call or return as its file has it, or "never".
+func (s *Source) TimeText(instant int64) string {
+	switch {
+	case instant == history.Never:
+		return "never"
+	case s.hasTime(instant):
+		return s.clock.text(s.times[instant-1])
+	}
+	return strconv.FormatInt(instant, 10)
+}
+
+func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <= int64(len(s.times)) }
+
+// Delayed returns a function that maps an instant to the last instant not later than
+// its time plus by: a number in the file's unit, or a Go duration for ISO-8601 times.
+func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
+	delay, err := s.parseDelay(by)
+	if err != nil {
+		return nil, fmt.Errorf("delay %q: %w", by, err)
+	}
+	return func(instant int64) int64 {
+		if !s.hasTime(instant) {
+			return stamp{whole: instant}.plus(delay).whole
+		}
+		limit := s.times[instant-1].plus(delay)
+		return int64(sort.Search(len(s.times), func(i int) bool { return s.times[i].compare(limit) > 0 }))
+	}, nil
+}
+
+func (s *Source) parseDelay(by string) (stamp, error) {
+	if s.untimed {
+		return stamp{}, errors.New("the history's events have no times, or times that contradict their indexes")
+	}
+	if s.clock.kind == zonedTime || s.clock.kind == localTime {
+		d, err := time.ParseDuration(by)
+		if err != nil || d < 0 {
+			return stamp{}, errors.New("want a duration of 0 or more, such as 250ms, because the history has ISO-8601 times")
+		}
+		return stamp{whole: int64(d / time.Second), fraction: int64(d%time.Second) * nanosecond}, nil
+	}
+	delay, ok := parseDecimal(by)
+	if !ok || delay.whole < 0 {
+		return stamp{}, errors.New("want a number of 0 or more, in the unit of the history's times")
+	}
+	return delay, nil
+}
