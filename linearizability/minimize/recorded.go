@@ -12,7 +12,7 @@ import (
 )
 
 // Record reads a history that is to be judged by a contract, and how to write a part of it
-// as JSON lines. Errors are those of contract.Read and history.Parse.
+// as JSON lines. Errors are those of contract.Read.
 func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded, func(io.Writer, *HistoryResult) error, error) {
 	h, err := c.Read(name, format)
 	if err != nil {
@@ -20,8 +20,8 @@ func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded
 	}
 	if h.Foreign == nil {
 		events, err := readEvents(name)
-		if err != nil {
-			return nil, nil, err
+		if err != nil || len(events) == 0 { // a pipe, or a file that only contract.Read accepts
+			events = history.Unpair(h.Ours)
 		}
 		r, err := Events(c, name, events)
 		return r, func(w io.Writer, small *HistoryResult) error {
