@@ -51,7 +51,7 @@ func (r *Reader) readTable(in io.Reader) error {
 // findHeader skips comments and titles up to the line with the required columns.
 func (t *table) findHeader() error {
 	const want = "want a header with the columns process, call, return and f, separated by commas, semicolons or tabs"
-	var incomplete error // about the first line that is nearly a header
+	var cause error // about the first line that hints at why there is no header
 	for titles := 0; titles <= maxTitleRows; {
 		if err := t.rows.next(); err == io.EOF {
 			break
@@ -61,6 +61,9 @@ func (t *table) findHeader() error {
 		line := t.rows.text
 		if strings.Trim(line, separators+` "`) == "" {
 			continue
+		}
+		if event := []byte(line); jsonStart.Match(event) || ednStart.Match(event) {
+			cause = cmp.Or(cause, t.rows.errorf("want a table, got JSON or EDN: remove any text before the first event, or check the format"))
 		}
 		// A lone # is the name of a column of row numbers.
 		if line[0] == '#' && strings.IndexAny(line, separators) != 1 {
@@ -72,15 +75,15 @@ func (t *table) findHeader() error {
 			case len(missing) == 0:
 				return t.checkHeader()
 			case len(missing) <= 2:
-				incomplete = cmp.Or(incomplete, t.rows.errorf("want the columns process, call, return and f, got no %s", missing[0]))
+				cause = cmp.Or(cause, t.rows.errorf("want the columns process, call, return and f, got no %s", missing[0]))
 			case t.resemblesOperation():
-				return cmp.Or(incomplete, t.rows.errorf(want+", before the first operation"))
+				return cmp.Or(cause, t.rows.errorf(want+", before the first operation"))
 			}
 		}
 		titles++
 		t.notes.count(titleRows)
 	}
-	return cmp.Or(incomplete, (&form.Value{Line: 1, Column: 1}).Errorf(want+", got none"))
+	return cmp.Or(cause, (&form.Value{Line: 1, Column: 1}).Errorf(want+", got none"))
 }
 
 // tryHeader takes the current line as the header and returns the columns it lacks.

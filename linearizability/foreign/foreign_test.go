@@ -109,6 +109,7 @@ func TestErrors(t *testing.T) {
 		format     Format
 		text, want string
 	}{
+		{Auto, "// run 7\n" + line, "f:2:1: want a table, got JSON or EDN: remove any text before"},
 		{CSV, "", "f:1:1: want a header"},
 		{CSV, "process,call,return\n", "f:1:1: want the columns process, call, return and f, got no f"},
 		{CSV, "process,call,return,f,f\n", `f:1:23: want every column once, got "f" twice`},
