@@ -41,7 +41,7 @@ func (r Rejection) Explain(file string) string {
 	}
 	line("piece", piece)
 	if r.Replay != "" {
-		line("replay", r.Replay)
+		line("replay", strings.ReplaceAll(r.Replay, "\n", `\n`))
 	}
 	return b.String()
 }

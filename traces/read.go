@@ -1,7 +1,6 @@
 package traces
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/strictjson"
 )
 
 // maxInt is the largest integer that TLC knows.
@@ -43,22 +43,22 @@ func ReadFile(path string) (*Trace, error) {
 // not have: an unknown field or action, a missing field, null, a fraction, a
 // number that TLC cannot hold, time that runs backwards.
 func Read(r io.Reader, name string) (*Trace, error) {
-	in := bufio.NewScanner(r)
-	in.Buffer(make([]byte, 64<<10), 1<<20)
+	in := strictjson.NewLines(r)
 	t := &Trace{Name: name}
 	n := 0
 	fail := func(err error) (*Trace, error) { return nil, &LineError{File: name, Line: n, Err: err} }
 	for in.Scan() {
-		n++
-		if n == 1 {
+		first := n == 0
+		n = in.Number()
+		if first {
 			if err := readHeader(in.Bytes(), &t.Header); err != nil {
-				return fail(err)
+				return fail(in.Explain(err))
 			}
 			continue
 		}
 		var e observe.Event
 		if err := strict(in.Bytes(), &e); err != nil {
-			return fail(err)
+			return fail(in.Explain(err))
 		}
 		if err := t.Header.check(e); err != nil {
 			return fail(err)
@@ -69,7 +69,7 @@ func Read(r io.Reader, name string) (*Trace, error) {
 		t.Lines = append(t.Lines, Line{Number: n, Event: e})
 	}
 	if err := in.Err(); err != nil {
-		n++
+		n = in.Number()
 		return fail(err)
 	}
 	if n == 0 {
@@ -102,6 +102,8 @@ func readHeader(line []byte, h *Header) error {
 		return fmt.Errorf("header: %w", err)
 	}
 	switch {
+	case dec.More():
+		return errors.New("header: more than one JSON object: want one per line, ending in LF or CRLF")
 	case h.Version != Version:
 		return fmt.Errorf("version %d: want %d", h.Version, Version)
 	case findDesign(h.Design) == nil:
@@ -139,9 +141,6 @@ func strict(line []byte, e *observe.Event) error {
 	dec.UseNumber()
 	var fields map[string]any
 	if err := dec.Decode(&fields); err != nil {
-		if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-			return errors.New("not a whole JSON object")
-		}
 		return err
 	}
 	if dec.More() {

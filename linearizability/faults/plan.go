@@ -30,6 +30,7 @@ import (
 	"strings"
 
 	"purgelab/impl/sim"
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/strictjson"
 )
 
@@ -147,10 +148,14 @@ type Shows struct {
 	Settings json.RawMessage `json:"settings"`
 }
 
+// maxPlanMiB limits the size of a plan file. It leaves room for the plans that
+// runs of millions of operations write.
+const maxPlanMiB = 256
+
 // Parse reads a plan for a cluster of n replicas. file is the name that errors
 // give.
 func Parse(file string, r io.Reader, n int) (*Plan, error) {
-	text, err := io.ReadAll(r)
+	text, err := textfile.ReadAll(r, maxPlanMiB)
 	if err != nil {
 		return nil, fmt.Errorf("faults: %s: %w", file, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+
+	"purgelab/linearizability/internal/textfile"
 )
 
 // Error is why a text cannot be read.
@@ -25,8 +27,10 @@ func (e *Error) Unwrap() error { return e.Err }
 func Decode(text []byte, v any) error { return decode(text, v, true) }
 
 // DecodeOwn is Decode for what another version of this program may have written:
-// fields that are unknown are passed over.
-func DecodeOwn(text []byte, v any) error { return decode(text, v, false) }
+// fields that are unknown are passed over, as is a leading byte order mark.
+func DecodeOwn(text []byte, v any) error {
+	return decode(bytes.TrimPrefix(text, []byte(textfile.BOM)), v, false)
+}
 
 func decode(text []byte, v any, known bool) error {
 	at := func(offset int, err error) error {

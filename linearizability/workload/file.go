@@ -2,7 +2,6 @@ package workload
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -63,29 +62,19 @@ func (s *Script) Write(w io.Writer) error {
 	return b.Flush()
 }
 
-// maxLine bounds one line.
-const maxLine = 1 << 20
-
 // Parse reads a script. file is the name that errors give, with the line.
 func Parse(file string, r io.Reader) (*Script, error) {
-	in := bufio.NewScanner(r)
-	in.Buffer(make([]byte, 64<<10), maxLine)
+	in := strictjson.NewLines(r)
 	s := new(Script)
-	n := 0
 	for in.Scan() {
-		n++
-		text := bytes.TrimSpace(in.Bytes())
-		if len(text) == 0 {
-			continue
-		}
-		step, err := parseStep(text)
+		step, err := parseStep(in.Bytes())
 		if err != nil {
-			return nil, fmt.Errorf("workload: %s:%d: %w", file, n, err)
+			return nil, fmt.Errorf("workload: %s:%d: %w", file, in.Number(), in.Explain(err))
 		}
 		s.Steps = append(s.Steps, step)
 	}
 	if err := in.Err(); err != nil {
-		return nil, fmt.Errorf("workload: %s:%d: %w", file, n+1, err)
+		return nil, fmt.Errorf("workload: %s:%d: %w", file, in.Number(), err)
 	}
 	if len(s.Steps) == 0 {
 		return nil, fmt.Errorf("workload: %s: want at least one step, got none", file)

@@ -15,6 +15,7 @@ import (
 	"reflect"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/strictjson"
 )
 
 // Format heads every behaviour in a file of them.
@@ -31,7 +32,18 @@ const Version = 2
 type Behaviour struct {
 	Header
 	Acts []Act
-	Line int // of the header in its file; of each act the next
+	Line int // of the header in its file
+
+	actLines []int // line of each act; nil unless read from a file
+}
+
+// LineOf returns the line number of act i. For a behaviour that was not read from
+// a file, it assumes that the acts directly follow the header.
+func (b *Behaviour) LineOf(i int) int {
+	if i < len(b.actLines) {
+		return b.actLines[i]
+	}
+	return b.Line + 1 + i
 }
 
 // Header is the first line of a behaviour.
@@ -103,12 +115,10 @@ func (w *Writer) Close() error { return w.out.Flush() }
 // Read hands each behaviour of a file to use, until that answers an error.
 // Errors of reading name file and line.
 func Read(r io.Reader, name string, use func(*Behaviour) error) error {
-	in := bufio.NewScanner(r)
-	in.Buffer(make([]byte, 64<<10), 1<<20)
+	in := strictjson.NewLines(r)
 	var b *Behaviour
-	line := 0
 	bad := func(format string, args ...any) error {
-		return fmt.Errorf("%s:%d: %w", name, line, fmt.Errorf(format, args...))
+		return fmt.Errorf("%s:%d: %w", name, in.Number(), fmt.Errorf(format, args...))
 	}
 	finish := func() error {
 		if n := len(b.Acts) - 1; n != b.Actions || n < 1 {
@@ -117,13 +127,12 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 		return use(b)
 	}
 	for in.Scan() {
-		line++
 		var l struct {
 			Header
 			Act
 		}
 		if err := json.Unmarshal(in.Bytes(), &l); err != nil {
-			return bad("%w", err)
+			return bad("%w", in.Explain(err))
 		}
 		if l.Format != "" {
 			if b != nil {
@@ -131,7 +140,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 					return err
 				}
 			}
-			b = &Behaviour{Header: l.Header, Line: line}
+			b = &Behaviour{Header: l.Header, Line: in.Number()}
 			switch {
 			case l.Format == Format && l.Version == 1:
 				return bad("version 1 does not count its actions: want version %d, as trace behaviours writes it", Version)
@@ -141,7 +150,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 			continue
 		}
 		if b == nil {
-			return bad("want the header of a behaviour, have %q", clipped(in.Text()))
+			return bad("want the header of a behaviour, have %q", clipped(string(in.Bytes())))
 		}
 		if l.Action == "" || len(b.Acts) == 0 && l.Action != "Init" {
 			return bad("action %q: want an action, of the first line Init", l.Action)
@@ -157,6 +166,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 		}
 		l.Act.State = state
 		b.Acts = append(b.Acts, l.Act)
+		b.actLines = append(b.actLines, in.Number())
 	}
 	if err := in.Err(); err != nil {
 		return bad("%w", err)

@@ -23,8 +23,11 @@ type Difference struct {
 
 func (d *Difference) Error() string {
 	return fmt.Sprintf("behaviour %d, act %d, %s: %s: the specification has %s, the implementation has %s",
-		d.Behaviour, d.Act, d.Action, d.Field, shortly(d.Want), shortly(d.Got))
+		d.Behaviour, d.Act, d.Action, oneLine(d.Field), shortly(d.Want), shortly(d.Got))
 }
+
+// oneLine escapes the newlines in text that comes from a file.
+func oneLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
 // none stands for a field or an element that is not there.
 const none = "nothing"

@@ -19,7 +19,7 @@ type MisreadError struct {
 }
 
 func (e *MisreadError) Error() string {
-	return fmt.Sprintf("behaviour %d, act %d, %s: %v", e.Behaviour, e.Act, e.Action, e.Err)
+	return oneLine(fmt.Sprintf("behaviour %d, act %d, %s: %v", e.Behaviour, e.Act, e.Action, e.Err))
 }
 
 func (e *MisreadError) Unwrap() error { return e.Err }
@@ -30,7 +30,7 @@ func each(b *behaviours.Behaviour, act func(i int) (*Difference, error)) (*Diffe
 		a := &b.Acts[i]
 		diff, err := caught(a, func() (*Difference, error) { return act(i) })
 		if err != nil {
-			return nil, &MisreadError{b.Number, i, b.Line + 1 + i, string(a.Action), err}
+			return nil, &MisreadError{b.Number, i, b.LineOf(i), string(a.Action), err}
 		}
 		if diff != nil {
 			diff.Behaviour, diff.Act, diff.Action = b.Number, i, string(a.Action)

@@ -1,0 +1,56 @@
+// Package textfile reads text files as editors and shells save them: UTF-8 with
+// or without a byte order mark (BOM), or UTF-16 with one. Whole-file reads take a
+// size limit, so that passing the wrong file fails quickly.
+package textfile
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// BOM is the byte order mark in UTF-8.
+const BOM = "\ufeff"
+
+// NewReader returns the text of r as UTF-8 without a leading BOM. Input that has
+// no BOM passes through unchanged.
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+}
+
+// ReadAll decodes r as NewReader does. It stops with an error as soon as the text
+// exceeds limitMiB mebibytes; a file of a larger size is refused without reading it.
+func ReadAll(r io.Reader, limitMiB int) ([]byte, error) {
+	limit := int64(limitMiB) << 20
+	tooLarge := fmt.Errorf("file exceeds the size limit of %d MiB", limitMiB)
+	if f, ok := r.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Size() > limit {
+			return nil, tooLarge
+		}
+	}
+	text, err := io.ReadAll(io.LimitReader(NewReader(r), limit+1))
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(text)) > limit {
+		return nil, tooLarge
+	}
+	return text, nil
+}
+
+// ReadFile is ReadAll for a named file. Errors include the name.
+func ReadFile(name string, limitMiB int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := ReadAll(f, limitMiB)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
+}
