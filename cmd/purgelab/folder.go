@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 )
 
 // makeFolder makes the folder that a flag names. What stands in its way is the
@@ -35,17 +34,12 @@ func claimRunFolder(dir string, s *run.Settings, force bool) error {
 		return err
 	}
 	if !force {
-		name := filepath.Join(dir, run.RecordFile)
-		raw, err := os.ReadFile(name)
+		old, err := run.ReadRecord(dir)
 		if errors.Is(err, fs.ErrNotExist) {
 			return usageError("--out %s: it holds %s and no %s: want an empty folder, or --force", dir, filepath.Base(own[0]), run.RecordFile)
 		}
 		if err != nil {
-			return usageError("--out: %w", err)
-		}
-		var old run.Record
-		if err := strictjson.DecodeOwn(raw, &old); err != nil {
-			return usageError("%s: %w: want an empty folder, or --force", name, err)
+			return usageError("%w: want an empty folder, or --force", err)
 		}
 		if got, want := old.Settings.Replay(), s.Replay(); got != want {
 			return usageError("--out %s: it holds another run: want an empty folder, or --force\n  there  %s\n  now    %s", dir, got, want)

@@ -17,7 +17,6 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 )
 
@@ -147,14 +146,13 @@ func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {
 // recordedRun reads what a run folder says of its run: the settings, and what broke and
 // was asked if the folder has those files.
 func recordedRun(dir string) (run.Settings, error) {
-	name := filepath.Join(dir, run.RecordFile)
-	raw, err := os.ReadFile(name)
-	if err != nil {
+	rec, err := run.ReadRecord(dir)
+	var unreadable *os.PathError
+	if errors.As(err, &unreadable) {
 		return run.Settings{}, usageError("%s: want the folder of a run: %w", dir, err)
 	}
-	var rec run.Record
-	if err := strictjson.DecodeOwn(raw, &rec); err != nil {
-		return run.Settings{}, usageError("%s: %w", name, err)
+	if err != nil {
+		return run.Settings{}, &exitError{exitUsage, err}
 	}
 	s := rec.Settings
 	for file, to := range map[string]*string{run.PlanFile: &s.Faults, run.ScriptFile: &s.Workload} {

@@ -15,7 +15,6 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/traces"
@@ -99,15 +98,11 @@ type runFiles struct {
 
 // readRun reads a run's folder.
 func readRun(dir string) (*runFiles, error) {
-	r := new(runFiles)
-	name := filepath.Join(dir, run.RecordFile)
-	raw, err := os.ReadFile(name)
+	record, err := run.ReadRecord(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := strictjson.DecodeOwn(raw, &r.record); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
+	r := &runFiles{record: record}
 	f, err := os.Open(filepath.Join(dir, run.HistoryFile))
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -17,7 +18,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 )
@@ -50,6 +53,24 @@ type Record struct {
 	Millis     int64                 `json:"simulatedMilliseconds"`
 	Effects    sim.Effects           `json:"effects"`
 	Faults     map[faults.Kind]int   `json:"faultsInEffect"`
+}
+
+// maxRecordMiB limits the size of run.json.
+const maxRecordMiB = 16
+
+// ReadRecord reads the run.json in dir, ignoring fields that this version does not
+// know. If the file is missing, the error matches fs.ErrNotExist.
+func ReadRecord(dir string) (Record, error) {
+	name := filepath.Join(dir, RecordFile)
+	text, err := textfile.ReadFile(name, maxRecordMiB)
+	if err != nil {
+		return Record{}, err
+	}
+	var rec Record
+	if err := strictjson.DecodeOwn(text, &rec); err != nil {
+		return Record{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return rec, nil
 }
 
 // versionOf are the modules that decide what a run does.
@@ -118,10 +139,19 @@ func (r *Result) silent() []string {
 	return out
 }
 
-// Digest hashes the bytes of the history and of the trace.
+// Digest hashes the bytes of the history and of the trace. The trace header names
+// the plan and workload files, so their paths are replaced by PlanFile and
+// ScriptFile: renaming an input does not change the digest.
 func (r *Result) Digest() (string, error) {
+	canonical := *r
+	if !slices.Contains(faults.Classes, faults.Class(r.Settings.Faults)) {
+		canonical.Settings.Faults = PlanFile
+	}
+	if r.Settings.Workload != "" {
+		canonical.Settings.Workload = ScriptFile
+	}
 	h := xxhash.New()
-	if err := errors.Join(r.WriteHistory(h), r.WriteTrace(h)); err != nil {
+	if err := errors.Join(r.WriteHistory(h), canonical.WriteTrace(h)); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("%016x", h.Sum64()), nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/verdict"
 )
 
@@ -118,7 +119,7 @@ func (w *Sweep) dropLines(sum *Summary) error {
 		return fmt.Errorf("sweep: %w", err)
 	}
 	var kept []string
-	for _, line := range strings.SplitAfter(string(text), "\n") {
+	for _, line := range strings.SplitAfter(strings.TrimPrefix(string(text), textfile.BOM), "\n") {
 		var l runLine
 		if json.Unmarshal([]byte(line), &l) == nil && l.Seed >= w.From && l.Seed <= w.To && sum.Done[l.Seed-w.From] {
 			kept = append(kept, line)

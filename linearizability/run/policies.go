@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
+	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 )
 
@@ -144,7 +144,7 @@ func (p *Policies) Clear(anew bool) error {
 		}
 		var old Summary
 		if err == nil {
-			err = json.Unmarshal(text, &old)
+			err = strictjson.DecodeOwn(text, &old)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", s.Name(), stateFile, err)

@@ -18,6 +18,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 )
 
@@ -291,7 +292,7 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %w", err)
 	}
 	old := new(Summary)
-	if err := json.Unmarshal(text, old); err != nil {
+	if err := strictjson.DecodeOwn(text, old); err != nil {
 		return nil, fmt.Errorf("sweep: %s: %w", filepath.Join(w.Out, stateFile), err)
 	}
 	if !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || old.To != w.To || len(old.Done) != len(fresh.Done) {
