@@ -163,7 +163,7 @@ all:
 
 // exitOf an outcome that was not met: undecided if nothing else is wrong.
 func exitOf(r *scenario.Result) int {
-	if r.Undecided != "" && len(r.Red) == 0 && len(r.Differ) == 0 {
+	if r.Undecided != "" && len(r.Red) == 0 && len(r.Differ) == 0 && len(r.Unfired) == 0 {
 		return exitUndecided
 	}
 	return exitViolated

@@ -3,6 +3,7 @@ package minimize
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/linearizability/run"
@@ -127,6 +128,17 @@ func (t *teller) answered(ctx context.Context, name string) (string, error) {
 	good, err := play(false)
 	if err != nil {
 		return "", err
+	}
+	if len(good.Unfired) > 0 {
+		// A scenario with an idle fault is not met. Keep only the pause that the step made.
+		for _, i := range slices.Backward(good.Unfired) {
+			if strings.HasSuffix(t.steps[i].text, " at-once") {
+				t.steps = slices.Delete(t.steps, i, i+1)
+			} else {
+				t.steps[i].text = "wait 150 at-once"
+			}
+		}
+		return t.answered(ctx, name)
 	}
 	bad := good
 	if t.r.Settings.Defect != "" {

@@ -80,7 +80,8 @@ func (w *world) ends(n *node, action observe.Action) {
 }
 
 // arm crashes a machine at the nth disk call from now on whose label begins so.
-func (w *world) arm(n *node, power, after bool, label string, nth int) {
+// line identifies the step that armed it.
+func (w *world) arm(n *node, power, after bool, label string, nth, line int) {
 	n.power, n.left = power, nth
 	n.disk.Arm(func(l vfs.Label, _ string) crashfs.Action {
 		if !strings.HasPrefix(string(l), label) {
@@ -89,6 +90,7 @@ func (w *world) arm(n *node, power, after bool, label string, nth int) {
 		if n.left--; n.left != 0 {
 			return crashfs.Continue
 		}
+		w.fired[line] = true
 		if after {
 			return crashfs.CrashAfter
 		}

@@ -6,7 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"purgelab/linearizability/internal/textfile"
 )
+
+// maxFileMiB limits the size of a scenario file.
+const maxFileMiB = 1
 
 //go:embed files/*.txt
 var embedded embed.FS
@@ -44,7 +49,7 @@ func Find(name string) (*Scenario, error) {
 			return s, nil
 		}
 	}
-	text, err := os.ReadFile(name)
+	text, err := textfile.ReadFile(name, maxFileMiB)
 	if os.IsNotExist(err) && !strings.ContainsAny(name, "./") {
 		names := ""
 		for _, s := range own {

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,9 +10,21 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/invariant"
 	"purgelab/traces/behaviours"
 )
+
+// Names of the header fields.
+var (
+	requiredFields = []string{"scenario", "says", "design"}
+	headerFields   = []string{
+		"scenario", "says", "origin", "replicas", "partitions", "design", "variant", "messages", "bookmarks",
+		"defect", "red", "listed", "refuses", "checkpoint", "segment", "journal", "compact",
+	}
+)
+
+var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Parse reads a scenario. An error is an *Error.
 func Parse(file, text string) (*Scenario, error) {
@@ -19,6 +32,7 @@ func Parse(file, text string) (*Scenario, error) {
 	var messages, bookmarks []replica.Durability
 	inSteps := false
 	seen := map[string]bool{}
+	text = lineEndings.Replace(strings.TrimPrefix(text, textfile.BOM))
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	for i, l := range lines {
 		r := &reader{file: file, line: i + 1, text: l}
@@ -28,7 +42,7 @@ func Parse(file, text string) (*Scenario, error) {
 		case strings.HasPrefix(t, "#"):
 		case t == "":
 			inSteps = inSteps || len(seen) > 0
-		case !inSteps:
+		case !inSteps || len(s.Steps) == 0 && continuesHeader(l, seen):
 			err = s.header(r, seen, map[string]*[]replica.Durability{"messages": &messages, "bookmarks": &bookmarks})
 		case strings.HasPrefix(t, "!!"):
 			err = s.wrong(r, strings.TrimSpace(t[2:]))
@@ -36,6 +50,9 @@ func Parse(file, text string) (*Scenario, error) {
 			err = s.seen(r, strings.TrimSpace(t[2:]))
 		default:
 			err = s.step(r)
+		}
+		if i == len(lines)-1 && !strings.HasSuffix(text, "\n") {
+			err = s.checkUnterminated(r, err)
 		}
 		if err != nil {
 			return nil, err
@@ -47,7 +64,7 @@ func Parse(file, text string) (*Scenario, error) {
 		}
 	}
 	end := &reader{file: file, line: len(lines), text: lines[len(lines)-1]}
-	for _, name := range []string{"scenario", "says", "design"} {
+	for _, name := range requiredFields {
 		if !seen[name] {
 			return nil, end.bad(1, "the header lacks %q", name+":")
 		}
@@ -73,6 +90,34 @@ func Parse(file, text string) (*Scenario, error) {
 		return nil, end.bad(1, "no line with !! says what the defect %s changes", s.Defect)
 	}
 	return s, nil
+}
+
+// continuesHeader reports whether a line after a blank one is still a header field.
+// A client may have the name of a field, so "journal: append a" is a step.
+func continuesHeader(line string, seen map[string]bool) bool {
+	name, value, _ := strings.Cut(line, ":")
+	words := strings.Fields(value)
+	if !slices.Contains(headerFields, name) || len(words) == 0 {
+		return false
+	}
+	_, isVerb := verbs[words[0]]
+	return !isVerb || slices.Contains(requiredFields, name) && !seen[name]
+}
+
+// checkUnterminated takes the result of parsing a last line that has no newline.
+// Such a line may be cut off, so a malformed answer in it is an input error rather
+// than an unmet expectation.
+func (s *Scenario) checkUnterminated(r *reader, err error) error {
+	if err == nil && len(s.Steps) > 0 {
+		if step := &s.Steps[len(s.Steps)-1]; step.Line == r.line && step.asks {
+			err = s.checkAnswer(r, strings.LastIndex(r.text, step.Want)+1, step, step.Want)
+		}
+	}
+	var mistake *Error
+	if errors.As(err, &mistake) {
+		mistake.Text += " (the last line has no newline: the file may be cut off)"
+	}
+	return err
 }
 
 func orPersisted(list []replica.Durability) []replica.Durability {
@@ -170,7 +215,7 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		}
 		*map[string]*int{"checkpoint": &s.Checkpoint, "segment": &s.Segment, "journal": &s.Journal, "compact": &s.Compact}[name] = n
 	default:
-		return r.bad(1, "%q: want one of scenario, says, origin, replicas, partitions, design, variant, messages, bookmarks, defect, red, listed, refuses, checkpoint, segment, journal, compact", name)
+		return r.bad(1, "%q: want one of %s", name, strings.Join(headerFields, ", "))
 	}
 	return nil
 }
@@ -219,6 +264,12 @@ func (s *Scenario) step(r *reader) error {
 	if !slices.Contains(s.clients, client) {
 		s.clients = append(s.clients, client)
 	}
+	var request string
+	if _, ok := answerForms[verb.text]; ok {
+		request = verb.text
+	} else if verb.text == "begin" || verb.text == "delay" {
+		request = r.peek().text
+	}
 	var do func(*world) string
 	var act *behaviours.Act
 	if verb.text == "take" {
@@ -242,13 +293,18 @@ func (s *Scenario) step(r *reader) error {
 	case !v.answers && asks:
 		return r.bad(len(what)+1, "%s has no answer", verb.text)
 	}
-	s.Steps = append(s.Steps, Step{Line: r.line, Text: strings.TrimSpace(what), Want: want, Wrong: want, asks: v.asks, counts: verb.text == "files", act: act, do: func(w *world) string {
+	play := func(w *world) string {
 		got := do(w.all[on])
 		if !now {
 			w.settle()
 		}
 		return got
-	}})
+	}
+	s.Steps = append(s.Steps, Step{
+		Line: r.line, Text: strings.TrimSpace(what), Want: want, Wrong: want,
+		verb: verb.text, request: request, client: client, partition: on,
+		asks: v.asks, counts: verb.text == "files", act: act, do: play,
+	})
 	return nil
 }
 
@@ -260,6 +316,8 @@ func (s *Scenario) wrong(r *reader, text string) error {
 		return r.bad(at, "a line with !! wants \"defect:\" in the header")
 	case len(s.Steps) == 0 || s.Steps[len(s.Steps)-1].Want == "":
 		return r.bad(at, "a line with !! wants a step with an answer above it")
+	case s.Steps[len(s.Steps)-1].Seen != "":
+		return r.bad(at, "the step has another answer already")
 	case text == "" || text == s.Steps[len(s.Steps)-1].Want:
 		return r.bad(at+2, "want another answer than the line above")
 	}
@@ -283,5 +341,5 @@ func (s *Scenario) seen(r *reader, text string) error {
 		return r.bad(at+2, "want another answer than the line above")
 	}
 	step.Seen = text
-	return nil
+	return s.checkAnswer(r, strings.LastIndex(r.text, text)+1, step, text)
 }

@@ -26,6 +26,9 @@ type Result struct {
 	Answers []string
 	// Differ are the steps that did not answer what they had to.
 	Differ []int
+	// Unfired are the arm and fault steps that never hit a disk call, neither with
+	// the defect nor without it.
+	Unfired []int
 	// Red are the properties that are violated, the first one first; Undecided is
 	// why nobody can say that all others hold.
 	Red       []verdict.Result
@@ -36,8 +39,8 @@ type Result struct {
 	places    []int           // per step: of the answer to it in History; -1: none
 }
 
-// Met tells whether everything is as the file says: the answers, and that nothing
-// is violated or, with the defect, the property that it names is.
+// Met tells whether everything is as the file says: the answers, that the faults fired,
+// and that nothing is violated or, with the defect, the property that it names is.
 func (r *Result) Met() bool { return r.Trouble() == "" }
 
 // Trouble is the first thing that is not as the file says, empty if all is.
@@ -46,6 +49,10 @@ func (r *Result) Trouble() string {
 	if len(r.Differ) > 0 {
 		i := r.Differ[0]
 		return fmt.Sprintf("%s:%d: %s: want %q, got %q", s.File, s.Steps[i].Line, s.Steps[i].Text, r.want(i), r.Answers[i])
+	}
+	if len(r.Unfired) > 0 {
+		step := s.Steps[r.Unfired[0]]
+		return fmt.Sprintf("%s:%d: %s: the fault never fired", s.File, step.Line, step.Text)
 	}
 	if !r.Defective {
 		for _, x := range r.unlisted() {
@@ -92,6 +99,18 @@ func (r *Result) want(i int) string {
 
 // Play plays a scenario in one of its ways.
 func Play(ctx context.Context, s *Scenario, way Way, defective bool) *Result {
+	r := playOnce(ctx, s, way, defective)
+	if len(r.Unfired) > 0 && s.Defect != "" {
+		// A fault may target a disk call that the defect adds or omits.
+		other := playOnce(ctx, s, way, !defective)
+		r.Unfired = slices.DeleteFunc(r.Unfired, func(step int) bool {
+			return !slices.Contains(other.Unfired, step)
+		})
+	}
+	return r
+}
+
+func playOnce(ctx context.Context, s *Scenario, way Way, defective bool) *Result {
 	r := &Result{Scenario: s, Way: way, Defective: defective}
 	var on defect.Set
 	if defective {
@@ -119,6 +138,7 @@ func Play(ctx context.Context, s *Scenario, way Way, defective bool) *Result {
 			r.Differ = append(r.Differ, i)
 		}
 	}
+	r.Unfired = w.unfired()
 	stuck := w.finish()
 	r.Trace, r.seen = w.trace, s.Replicas
 	r.judge(ctx, w, stuck)
@@ -136,7 +156,7 @@ func (w *world) finish() (stuck string) {
 	w.heal()
 	for _, n := range w.nodes[1:] {
 		n.disk.Arm(nil)
-		n.faults.Clear()
+		w.mend(n)
 		w.restart(n)
 	}
 	for _, x := range w.all {

@@ -7,6 +7,9 @@
 //	reader.go    reads the words of a line
 //	verbs.go     the words of the language, and those about machines
 //	requests.go  the words about requests
+//	answer.go    the syntax of answers
+//	labels.go    the disk call labels that a fault can target
+//	fired.go     tracks which faults fired
 //	world.go     a small cluster in which nothing is drawn: messages arrive in the
 //	             order in which they were sent, disks work at once, time passes
 //	             only while somebody waits
@@ -121,6 +124,11 @@ type Step struct {
 	// Seen is what a report says that was answered, where no switch brings it back;
 	// empty if there is no line with ~~.
 	Seen string
+
+	verb      string
+	request   string // verb of the request that the step sends, if any
+	client    string
+	partition int
 
 	asks   bool // a client is answered
 	counts bool // files are counted

@@ -84,7 +84,7 @@ func init() {
 		"restart":    onNodes(fixedNode((*world).restart)),
 		"arm":        onNode(false, readArm),
 		"fault":      onNode(false, readFault),
-		"mend":       onNode(false, fixedNode(func(_ *world, n *node) string { n.faults.Clear(); return "" })),
+		"mend":       onNode(false, fixedNode((*world).mend)),
 		"isolate":    onNode(false, fixedNode(func(w *world, n *node) string { w.isolate(n.id); return "" })),
 		"heal":       plain(false, func(w *world, _ *client) string { w.heal(); return "" }),
 		"leader":     onNode(true, fixedNode(func(w *world, n *node) string { return w.elect(n.id) })),
@@ -180,13 +180,16 @@ func readArm(r *reader) (func(*world, *node) string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkLabel(label); err != nil {
+		return nil, err
+	}
 	nth := 1
 	if v, ok := r.option("nth"); ok {
 		if nth, err = r.number(v, 1); err != nil {
 			return nil, err
 		}
 	}
-	return func(w *world, n *node) string { w.arm(n, power, after, label.text, nth); return "" }, nil
+	return func(w *world, n *node) string { w.arm(n, power, after, label.text, nth, r.line); return "" }, nil
 }
 
 // readFault reads a rule of package faultfs.
@@ -210,7 +213,11 @@ func readFault(r *reader) (func(*world, *node) string, error) {
 		_, what, _ := strings.Cut(strings.TrimPrefix(err.Error(), "faultfs: "), ": ")
 		return nil, r.bad(column, "%s", what)
 	}
-	return func(_ *world, n *node) string { n.faults.Add(rule); return "" }, nil
+	label := word{rule.Label, column + strings.LastIndex(text, "label=") + len("label=")}
+	if err := r.checkLabel(label); err != nil {
+		return nil, err
+	}
+	return func(w *world, n *node) string { w.addRule(n, rule, r.line); return "" }, nil
 }
 
 func readFiles(r *reader) (func(*world, *node) string, error) {

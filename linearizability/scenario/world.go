@@ -65,6 +65,8 @@ type cluster struct {
 	place    int // of the last answer in the history
 	watch    *invariant.Checker
 	restless bool // some work had no end
+
+	fired map[int]bool // by line: the fault armed there hit a disk call
 }
 
 // machine has a disk that outlives its replicas.
@@ -72,6 +74,7 @@ type machine struct {
 	id     int
 	disk   *crashfs.Disk
 	faults *faultfs.Set
+	rules  []armedRule
 	power  bool // what the armed crash is
 	left   int  // calls until then
 	up     bool
@@ -100,6 +103,7 @@ type node struct {
 func newWorld(s *Scenario, way Way, defects defect.Set) *world {
 	d := way.Design
 	c := &cluster{s: s, design: d, policy: way.Policy, defects: defects, watch: invariant.New(s.Replicas, s.Partitions+len(s.Steps), len(s.clients)+1)}
+	c.fired = map[int]bool{}
 	c.watch.Design(d)
 	c.watch.Promises(c.policy.Messages == replica.Persisted, c.policy.Bookmarks == replica.Persisted)
 	c.watch.Policy(c.policy)

@@ -1,0 +1,44 @@
+package scenario
+
+import (
+	"purgelab/impl/vfs/faultfs"
+)
+
+// armedRule is a disk fault rule in force on a machine, and the line that added it.
+type armedRule struct {
+	rule faultfs.Rule
+	line int
+}
+
+// addRule arms a disk fault and records when it fires.
+func (w *world) addRule(n *node, rule faultfs.Rule, line int) {
+	n.faults.Add(rule)
+	n.rules = append(n.rules, armedRule{rule, line})
+	n.faults.Hit = func(hit *faultfs.Error) {
+		// A hit identifies its rule by value. Of equal rules the oldest is due first.
+		for _, armed := range n.rules {
+			if armed.rule == hit.Rule && !w.fired[armed.line] {
+				w.fired[armed.line] = true
+				return
+			}
+		}
+	}
+}
+
+// mend removes the disk faults of a machine.
+func (w *world) mend(n *node) string {
+	n.faults.Clear()
+	n.rules = nil
+	return ""
+}
+
+// unfired returns the indexes of the arm and fault steps that hit no disk call.
+func (w *world) unfired() []int {
+	var steps []int
+	for i, step := range w.s.Steps {
+		if (step.verb == "arm" || step.verb == "fault") && !w.fired[step.Line] {
+			steps = append(steps, i)
+		}
+	}
+	return steps
+}

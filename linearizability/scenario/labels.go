@@ -1,0 +1,102 @@
+package scenario
+
+import (
+	"slices"
+	"strings"
+)
+
+// labelGroups lists the labels of a replica's disk calls: each stem followed by each
+// suffix of its group. TestLabelsMatchTheImplementation keeps the list current.
+var labelGroups = []struct{ suffixes, stems []string }{
+	{ // single calls
+		suffixes: []string{""},
+		stems: []string{
+			"bookmark.append.write", "bookmark.create", "bookmark.create.write",
+			"bookmark.cut.remove", "bookmark.reclaim", "bookmark.rewrite.create",
+			"bookmark.rewrite.discard", "bookmark.rewrite.sync", "bookmark.rewrite.write",
+			"bookmark.sync", "bookmark.write", "checkpoint.bookmarks", "checkpoint.names",
+			"checkpoint.segments", "engine.open.dirsync", "flat.open.dirsync",
+			"journal.append.undo", "journal.append.write", "journal.cut.dirsync",
+			"journal.cut.remove", "journal.cut.truncate", "journal.open.dirsync",
+			"journal.open.prove", "journal.open.prove-sync", "journal.open.sync", "journal.reclaim",
+			"journal.roll.create", "journal.roll.dirsync", "journal.roll.room", "journal.roll.sync",
+			"journal.roll.sync-old", "journal.roll.trim", "journal.roll.write", "journal.sync",
+			"purge.bookmark.dirsync", "purge.bookmark.unlink", "purge.reclaim.file",
+			"purge.reclaim.folder", "purge.segment.dirsync", "purge.segment.unlink",
+			"purge.switch.clear", "purge.switch.clear-sync", "purge.switch.dirsync",
+			"purge.switch.mkdir", "replica.doubt.remove", "replica.member.mkdir",
+			"replica.member.mkdir.dirsync", "replica.member.remove", "replica.sequence.dirsync",
+			"segment.append.undo", "segment.append.write", "segment.cut.dirsync",
+			"segment.cut.remove", "segment.reclaim", "segment.roll.create", "segment.roll.write",
+			"segment.sync", "transfer.bookmark.create", "transfer.bookmark.sync",
+			"transfer.bookmark.write", "transfer.bookmarks.create", "transfer.bookmarks.sync",
+			"transfer.bookmarks.write", "transfer.chunk.create", "transfer.chunk.sync",
+			"transfer.chunk.write", "transfer.home.clean", "transfer.intake.cut",
+			"transfer.intake.discard", "transfer.names", "transfer.reclaim",
+		},
+	},
+	{ // record.Write
+		suffixes: []string{".discard", ".create", ".write", ".sync", ".rename", ".dirsync"},
+		stems: []string{
+			"checkpoint.record", "engine.open.forget", "journal.begin", "journal.clear",
+			"journal.compact", "purge.begin", "purge.complete", "purge.frontier", "purge.gen",
+			"purge.reset", "purge.switch.checkpoint", "replica.base", "replica.boot",
+			"replica.doubt", "replica.member", "replica.seal", "replica.stop",
+			"transfer.checkpoint", "transfer.gen", "transfer.marker", "transfer.offer",
+			"transfer.reset",
+		},
+	},
+	{ // durable.Mkdir
+		suffixes: []string{".mkdir", ".mkdir-sync"},
+		stems: []string{
+			"engine.open", "flat.open", "journal.begin", "journal.open", "transfer.home",
+		},
+	},
+	{ // framed.Cut
+		suffixes: []string{".truncate", ".sync"},
+		stems: []string{
+			"bookmark.cut", "segment.cut",
+		},
+	},
+	{ // engine.Clear
+		suffixes: []string{"", "-sync"},
+		stems: []string{
+			"transfer.discard",
+		},
+	},
+}
+
+// completions lists the labels that begin with prefix, each shortened to the end
+// of the dot-separated component in which the prefix ends.
+func completions(prefix string) []string {
+	var found []string
+	for _, group := range labelGroups {
+		for _, stem := range group.stems {
+			for _, suffix := range group.suffixes {
+				if rest, ok := strings.CutPrefix(stem+suffix, prefix); ok {
+					component, _, _ := strings.Cut(rest, ".")
+					found = append(found, prefix+component)
+				}
+			}
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+// checkLabel refuses a prefix that no label has, and lists the alternatives for its
+// first unknown component.
+func (r *reader) checkLabel(label word) error {
+	if len(completions(label.text)) > 0 {
+		return nil
+	}
+	known := ""
+	for component := range strings.SplitAfterSeq(label.text, ".") {
+		if len(completions(known+component)) == 0 {
+			break
+		}
+		known += component
+	}
+	return r.bad(label.column, "unknown fault label %q: want one of %s",
+		label.text, strings.Join(completions(known), ", "))
+}
