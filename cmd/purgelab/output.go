@@ -75,6 +75,9 @@ func newBar(w io.Writer, total int, what string) *bar { return newBarOf(w, total
 // newBarOf is one that also shows how many units are done in a second. A total of -1 is
 // not known.
 func newBarOf(w io.Writer, total int, what, unit string) *bar {
+	if escaping, ok := w.(*escapingWriter); ok {
+		w = escaping.raw // the bar redraws itself with control characters
+	}
 	f, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		return &bar{}

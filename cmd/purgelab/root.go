@@ -13,6 +13,7 @@ import (
 
 // execute runs one command line and returns its exit code.
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	stdout, stderr = &escapingWriter{raw: stdout}, &escapingWriter{raw: stderr}
 	root := newRootCmd()
 	root.SetArgs(args)
 	root.SetOut(stdout)
