@@ -83,8 +83,9 @@ spec-mutations: tools ## guards of each module of the specification changed unti
 linearizability: ## linearizability tests over SEEDS seeds
 	$(GO) test ./linearizability/... -seeds $(SEEDS)
 
-agree: ## the judge of histories, in each of its ways, against a textbook's search, on 100,000 small ones
+agree: ## both checkers and the rules against exhaustive searches, on small random histories of every contract
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
+	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO' -timeout 0 -seeds 400
 
 sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep
@@ -110,7 +111,7 @@ matrix: tools ## the guarantee matrix, by models and by runs: docs/guarantees.md
 	$(BIN) matrix --out docs/guarantees.md
 
 benchmarks: ## what a verdict costs, beside porcupine in the same run: docs/benchmarks.md
-	$(GO) test ./linearizability/check -run TestFigures -timeout 0 -v -figures ../../docs/benchmarks.md
+	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md) -figures-dir $(abspath $(OUT)/benchmarks)
 
 bench: benchmarks ## speed and memory, of the simulator beside bare consensus, of a replica on real files beside bare writes
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run

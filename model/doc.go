@@ -12,25 +12,11 @@
 // the number of a session, whether a range was still readable) comes in as a
 // Choice; a judge takes it from the answer that it judges.
 //
-// Replay proves an order of a recorded history of one partition, wherever that order
-// comes from (replay.go; withheld.go and table.go say what of a history is judged).
+// The model is state.go, step.go, session.go and incarnation.go. TestModelIsSpec compares
+// it with the specification. The other files apply it to a recorded history:
 //
-// The last part of the package turns a history into a search by porcupine. There an operation whose outcome is unknown may
-// take effect at any instant after its call, or never:
-//
-//	problem.go    the history as operations of porcupine
-//	resolve.go    what the whole history tells about unknown outcomes
-//	search.go     the states of the search, and one step of it
-//	bookmarks.go  what a bookmark may be, kept apart per key
-//	unknown.go    which unknown outcomes can matter, and what they may do
-//	kept.go       what the history tells about new incarnations
-//	trail.go      from which states the next one may have gone on
-//	succeed.go    the states in which it may begin
-//	explain.go    why a history has no order
-//	limits.go     when a search must end without a verdict
-//
-// The pruning in these files is checked against a search without any, on
-// random small histories (linearizability/check, TestAgreesWithNaive,
-// TestNewIncarnationsAgreeWithNaive), and the contract against the specification
-// (TestModelIsSpec).
+//	recording.go  executes a recorded operation and compares its reply
+//	replay.go     proves a given order
+//	history*.go   describe a history to package search, which looks for an order
+//	problem.go    exposes that description, also as a porcupine model
 package model

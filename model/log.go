@@ -36,13 +36,21 @@ func (l log) at(o op.Offset) op.Record { return l.chunks.list[o/chunkSize].messa
 
 func (l log) append(batch []op.Payload, ts op.Timestamp) log {
 	for _, p := range batch {
-		c := l.last()
-		c.messages[c.used] = op.Record{Payload: p, Timestamp: ts}
-		c.used++
+		if m := (op.Record{Payload: p, Timestamp: ts}); !l.continuesWith(m) {
+			c := l.last()
+			c.messages[c.used] = m
+			c.used++
+		}
 		l.n++
 		l.hash = mix(mix(l.hash, hashString(string(p))), uint64(ts))
 	}
 	return l
+}
+
+// continuesWith tells whether another log has already written m after the end of l.
+func (l log) continuesWith(m op.Record) bool {
+	k, i := l.n/chunkSize, l.n%chunkSize
+	return l.chunks != nil && k < len(l.chunks.list) && i < l.chunks.list[k].used && l.chunks.list[k].messages[i] == m
 }
 
 // last is the chunk for the next message, which no other log has written there.

@@ -68,26 +68,20 @@ func Replay(sem Semantics, ops []Operation, order []Placed) error {
 
 // Proof is an order that is replayed place by place.
 type Proof struct {
-	sem           Semantics
-	ops           []Operation
-	state         *State
-	table         table
-	removals      removals
-	bare, untimed bool
-	places        int
-	latest        int64 // call of those placed so far
-	placed        []bool
-	begins        *begins // nil: there are no new incarnations
+	*recording
+	state  *State
+	places int
+	latest int64 // call of those placed so far
+	placed []bool
+	begins *begins // nil: there are no new incarnations
 }
 
 // NewProof begins with the partition as it was created.
 func NewProof(sem Semantics, ops []Operation) *Proof {
-	first, later := born(ops)
-	p := &Proof{sem: sem, ops: ops, state: create(first), table: tableOf(sem, ops), removals: removalsOf(ops), placed: make([]bool, len(ops))}
-	p.bare, p.untimed = withheld(ops)
-	p.state = p.table.opened(p.state)
-	p.state.alone = !later
-	if later {
+	r := newRecording(sem, ops)
+	p := &Proof{recording: r, state: r.initial(), placed: make([]bool, len(ops))}
+	p.state.alone = !r.reincarnated
+	if r.reincarnated {
 		p.begins = newBegins(ops)
 		p.begins.keep(p, nil)
 	}
@@ -105,6 +99,7 @@ func (p *Proof) Place(x Placed) error {
 	o := &p.ops[x.Index]
 	reason := ""
 	switch {
+	case x.As == Again && p.settledApart(o):
 	case x.As != Itself && p.begins == nil:
 		reason = "there is no new incarnation, so nothing takes effect twice"
 	case x.As == Cut:
@@ -172,29 +167,12 @@ func (p *Proof) answer(o *Operation) *op.Reply {
 
 // step executes one operation; the reason is empty if its answer is right.
 func (p *Proof) step(o *Operation, x Placed) (reason string) {
-	r, got, c := o.Request, p.answer(o), x.choice()
-	if x.As == Again {
-		got = nil
-	}
-	if p.table.without(r) {
-		x := *r
-		x.Session, x.Sequence = 0, 0
-		r = &x
-	}
-	if got != nil {
-		c = ChoiceOf(r, got)
-		if got.Code == op.Gone && !p.removals.within(o.Call, o.Return) {
-			return notRemoved
-		}
-	}
-	sessions := p.state.sessions
-	var want op.Reply
-	p.state, want = p.sem.Step(p.state, r, c)
-	if r.Kind == op.Register && p.sem.Sessions == 0 && !p.table.keep[want.Session] {
-		p.state.sessions = sessions // this one cannot matter
-	}
-	if got == nil {
+	got := p.answer(o)
+	if got == nil || x.As == Again {
+		p.state, _ = p.execute(p.state, o.Request, x.choice())
 		return ""
 	}
-	return differs(p.sem, p.bare, p.untimed, r, &want, got)
+	var want op.Reply
+	p.state, want = p.execute(p.state, o.Request, ChoiceOf(o.Request, got))
+	return p.differs(o, &want, got)
 }

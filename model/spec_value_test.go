@@ -202,3 +202,9 @@ func requestOf(q tlc.Value) (*op.Request, op.Timestamp) {
 	}
 	return r, now
 }
+
+// at is p with another offset.
+func at(p op.Position, o op.Offset) op.Position {
+	p.Offset = o
+	return p
+}

@@ -15,6 +15,9 @@ type table struct {
 	// under rising numbers, and nothing more after an unknown outcome, and the table
 	// is unbounded: it makes no difference that they are there.
 	keep map[op.Session]bool
+	// repeats are the kept sessions whose sequence numbers matter. Of the other kept
+	// sessions only the existence matters.
+	repeats map[op.Session]bool
 	// early, sorted, are those that are used and not opened in this history.
 	early []session
 }
@@ -24,7 +27,7 @@ func tableOf(sem Semantics, ops []Operation) table {
 		last  op.Sequence
 		until int64
 	}
-	t := table{sem: sem, keep: map[op.Session]bool{}}
+	t := table{sem: sem, keep: map[op.Session]bool{}, repeats: map[op.Session]bool{}}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
 	for _, i := range byCall(ops, func(o *Operation) bool { return o.Request.Kind == op.Register || t.numbered(o.Request) }) {
 		o := &ops[i]
@@ -42,12 +45,15 @@ func tableOf(sem Semantics, ops []Operation) table {
 			u.until = forever
 		} else {
 			u.until = o.Return
-			clean = clean && o.Reply.Code != op.SessionExpired && o.Reply.Code != op.StaleSequence
+			clean = clean && o.Reply.Code != op.StaleSequence
+			if o.Reply.Code == op.SessionExpired {
+				t.keep[r.Session] = true
+			}
 		}
 		u.last = max(u.last, r.Sequence)
 		uses[r.Session] = u
 		if !clean || sem.Sessions > 0 {
-			t.keep[r.Session] = true
+			t.keep[r.Session], t.repeats[r.Session] = true, true
 		}
 	}
 	if len(t.keep) == 0 || sem.Sessions > 0 {
@@ -84,8 +90,13 @@ func (t *table) numbered(r *op.Request) bool {
 	return r.Session != 0 && r.Sequence != 0 && r.Mutates() && r.Kind != op.Register && (r.Kind != op.Purge || t.sem.Numbering == Continue)
 }
 
-// without tells whether a request is judged as if it named no session.
-func (t *table) without(r *op.Request) bool { return t.numbered(r) && !t.keep[r.Session] }
+// without tells whether a request is executed in s as if it named no session.
+func (t *table) without(s *State, r *op.Request) bool {
+	if !t.numbered(r) || t.repeats[r.Session] {
+		return false
+	}
+	return !t.keep[r.Session] || slices.ContainsFunc(s.sessions, func(x session) bool { return x.id == r.Session })
+}
 
 // opened is a state in which the early sessions are open.
 func (t *table) opened(s *State) *State {
@@ -93,6 +104,6 @@ func (t *table) opened(s *State) *State {
 		return s
 	}
 	n := *s
-	n.sessions = t.early
+	n.sessions = slices.Clone(t.early)
 	return &n
 }

@@ -14,7 +14,7 @@ func withheld(ops []Operation) (bare, untimed bool) {
 	positioned, tagged := false, false
 	for i := 0; i < len(ops) && (untimed || !tagged); i++ {
 		r, a := ops[i].Request, ops[i].Reply
-		if a == nil {
+		if a == nil || ops[i].Partial {
 			continue
 		}
 		positions := hasBounds(a.Code) || r.Kind == op.NewIncarnation
@@ -33,28 +33,6 @@ func withheld(ops []Operation) (bare, untimed bool) {
 		tagged = tagged || positions && a.Position.Incarnation != 0
 	}
 	return positioned && !tagged, untimed
-}
-
-// differs compares answers as far as the history is written out.
-func differs(sem Semantics, bare, untimed bool, r *op.Request, want, got *op.Reply) string {
-	if !bare && !untimed {
-		return Differs(r, want, got)
-	}
-	w := *want
-	if bare && got.Position.Incarnation == 0 {
-		w.Position = op.Position{Offset: want.Position.Offset}
-		if hasBounds(want.Code) || r.Kind == op.Purge && sem.Numbering == Restart {
-			w.Position = got.Position // nothing to compare
-		}
-	}
-	if untimed {
-		w.Timestamp = got.Timestamp
-		w.Records = slices.Clone(want.Records)
-		for i := range w.Records {
-			w.Records[i].Timestamp = 0
-		}
-	}
-	return Differs(r, &w, got)
 }
 
 // notRemoved is what is wrong with an answer gone that nothing explains.

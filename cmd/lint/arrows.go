@@ -34,8 +34,11 @@ var arrows = []arrow{
 		Never: []string{"linearizability/...", "impl/sim/...", "impl/node/..."}, Tests: true,
 		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
-		From: []string{"model/..."}, Only: []string{"model/op", "github.com/anishathalye/porcupine"},
+		From: []string{"model/..."}, Only: []string{"model/op", "model/search", "github.com/anishathalye/porcupine"},
 		Why: "the oracle is small enough to be read whole",
+	}, {
+		From: []string{"model/search"}, Only: []string{"github.com/anishathalye/porcupine"},
+		Why: "the checkers know no contract",
 	}, {
 		From: []string{"model/op"}, Only: []string{},
 		Why: "the vocabulary is a leaf",

@@ -8,29 +8,30 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
-	"purgelab/model"
-	"purgelab/model/op"
 )
 
-// noOrder is the refusal of a certificate for a history that is judged by a search.
-func noOrder(name string, c *contract.Contract) error {
-	return usageError("%s: want a history with positions under restart or continue, whose order is a certificate, got one that is judged by a search under %s", name, c.Name)
-}
-
-// writeCertificate writes the orders that prove a pass. A partition that passed by a
-// search has none: then there is no certificate, and a line says so.
-func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *contract.History, all []check.Result) error {
+// claimsOf returns the operations that a certificate names.
+func claimsOf(c *contract.Contract, h *contract.History) (*contract.Claims, error) {
 	claims, ok, err := c.Claims(h)
 	if err != nil {
-		return err
+		return nil, &exitError{exitUsage, err}
 	}
 	if !ok {
-		return noOrder(h.Path, c)
+		return nil, usageError("%s: certificates exist under restart, continue, kafka and iggy, not under %s", h.Path, c.Name)
+	}
+	return claims, nil
+}
+
+// writeCertificate writes the orders that prove a pass. A partition that only porcupine
+// decided has none: then there is no certificate, and a line says so.
+func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *contract.History, all []check.Result) error {
+	claims, err := claimsOf(c, h)
+	if err != nil {
+		return err
 	}
 	for _, r := range all {
 		if r.Order == nil {
@@ -48,49 +49,25 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 	return errors.Join(err, f.Close())
 }
 
-// verifyFile proves a history by a certificate, and looks for nothing. One that proves
-// nothing leaves the history undecided.
-func verifyFile(cmd *cobra.Command, name, certificate string, format foreign.Format, c *contract.Contract) (verdict.Verdict, error) {
-	h, err := c.Read(name, format)
+// verifyHistory checks a history against a certificate.
+func verifyHistory(cmd *cobra.Command, certificate string, c *contract.Contract, h *contract.History) (verdict.Verdict, error) {
+	claims, err := claimsOf(c, h)
 	if err != nil {
-		return 0, &exitError{exitUsage, err}
+		return 0, err
 	}
-	claims, ok, err := c.Claims(h)
-	if err != nil {
-		return 0, &exitError{exitUsage, err}
-	}
-	if !ok {
-		return 0, noOrder(name, c)
-	}
-	f, err := os.Open(certificate)
+	f, err := history.Open(certificate)
 	if err != nil {
 		return 0, &exitError{exitUsage, err}
 	}
 	defer f.Close()
-	ops := claims.Ops
-	orders, err := judge.ReadCertificate(f, func(p op.Partition) []model.Operation { return check.Operations(ops, p) })
+	r, count, err := c.Verify(cmd.Context(), h, claims, f)
 	if err != nil {
-		return 0, &exitError{exitUsage, fmt.Errorf("%s: %w", certificate, err)}
-	}
-	r := verdict.Result{Verdict: verdict.Pass, Property: check.Property}
-	judged, parts := 0, history.Partitions(ops)
-	for _, p := range parts {
-		if err := model.Replay(c.Semantics(), check.Operations(ops, p), orders[p]); err != nil {
-			r.Verdict, r.Reason = verdict.Undecided, fmt.Sprintf("the certificate proves nothing: partition %d: %v", p, err)
-			break
-		}
-		judged += len(orders[p])
-	}
-	switch {
-	case len(claims.Wrongs) > 0:
-		w := claims.Wrongs[0]
-		r.Verdict, r.Reason = verdict.Undecided, fmt.Sprintf("the certificate proves nothing: partition %d: %s", w.Partition, w.Reason)
-	case judged == 0 && r.Verdict == verdict.Pass:
-		r.Verdict, r.Reason = verdict.Undecided, "the history has no operation that can be judged"
+		return 0, usageError("%s: %w", certificate, err)
 	}
 	if jsonWanted(cmd) {
-		return r.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{File: name, Result: r})
+		return r.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{File: h.Path, Result: r})
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, by %s: %s in %s\n", name, r, certificate, plural(judged, "operation"), plural(len(parts), "partition"))
+	parts := len(history.Partitions(claims.Ops))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, by %s: %s in %s\n", h.Path, r, certificate, plural(count, "operation"), plural(parts, "partition"))
 	return r.Verdict, nil
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,138 +21,164 @@ import (
 	"purgelab/model/op"
 )
 
+type checkCommand struct {
+	contractFlags
+	checker                   *choice
+	timeout                   time.Duration
+	merge                     bool
+	maxPurgeDelay             string
+	html, certificate, verify string
+}
+
 // newCheckCmd is "purgelab check".
 func newCheckCmd() *cobra.Command {
-	semantics := newChoice(contract.Contracts[0].Name, contract.Names()...)
-	format := newChoice(string(foreign.Auto), foreign.Formats...)
-	var allow []string
-	var timeout time.Duration
-	var html, certificate, verify string
+	var f checkCommand
 	cmd := &cobra.Command{
 		Use:   "check FILE...",
-		Short: "Judge recorded histories, ours or another system's",
-		Long: `Judge recorded histories: is there an order of the operations, each at one
-instant between its call and its return, in which a partition that keeps the
-contract gives exactly the recorded answers? docs/history.md describes the files
-and docs/contract.md the contract; docs/foreign.md the formats and contracts of
-other systems. Files may be packed by gzip or zstd.
+		Short: "Check recorded histories, ours or another system's",
+		Long: `Check that recorded histories are linearizable: that each operation can take
+effect at one instant between its call and its return, so that the contract gives
+the recorded replies. docs/history.md describes the files and docs/foreign.md the
+contracts. A file may be compressed with gzip or zstd, and - is standard input.
 
-What a history does not tell is not judged, and the output lists it.
+The output names the checker that decided, and lists what the history does not
+record and was therefore not checked.
 
 Exit code: 0 every history is linearizable, 1 one is not, 2 undecided, 3 a file
-cannot be read: its name, the line and what was wanted are printed.`,
+cannot be read.`,
 		Example: `  purgelab check out/seven/history.jsonl
-  purgelab check theirs.jsonl --semantics continue --html why.html
-  purgelab check jepsen/history.edn --semantics continue --allow holes
-  purgelab check purges.csv --semantics nats
+  purgelab check theirs.jsonl --semantics kafka --commits next-offset --html why.html
+  purgelab check jepsen/history.edn --semantics kafka --allow holes
+  purgelab check client-1.csv client-2.csv --merge --semantics nats
   purgelab check out/seven/history.jsonl --certificate seven.order
   purgelab check out/seven/history.jsonl --verify seven.order`,
 		Args: someOf("FILE"),
-		RunE: func(cmd *cobra.Command, files []string) error {
-			debug.SetGCPercent(check.GCPercent)
-			c, err := contract.Find(semantics.value)
-			if err != nil {
-				return &exitError{exitUsage, err}
-			}
-			if c, err = c.Weaken(allow); err != nil {
-				return &exitError{exitUsage, fmt.Errorf("--allow: %w", err)}
-			}
-			if (certificate != "" || verify != "") && len(files) > 1 {
-				return usageError("a certificate is that of one history, got %d", len(files))
-			}
-			if verify != "" {
-				v, err := verifyFile(cmd, files[0], verify, foreign.Format(format.value), &c)
-				if err != nil {
-					return err
-				}
-				return exitWith(v.ExitCode())
-			}
-			code := exitPass
-			for _, name := range files {
-				o := contract.Options{Timeout: timeout}
-				if html != "" {
-					o.HTML = pages(html, name, len(files) > 1, cmd.ErrOrStderr())
-				}
-				v, err := checkFile(cmd, name, foreign.Format(format.value), &c, o, certificate)
-				if err != nil {
-					return err
-				}
-				code = worse(code, v.ExitCode())
-			}
-			return exitWith(code)
-		},
+		RunE: f.run,
 	}
-	cmd.Flags().Var(semantics, "semantics", "the contract of a purge: "+semantics.list())
-	completeChoices(cmd, "semantics", semantics)
-	cmd.Flags().Var(format, "format", "how the files are written: "+format.list())
-	completeChoices(cmd, "format", format)
-	cmd.Flags().StringSliceVar(&allow, "allow", nil, "promises that the system does not give: "+strings.Join(contract.OptionNames(), ", "))
-	completeList(cmd, "allow", contract.OptionNames())
-	cmd.Flags().DurationVar(&timeout, "timeout", 2*time.Minute, "undecided after this long, per partition; 0: no limit of time, only of search steps")
-	cmd.Flags().StringVar(&html, "html", "", "file for a timeline of the operations that are wrong together")
-	cmd.Flags().StringVar(&certificate, "certificate", "", "file for the order that proves a pass")
-	cmd.Flags().StringVar(&verify, "verify", "", "a certificate: prove the history by it, and look for nothing")
+	f.add(cmd)
+	f.checker = addChecker(cmd)
+	cmd.Flags().DurationVar(&f.timeout, "timeout", 2*time.Minute, "undecided after this long, per partition; 0: only the limit of search steps")
+	cmd.Flags().BoolVar(&f.merge, "merge", false, "check the files as one history, with one file per client and a common clock")
+	cmd.Flags().StringVar(&f.html, "html", "", "file for a timeline of the violation")
+	cmd.Flags().StringVar(&f.certificate, "certificate", "", "file for the order that proves a pass")
+	cmd.Flags().StringVar(&f.verify, "verify", "", "check the history in the order of this certificate")
+	cmd.Flags().StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
+		"how long after its acknowledgement a purge may apply: a number in the history's time unit, or a duration for ISO-8601 times")
 	return cmd
 }
 
-// checkLine is the verdict on one file.
+// addChecker gives a command the flag --checker.
+func addChecker(cmd *cobra.Command) *choice {
+	c := newChoice(check.Checkers[0], check.Checkers...)
+	cmd.Flags().Var(c, "checker", "linearizability checker: "+c.list()+"; auto runs both on short histories")
+	completeChoices(cmd, "checker", c)
+	return c
+}
+
+func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
+	debug.SetGCPercent(check.GCPercent)
+	c, err := f.contract()
+	if err != nil {
+		return err
+	}
+	c.MaxPurgeDelay = f.maxPurgeDelay
+	histories := [][]string{files}
+	if !f.merge {
+		histories = slices.Collect(slices.Chunk(files, 1))
+	}
+	if (f.certificate != "" || f.verify != "") && len(histories) > 1 {
+		return usageError("a certificate is that of one history, got %d", len(histories))
+	}
+	code := exitPass
+	for _, paths := range histories {
+		o := contract.Options{Timeout: f.timeout, Checker: f.checker.value}
+		if f.html != "" {
+			o.HTML = pages(f.html, paths[0], len(histories) > 1, cmd.ErrOrStderr())
+		}
+		v, err := f.check(cmd, paths, &c, o)
+		if err != nil {
+			return err
+		}
+		code = worse(code, v.ExitCode())
+	}
+	return exitWith(code)
+}
+
+// checkLine is the verdict on one history.
 type checkLine struct {
 	File       string               `json:"file"`
 	Partitions []check.Result       `json:"partitions"`
 	NotJudged  []contract.NotJudged `json:"not_judged"`
 	verdict.Result
+	contract.Findings
 }
 
-func checkFile(cmd *cobra.Command, name string, format foreign.Format, c *contract.Contract, o contract.Options, certificate string) (verdict.Verdict, error) {
-	h, err := c.Read(name, format)
-	if err != nil {
-		return 0, &exitError{exitUsage, err}
+func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Contract, o contract.Options) (verdict.Verdict, error) {
+	h, err := c.ReadMerged(paths, foreign.Format(f.format.value))
+	if err == nil {
+		err = c.Validate(h)
 	}
-	if h.Len() == 0 {
-		return 0, usageError("%s: no operation: there is nothing to judge", name)
+	switch {
+	case err != nil:
+		return 0, &exitError{exitUsage, err}
+	case f.verify != "":
+		return verifyHistory(cmd, f.verify, c, h)
+	case h.Len() == 0:
+		return 0, usageError("%s: no operation: there is nothing to judge", h.Path)
 	}
 	report, err := c.Judge(cmd.Context(), h, o)
-	if e := (*foreign.Error)(nil); errors.As(err, &e) {
+	if _, ok := errors.AsType[*foreign.Error](err); ok {
 		return 0, &exitError{exitUsage, err}
+	}
+	if err == nil && f.certificate != "" {
+		err = writeCertificate(cmd, f.certificate, c, h, report.Partitions)
 	}
 	if err != nil {
 		return 0, err
 	}
-	total, all := report.Total, report.Partitions
-	if certificate != "" {
-		if err := writeCertificate(cmd, certificate, c, h, all); err != nil {
-			return 0, err
-		}
-	}
 	if jsonWanted(cmd) {
-		return total.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{name, all, report.NotJudged, total})
+		return report.Total.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{h.Path, report.Partitions, report.NotJudged, report.Total, report.Findings})
 	}
-	out := cmd.OutOrStdout()
-	judged, unknown := 0, 0
-	for _, r := range all {
-		judged, unknown = judged+r.Operations, unknown+r.Unknown
+	return report.Total.Verdict, printCheck(cmd.OutOrStdout(), h.Path, report)
+}
+
+func printCheck(out io.Writer, name string, report *contract.Report) error {
+	total := report.Total
+	checked, unknown, replies := 0, 0, 0
+	for _, r := range report.Partitions {
+		checked, unknown, replies = checked+r.Operations, unknown+r.Unknown, replies+r.Replies
 	}
-	fmt.Fprintf(out, "%s: %s %s: %s in %s, %d of unknown outcome\n", name, total.Verdict, total.Property, plural(judged, "operation"), plural(len(all), "partition"), unknown)
-	for _, r := range all {
-		if r.Verdict == verdict.Pass {
-			continue
+	fmt.Fprintf(out, "%s: %s %s: %s in %s, %d of unknown outcome\n",
+		name, total.Verdict, total.Property, plural(checked, "operation"), plural(len(report.Partitions), "partition"), unknown)
+	if replies == 0 && total.Verdict == verdict.Undecided {
+		fmt.Fprintln(out, "  the history holds no reply that can be checked; record outcomes and return times")
+	}
+	for _, r := range report.Partitions {
+		partition := cmp.Or(r.Name, fmt.Sprint(r.Partition))
+		if r.Verdict == verdict.Undecided {
+			fmt.Fprintf(out, "  partition %s: %s\n", partition, r.Reason)
 		}
-		where := ""
-		if r.Line > 0 {
-			where = fmt.Sprintf("%s:%d: ", name, r.Line)
+		for _, v := range r.Violations {
+			decisive := v.Shown[len(v.Shown)-1]
+			fmt.Fprintf(out, "  partition %s: %s:%d: %s\n    promise: %s\n", partition, cmp.Or(decisive.File, name), decisive.Line, v.Reason, v.Promise)
+			if err := printShown(out, "    ", v.Shown); err != nil {
+				return err
+			}
 		}
-		fmt.Fprintf(out, "  partition %d: %s%s\n", r.Partition, where, strings.ReplaceAll(r.Reason, "\n", "\n  "))
-		if r.Promise != "" {
-			fmt.Fprintf(out, "    but %s\n", r.Promise)
-		}
-		if err := printShown(out, "    ", r.Shown); err != nil {
-			return 0, err
-		}
+	}
+	if total.Checker != "" {
+		fmt.Fprintf(out, "  checker: %s\n", total.Checker)
+	}
+	if n := report.LateErasures; n != nil {
+		fmt.Fprintf(out, "  late purges: %s erased by a purge that was acknowledged earlier; --max-purge-delay bounds the delay\n", plural(*n, "acknowledged send"))
+	}
+	if report.Lost+report.Unseen > 0 {
+		fmt.Fprintf(out, "  acknowledged sends that no poll returned: %d lost, %d unseen\n", report.Lost, report.Unseen)
 	}
 	for _, n := range report.NotJudged {
 		fmt.Fprintf(out, "  not judged: %s\n", n)
 	}
-	return total.Verdict, nil
+	return nil
 }
 
 // pages opens the file for porcupine's page of a partition. Several histories,

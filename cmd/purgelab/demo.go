@@ -35,7 +35,8 @@ func newDemoCmd() *cobra.Command {
 		Long: `The main job in one go: check the models of tier demo with TLC; run clusters of
 1, 3 and 5 replicas of the purge design "ordered", and of the designs "advance" and
 "reset-record", under all faults, and judge their histories and their replicas; let
-TLC say whether the specification accepts the traces of some of them. The page
+TLC say whether the specification accepts the traces of some of them; check two
+recordings of real brokers, one healthy and one with a published bug. The page
 DIR/report.html shows it all.
 
 What ` + guarantee.Document + ` lists of a design reads "violated, as listed", and is
@@ -115,6 +116,9 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	d.models(ctx, root, tool, list, missing)
 	if err := d.sweeps(ctx); err != nil {
+		return err
+	}
+	if err := d.recordings(ctx); err != nil {
 		return err
 	}
 	if err := d.traces(ctx, root, tool, missing); err != nil {
@@ -213,8 +217,8 @@ func (d *demo) judged(s run.Settings, sum *run.Summary, took float64) {
 	c := report.Check{
 		Layer: layer, Name: fmt.Sprintf("%s, %s, seeds %d..%d", s.Design, plural(s.Replicas, "replica"), sum.From, sum.To), Seconds: took,
 		Verdict: v.String(),
-		Detail: fmt.Sprintf("%s: %d pass, %d fail, %d undecided, %d not made; %d operations judged",
-			plural(len(sum.Done), "run"), sum.Runs-len(sum.Reds)-len(sum.Undecided), len(bad), len(sum.Undecided), len(sum.Done)-sum.Runs, sum.Operations),
+		Detail: fmt.Sprintf("%s: %d pass, %d fail, %d undecided, %d not made; %d operations judged, %s",
+			plural(len(sum.Done), "run"), sum.Runs-len(sum.Reds)-len(sum.Undecided), len(bad), len(sum.Undecided), len(sum.Done)-sum.Runs, sum.Operations, checkerCounts(sum)),
 	}
 	if listed := len(sum.Reds) - len(bad); listed > 0 {
 		c.Detail += fmt.Sprintf("; %d violate what %s lists: %s", listed, guarantee.Document, strings.Join(violatedIn(sum.Reds), ", "))

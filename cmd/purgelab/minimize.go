@@ -13,8 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -24,14 +22,13 @@ import (
 type minimizeFlags struct {
 	jobs                   int
 	out, scenario, defects string
-	semantics, format      *choice
-	allow                  []string
-	force                  bool
+	contractFlags
+	force bool
 }
 
 // newMinimizeCmd is "purgelab minimize".
 func newMinimizeCmd() *cobra.Command {
-	f := minimizeFlags{semantics: newChoice(contract.Contracts[0].Name, contract.Names()...), format: newChoice(string(foreign.Auto), foreign.Formats...)}
+	var f minimizeFlags
 	cmd := &cobra.Command{
 		Use:   "minimize RUN-DIR|FILE",
 		Short: "Make a red run small: few operations, few faults, the same violation",
@@ -73,12 +70,7 @@ violated.`,
 	cmd.Flags().StringVar(&f.out, "out", "", "folder, or file, for the result (default: that of the run or history with -min at its end)")
 	cmd.Flags().StringVar(&f.scenario, "scenario", "", "save the result as a scenario in this file, too")
 	cmd.Flags().StringVar(&f.defects, "defects", "", "instead of a run: write the table of defects into this Markdown file, between its marks if it has them; others stay")
-	cmd.Flags().Var(f.semantics, "semantics", "of a history, the contract of a purge: "+f.semantics.list())
-	completeChoices(cmd, "semantics", f.semantics)
-	cmd.Flags().Var(f.format, "format", "of a history: "+f.format.list())
-	completeChoices(cmd, "format", f.format)
-	cmd.Flags().StringSliceVar(&f.allow, "allow", nil, "of a history, promises that the system does not give: "+strings.Join(contract.OptionNames(), ", "))
-	completeList(cmd, "allow", contract.OptionNames())
+	f.add(cmd)
 	cmd.Flags().BoolVar(&f.force, "force", false, "let --out replace what is there, and begin anew what was interrupted")
 	return cmd
 }

@@ -91,18 +91,6 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-// contract is the one by which a history is wrong.
-func (f *minimizeFlags) contract() (contract.Contract, error) {
-	c, err := contract.Find(f.semantics.value)
-	if err != nil {
-		return c, &exitError{exitUsage, err}
-	}
-	if c, err = c.Weaken(f.allow); err != nil {
-		return c, &exitError{exitUsage, fmt.Errorf("--allow: %w", err)}
-	}
-	return c, nil
-}
-
 // again judges what was written, so that its lines are named, and it is known to be wrong
 // without the rest.
 func again(ctx context.Context, c *contract.Contract, name string) (check.Result, error) {

@@ -29,8 +29,8 @@ func newRunCmd() *cobra.Command {
 		Use:   "run",
 		Short: "Make one simulated run and judge it",
 		Long: `Make one simulated run of a cluster under faults, and judge it: the history of
-its clients against the sequential model, by the judge and, where that finds
-neither an order nor a reason, by porcupine; its replicas by the named invariants
+its clients against the sequential model, by porcupine and the fast search
+(see --checker); its replicas by the named invariants
 while they run. One seed gives one run, to the byte.
 
 With --out the folder gets run.json (settings, versions, digest, verdict),
@@ -167,6 +167,11 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 		line(x.Verdict.String(), "%s", strings.TrimSuffix(name+": "+why(x.Property, x.Reason), ": "))
 		if err := printShown(&b, strings.Repeat(" ", 10), x.Shown); err != nil {
 			return err
+		}
+	}
+	for _, x := range r.Results {
+		if x.Checker != "" {
+			line("checker", "%s", x.Checker)
 		}
 	}
 	if r.Verdict != verdict.Pass {

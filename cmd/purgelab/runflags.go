@@ -26,6 +26,7 @@ type runFlags struct {
 	timeout                                                                    time.Duration
 
 	variant, workload string
+	checker           *choice
 }
 
 // add gives a command the flags, all but --seed.
@@ -39,6 +40,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	f.faults = newChoice("none", append([]string{"none", "network", "process", "power", "storage", "all", "cleanup", "memory", "swarm"}, matrixClasses()...)...)
 	f.faults.other, f.faults.hint = fileExists, "a file FILE.json"
 	f.defect = newChoice("", defect.Names()...)
+	f.checker = addChecker(cmd)
 	fs := cmd.Flags()
 	for _, c := range []struct {
 		name string
@@ -121,7 +123,7 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 		Clients: f.clients, Ops: f.ops, Faults: f.faults.value, Defect: f.defect.value, Timeout: f.timeout,
 	}
 	s.Replicas = int(f.replicas.value[0] - '0')
-	s.Variant, s.Workload = f.variant, f.workload
+	s.Variant, s.Workload, s.Checker = f.variant, f.workload, f.checker.value
 	if flag := cmd.Flags().Lookup("seed"); flag != nil && !flag.Changed {
 		s.Seed = randomSeed()
 	}

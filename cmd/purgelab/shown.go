@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"strings"
 
@@ -15,11 +14,8 @@ func printShown(w io.Writer, indent string, list []verdict.Shown) error {
 	}
 	t := table{header: []string{"line", "process", "call", "return", "request", "answer"}}
 	for _, s := range list {
-		until := "never"
-		if s.Return > 0 {
-			until = fmt.Sprint(s.Return)
-		}
-		t.add(s.Line, s.Process, s.Call, until, s.Request, s.Answer)
+		line, process, call, ret := s.Labels()
+		t.add(line, process, call, ret, s.Request, s.Answer)
 	}
 	var b strings.Builder
 	if err := t.write(&b); err != nil {

@@ -2,11 +2,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -199,6 +201,7 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJ
 	}
 	fmt.Fprintf(&b, "\nseeds %d..%d: %d of %s made, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
 	printTicks(&b, s.Rested, s.Served)
+	fmt.Fprintf(&b, "histories: %s\n", checkerCounts(s))
 	traced, beside := sumTraces(s, judge)
 	if traced != nil {
 		fmt.Fprintf(&b, "traces: %d accepted, %d rejected, %d undecided, by %s\n", traced.Accepted, traced.Rejected, traced.Undecided, traced.Tool)
@@ -220,6 +223,15 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJ
 	fmt.Fprintf(&b, "verdict %s: %d pass, %d fail, %d undecided, %d not made\n", s.Verdict(), pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// checkerCounts says which checkers decided the histories of a sweep.
+func checkerCounts(s *run.Summary) string {
+	var counts []string
+	for _, name := range slices.Sorted(maps.Keys(s.Checkers)) {
+		counts = append(counts, fmt.Sprintf("%d decided by %s", s.Checkers[name], name))
+	}
+	return cmp.Or(strings.Join(counts, ", "), "none decided")
 }
 
 // traceSum is what came of the traces of a sweep, and which TLC said so.
@@ -327,5 +339,6 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJu
 		Effects    sim.Effects         `json:"effects"`
 		Groups     []run.Group         `json:"groups,omitempty"` // of red runs, the cheapest first
 		Traces     *traceSum           `json:"traces,omitempty"`
-	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced})
+		Checkers   map[string]int      `json:"checkers"`
+	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers})
 }

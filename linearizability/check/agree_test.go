@@ -23,23 +23,23 @@ import (
 const slicesOfSeeds = 8
 
 // verdicts on one history, each by whoever decides on it alone: a textbook's search, porcupine
-// over the whole history, porcupine over the part that the cuts leave, and the judge, which
+// over the whole history, the fast search, and the judge, which
 // may look for a reason without having looked for an order.
-type verdicts struct{ naive, whole, parts, judge, reason verdict.Verdict }
+type verdicts struct{ naive, whole, fast, judge, reason verdict.Verdict }
 
 func (v verdicts) String() string {
-	return fmt.Sprintf("naive %s, whole %s, parts %s, judge %s, reason alone %s", v.naive, v.whole, v.parts, v.judge, v.reason)
+	return fmt.Sprintf("naive %s, whole %s, fast %s, judge %s, reason alone %s", v.naive, v.whole, v.fast, v.judge, v.reason)
 }
 
-// agree tells whether all who decide say the same.
+// agree tells whether the fast search decides, and all who decide say the same.
 func (v verdicts) agree() bool {
 	var said []verdict.Verdict
-	for _, x := range []verdict.Verdict{v.naive, v.whole, v.parts, v.judge, v.reason} {
+	for _, x := range []verdict.Verdict{v.naive, v.whole, v.fast, v.judge, v.reason} {
 		if x != verdict.Undecided && !slices.Contains(said, x) {
 			said = append(said, x)
 		}
 	}
-	return len(said) < 2
+	return len(said) < 2 && v.fast != verdict.Undecided
 }
 
 // TestAgree: the judge alone, against three searches, on small histories with many
@@ -75,7 +75,7 @@ func TestAgree(t *testing.T) {
 	decided := map[[2]verdict.Verdict]int{} // by the searches, by the judge
 	total := 0
 	for v, n := range count {
-		decided[[2]verdict.Verdict{max(v.naive, v.whole, v.parts), v.judge}] += n
+		decided[[2]verdict.Verdict{max(v.naive, v.whole, v.fast), v.judge}] += n
 		total += n
 		t.Log(n, v)
 	}
@@ -121,9 +121,7 @@ func everyVerdict(sem model.Semantics, ops []model.Operation) (v verdicts, class
 	}
 	v.naive = naive(sem, ops)
 	v.whole, _ = uncut(context.Background(), sem, ops, model.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxBytes})
-	if r, err := search(context.Background(), 0, ops, nil, Options{Semantics: sem}); err == nil {
-		v.parts = r.Verdict
-	}
+	v.fast = checkPartition(context.Background(), ops, Options{Semantics: sem, Checker: "fast"}).Verdict
 	return v, class
 }
 

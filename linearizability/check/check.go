@@ -1,47 +1,44 @@
-// Package check judges recorded histories: is there an order of the
-// operations, each at one instant between its call and its return, in which a
-// partition that follows docs/contract.md gives exactly the recorded answers?
+// Package check decides whether the history of a replica is linearizable: whether each
+// operation can take effect at one instant between its call and its return, so that package
+// model gives the recorded replies. Partitions are checked independently.
 //
-// Partitions are independent, so each is judged on its own. An operation whose outcome
-// is unknown may take effect at any instant after its call, or never. First comes the
-// judge (linearizability/judge), which takes time in proportion to the history: it
-// finds an order and proves it, or a reason why there is none. Where it finds neither,
-// porcupine searches over the sequential model, from the last quiescent cut up to which
-// all that the partition may be is known. That is exponential at worst, so it has
-// limits, in steps and in memory (the same on every machine) and in time; a search
-// that meets a limit is undecided, which is not a pass.
+// docs/judging.md describes the checkers. One that meets a limit leaves the history
+// undecided, which is not a pass.
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/search"
 )
 
 // Property is the name of what the check checks.
 const Property = "Linearizable"
 
-// DefaultMaxSteps is some seconds of work. DefaultMaxBytes is more than any history
-// needs that is judged within it, and less than a small machine has.
+// Default limits per partition. DefaultMaxSteps is that of porcupine; the limit of the fast
+// search is higher and grows with the history.
 const (
-	DefaultMaxSteps = 3_000_000
-	DefaultMaxBytes = 3 << 30
+	DefaultMaxSteps = decide.DefaultSteps
+	DefaultMaxBytes = decide.DefaultBytes
 )
 
-// GCPercent is for programs that judge histories of millions of operations: how much may
-// be allocated before garbage is collected, in percent of what is in use. Most of that is
-// the history, which stays. By Go's own 100 a million operations need 930 MiB, by 40 they
-// need 750, and a tenth more processor time, most of it beside the judge.
+// Checkers lists the values of Options.Checker. The first is the default.
+var Checkers = []string{decide.Auto, decide.Porcupine, decide.Fast}
+
+// GCPercent suits programs that check millions of operations. Most of their heap is the
+// history, which stays, so a low value saves much memory for little processor time.
 const GCPercent = 40
 
 // Options of a check. The zero value is usable.
@@ -49,14 +46,14 @@ type Options struct {
 	Semantics model.Semantics
 	// Timeout bounds the time per partition; 0: none but the context's.
 	Timeout time.Duration
-	// MaxSteps bounds the steps of the model per partition; 0: DefaultMaxSteps.
+	// MaxSteps bounds the steps of the model per partition; 0: the default.
 	MaxSteps int64
 	// MaxBytes bounds what the search keeps per partition; 0: DefaultMaxBytes.
 	MaxBytes int64
-	// HTML, if not nil, opens the place for porcupine's page of a partition
-	// whose history is not linearizable: of the operations that are wrong together, or,
-	// where they are not known, of what was called until no order was left.
+	// HTML, if not nil, opens the file for the timeline of a partition's violation.
 	HTML func(op.Partition) (io.WriteCloser, error)
+	// Checker is one of Checkers; empty selects auto.
+	Checker string
 }
 
 // Result is the verdict on one partition.
@@ -73,151 +70,89 @@ type Result struct {
 	Class   judge.Class `json:"class,omitempty"`
 	Promise string      `json:"promise,omitempty"`
 	Quoted  []string    `json:"quoted,omitempty"`
-	// Order that proves a pass, if the judge found it.
+	// Order that proves a pass, if the fast search found it.
 	Order []model.Placed `json:"-"`
+	// Violations lists one violation of each kind. The fields above describe the first.
+	Violations []Violation `json:"violations,omitempty"`
+	// Replies counts the operations whose reply was checked.
+	Replies int `json:"replies"`
+	// Name is the partition as the file names it, if that is not its number.
+	Name string `json:"name,omitempty"`
 }
 
-// Check judges the operations of all partitions: the worst verdict, with the
-// reason of the first partition that has it, and the result per partition, sorted.
-// The error is not nil only if a page could not be written.
+// Check returns the total verdict and the result of each partition, sorted. The error is
+// not nil only if a page could not be written.
 func Check(ctx context.Context, ops []history.Op, o Options) (verdict.Result, []Result, error) {
-	total := verdict.Result{Verdict: verdict.Pass, Property: Property}
 	var all []Result
 	var failed error
-	judged := 0
 	for _, p := range history.Partitions(ops) {
-		r, err := checkPartition(ctx, p, ops, o)
-		failed = errors.Join(failed, err)
+		r := checkPartition(ctx, Operations(ops, p), o)
+		r.Partition = p
+		failed = errors.Join(failed, decide.WritePage(o.HTML, p, &r.Result))
 		all = append(all, r)
-		judged += r.Operations
-		if worst := verdict.Worst(total.Verdict, r.Verdict); worst != total.Verdict {
+	}
+	return Total(all), all, failed
+}
+
+// Total is the worst verdict of the partitions, with the reason of the first that has it.
+// It is undecided if no reply was checked.
+func Total(partitions []Result) verdict.Result {
+	total := verdict.Result{Verdict: verdict.Pass, Property: Property}
+	replies := 0
+	for _, r := range partitions {
+		replies += r.Replies
+		switch {
+		case verdict.Worst(total.Verdict, r.Verdict) != total.Verdict:
 			total = r.Result
-			total.Reason = fmt.Sprintf("partition %d: %s", p, r.Reason)
+			total.Reason = fmt.Sprintf("partition %s: %s", cmp.Or(r.Name, fmt.Sprint(r.Partition)), r.Reason)
+		case total.Verdict == verdict.Pass && (total.Checker == "" || total.Checker == decide.Both):
+			total.Checker = r.Checker
 		}
 	}
-	if judged == 0 && total.Verdict == verdict.Pass {
-		total.Verdict, total.Reason = verdict.Undecided, "the history has no operation that can be judged"
+	if replies == 0 && total.Verdict == verdict.Pass {
+		return verdict.Result{Property: Property, Reason: "the history has no operation that can be judged"}
 	}
-	return total, all, failed
+	return total
 }
 
-func checkPartition(ctx context.Context, partition op.Partition, ops []history.Op, o Options) (Result, error) {
-	list := Operations(ops, partition)
-	found := judge.Judge(o.Semantics, list)
-	if found.Order == nil && found.Reason == nil {
-		return search(ctx, partition, list, found.GaveUp, o)
-	}
-	r := Result{Result: verdict.Result{Property: Property}, Partition: partition, Steps: int64(len(found.Order)), Order: found.Order}
-	r.Operations, r.Unknown = found.Judged, found.Unknown
-	if why := found.Reason; why != nil {
-		r.Verdict, r.Reason, r.Shown = verdict.Fail, why.String(), why.Shown(list)
-		r.Class, r.Promise = why.Class, why.Promise()
-		for _, s := range r.Shown {
-			r.Quoted = append(r.Quoted, s.String())
-		}
-		r.Line = list[why.Decisive()].Line
-		if o.HTML == nil {
-			return r, nil
-		}
-		var shown []model.Operation
-		for _, i := range why.Ops {
-			shown = append(shown, list[i])
-		}
-		p := model.Prepare(o.Semantics, shown, model.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxBytes})
-		return r, writePage(p.Model(ctx), p.Operations, &r, o)
-	}
-	r.Verdict = verdict.Pass
-	return r, nil
-}
-
-// search asks porcupine, since the judge gave up.
-func search(ctx context.Context, partition op.Partition, list []model.Operation, gaveUp error, o Options) (Result, error) {
-	if o.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, o.Timeout)
-		defer cancel()
-	}
-	if o.MaxSteps == 0 {
-		o.MaxSteps = DefaultMaxSteps
-	}
-	if o.MaxBytes == 0 {
-		o.MaxBytes = DefaultMaxBytes
-	}
-	p := model.Prepare(o.Semantics, list, model.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes})
-	r := Result{
-		Result:    verdict.Result{Property: Property},
-		Partition: partition, Operations: len(p.Operations), Unknown: p.Unknowns(),
-	}
-	refuted := p.Cut(ctx)
-	m := p.Model(ctx)
-	found := porcupine.CheckOperationsTimeout(m, p.Operations, 0)
-	r.Steps = p.Steps()
-	if found == porcupine.Ok && refuted {
-		panic(fmt.Sprintf("check: porcupine finds an order of a part that has none, from line %v on", p.Operations[0].Metadata))
-	}
-	if found == porcupine.Ok {
-		r.Verdict = verdict.Pass
-		return r, nil
-	}
-	if why := p.Interrupted(); why != "" {
-		r.Verdict, r.Reason = verdict.Undecided, why
-		if n := r.Operations - len(p.Operations); n > 0 {
-			r.Reason += fmt.Sprintf(", from line %v on: the %d operations before have an order", p.Operations[0].Metadata, n)
-		}
-		if gaveUp != nil {
-			r.Reason += fmt.Sprintf("; no order found by the judge, which gave up at %v", gaveUp)
-		}
-		return r, nil
-	}
-	r.Verdict = verdict.Fail
-	return r, explain(ctx, p, &r, o)
-}
-
-// explain searches again, keeping the longest orders, which costs more.
-func explain(ctx context.Context, p *model.Problem, r *Result, o Options) error {
-	m := p.Model(ctx)
-	_, info := porcupine.CheckOperationsVerbose(m, p.Operations, 0)
-	var longest []int
-	for _, order := range info.PartialLinearizations()[0] {
-		if len(order) > len(longest) || len(order) == len(longest) && before(order, longest) {
-			longest = order
+func checkPartition(ctx context.Context, ops []model.Operation, o Options) Result {
+	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	p := model.NewProblem(o.Semantics, ops)
+	r := Result{Operations: p.Checked(), Unknown: p.Unknowns()}
+	for i := range ops {
+		if ops[i].Reply != nil {
+			r.Replies++
 		}
 	}
-	stuck, ok := p.Explain(longest)
-	if !ok {
-		r.Reason = "no order found"
-		return nil
+	var reasons []judge.Reason
+	refuted := sync.OnceValue(func() bool {
+		reasons = judge.ExplainAll(o.Semantics, ops)
+		return len(reasons) > 0
+	})
+	limits := search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}
+	found := decide.Run(ctx, p.Search(), decide.Options{Checker: o.Checker, Limits: limits, Refuted: refuted})
+	r.Result, r.Steps = found.Summary(Property), found.Steps
+	var err error
+	switch {
+	case found.Order != nil:
+		r.Order = p.Placed(found.Order)
+		err = model.Replay(o.Semantics, ops, r.Order)
+	case found.Verdict != verdict.Fail:
+	case refuted():
+		for _, why := range reasons {
+			r.Add(ruleViolation(ops, why))
+		}
+	default:
+		var d search.DeadEnd
+		if d, err = decide.Locate(ctx, p.Search(), found); err == nil {
+			r.Add(searchViolation(ops, p, d))
+		}
 	}
-	r.Reason = stuck.Reason
-	r.Line, _ = p.Operations[stuck.At].Metadata.(int)
-	if o.HTML == nil {
-		return nil
-	}
-	return writePage(p.Model(ctx), p.Until(p.Operations[stuck.At].Return), r, o)
-}
-
-// writePage writes porcupine's page of some operations.
-func writePage(m porcupine.Model, ops []porcupine.Operation, r *Result, o Options) error {
-	_, info := porcupine.CheckOperationsVerbose(m, ops, 0)
-	w, err := o.HTML(r.Partition)
 	if err != nil {
-		return fmt.Errorf("check: page of partition %d: %w", r.Partition, err)
+		r.Result, r.Order = decide.Internal(err).Summary(Property), nil
 	}
-	if err := errors.Join(porcupine.Visualize(m, info, w), w.Close()); err != nil {
-		return fmt.Errorf("check: page of partition %d: %w", r.Partition, err)
-	}
-	return nil
-}
-
-// before orders equally long orders, so that the same history gets the same
-// explanation: porcupine hands them out in the order of a map.
-func before(a, b []int) bool {
-	for i := range a {
-		if a[i] != b[i] {
-			return a[i] < b[i]
-		}
-	}
-	return false
+	return r
 }
 
 // Operations selects what the model judges of one partition: all but what is
@@ -236,7 +171,7 @@ func Operations(ops []history.Op, partition op.Partition) []model.Operation {
 		if !judged(o) {
 			continue
 		}
-		m := model.Operation{Client: o.Process, Request: o.Request, Call: o.Call, Return: o.Return, Line: o.Line, Again: o.Again}
+		m := model.Operation{Client: o.Process, Request: o.Request, Call: o.Call, Return: o.Return, Line: o.Line, Again: o.Again, Partial: o.Partial}
 		if o.Outcome == history.Answered {
 			m.Reply = o.Reply
 		} else if o.Outcome == history.Accepted && o.Request.Expected == nil {

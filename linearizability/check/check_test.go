@@ -55,25 +55,21 @@ func broken(t *testing.T) []history.Op {
 // history.
 func TestLimitsAreUndecided(t *testing.T) {
 	list := Operations(broken(t), 0)
-	v, err := search(context.Background(), 0, list, nil, Options{})
-	require.NoError(t, err)
+	v := checkPartition(context.Background(), list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Fail, v.Verdict)
 
-	v, err = search(context.Background(), 0, list, errors.New("line 7: no place for it"), Options{MaxSteps: 50})
-	require.NoError(t, err)
+	v = checkPartition(context.Background(), list, Options{Checker: "porcupine", MaxSteps: 50})
 	require.Equal(t, verdict.Undecided, v.Verdict)
-	require.Equal(t, "no verdict after 50 steps of the model; no order found by the judge, which gave up at line 7: no place for it", v.Reason)
+	require.Equal(t, "checker porcupine: no verdict after 50 steps of the model; try --checker fast", v.Reason)
 	require.Less(t, v.Steps, int64(1000))
 
-	v, err = search(context.Background(), 0, list, nil, Options{Timeout: time.Nanosecond})
-	require.NoError(t, err)
+	v = checkPartition(context.Background(), list, Options{Checker: "porcupine", Timeout: time.Nanosecond})
 	require.Equal(t, verdict.Undecided, v.Verdict)
-	require.Equal(t, "context deadline exceeded", v.Reason)
+	require.Equal(t, "checker porcupine met the time limit; raise --timeout, or try --checker fast", v.Reason)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	v, err = search(ctx, 0, list, nil, Options{})
-	require.NoError(t, err)
+	v = checkPartition(ctx, list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 }
 

@@ -77,6 +77,9 @@ func (p *pairing) add(e *Event, line int) error {
 				e.Process, p.ops[at].Request.Kind, p.ops[at].Line))
 		}
 		p.open[e.Process] = len(p.ops)
+		if len(p.ops) == cap(p.ops) {
+			p.ops = slices.Grow(p.ops, len(p.ops)) // append alone would copy a long history five times
+		}
 		p.ops = append(p.ops, Op{Process: e.Process, Request: e.Request, Call: e.Time, Return: Never, Line: line})
 		return nil
 	}

@@ -25,27 +25,17 @@ type hints struct {
 	purgesOf map[op.Generation][]int32
 	// stamps are the timestamps that list-offsets found.
 	stamps map[op.Position]op.Timestamp
-	// riddles are what answers show of a bookmark and no answered operation explains, by
-	// key, sorted: something of unknown outcome made it so.
-	riddles [][]riddle
-	shows   [][]riddle // with those that something explains
-
-	last map[int32]op.Offset // bookmarks, as the next incarnation shows them first
 
 	room op.Offset // how many more offsets may be noted
 	// unfit is why no order can be looked for; reasons are those that were met.
 	unfit  error
-	begins bool    // there are new incarnations
-	lived  []*life // then, those that have an order
-	later  bool    // there was something before, of which nothing is known
+	begins bool // there are new incarnations
+	later  bool // there was something before, of which nothing is known
 	// succeeded: other incarnations come before or after, and were left out
 	succeeded bool
 	reasons   []Reason
 	stray     []stray              // messages that nobody appended
-	sought    bool                 // for a reason, which was
-	found     *Reason              // nil: there is none
 	writers   map[op.Payload][]nth // made when asked for
-	gens      []op.Generation      // sorted; made when asked for
 	calls     []int32              // in the order of time, like returns; made when asked for
 	returns   []int32
 }
@@ -84,7 +74,6 @@ func (h *hints) learn() {
 			h.stamps[op.Position{Generation: o.Reply.Position.Generation, Offset: o.Reply.Position.Offset}] = o.Reply.Timestamp
 		}
 	}
-	h.puzzle()
 }
 
 // judgeable tells whether this package knows what the answers of a history reveal.

@@ -1,43 +1,27 @@
-// Package judge decides whether a recorded history of one partition is linearizable, in
-// time in proportion to its length. It shares no code with the search by porcupine, and
-// with the model only the replay that proves its orders.
+// Package judge explains why the history of a replica is not linearizable, and reads and
+// writes the certificate of one that is.
 //
-//	hints.go      what the answers of a whole history reveal: where each message is
-//	need.go       what one answer needs of the partition
-//	finder.go     puts the operations in an order, in the order of time
-//	purge.go      generations, and the purges that begin them
-//	bookmark.go   what the bookmark of a key may be
-//	unknown.go    operations of unknown outcome that an answer needs
-//	riddle.go     bookmarks that only unknown outcomes explain
-//	lives.go      a history with new incarnations, divided into them
-//	succeed.go    orders of them, one after the other
-//	begin.go      how a new incarnation begins
-//	snapshot.go   what the finder goes back to where it is stuck
-//	reason.go     why there is no order: classes, promises, and misplaced messages
-//	part.go       what of a history rules may look at
-//	regress.go    what never falls, and did
-//	unasked.go    what nobody asked for
-//	rewind.go     bookmarks that nothing explains
-//	reset.go      polls that begin at the end, and no bookmark says why
-//	unwritten.go  messages that nobody appended
-//	single.go     incarnations and numbers that there cannot be
-//	certificate.go  an order, written out
+// Each rule takes near-linear time and is sound by itself: the operations that it cites
+// have no order, whatever else happened. The comment of a rule gives its proof.
 //
-// An order is believed because model.Replay proves it, a reason because the comment of
-// its rule does. docs/judging.md explains both with pictures. The order in which things
-// are tried is fixed by the history alone: the same one gets the same verdict. The idea
-// that distinct values make the order of such histories tractable is that of
-// Lee and Mathur, Efficient Decrease-and-Conquer Linearizability Monitoring
-// (arXiv 2410.04581), and of Abdulla et al., Efficient Linearizability Monitoring
-// (arXiv 2509.17795).
+//	hints.go, need.go    where each message is, and what each reply shows of the state
+//	part.go              splits a history by incarnation
+//	reason.go            classes, promises, and misplaced messages
+//	regress.go           generations, ends and starts that fall
+//	unasked.go           changes that no request asked for
+//	rewind.go, reset.go  bookmarks that no request explains
+//	unwritten.go         messages that no request appended
+//	single.go            impossible incarnations and sequence numbers
 package judge
 
 import (
-	"maps"
+	"cmp"
+	"context"
+	"errors"
 	"slices"
 
+	"purgelab/linearizability/internal/decide"
 	"purgelab/model"
-	"purgelab/model/op"
 )
 
 // Verdict on a history of one partition: an order that is proved, or a reason, or
@@ -50,77 +34,54 @@ type Verdict struct {
 	GaveUp          error
 }
 
-// Judge looks for an order of the operations of one partition, which it proves, or for
-// a reason why there is none.
+// Judge runs the fast search on the operations of one partition. Package check also runs
+// porcupine, and explains the violations that no rule covers.
 func Judge(sem model.Semantics, ops []model.Operation) Verdict {
-	h := hintsOf(sem, ops)
-	v := Verdict{}
-	if h.unfit == nil || h.begins {
-		if v.Order, v.GaveUp = h.order(); v.GaveUp == nil {
-			v.GaveUp = model.Replay(sem, ops, v.Order)
-		}
-		v.Judged, v.Unknown = h.count()
-		if v.GaveUp == nil {
-			return v
-		}
-		h.unfit = v.GaveUp
+	p := model.NewProblem(sem, ops)
+	v := Verdict{Judged: p.Checked(), Unknown: p.Unknowns()}
+	refuted := func() bool {
+		v.Reason = Explain(sem, ops)
+		return v.Reason != nil
 	}
-	v.Order, v.GaveUp, v.Reason = nil, h.unfit, h.reason()
+	switch found := decide.Run(context.Background(), p.Search(), decide.Options{Checker: decide.Fast, Refuted: refuted}); {
+	case found.Order != nil:
+		order := p.Placed(found.Order)
+		if v.GaveUp = model.Replay(sem, ops, order); v.GaveUp == nil {
+			v.Order = order
+		}
+	case v.Reason != nil || refuted():
+		v.GaveUp = errors.New(v.Reason.String())
+	default:
+		v.GaveUp = errors.New(cmp.Or(found.Reason, "no order exists, and no rule says why"))
+	}
 	return v
 }
 
-// order looks for one.
-func (h *hints) order() ([]model.Placed, error) {
-	if h.begins {
-		return succeed(h)
+// Explain returns the earliest violation that a rule finds, or nil.
+func Explain(sem model.Semantics, ops []model.Operation) *Reason {
+	if all := ExplainAll(sem, ops); len(all) > 0 {
+		return &all[0]
 	}
-	return find(h)
+	return nil
 }
 
-// Explain looks for a reason alone. A history that has an order has none.
-func Explain(sem model.Semantics, ops []model.Operation) *Reason { return hintsOf(sem, ops).reason() }
-
-func (h *hints) count() (judged, unknown int) {
-	sem, ops := h.sem, h.ops
-	seen := map[op.Generation]bool{}
-	h.saw(seen)
-	for i := range ops {
-		o := &ops[i]
-		if o.Reply != nil {
-			judged++
-			continue
+// ExplainAll returns the earliest violation of each class, the earliest first. It omits a
+// violation that shares an operation with an earlier one, since both may have one cause.
+func ExplainAll(sem model.Semantics, ops []model.Operation) []Reason {
+	if slices.ContainsFunc(ops, func(o model.Operation) bool { return o.Partial }) {
+		return nil // the rules read a missing position as offset 0
+	}
+	h := hintsOf(sem, ops)
+	h.seek()
+	slices.SortStableFunc(h.reasons, func(a, b Reason) int { return cmp.Compare(h.completed(&a), h.completed(&b)) })
+	var out []Reason
+	for _, r := range h.reasons {
+		related := func(earlier Reason) bool {
+			return earlier.Class == r.Class || slices.ContainsFunc(r.Ops, func(i int32) bool { return contains(earlier.Ops, i) })
 		}
-		r := o.Request
-		if !r.Mutates() || sem.Malformed(r) || r.Kind == op.NewIncarnation || r.Kind == op.Register && sem.Sessions == 0 {
-			continue
-		}
-		judged++
-		if _, read := h.read[int32(i)]; !read && o.Promise == nil && !(r.Kind == op.Purge && r.Intent != 0 && seen[r.Intent]) {
-			unknown++
+		if !slices.ContainsFunc(out, related) {
+			out = append(out, r)
 		}
 	}
-	return judged, unknown
-}
-
-// saw adds the generations that answers show.
-func (h *hints) saw(seen map[op.Generation]bool) {
-	latest := op.Generation(0)
-	for i := range h.needs {
-		if n := &h.needs[i]; h.ops[i].Reply != nil && !n.anyGen && (n.gen != latest || i == 0) {
-			seen[n.gen], latest = true, n.gen
-		}
-	}
-	for _, l := range h.lived {
-		l.saw(seen)
-	}
-}
-
-// generations that answers show, sorted.
-func (h *hints) generations() []op.Generation {
-	if h.gens == nil {
-		seen := map[op.Generation]bool{}
-		h.saw(seen)
-		h.gens = slices.Sorted(maps.Keys(seen))
-	}
-	return h.gens
+	return out
 }

@@ -2,7 +2,6 @@ package judge
 
 import (
 	"math"
-	"slices"
 
 	"purgelab/model"
 	"purgelab/model/op"
@@ -170,23 +169,4 @@ func (h *hints) startAtTimestamp(p op.Position, ts op.Timestamp) op.Offset {
 		return p.Offset
 	}
 	return 0
-}
-
-// fits tells whether the partition is as an answer needs it, bookmarks aside.
-func (f *finder) fits(n *need) bool {
-	if !n.anyGen && n.gen != f.gen || f.start < n.startMin || f.start > n.startMax || f.end < n.endMin || f.end > n.endMax {
-		return false
-	}
-	return !n.unlisted
-}
-
-// lists tells whether a message at or after a timestamp is readable.
-func (f *finder) lists(ts op.Timestamp) bool {
-	return f.start < f.end && f.times[f.end-1] >= ts
-}
-
-// firstAt is the first readable offset at or after a timestamp, or the end.
-func (f *finder) firstAt(ts op.Timestamp) op.Offset {
-	i, _ := slices.BinarySearch(f.times[f.start:f.end], ts)
-	return f.start + op.Offset(i)
 }

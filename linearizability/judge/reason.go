@@ -88,15 +88,8 @@ func (h *hints) because(c Class, note string, ops ...int32) {
 	h.reasons = append(h.reasons, Reason{c, ops, note})
 }
 
-// reason looks for one in all ways that there are, once.
-func (h *hints) reason() *Reason {
-	if !h.sought {
-		h.sought, h.found = true, h.seek()
-	}
-	return h.found
-}
-
-func (h *hints) seek() *Reason {
+// seek applies all rules.
+func (h *hints) seek() {
 	if !h.later { // else there may have been more
 		h.oneIncarnation()
 		h.refusedNumbers()
@@ -108,11 +101,10 @@ func (h *hints) seek() *Reason {
 		for _, p := range parts {
 			h.reasons = append(h.reasons, p.reasons()...)
 		}
-		return h.earliest()
+		return
 	}
 	h.repeats()
 	h.rules()
-	return h.earliest()
 }
 
 // rules looks at answers each of which shows the partition at an instant of its own.
@@ -133,22 +125,14 @@ func (h *hints) rules() {
 	}
 }
 
-// earliest is the reason that is complete first.
-func (h *hints) earliest() *Reason {
-	var best *Reason
-	var at int64
-	for k := range h.reasons {
-		last := int64(0)
-		for _, i := range h.reasons[k].Ops {
-			if h.ops[i].Reply != nil {
-				last = max(last, h.ops[i].Return)
-			}
-		}
-		if best == nil || last < at {
-			best, at = &h.reasons[k], last
+// completed is the last return among the operations of a reason.
+func (h *hints) completed(r *Reason) (last int64) {
+	for _, i := range r.Ops {
+		if h.ops[i].Reply != nil {
+			last = max(last, h.ops[i].Return)
 		}
 	}
-	return best
+	return last
 }
 
 // reused: two appends are known to have written the same offset, by their own answers

@@ -319,3 +319,6 @@ func (v value) String() string {
 	}
 	return fmt.Sprintf("g%d:%d", v.gen, v.offset)
 }
+
+// none is the value of a bookmark that does not exist.
+const none op.Offset = -1

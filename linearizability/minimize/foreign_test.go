@@ -24,7 +24,7 @@ import (
 // history as JSON lines that is wrong for the same reason, from which nothing can go, and
 // which is the same however many candidates are tried at a time.
 func TestWrongSamples(t *testing.T) {
-	text, err := os.ReadFile("../../docs/foreign.md")
+	text, err := os.ReadFile("../foreign/testdata/README.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile(`(?m)^\| (\w+)/([\w.-]+) \| ([\w-]*) ?\| fail \|`).FindAllStringSubmatch(string(text), -1)
 	require.Greater(t, len(rows), 20)

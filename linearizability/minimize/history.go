@@ -22,8 +22,8 @@ import (
 // append that was acknowledged the next one has a gap before it. What is left must be
 // wrong for the reason for which the whole is, and for no other. So:
 //
-//   - If the judge names a reason, it must name the same one, of the same operations. A
-//     reason is sound by itself, whatever else happened.
+//   - If the violation has a class, what is left must get the same reason, word for word,
+//     with the same operations.
 //   - If only the search finds the history wrong, there is an operation whose answer makes
 //     it so: the last one of the shortest wrong beginning. Then what is left must be wrong,
 //     and the same must be wanted instead of that answer,
@@ -95,6 +95,7 @@ type wrong struct {
 	// Of the reason that must stay: its class and operations; empty: there is none, and
 	// the answer at the end makes the history wrong.
 	class  judge.Class
+	reason string
 	quoted []string
 	shown  []verdict.Shown
 	said   string // what is wanted instead of that answer
@@ -120,7 +121,7 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	}
 	w := &wrong{
 		Recorded: r, partition: all[first].Partition, until: history.Never,
-		class: all[first].Class, quoted: all[first].Quoted, shown: all[first].Shown, appended: map[op.Payload]bool{},
+		class: all[first].Class, reason: all[first].Reason, quoted: all[first].Quoted, shown: all[first].Shown, appended: map[op.Payload]bool{},
 	}
 	out := &HistoryResult{Before: len(r.Calls)}
 	m := &job[*left]{jobs: o.Jobs, progress: o.Progress, red: w.isRed}
@@ -234,7 +235,7 @@ func (w *wrong) judged(ctx context.Context, ops []int, until int64) (check.Resul
 
 // same tells whether a verdict is that on the whole, for the same reason.
 func (w *wrong) same(r check.Result) bool {
-	return r.Verdict == verdict.Fail && r.Class == w.class && slices.Equal(r.Quoted, w.quoted)
+	return r.Verdict == verdict.Fail && r.Class == w.class && slices.Equal(r.Quoted, w.quoted) && (w.class == "" || r.Reason == w.reason)
 }
 
 func (w *wrong) isRed(ctx context.Context, l *left) (bool, error) {

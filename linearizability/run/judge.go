@@ -51,7 +51,7 @@ func (r *Result) judge(ctx context.Context, m *simulation) {
 	}
 }
 
-// linearizable asks porcupine.
+// linearizable checks the history.
 func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	ops, err := history.Pair("history.jsonl", r.History)
 	if err != nil {
@@ -68,7 +68,7 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 // CheckOptions say how the history is judged: numbering goes on where a purge is
 // a deletion of all records.
 func (r *Result) CheckOptions() check.Options {
-	o := check.Options{Timeout: r.Settings.Timeout}
+	o := check.Options{Timeout: r.Settings.Timeout, Checker: r.Settings.Checker}
 	if r.design() == replica.Advance {
 		o.Semantics.Numbering = model.Continue
 	}

@@ -35,3 +35,14 @@ func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 	}
 	require.Greater(t, begun, 4)
 }
+
+// Runs with many concurrent clients are decided, and the order is proved. The seeds with 64
+// clients are the hardest of the first 200.
+func TestCrowdedRunsAreDecided(t *testing.T) {
+	for _, s := range []Settings{{Seed: 15, Clients: 16, Ops: 5000}, {Seed: 190, Clients: 64, Ops: 2000}, {Seed: 196, Clients: 64, Ops: 2000}} {
+		s.Faults, s.NoTrace, s.Checker = "all", true, "fast"
+		r, err := Run(t.Context(), s)
+		require.NoError(t, err)
+		require.NotNil(t, r.Checked[0].Order, "%s: %s", r.Settings.Replay(), r.Checked[0].Reason)
+	}
+}

@@ -68,6 +68,8 @@ type Settings struct {
 	Timeout time.Duration `json:"timeout"`
 	// NoTrace leaves the trace out.
 	NoTrace bool `json:"-"`
+	// Checker is one of check.Checkers; empty selects auto. The digest does not depend on it.
+	Checker string `json:"-"`
 }
 
 // Complete fills in the defaults and checks every value. Errors name what is

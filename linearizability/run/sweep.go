@@ -81,6 +81,8 @@ type Summary struct {
 	// Reds are violated, Undecided were not brought to an end; by seed.
 	Reds      []Red `json:"reds,omitempty"`
 	Undecided []Red `json:"undecided,omitempty"`
+	// Checkers counts the histories by the checkers that decided them.
+	Checkers map[string]int `json:"checkers,omitempty"`
 }
 
 // Verdict of the whole: undecided unless every seed was run.
@@ -226,6 +228,11 @@ func (w *Sweep) add(sum *Summary, r *Result) error {
 	sum.Done[r.Settings.Seed-w.From] = true
 	sum.Runs++
 	sum.Operations += r.Ops
+	for _, x := range r.Results {
+		if x.Checker != "" {
+			sum.Checkers[x.Checker]++
+		}
+	}
 	sum.Steps += r.Steps
 	sum.Millis += r.Millis
 	sum.Effects.Add(r.Effects)
@@ -279,7 +286,7 @@ func (s *Summary) sort() {
 func (w *Sweep) resume() (*Summary, error) {
 	fresh := &Summary{
 		Flags: w.Settings.Flags(), Versions: Versions(), From: w.From, To: w.To,
-		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{},
+		Traces: w.Traces != nil, Done: make([]bool, w.To-w.From+1), Faults: map[faults.Kind]int{}, Checkers: map[string]int{},
 	}
 	if w.Out == "" {
 		return fresh, nil
@@ -291,7 +298,7 @@ func (w *Sweep) resume() (*Summary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sweep: %w", err)
 	}
-	old := new(Summary)
+	old := &Summary{Checkers: map[string]int{}}
 	if err := strictjson.DecodeOwn(text, old); err != nil {
 		return nil, fmt.Errorf("sweep: %s: %w", filepath.Join(w.Out, stateFile), err)
 	}

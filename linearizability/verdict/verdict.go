@@ -4,6 +4,7 @@
 package verdict
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 )
@@ -81,6 +82,8 @@ type Result struct {
 	// Shown are the operations of a history that are wrong together, the decisive one
 	// last; none where they are not known.
 	Shown []Shown `json:"shown,omitempty"`
+	// Checker names who decided on a history: "porcupine", "fast", "rules", or two of them.
+	Checker string `json:"checker,omitempty"`
 }
 
 // Shown is an operation of a history as a person wants to read it.
@@ -91,15 +94,30 @@ type Shown struct {
 	Return  int64  `json:"return,omitempty"` // 0: never
 	Request string `json:"request"`
 	Answer  string `json:"answer"`
+	// File is set in a merged history. The other fields hold the file's own text, where
+	// that differs from the numbers above.
+	File        string `json:"file,omitempty"`
+	ProcessName string `json:"process_name,omitempty"`
+	CallTime    string `json:"call_time,omitempty"`
+	ReturnTime  string `json:"return_time,omitempty"`
+}
+
+// Labels returns the line, the process, the call and the return as the file has them.
+func (s Shown) Labels() (line, process, call, ret string) {
+	line, ret = fmt.Sprint(s.Line), "never"
+	if s.File != "" {
+		line = s.File + ":" + line
+	}
+	if s.Return > 0 {
+		ret = cmp.Or(s.ReturnTime, fmt.Sprint(s.Return))
+	}
+	return line, cmp.Or(s.ProcessName, fmt.Sprint(s.Process)), cmp.Or(s.CallTime, fmt.Sprint(s.Call)), ret
 }
 
 // String prints an operation in one line.
 func (s Shown) String() string {
-	until := "never"
-	if s.Return > 0 {
-		until = fmt.Sprint(s.Return)
-	}
-	return fmt.Sprintf("line %d, process %d, %d to %s: %s → %s", s.Line, s.Process, s.Call, until, s.Request, s.Answer)
+	line, process, call, ret := s.Labels()
+	return fmt.Sprintf("line %s, process %s, %s to %s: %s → %s", line, process, call, ret, s.Request, s.Answer)
 }
 
 // String prints a result in one line, the reason after it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,75 +13,60 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/broker"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/search"
 )
 
-// naive looks for an order without any pruning: whatever may come next is tried,
-// and every unknown operation at every moment. It remembers where it failed.
-type naive struct {
-	machine
-	failed map[string][]state
-}
-
-func (m *naive) search(s state, left, pending []*item) bool {
-	first := int64(history.Never)
-	done := true
-	key := ""
-	for _, x := range left {
-		key += fmt.Sprintf("%p ", x)
-		if x.unknown < 0 {
-			first, done = min(first, x.end), false
-		} else {
-			first = min(first, x.call)
+// exhaustive tries every step at every point. It ignores keys, clocks, classes and the
+// flags that permit a reduction.
+func exhaustive(p *search.Problem) bool {
+	type node struct {
+		done  string
+		state uint64
+	}
+	seen := map[node]bool{}
+	var visit func(s search.State, done []byte) bool
+	visit = func(s search.State, done []byte) bool {
+		deadline := int64(search.Forever)
+		for i := range p.Steps {
+			if done[i] == 0 {
+				deadline = min(deadline, p.Steps[i].Return)
+			}
 		}
-	}
-	key += "|"
-	for _, u := range pending {
-		key += fmt.Sprintf("%p ", u)
-	}
-	if done {
-		return true
-	}
-	if slices.ContainsFunc(m.failed[key], s.equal) {
+		n := node{string(done), s.Hash(search.All)}
+		if deadline == search.Forever || seen[n] {
+			return !seen[n]
+		}
+		seen[n] = true
+		for i, x := range p.Steps {
+			if done[i] == 1 || x.Call > deadline || x.After > 0 && done[x.After-1] == 0 {
+				continue
+			}
+			after := slices.Clone(done)
+			if !x.Is(search.Repeatable) {
+				after[i] = 1
+			}
+			if slices.ContainsFunc(p.Model.Apply(s, int32(i), nil), func(next search.State) bool { return visit(next, after) }) {
+				return true
+			}
+		}
 		return false
 	}
-	for i, x := range left {
-		if x.call > first {
-			continue
-		}
-		rest := slices.Delete(slices.Clone(left), i, i+1)
-		if x.unknown >= 0 {
-			if m.search(m.joins(s, x), rest, append(slices.Clone(pending), x)) {
-				return true
-			}
-		} else if next, why := m.answer(s, x); why == "" && m.search(next, rest, pending) {
-			return true
-		}
-	}
-	for i, u := range pending {
-		rest := slices.Delete(slices.Clone(pending), i, i+1)
-		for _, next := range m.effects(s, u) {
-			if m.search(next, left, rest) {
-				return true
-			}
-		}
-	}
-	m.failed[key] = append(m.failed[key], s)
-	return false
+	return slices.ContainsFunc(p.Model.Initial(), func(s search.State) bool { return visit(s, make([]byte, len(p.Steps))) })
 }
 
-// damage changes one answer.
+// damage changes one answer, or swaps the times of two operations.
 func damage(ops []foreign.Op, r *rand.Rand) {
-	i := r.IntN(len(ops))
-	o := &ops[i]
+	o, other := &ops[r.IntN(len(ops))], &ops[r.IntN(len(ops))]
 	if o.Outcome != history.Answered {
 		return
 	}
 	a := &o.Answer
-	switch k := r.IntN(4); {
+	switch k := r.IntN(5); {
 	case k == 0 && len(a.Records) > 0:
 		a.Records = a.Records[:len(a.Records)-1]
 	case k == 1 && len(a.Records) > 0:
@@ -88,28 +74,151 @@ func damage(ops []foreign.Op, r *rand.Rand) {
 	case k == 2 && len(a.Records) > 1:
 		a.Records = []foreign.Record{a.Records[1], a.Records[0]}
 	case a.Count != nil:
-		a.Count = number(int(*a.Count) + 1)
+		a.Count = number(max(int(*a.Count)+1-2*r.IntN(2), 0))
 	case k == 3 && o.F == foreign.Poll:
 		a.Records = []foreign.Record{}
+	case other.Outcome == history.Answered:
+		o.Call, o.Return, other.Call, other.Return = other.Call, other.Return, o.Call, o.Return
 	}
 }
 
-// kept is a contract with a machine of its own, weakened by some of its options, and a
-// broker that keeps it.
+// kept is a contract and a broker that keeps it.
 type kept struct {
-	name  string
-	allow []string
-	make  func() world
+	name        string
+	make        func() world
+	noPositions bool
 }
 
 var worlds = []kept{
-	{"nats", nil, func() world { return newStreamWorld(false) }},
-	{"pulsar", nil, func() world { return newStreamWorld(true) }},
-	{"rabbitmq", nil, func() world { return &queueWorld{held: map[string][]op.Payload{}} }},
-	{"continue", nil, newExact}, // without positions
-	{"restart", nil, newExact},
-	{"continue", []string{lows.Name}, newExact},
-	{"continue", []string{undoneCuts.Name}, newExact},
+	{name: "nats", make: func() world { return newStreamWorld(false) }},
+	{name: "pulsar", make: func() world { return newStreamWorld(true) }},
+	{name: "rabbitmq", make: newQueueWorld},
+	{name: "restart", make: logWorldOf(model.Restart, false)},
+	{name: "continue", make: logWorldOf(model.Continue, false)},
+	{name: "iggy", make: logWorldOf(model.Restart, false)},
+	{name: "kafka", make: logWorldOf(model.Continue, true)},
+	{name: "restart", make: logWorldOf(model.Restart, false), noPositions: true},
+	{name: "continue", make: newExact, noPositions: true},
+}
+
+func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
+	ops := live(w.make(), r, clients, count, unknown)
+	if w.noPositions {
+		return untold(ops)
+	}
+	return ops
+}
+
+// withSomeAllowances returns a contract with a random subset of its allowances.
+func withSomeAllowances(t *testing.T, name string, r *rand.Rand) Contract {
+	var names []string
+	for _, o := range find(t, name).Options {
+		if r.IntN(4) == 0 {
+			names = append(names, o.Name)
+		}
+	}
+	return find(t, name, names...)
+}
+
+func find(t *testing.T, name string, allow ...string) Contract {
+	c, err := Find(name)
+	require.NoError(t, err)
+	c, err = c.Weaken(allow)
+	require.NoError(t, err)
+	return c
+}
+
+// listing prints a history in the message of a failed assertion.
+type listing []foreign.Op
+
+func (l listing) String() string {
+	var b strings.Builder
+	for i, o := range l {
+		fmt.Fprintf(&b, "\n%d: %d..%d %s → %s", o.Line, o.Call, min(o.Return, 9999), broker.DescribeRequest(&l[i]), broker.DescribeAnswer(&l[i]))
+	}
+	return b.String()
+}
+
+// What a correct broker does passes, with any allowances.
+func TestRightHistoriesPass(t *testing.T) {
+	for _, w := range worlds {
+		t.Run(w.name, func(t *testing.T) {
+			for seed := range 6 * seeds.Count() {
+				r := rand.New(rand.NewPCG(seed, 1))
+				ops := w.record(r, 3, 40, 0.1)
+				for _, c := range []Contract{find(t, w.name), withSomeAllowances(t, w.name, r), weakest(t, find(t, w.name))} {
+					rep, err := c.Judge(t.Context(), &History{Foreign: ops}, Options{})
+					require.NoError(t, err)
+					require.Equal(t, verdict.Pass, rep.Total.Verdict, "seed %d, %v: %s %v%s", seed, c.allowed, rep.Total.Reason, rep.Total.Shown, listing(ops))
+				}
+			}
+		})
+	}
+}
+
+// The fast search, porcupine and a search without reductions agree under every contract.
+func TestCheckersAgree(t *testing.T) {
+	for _, w := range worlds {
+		t.Run(w.name, func(t *testing.T) {
+			count, runs := map[bool]uint64{}, 40*seeds.Count()
+			for seed := range runs {
+				r := rand.New(rand.NewPCG(seed, 2))
+				ops := w.record(r, 2+r.IntN(3), 6+r.IntN(14), 0.3*r.Float64())
+				for range r.IntN(4) {
+					damage(ops, r)
+				}
+				c := withSomeAllowances(t, w.name, r)
+				rules, err := c.rules(&History{})
+				require.NoError(t, err)
+				p := broker.New(rules, ops)
+				if len(p.Violations) > 0 {
+					continue
+				}
+				want := exhaustive(&p.Problem)
+				count[want]++
+				for _, checker := range []string{"fast", "porcupine"} {
+					got, _ := judgePartition(t.Context(), p, Options{Checker: checker})
+					require.Equal(t, passIf(want), got.Verdict, "%s, seed %d, %v: %s%s", checker, seed, c.allowed, got.Reason, listing(ops))
+					require.Equal(t, want, got.Promise == "")
+				}
+			}
+			require.Greater(t, min(count[true], count[false]), runs/20)
+		})
+	}
+}
+
+func passIf(ok bool) verdict.Verdict {
+	if ok {
+		return verdict.Pass
+	}
+	return verdict.Fail
+}
+
+// Under the strict contracts, the log model gives the verdicts of package model, which is
+// tested against the specification.
+func TestLogModelAgreesWithReplicaModel(t *testing.T) {
+	for _, name := range []string{"restart", "continue"} {
+		c, fails := find(t, name), uint64(0)
+		for seed := range 40 * seeds.Count() {
+			r := rand.New(rand.NewPCG(seed, 4))
+			ops := live(logWorldOf(c.Semantics().Numbering, false)(), r, 3, 16, 0.15)
+			damage(ops, r)
+			empty := foreign.Op{F: foreign.ListOffsets, Outcome: history.Answered}
+			empty.Ask.Which, empty.Answer.Position = op.LatestOffset, foreign.At(0)
+			h := &History{Foreign: append(ops, empty)}
+			got, err := c.Judge(t.Context(), h, Options{})
+			require.NoError(t, err)
+			claims, _, err := c.Claims(h)
+			require.NoError(t, err)
+			want, _, err := check.Check(t.Context(), claims.Ops, check.Options{Semantics: c.Semantics()})
+			require.NoError(t, err)
+			require.Equal(t, want.Verdict, got.Total.Verdict, "%s, seed %d: %s; %s%s", name, seed, want.Reason, got.Total.Reason, listing(ops))
+			if want.Verdict == verdict.Fail {
+				fails++
+			}
+		}
+		require.Greater(t, fails, 4*seeds.Count())
+	}
 }
 
 func newExact() world {
@@ -131,17 +240,6 @@ func untold(ops []foreign.Op) []foreign.Op {
 	return ops
 }
 
-// contract is the one that is kept, and a name for both.
-func (w *kept) contract(t *testing.T) (string, Contract) {
-	c, err := Find(w.name)
-	require.NoError(t, err)
-	if len(w.allow) > 0 {
-		c, err = c.Weaken(w.allow)
-		require.NoError(t, err)
-	}
-	return fmt.Sprint(w.name, w.allow), c
-}
-
 // weakest allows all weaker promises of a contract.
 func weakest(t *testing.T, c Contract) Contract {
 	var names []string
@@ -153,81 +251,15 @@ func weakest(t *testing.T, c Contract) Contract {
 	return weak
 }
 
-// TestRightHistoriesPass: what a broker that keeps its contract does is right, also
-// where less is promised.
-func TestRightHistoriesPass(t *testing.T) {
-	for _, w := range worlds {
-		name, c := w.contract(t)
-		undecided := 0
-		for seed := uint64(1); seed <= 6*seeds.Count(); seed++ {
-			r := rand.New(rand.NewPCG(seed, 1))
-			ops := live(w.make(), r, 3, 40, 0.05)
-			if c.machine == dense {
-				ops = untold(ops)
-			}
-			for _, c := range []Contract{c, weakest(t, c)} {
-				rep, err := c.Judge(context.Background(), &History{Foreign: ops}, Options{})
-				require.NoError(t, err)
-				require.NotEqual(t, verdict.Fail, rep.Total.Verdict, "%s seed %d, allowed %v: %s", name, seed, c.allowed, rep.Total.Reason)
-				if rep.Total.Verdict == verdict.Undecided {
-					undecided++
-				}
-			}
-		}
-		// An accepted purge without positions is as good as unknown: more is undecided.
-		require.LessOrEqual(t, undecided, int(seeds.Count()), name)
-	}
-}
-
-// TestAgreesWithNaive: on small histories, right and wrong, the search finds an
-// order exactly if there is one.
-func TestAgreesWithNaive(t *testing.T) {
-	for _, w := range worlds {
-		name, c := w.contract(t)
-		wrongs := 0
-		for seed := uint64(1); seed <= 80*seeds.Count(); seed++ {
-			r := rand.New(rand.NewPCG(seed, 2))
-			ops := live(w.make(), r, 3, 6, 0.25)
-			if c.machine == dense {
-				ops = untold(ops)
-			}
-			if r.IntN(3) > 0 {
-				damage(ops, r)
-			}
-			told, bad := learn(ops, false)
-			want := bad == nil
-			if want {
-				p := &plan{contract: &c, told: told, keys: cursors(ops)}
-				for i := range ops {
-					p.add(&ops[i])
-				}
-				if len(p.items) == 0 {
-					continue
-				}
-				m := &naive{c.build(ops, told), map[string][]state{}}
-				want = slices.ContainsFunc(m.begin(), func(s state) bool { return m.search(s, p.items, nil) })
-			}
-			got, _, err := c.judgePartition(context.Background(), ops, Options{})
-			require.NoError(t, err)
-			require.NotEqual(t, verdict.Undecided, got.Verdict, "%s seed %d: %s", name, seed, got.Reason)
-			require.Equal(t, want, got.Verdict == verdict.Pass, "%s seed %d: %s", name, seed, got.Reason)
-			if !want {
-				wrongs++
-			}
-		}
-		require.Greater(t, wrongs, int(seeds.Count()), name)
-	}
-}
-
-// TestHoles: positions that are told go to package model; with gaps between them
-// they are right only for a system that may leave gaps, and what is wrong without
+// TestHoles: positions with gaps between them
+// are right only for a system that may leave gaps, and what is wrong without
 // gaps is wrong with them.
 func TestHoles(t *testing.T) {
 	strict, err := Find("continue")
 	require.NoError(t, err)
 	loose, err := strict.Weaken([]string{holes.Name})
 	require.NoError(t, err)
-	looser, err := strict.Weaken([]string{holes.Name, lows.Name}) // searched, not judged by package model
+	looser, err := strict.Weaken([]string{holes.Name, lows.Name})
 	require.NoError(t, err)
 	judge := func(ops []foreign.Op, c Contract) verdict.Verdict {
 		rep, err := c.Judge(context.Background(), &History{Foreign: ops}, Options{})
@@ -273,43 +305,4 @@ func TestHoles(t *testing.T) {
 		require.Equal(t, verdict.Fail, judge(spread, strict), "seed %d", seed)
 	}
 	require.Positive(t, agreed)
-}
-
-// TestTagged: where numbering goes on for ever, bare offsets and tagged ones are
-// judged alike.
-func TestTagged(t *testing.T) {
-	c, err := Find("continue")
-	require.NoError(t, err)
-	fails := 0
-	for seed := uint64(1); seed <= 20*seeds.Count(); seed++ {
-		r := rand.New(rand.NewPCG(seed, 4))
-		ops := live(newExact(), r, 3, 8, 0.2)
-		damage(ops, r)
-		if _, w := learn(ops, false); w != nil {
-			continue
-		}
-		tr, err := c.dense(ops)
-		require.NoError(t, err)
-		var bare []history.Op
-		for _, o := range tr.ops {
-			q := *o.Request
-			q.At.Incarnation, q.Bare = 0, true
-			if o.Request = &q; o.Reply != nil {
-				a := *o.Reply
-				a.Position.Incarnation = 0
-				o.Reply = &a
-			}
-			bare = append(bare, o)
-		}
-		sem := check.Options{Semantics: model.Semantics{Numbering: model.Continue}}
-		want, _, err := check.Check(context.Background(), bare, sem)
-		require.NoError(t, err)
-		got, _, err := check.Check(context.Background(), tagged(bare), sem)
-		require.NoError(t, err)
-		require.Equal(t, want.Verdict, got.Verdict, "seed %d: %s; %s", seed, want.Reason, got.Reason)
-		if got.Verdict == verdict.Fail {
-			fails++
-		}
-	}
-	require.Positive(t, fails)
 }

@@ -1,16 +1,9 @@
-// Package contract knows what several brokers promise of a purge, as data, and
-// judges their histories by it. docs/foreign.md lists the contracts.
+// Package contract lists what each broker promises, and checks histories against that.
+// docs/foreign.md describes the contracts.
 //
-// Two of them, restart and continue, are the contract of docs/contract.md, and
-// their histories go to linearizability/check. The others are other machines,
-// small enough for one page each, which porcupine searches the same way:
-//
-//	stream.go, streamstep.go  a log with gaps, filters and cursors
-//	queue.go                  a queue whose messages are handed out and settled
-//	search.go                 unknown outcomes, which wait until an answer needs them
-//
-// A history that does not tell everything is judged for what it tells; the
-// result lists the promises that were not judged.
+// A contract selects a sequential model and its rules, and an allowance switches one rule.
+// The checkers are the same for all of them. A history is checked for what it records, and
+// the report lists the promises that it could not show.
 package contract
 
 import (
@@ -19,80 +12,126 @@ import (
 	"strings"
 
 	"purgelab/linearizability/foreign"
-	"purgelab/model"
+	"purgelab/linearizability/internal/broker"
 )
 
-// machineKind says which machine a contract is.
-type machineKind uint8
-
-const (
-	dense  machineKind = iota // package model
-	stream                    // a log with gaps, and cursors
-	queue                     // a queue
-)
-
-// Contract is what a kind of broker promises. The values are data: what they
-// hold are the parameters of the machine.
+// Contract is what a kind of broker promises.
 type Contract struct {
 	Name    string
 	Systems string
 	Says    string // of a purge, in one line
 	Options []Option
 
-	machine   machineKind
-	numbering model.Numbering // of dense
-	stream    streamRules
-	// functions that histories under this contract may have.
-	functions []string
-	// failed: a purge that failed may have moved some of the cursors.
-	failed  bool
-	allowed map[string]bool // the weaker promises that are enough, by name
+	// NextOffsetCommits says that the history records a bookmark as Kafka does: as the next
+	// offset to read, not the last one read.
+	NextOffsetCommits bool
+	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge may apply:
+	// a number in the history's time unit, or a duration for ISO-8601 times. Empty: no bound.
+	MaxPurgeDelay string
+	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
+	// DefaultDeliveryLimit.
+	DeliveryLimit *int
+
+	base      broker.Rules
+	strict    bool            // it is the contract of docs/contract.md
+	functions []string        // the operations that it defines
+	allowed   map[string]bool // by name
 }
 
-// Option is a promise that a system may not give.
+// DefaultDeliveryLimit is that of RabbitMQ 4.
+const DefaultDeliveryLimit = 20
+
+// Option is an allowance: a promise that a system does not give.
 type Option struct {
 	Name string
 	Says string
 }
 
-// The weaker promises. Each belongs to the contracts that list it.
 var (
-	shortPolls  = Option{"short-polls", "a poll may return less than there is, or nothing"}
-	holes       = Option{"holes", "offsets rise but need not be dense: markers of transactions, compaction"}
-	accepted    = Option{"accepted-purges", "a purge is acknowledged when it is committed and takes effect once, at any later time"}
-	staleReads  = Option{"stale-reads", "a read that is not a consumer's may come from a replica that is behind"}
-	undoneCuts  = Option{"undone-cuts", "a cut of unknown outcome may be seen and be undone later"}
-	lows        = Option{"low-watermarks", "delete-records answers the lowest start of all replicas, which may be below that of the leader"}
-	redelivery  = Option{"redelivery", "a cursor may fall back: a message comes again, and none is skipped"}
-	prefetch    = Option{"prefetch", "a message may have been delivered long before the client took it"}
-	returnOrder = Option{"any-return-order", "returned messages come back in any order, between the others"}
+	shortPolls    = Option{"short-polls", "a poll may return less than there is, or nothing"}
+	holes         = Option{"holes", "offsets rise but need not be dense, as with transaction markers"}
+	accepted      = Option{"accepted-purges", "a purge is acknowledged when it is committed and takes effect once, at any later time"}
+	staleReads    = Option{"stale-reads", "a read that is not a consumer's may come from a replica that is behind"}
+	undoneCuts    = Option{"undone-cuts", "a deletion of unknown outcome may be seen and later undone"}
+	lows          = Option{"low-watermarks", "delete-records answers the lowest start of all replicas, which may be below that of the leader"}
+	retention     = Option{"retention", "the oldest messages may be removed without a request"}
+	redelivery    = Option{"redelivery", "an acknowledged message may be delivered again"}
+	lagging       = Option{"lagging-consumers", "a consumer's pull may miss the newest messages or return a purged one"}
+	prefetch      = Option{"prefetch", "a message may have been delivered long before the client took it"}
+	returnOrder   = Option{"any-return-order", "returned messages come back in any order, between the others"}
+	deliveryLimit = Option{"delivery-limit", "a message that was returned more often than the limit may be dropped"}
+	backlog       = Option{"backlog", "the queue may hold messages when the recording begins"}
 )
 
-var streamFunctions = []string{foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.ListOffsets, foreign.Purge}
+var (
+	logFunctions = []string{
+		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.DeleteBookmark, foreign.GetBookmark,
+		foreign.ListOffsets, foreign.DeleteRecords, foreign.Purge,
+	}
+	streamFunctions = []string{
+		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.ListOffsets, foreign.Purge, foreign.Settle, foreign.Return,
+	}
+	queueFunctions = []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge}
+)
 
 // Contracts lists them; the first is the default.
 var Contracts = []Contract{
 	{
-		Name: "restart", Systems: "Iggy", Says: "messages and bookmarks go together, offsets restart at 0",
-		Options: []Option{shortPolls, accepted, staleReads}, machine: dense, numbering: model.Restart, functions: denseFunctions,
+		Name:      "restart",
+		Systems:   "designs ordered and reset-record",
+		Says:      "messages and bookmarks go together, offsets restart at 0",
+		Options:   []Option{shortPolls, accepted, staleReads, retention},
+		base:      broker.Rules{Restarts: true},
+		strict:    true,
+		functions: logFunctions,
 	},
 	{
-		Name: "continue", Systems: "Kafka, Redpanda, nisshi", Says: "the start moves to the end, numbering and bookmarks stay",
-		Options: []Option{shortPolls, holes, staleReads, undoneCuts, lows}, machine: dense, numbering: model.Continue, functions: denseFunctions,
-		stream: streamRules{sets: true},
+		Name:      "continue",
+		Systems:   "design advance",
+		Says:      "the start moves to the end, numbering and bookmarks stay",
+		Options:   []Option{shortPolls, holes, staleReads, undoneCuts, lows, retention},
+		strict:    true,
+		functions: logFunctions,
 	},
 	{
-		Name: "nats", Systems: "NATS JetStream", Says: "everything up to the end as of some instant between call and effect goes; also by subject, below a sequence, or but for the newest",
-		Options: []Option{shortPolls, staleReads, redelivery}, machine: stream, stream: streamRules{sampled: true}, functions: streamFunctions,
+		Name:      "nats",
+		Systems:   "NATS JetStream",
+		Says:      "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
+		Options:   []Option{shortPolls, staleReads, redelivery, lagging, retention},
+		base:      broker.Rules{Kind: broker.Stream},
+		functions: streamFunctions,
 	},
 	{
-		Name: "pulsar", Systems: "Pulsar", Says: "each cursor moves to an end of its own; then closed ledgers below all cursors go",
-		Options: []Option{shortPolls, redelivery}, machine: stream, stream: streamRules{perCursor: true}, functions: streamFunctions, failed: true,
+		Name:      "pulsar",
+		Systems:   "Pulsar",
+		Says:      "each cursor moves to the end, and closed ledgers may be removed",
+		Options:   []Option{shortPolls, redelivery, retention},
+		base:      broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true},
+		functions: streamFunctions,
 	},
 	{
-		Name: "rabbitmq", Systems: "RabbitMQ quorum queues", Says: "what is ready goes, in the queue's order; what was delivered and not settled stays",
-		Options: []Option{shortPolls, prefetch, returnOrder}, machine: queue,
-		functions: []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge},
+		Name:      "rabbitmq",
+		Systems:   "RabbitMQ quorum queues",
+		Says:      "ready messages are removed, and unsettled deliveries stay",
+		Options:   []Option{shortPolls, prefetch, returnOrder, deliveryLimit, backlog, retention},
+		base:      broker.Rules{Kind: broker.Queue},
+		functions: queueFunctions,
+	},
+	{
+		Name:      "kafka",
+		Systems:   "Kafka, Redpanda, nisshi",
+		Says:      "the start moves to the high watermark, and the reply is the low watermark",
+		Options:   []Option{shortPolls, holes, staleReads, undoneCuts, retention},
+		base:      broker.Rules{LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, EmptyAboveEnd: true},
+		functions: logFunctions,
+	},
+	{
+		Name:      "iggy",
+		Systems:   "Iggy",
+		Says:      "messages and bookmarks go together, some time after the acknowledgement",
+		Options:   []Option{shortPolls, staleReads, retention},
+		base:      broker.Rules{Restarts: true, AcceptedPurges: true, EmptyBeyondEnd: true, SplitAutoCommit: true},
+		functions: logFunctions,
 	},
 }
 
@@ -141,21 +180,7 @@ func (c Contract) Weaken(names []string) (Contract, error) {
 		}
 		c.allowed[name] = true
 	}
-	if c.allows(undoneCuts) || c.allows(lows) {
-		c.machine = stream // package model knows no start that goes back
-	}
 	return c, nil
 }
 
 func (c *Contract) allows(o Option) bool { return c.allowed[o.Name] }
-
-// build makes the machine for the operations of a partition, of which is told t.
-func (c *Contract) build(ops []foreign.Op, t *told) machine {
-	if c.machine == queue {
-		return queueMachine{queueRules{short: c.allows(shortPolls), anyOrder: c.allows(returnOrder)}, t.turns}
-	}
-	rules := c.stream
-	rules.short, rules.redeliver, rules.undone = c.allows(shortPolls), c.allows(redelivery), c.allows(undoneCuts)
-	rules.counted = slices.ContainsFunc(ops, func(o foreign.Op) bool { return tells(&o) })
-	return streamMachine{rules, t.bases(ops)}
-}

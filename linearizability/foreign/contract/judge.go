@@ -1,192 +1,153 @@
 package contract
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/broker"
+	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/search"
 )
 
-func tellsPosition(o foreign.Op) bool {
-	at, _ := named(&o)
-	return o.Answer.Position != nil || slices.ContainsFunc(at, func(p *foreign.Position) bool { return p != nil })
-}
-
-// accepts refuses what the contract has no word for.
-func (c *Contract) accepts(path string, ops []foreign.Op) error {
-	for i := range ops {
-		o := &ops[i]
-		bad := func(format string, args ...any) error {
-			return &foreign.Error{File: path, Line: o.Line, Column: o.Column, Err: fmt.Errorf(format, args...)}
-		}
-		switch {
-		case !slices.Contains(c.functions, o.F):
-			return bad("f: want one of %v under %s, got %s", c.functions, c.Name, o.F)
-		case o.F == foreign.Purge && o.Ask.Keep != nil && o.Ask.At != nil:
-			return bad("keep, at: want one of them on a purge, got both")
-		case o.F == foreign.Purge && (o.Ask.Keep != nil || o.Ask.At != nil || o.Ask.Subject != "") && !(c.machine == stream && !c.stream.perCursor):
-			return bad("keep, at, subject: want none of them on a purge under %s, got one", c.Name)
-		}
-	}
-	return nil
-}
-
-// Options of a judgement.
+// Options of a check.
 type Options struct {
 	Timeout time.Duration // per partition; 0: none but the context's
-	// HTML, if not nil, opens the place for porcupine's page of a partition.
+	// HTML, if not nil, opens the file for the timeline of a partition's violation.
 	HTML func(op.Partition) (io.WriteCloser, error)
+	// Checker is one of check.Checkers; empty selects auto.
+	Checker string
 }
 
-// Report is a judgement.
+// Report is the result of a check.
 type Report struct {
 	Total      verdict.Result
 	Partitions []check.Result
 	NotJudged  []NotJudged
+	Findings
 }
 
-// Judge judges a history. The error is not nil only if a page could not be
-// written, or if an operation cannot be read as one of the contract.
+// Findings count what the contract allows and a user may still want to know.
+type Findings struct {
+	// LateErasures counts the acknowledged appends that only a late purge explains. It is
+	// nil unless purges may be late and the fast search found an order.
+	LateErasures *int `json:"late_erasures,omitempty"`
+	// Lost and Unseen count the acknowledged sends of a Jepsen history that no poll
+	// returned, below and above the highest offset that one did return.
+	Lost   int `json:"lost_writes,omitempty"`
+	Unseen int `json:"unseen_writes,omitempty"`
+}
+
+// Judge checks a history. It returns a *foreign.Error if the contract cannot apply to an
+// operation, and another error if a page could not be written.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
-	if c.isDense(h) {
-		return c.judgeDense(ctx, h, o)
+	judge := c.judgeBroker
+	if c.usesReplicaModel(h) {
+		judge = c.judgeReplica
 	}
-	rep := &Report{Total: verdict.Result{Verdict: verdict.Pass, Property: check.Property}, NotJudged: c.missing(h.Foreign)}
-	var failed error
-	for _, part := range partitions(h.Foreign) {
-		r, dropped, err := c.judgePartition(ctx, part, o)
-		failed = errors.Join(failed, err)
-		rep.Partitions = append(rep.Partitions, r)
-		rep.NotJudged = note(rep.NotJudged, dropped)
+	rep, err := judge(ctx, h, o)
+	if err != nil {
+		return nil, err
 	}
-	rep.settle()
-	return rep, failed
+	for i := range rep.Partitions {
+		r := &rep.Partitions[i]
+		h.label(r)
+		err = errors.Join(err, decide.WritePage(o.HTML, r.Partition, &r.Result))
+	}
+	rep.Total = check.Total(rep.Partitions)
+	rep.NotJudged = append(append(rep.NotJudged, c.given()...), h.Notes...)
+	return rep, err
 }
 
-// settle makes the total of the partitions.
-func (rep *Report) settle() {
-	judged := 0
-	for _, r := range rep.Partitions {
-		judged += r.Operations
-		if worst := verdict.Worst(rep.Total.Verdict, r.Verdict); worst != rep.Total.Verdict {
-			rep.Total = r.Result
-			rep.Total.Reason = fmt.Sprintf("partition %d: %s", r.Partition, r.Reason)
+func (c *Contract) judgeReplica(ctx context.Context, h *History, o Options) (*Report, error) {
+	ops := c.weakened(h.Ours)
+	_, partitions, err := check.Check(ctx, ops, check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
+	return &Report{Partitions: partitions, NotJudged: c.missing(surveyReplica(ops))}, err
+}
+
+func (c *Contract) judgeBroker(ctx context.Context, h *History, o Options) (*Report, error) {
+	rules, ops, err := c.prepare(h)
+	if err != nil {
+		return nil, err
+	}
+	rep, recorded := &Report{}, surveyBroker(ops)
+	for _, part := range partitions(ops) {
+		p := broker.New(rules, part)
+		r, order := judgePartition(ctx, p, o)
+		rep.Partitions = append(rep.Partitions, r)
+		rep.add(p, order)
+		recorded.unchecked += p.Unchecked
+		if order != nil {
+			if end, used := p.InitialEnd(order); used {
+				recorded.initialEnd = &end
+			}
 		}
 	}
-	if judged == 0 && rep.Total.Verdict == verdict.Pass {
-		rep.Total.Verdict, rep.Total.Reason = verdict.Undecided, "the history has no operation that can be judged"
+	rep.NotJudged = c.missing(recorded)
+	return rep, nil
+}
+
+func (f *Findings) add(p *broker.Partition, order *search.Order) {
+	if p.ReadsEverything {
+		lost, unseen := p.Unread()
+		f.Lost, f.Unseen = f.Lost+lost, f.Unseen+unseen
+	}
+	if p.AcceptedPurges && order != nil {
+		f.LateErasures = cmp.Or(f.LateErasures, new(int))
+		*f.LateErasures += p.LateErasures(order)
 	}
 }
 
 // partitions divides operations, in the order of the partitions' numbers.
 func partitions(ops []foreign.Op) [][]foreign.Op {
-	var numbers []op.Partition
+	if len(ops) > 0 && !slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.Partition != ops[0].Partition }) {
+		return [][]foreign.Op{ops}
+	}
 	parts := map[op.Partition][]foreign.Op{}
 	for _, o := range ops {
-		if parts[o.Partition] == nil {
-			numbers = append(numbers, o.Partition)
-		}
 		parts[o.Partition] = append(parts[o.Partition], o)
 	}
-	slices.Sort(numbers)
 	var out [][]foreign.Op
-	for _, n := range numbers {
+	for _, n := range slices.Sorted(maps.Keys(parts)) {
 		out = append(out, parts[n])
 	}
 	return out
 }
 
-// judgePartition searches an order of one partition's operations; dropped counts
-// those that were not judged.
-func (c *Contract) judgePartition(ctx context.Context, ops []foreign.Op, o Options) (check.Result, int, error) {
-	r := check.Result{Result: verdict.Result{Property: check.Property}, Partition: ops[0].Partition}
-	if c.allows(holes) {
-		ops = placesOf(ops).close(ops)
-	}
-	told, w := learn(ops, false)
-	p := &plan{contract: c, told: told, keys: cursors(ops)}
-	for i := range ops {
-		p.add(&ops[i])
-	}
-	r.Operations, r.Unknown = p.judged, len(p.unknown)
+// judgePartition also returns the order, if the fast search found one.
+func judgePartition(ctx context.Context, p *broker.Partition, o Options) (check.Result, *search.Order) {
+	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	var found decide.Outcome
 	switch {
-	case told.twice != "":
-		r.Reason = told.twice
-		return r, p.dropped, nil
-	case w != nil:
-		r.Verdict, r.Line, r.Reason = verdict.Fail, w.line, w.reason
-		return r, p.dropped, nil
+	case len(p.Violations) > 0:
+		found = decide.Outcome{Verdict: verdict.Fail, Checker: decide.Rules}
+	case p.Unsupported != "":
+		found.Reason = p.Unsupported
+	default:
+		found = decide.Run(ctx, &p.Problem, decide.Options{Checker: o.Checker})
 	}
-	if o.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, o.Timeout)
-		defer cancel()
-	}
-	s := &search{machine: c.build(ops, told), items: p.items, unknowns: p.unknown}
-	found := porcupine.CheckOperationsTimeout(s.model(ctx), s.operations(), 0)
-	r.Steps = s.steps
-	switch {
-	case found == porcupine.Ok:
-		r.Verdict = verdict.Pass
-		return r, p.dropped, nil
-	case s.over != "":
-		r.Reason = s.over
-		return r, p.dropped, nil
-	}
-	r.Verdict = verdict.Fail
-	return r, p.dropped, s.explain(ctx, &r, o)
-}
-
-// explain searches again, keeping the longest order, and says what the operation
-// that comes next would have had to answer.
-func (s *search) explain(ctx context.Context, r *check.Result, o Options) error {
-	m := s.model(ctx)
-	_, info := porcupine.CheckOperationsVerbose(m, s.operations(), 0)
-	var longest []int
-	for _, order := range info.PartialLinearizations()[0] {
-		if len(order) > len(longest) || len(order) == len(longest) && slices.Compare(order, longest) < 0 {
-			longest = order
+	r := check.Result{Result: found.Summary(check.Property), Partition: p.Ops[0].Partition, Steps: found.Steps}
+	r.Operations, r.Unknown, r.Replies = p.Counts()
+	if found.Verdict == verdict.Fail {
+		list, err := violations(ctx, p, found)
+		if err != nil {
+			r.Result = decide.Internal(err).Summary(check.Property)
+		}
+		for _, v := range list {
+			r.Add(describe(p.Ops, &v))
 		}
 	}
-	done := make([]bool, len(s.items))
-	at := s.start()
-	for _, i := range longest {
-		done[i] = true
-		if next := s.step(at, s.items[i]); next != nil {
-			at = next
-		}
+	if found.Order != nil && p.Kind == broker.Log {
+		r.Order = p.Placed(found.Order)
 	}
-	var stuck *item
-	for i, x := range s.items {
-		if !done[i] && x.unknown < 0 && (stuck == nil || x.end < stuck.end) {
-			stuck = x
-		}
-	}
-	if stuck == nil {
-		r.Reason = "no order found"
-		return nil
-	}
-	_, why := s.answer(at.list[0].state, stuck)
-	r.Line = stuck.op.Line
-	r.Reason = fmt.Sprintf("line %d, process %d: %s; %s (in the state: %s); %d of %d steps fit before it", stuck.op.Line, stuck.op.Process, stuck, why, at, len(longest), len(s.items))
-	if o.HTML == nil {
-		return nil
-	}
-	w, err := o.HTML(r.Partition)
-	if err != nil {
-		return fmt.Errorf("contract: page of partition %d: %w", r.Partition, err)
-	}
-	if err := errors.Join(porcupine.Visualize(m, info, w), w.Close()); err != nil {
-		return fmt.Errorf("contract: page of partition %d: %w", r.Partition, err)
-	}
-	return nil
+	return r, found.Order
 }

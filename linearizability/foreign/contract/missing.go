@@ -1,17 +1,17 @@
 package contract
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
-	"purgelab/model"
+	"purgelab/linearizability/internal/broker"
 	"purgelab/model/op"
 )
 
-// NotJudged is a promise that a history does not tell enough to be held against,
-// or that the caller gave up.
+// NotJudged is a promise that was not checked, because the history lacks the data or
+// because an allowance waives it.
 type NotJudged struct {
 	Promise string `json:"promise"`
 	Why     string `json:"why"`
@@ -19,15 +19,7 @@ type NotJudged struct {
 
 func (n NotJudged) String() string { return n.Promise + ": " + n.Why }
 
-// note adds that single answers were left out.
-func note(list []NotJudged, dropped int) []NotJudged {
-	if dropped == 0 {
-		return list
-	}
-	return append(list, NotJudged{"single answers", fmt.Sprintf("%d are refusals, or do not tell enough", dropped)})
-}
-
-// given lists the weaker promises that were allowed.
+// given lists the allowances in use.
 func (c *Contract) given() []NotJudged {
 	var out []NotJudged
 	for _, o := range c.Options {
@@ -38,64 +30,68 @@ func (c *Contract) given() []NotJudged {
 	return out
 }
 
-// has tells whether an answered operation of the history has something.
-func has(ops []foreign.Op, what func(*foreign.Op) bool) bool {
-	return slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.Outcome == history.Answered && what(&o) })
+// survey says what the replies of a history record.
+type survey struct {
+	positions, generations, timestamps, sequences, purges, records bool
+	pollsWithoutMax, purgesWithoutCount                            bool
+	unchecked                                                      int
+	initialEnd                                                     *foreign.Position // of a log that was not empty
 }
 
-// missing lists what a history does not tell to a machine of this package.
-func (c *Contract) missing(ops []foreign.Op) []NotJudged {
+func surveyReplica(ops []history.Op) survey {
+	s := survey{positions: true}
+	for i := range ops {
+		if r, a := ops[i].Request, ops[i].Reply; a != nil {
+			s.generations = s.generations || a.Position.Incarnation != 0
+			s.timestamps = s.timestamps || a.Timestamp != 0 || len(a.Records) > 0 && a.Records[0].Timestamp != 0
+			s.sequences = s.sequences || r.Session != 0
+			s.purges = s.purges || r.Kind == op.Purge || r.Kind == op.DeleteRecords
+			s.records = s.records || len(a.Records) > 0
+		}
+	}
+	return s
+}
+
+func surveyBroker(ops []foreign.Op) survey {
+	var s survey
+	for i := range ops {
+		o := &ops[i]
+		if o.Outcome != history.Answered && o.Outcome != history.Accepted {
+			continue
+		}
+		at, timestamp := o.Answer.Position, o.Answer.Timestamp
+		if records := o.Answer.Records; len(records) > 0 {
+			s.records, at, timestamp = true, cmp.Or(at, records[0].At), records[0].Timestamp
+		}
+		s.positions = s.positions || at != nil
+		s.generations = s.generations || at != nil && at.Incarnation != 0
+		s.timestamps = s.timestamps || timestamp != nil
+		s.sequences = s.sequences || o.Ask.Sequence != nil
+		s.purges = s.purges || o.F == foreign.Purge || o.F == foreign.DeleteRecords
+		s.pollsWithoutMax = s.pollsWithoutMax || o.F == foreign.Poll && o.Ask.Max == nil
+		s.purgesWithoutCount = s.purgesWithoutCount || o.F == foreign.Purge && o.Answer.Count == nil
+	}
+	return s
+}
+
+// missing lists the promises that a history cannot show.
+func (c *Contract) missing(s survey) []NotJudged {
 	out := []NotJudged{}
-	add := func(told bool, promise, why string) {
-		if !told {
+	add := func(applies bool, promise, why string) {
+		if applies {
 			out = append(out, NotJudged{promise, why})
 		}
 	}
-	if c.machine != queue {
-		add(has(ops, func(o *foreign.Op) bool { return tellsPosition(*o) }), "positions", "no answer tells one, so only order and loss are judged")
-	}
-	add(has(ops, func(o *foreign.Op) bool { return o.F == foreign.Poll && len(o.Answer.Records) > 0 }), "order and loss", "no poll returned a message")
-	add(!has(ops, func(o *foreign.Op) bool { return o.F == foreign.Poll && o.Ask.Max == nil }), "complete polls", "a poll does not tell how many records it wanted")
-	add(has(ops, func(o *foreign.Op) bool { return o.F == foreign.Purge }), "purge", "no purge was answered")
-	if c.machine != dense && !c.stream.perCursor {
-		add(!has(ops, func(o *foreign.Op) bool { return o.F == foreign.Purge && o.Answer.Count == nil }), "count of a purge", "a purge does not tell how many messages it removed")
-	}
-	if c.machine == dense {
-		add(false, "timestamps", "without positions they are not compared")
-	}
-	return append(out, c.given()...)
-}
-
-// missing lists what was lost in a translation.
-func (t *translation) missing() []NotJudged {
-	var out []NotJudged
-	if t.unplaced > 0 {
-		out = append(out, withoutPlace(t.unplaced))
-	}
-	return note(out, t.unbounded)
-}
-
-// missingDense lists what a history does not tell to package model.
-func (c *Contract) missingDense(ops []history.Op) []NotJudged {
-	out := []NotJudged{}
-	any := func(what func(*op.Request, *op.Reply) bool) bool {
-		return slices.ContainsFunc(ops, func(o history.Op) bool {
-			return (o.Outcome == history.Answered || o.Outcome == history.Accepted) && what(o.Request, o.Reply)
-		})
-	}
-	add := func(told bool, promise, why string) {
-		if !told {
-			out = append(out, NotJudged{promise, why})
-		}
-	}
-	if c.numbering == model.Restart {
-		add(any(func(_ *op.Request, a *op.Reply) bool { return a.Position.Incarnation != 0 }), "generations", "no answer tells one: offsets alone are judged")
-	}
-	add(any(func(_ *op.Request, a *op.Reply) bool {
-		return a.Timestamp != 0 || slices.ContainsFunc(a.Records, func(r op.Record) bool { return r.Timestamp != 0 })
-	}), "timestamps", "no answer tells one")
-	add(any(func(r *op.Request, _ *op.Reply) bool { return r.Session != 0 }), "retries", "no request is numbered, so not that a repeat is executed once")
-	add(any(func(r *op.Request, _ *op.Reply) bool { return r.Kind == op.Purge || r.Kind == op.DeleteRecords }), "purge", "no purge was answered")
-	add(any(func(_ *op.Request, a *op.Reply) bool { return len(a.Records) > 0 }), "order and loss", "no poll returned a message")
-	return append(out, c.given()...)
+	log := c.base.Kind == broker.Log
+	add(!s.positions && c.base.Kind != broker.Queue, "positions", "no reply has one, so only order and loss are checked")
+	add(!s.generations && c.base.Restarts && c.strict, "generations", "no reply has one, so only offsets are checked")
+	add(!s.timestamps && log, "timestamps", "no reply has one")
+	add(!s.sequences && log, "retries", "no request has a sequence number")
+	add(!s.purges, "purge", "no purge was answered")
+	add(!s.records, "order and loss", "no poll returned a message")
+	add(s.pollsWithoutMax, "complete polls", "a poll has no max")
+	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
+	add(s.unchecked > 0, "single answers", fmt.Sprintf("%d hold nothing that the contract and its allowances can check", s.unchecked))
+	add(s.initialEnd != nil, "earlier messages", fmt.Sprintf("the recording begins on a log that ends at %s", s.initialEnd))
+	return out
 }

@@ -115,7 +115,6 @@ func TestStillWrong(t *testing.T) {
 	for _, text := range []string{events(list...), withGenerations(events(list...))} {
 		rep := judged(t, "restart", text)
 		require.Equal(t, verdict.Fail, rep.Total.Verdict)
-		require.Contains(t, fmt.Sprint(rep.NotJudged), "position of a change: 1 were acknowledged without one")
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestSamples: the samples have the verdicts that docs/foreign.md lists, and it
+// TestSamples: the samples have the verdicts that their README lists, and it
 // lists all of them, and a right and a wrong one of every contract and format. The folder of a sample names the contract.
 func TestSamples(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/foreign.md")
+	text, err := os.ReadFile("../testdata/README.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile(`(?m)^\| (\w+)/([\w.-]+) \| ([\w-]*) ?\| (pass|fail) \|`).FindAllStringSubmatch(string(text), -1)
 	listed := map[string]bool{}
@@ -40,6 +40,9 @@ func TestSamples(t *testing.T) {
 		}
 	}
 	for _, c := range Contracts {
+		if c.Name == "kafka" || c.Name == "iggy" {
+			continue // TestCases has their recordings
+		}
 		for _, format := range []foreign.Format{foreign.Purgelab, foreign.CSV, foreign.Jepsen} {
 			for _, v := range []verdict.Verdict{verdict.Pass, verdict.Fail} {
 				want := format != foreign.Jepsen || c.Name == "continue"
@@ -52,7 +55,7 @@ func TestSamples(t *testing.T) {
 	for _, f := range files {
 		name := filepath.Base(filepath.Dir(f)) + "/" + filepath.Base(f)
 		if filepath.Base(filepath.Dir(f)) != "fuzz" {
-			require.True(t, listed[name], "docs/foreign.md does not list %s", name)
+			require.True(t, listed[name], "the README does not list %s", name)
 		}
 	}
 }
@@ -88,9 +91,9 @@ func TestDocumentedContracts(t *testing.T) {
 	}
 }
 
-// TestDocumentedTable: the table that docs/foreign.md shows is a right history.
+// TestDocumentedTable: the table that docs/history.md shows is a right history.
 func TestDocumentedTable(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/foreign.md")
+	text, err := os.ReadFile("../../../docs/history.md")
 	require.NoError(t, err)
 	block := regexp.MustCompile("(?s)```csv\n(.*?)```").FindSubmatch(text)
 	require.NotNil(t, block)

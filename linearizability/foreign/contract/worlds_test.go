@@ -7,6 +7,8 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/broker"
+	"purgelab/model"
 	"purgelab/model/op"
 )
 
@@ -194,6 +196,9 @@ func (w *streamWorld) delete(o *foreign.Op) {
 func (w *streamWorld) purge(o *foreign.Op) {
 	end := w.ends[o.Line]
 	if w.ledgers {
+		if _, ok := w.cursors[o.Ask.Key]; !ok && o.Ask.Key != "" {
+			w.cursors[o.Ask.Key] = end
+		}
 		low := w.last
 		for k, passed := range w.cursors {
 			if (o.Ask.Key == "" || o.Ask.Key == k) && passed.Compare(end) < 0 {
@@ -213,7 +218,7 @@ func (w *streamWorld) purge(o *foreign.Op) {
 	switch {
 	case o.Ask.Keep != nil:
 		w.log = w.log[max(0, len(w.log)-int(*o.Ask.Keep)):]
-	case o.Ask.At != nil:
+	case o.Ask.At != nil && o.Ask.At.Offset > 0:
 		w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool { return m.At.Compare(*o.Ask.At) < 0 })
 		if o.Ask.At.Offset > w.last.Offset+1 {
 			w.last.Offset = o.Ask.At.Offset - 1
@@ -267,5 +272,65 @@ func (w *queueWorld) does(o *foreign.Op, _ *rand.Rand) {
 	case foreign.Purge:
 		o.Answer.Count = number(len(w.ready))
 		w.ready, w.back = nil, 0
+	}
+}
+
+func newQueueWorld() world { return &queueWorld{held: map[string][]op.Payload{}} }
+
+// logWorld is package model with bare offsets and refusals without bounds. If unchecked,
+// a store that the model would refuse is made a read, since Kafka refuses none.
+type logWorld struct {
+	sem       model.Semantics
+	state     *model.State
+	unchecked bool
+}
+
+func logWorldOf(n model.Numbering, unchecked bool) func() world {
+	return func() world { return &logWorld{model.Semantics{Numbering: n}, model.Init(), unchecked} }
+}
+
+func (w *logWorld) pick(r *rand.Rand, n int) foreign.Op {
+	ask := foreign.Ask{Key: fmt.Sprintf("consumer-%d", r.IntN(2))}
+	at := foreign.At(r.Int64N(int64(w.state.End()) + 2))
+	switch k := r.IntN(20); {
+	case k < 6:
+		return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: append(payload(n), payload(-n-1)...)[:1+r.IntN(2)]}}
+	case k < 12:
+		ask.Strategy, ask.Reset = op.Strategy(r.IntN(4)*r.IntN(2)), op.Reset(r.IntN(3))
+		ask.Max, ask.AutoCommit = number(1+r.IntN(3)), r.IntN(2) == 0
+		if ask.Strategy == op.AtOffset {
+			ask.At = at
+		}
+		return foreign.Op{F: foreign.Poll, Ask: ask}
+	case k < 14 && (!w.unchecked || at.Offset < int64(w.state.End())):
+		ask.At = at
+		return foreign.Op{F: foreign.StoreBookmark, Ask: ask}
+	case k < 16:
+		return foreign.Op{F: foreign.GetBookmark, Ask: ask}
+	case k == 16:
+		return foreign.Op{F: foreign.DeleteBookmark, Ask: ask}
+	case k == 17:
+		return foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.Which(r.IntN(2))}}
+	case k == 18:
+		return foreign.Op{F: foreign.DeleteRecords, Ask: foreign.Ask{At: foreign.At(at.Offset - r.Int64N(2))}}
+	}
+	return foreign.Op{F: foreign.Purge}
+}
+
+func (w *logWorld) sees(*foreign.Op) {}
+
+func (w *logWorld) does(o *foreign.Op, _ *rand.Rand) {
+	request := broker.New(broker.Rules{Restarts: true}, []foreign.Op{*o}).Native()[0].Request
+	var reply op.Reply
+	w.state, reply = w.sem.Step(w.state, request, model.Choice{})
+	o.Answer.Code = reply.Code
+	if history.HasPosition(request.Kind, &reply) {
+		o.Answer.Position = foreign.At(int64(reply.Position.Offset))
+	}
+	if o.F == foreign.GetBookmark {
+		o.Answer.Found = &reply.Found
+	}
+	for _, m := range reply.Records {
+		o.Answer.Records = append(o.Answer.Records, foreign.Record{Payload: m.Payload})
 	}
 }

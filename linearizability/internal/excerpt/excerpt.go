@@ -16,6 +16,9 @@ const (
 // Value shortens one name or value. It does not escape it.
 func Value(s string) string { return shorten(s, maxValue) }
 
+// Name shortens one name or payload and escapes it.
+func Name(s string) string { return Escape(Value(s)) }
+
 // Message shortens a message and escapes it.
 func Message(s string) string { return Escape(shorten(s, maxMessage)) }
 

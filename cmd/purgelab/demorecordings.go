@@ -1,0 +1,84 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/judge"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/verdict"
+)
+
+//go:embed recordings
+var recordingFiles embed.FS
+
+// demoRecording is a history of a real broker.
+type demoRecording struct {
+	file, semantics, name string
+	// violation is what the check must find. It is empty for a healthy broker.
+	violation judge.Class
+}
+
+var demoRecordings = []demoRecording{
+	{"kafka-4.4.0.jsonl.zst", "kafka", "Kafka 4.4.0, 3 nodes", ""},
+	// After a restart this release replays a purge of one subject as a purge of all.
+	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend},
+}
+
+// recordings writes the recordings into the demo's folder and checks them.
+func (d *demo) recordings(ctx context.Context) error {
+	for _, r := range demoRecordings {
+		begun, file := time.Now(), filepath.Join(d.out, r.file)
+		found, err := r.check(ctx, file)
+		if err != nil {
+			return err
+		}
+		v, detail := found.Verdict, found.Reason
+		switch {
+		case v == verdict.Undecided:
+		case found.Class != r.violation:
+			v, detail = verdict.Fail, cmp.Or(detail, "the known bug was not found")
+		case v == verdict.Fail:
+			v, detail = verdict.Pass, "shows the broker's bug: "+detail
+		default:
+			detail = fmt.Sprintf("%d operations are linearizable, decided by %s", found.Operations, found.Checker)
+		}
+		c := report.Check{Layer: "brokers", Name: r.name, Verdict: v.String(), Detail: detail, Seconds: time.Since(begun).Seconds()}
+		if found.Verdict != verdict.Pass {
+			c.Replay = fmt.Sprintf("purgelab check %s --semantics %s", file, r.semantics)
+		}
+		d.add(c, v.ExitCode())
+	}
+	return nil
+}
+
+func (r demoRecording) check(ctx context.Context, file string) (check.Result, error) {
+	data, err := recordingFiles.ReadFile("recordings/" + r.file)
+	if err != nil {
+		return check.Result{}, err
+	}
+	if err := os.WriteFile(file, data, 0o644); err != nil {
+		return check.Result{}, err
+	}
+	c, err := contract.Find(r.semantics)
+	if err != nil {
+		return check.Result{}, err
+	}
+	h, err := c.Read(file, foreign.Auto)
+	if err != nil {
+		return check.Result{}, err
+	}
+	rep, err := c.Judge(ctx, h, contract.Options{})
+	if err != nil {
+		return check.Result{}, err
+	}
+	return rep.Partitions[0], nil
+}

@@ -1,0 +1,65 @@
+package contract
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/judge"
+	"purgelab/linearizability/verdict"
+	"purgelab/model"
+)
+
+// Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
+func TestCases(t *testing.T) {
+	table, err := os.ReadFile("testdata/cases/cases.tsv")
+	require.NoError(t, err)
+	for _, line := range strings.Split(strings.TrimSpace(string(table)), "\n")[1:] {
+		row := strings.Split(line, "\t")
+		t.Run(row[0], func(t *testing.T) {
+			t.Parallel()
+			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
+			h, err := c.Read("testdata/cases/"+row[0], foreign.Auto)
+			require.NoError(t, err)
+			rep, err := c.Judge(t.Context(), h, Options{})
+			require.NoError(t, err)
+			r := rep.Partitions[0]
+			require.Equal(t, row[3:], []string{rep.Total.Verdict.String(), string(r.Class), fmt.Sprint(r.Line)}, r.Reason)
+			for _, v := range r.Violations {
+				require.NotEmpty(t, v.Promise)
+				require.NotContains(t, fmt.Sprint(v), "\x1b")
+			}
+			if rep.Total.Verdict == verdict.Pass && r.Order != nil {
+				require.Equal(t, verdict.Pass, verified(t, &c, h, r.Order).Verdict)
+			}
+		})
+	}
+}
+
+func verified(t *testing.T, c *Contract, h *History, order []model.Placed) verdict.Result {
+	claims, _, err := c.Claims(h)
+	require.NoError(t, err)
+	var certificate bytes.Buffer
+	require.NoError(t, judge.WriteCertificate(&certificate, 0, check.Operations(claims.Ops, 0), order))
+	r, _, err := c.Verify(t.Context(), h, claims, &certificate)
+	require.NoError(t, err)
+	return r
+}
+
+func TestWrongCertificates(t *testing.T) {
+	c := find(t, "kafka")
+	h, err := c.Read("testdata/cases/kafka/k-create-time.csv", foreign.Auto)
+	require.NoError(t, err)
+	a, b := model.Placed{Index: 0}, model.Placed{Index: 1}
+	for reason, order := range map[string][]model.Placed{"line ": {a, b}, "not in the order": {b}, "twice": {b, a, a}} {
+		r := verified(t, &c, h, order)
+		require.Equal(t, verdict.Undecided, r.Verdict)
+		require.Contains(t, r.Reason, reason)
+	}
+}

@@ -1,0 +1,134 @@
+package contract
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/broker"
+	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/op"
+)
+
+// maxRounds bounds the searches for further violations.
+const maxRounds = 6
+
+// violations lists one violation of each class, the earliest first. After each one it
+// erases the replies of that kind and searches again. The remaining history claims less
+// than the whole, so what it violates the whole violates too.
+func violations(ctx context.Context, p *broker.Partition, found decide.Outcome) ([]broker.Violation, error) {
+	ops, list := p.Ops, slices.Clone(p.Violations)
+	decisive := func(v broker.Violation) int32 { return v.Ops[len(v.Ops)-1] }
+	budget := decide.ExplainLimits(&p.Problem)
+	budget.Steps /= 2
+	for round := 0; round < maxRounds && budget.Steps > 0 && p.Unsupported == ""; round++ {
+		if len(list) > 0 {
+			found = decide.Run(ctx, &p.Problem, decide.Options{Checker: decide.Fast, Limits: budget})
+			budget.Steps -= found.Steps
+		}
+		if found.Verdict != verdict.Fail {
+			break
+		}
+		d, err := decide.Locate(ctx, &p.Problem, found)
+		if err != nil {
+			return nil, err
+		}
+		if d.Err != nil && len(list) > 0 {
+			break
+		}
+		v := p.Explain(d)
+		known := func(w broker.Violation) bool {
+			sameMessage := slices.ContainsFunc(v.Ops, func(i int32) bool { return ops[i].F == foreign.Append && slices.Contains(w.Ops, i) })
+			return w.Class == v.Class || sameMessage || slices.Contains(w.Ops, decisive(v)) || slices.Contains(v.Ops, decisive(w))
+		}
+		if purge := &ops[decisive(v)]; v.Class == broker.WrongCount {
+			// A purge that fits nowhere also contradicts the correct reads that saw its effect.
+			list = slices.DeleteFunc(list, func(w broker.Violation) bool {
+				read := &ops[decisive(w)]
+				return read.Call <= purge.Return && purge.Call <= read.Return
+			})
+		}
+		if !slices.ContainsFunc(list, known) {
+			list = append(list, v)
+		}
+		rest, ok := withoutRepliesLike(p, &ops[decisive(v)])
+		if !ok {
+			break
+		}
+		p = broker.New(p.Rules, rest)
+	}
+	slices.SortStableFunc(list, func(a, b broker.Violation) int { return cmp.Compare(ops[decisive(a)].Return, ops[decisive(b)].Return) })
+	return list, nil
+}
+
+// withoutRepliesLike erases what replies like a wrong one claim. It reports false if the
+// wrong operation changes the shared state, which is unknown from there on.
+func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, bool) {
+	keyed := p.Kind != broker.Queue && wrong.Ask.Key != ""
+	counted := wrong.F == foreign.Purge && wrong.Answer.Count != nil
+	empty := wrong.F == foreign.Poll && len(wrong.Answer.Records) == 0
+	reads := wrong.F == foreign.ListOffsets || wrong.F == foreign.Poll && (p.Kind != broker.Queue || empty) || wrong.Answer.Code != op.OK
+	if !keyed && !counted && !reads {
+		return nil, false
+	}
+	ops := slices.Clone(p.Ops)
+	for i := range ops {
+		o := &ops[i]
+		alike := o.F == wrong.F && o.Ask.Strategy == wrong.Ask.Strategy && o.Ask.Which == wrong.Ask.Which &&
+			o.Answer.Code == wrong.Answer.Code && !o.Ask.AutoCommit && (!empty || len(o.Answer.Records) == 0)
+		switch {
+		case counted:
+			o.Answer.Count = nil
+		case keyed && o.Ask.Key == wrong.Ask.Key && o.F != foreign.Append && o.F != foreign.Purge, !keyed && alike:
+			o.Outcome, o.Answer = history.NoEffect, foreign.Answer{}
+		}
+	}
+	return ops, true
+}
+
+func describe(ops []foreign.Op, v *broker.Violation) check.Violation {
+	out := check.Violation{Class: v.Class, Promise: v.Promise(), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note)}
+	for _, i := range v.Ops {
+		o := &ops[i]
+		s := verdict.Shown{Line: o.Line, Process: o.Process, Call: o.Call, Request: broker.DescribeRequest(o), Answer: broker.DescribeAnswer(o)}
+		if o.Return != history.Never {
+			s.Return = o.Return
+		}
+		out.Shown = append(out.Shown, s)
+	}
+	return out
+}
+
+// label gives the operations of a result the lines, names and times of their files.
+func (h *History) label(r *check.Result) {
+	differing := func(text string, number int64) string {
+		if text == strconv.FormatInt(number, 10) {
+			return ""
+		}
+		return excerpt.Name(text)
+	}
+	found := r.Violations
+	r.Violations, r.Quoted = nil, nil
+	for _, v := range found {
+		for i := range v.Shown {
+			s := &v.Shown[i]
+			if s.File, s.Line = h.Locate(s.Line); s.File == h.Path {
+				s.File = ""
+			}
+			s.ProcessName = differing(h.ProcessName(s.Process), int64(s.Process))
+			s.CallTime = differing(h.TimeText(s.Call), s.Call)
+			if s.Return > 0 {
+				s.ReturnTime = differing(h.TimeText(s.Return), s.Return)
+			}
+		}
+		r.Add(v)
+	}
+	r.Name = differing(h.PartitionName(r.Partition), int64(r.Partition))
+}

@@ -1,0 +1,130 @@
+package contract
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+)
+
+var (
+	figuresFile = flag.String("figures", "", "measure both checkers, and write the figures to this file")
+	figuresDir  = flag.String("figures-dir", "", "folder that keeps the simulated histories between measurements")
+)
+
+const figuresHeader = `# Checker benchmarks
+
+%[1]smake benchmarks%[1]s wrote this page in one run, on %[2]d cores of %[3]s/%[4]s with %[5]s.
+
+Each figure is one process of %[1]spurgelab check FILE --checker NAME%[1]s with default limits: wall time and peak resident memory, including start-up and reading the file. The fast search runs three times, and the table has the median. Porcupine runs once. Where porcupine meets a limit, the ratio is a lower bound.
+
+The simulated histories are those of %[1]spurgelab run --seed 1 --faults all --compact-ops 1000%[1]s. The first run takes about ten minutes to generate them, and keeps them in %[1]sout/benchmarks%[1]s. The [recordings](../linearizability/foreign/contract/testdata/cases/README.md) are those of the tests.
+
+| history | operations | fast | seconds | µs per operation | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
+|---|---|---|---|---|---|---|---|---|---|
+`
+
+// TestFigures writes docs/benchmarks.md.
+func TestFigures(t *testing.T) {
+	if *figuresFile == "" {
+		t.Skip("measured by make benchmarks")
+	}
+	program := filepath.Join(t.TempDir(), "purgelab")
+	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelab").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	const cases = "testdata/cases/"
+	page := fmt.Sprintf(figuresHeader, "`", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
+	for _, h := range []struct{ name, file, flags string }{
+		{"simulator, 4 clients", simulated(t, 4, 300), ""},
+		{"simulator, 4 clients", simulated(t, 4, 5000), ""},
+		{"simulator, 16 clients", simulated(t, 16, 5000), ""},
+		{"simulator, 64 clients", simulated(t, 64, 2000), ""},
+		{"simulator, 16 clients", simulated(t, 16, 1_000_000), ""},
+		{"Kafka, 3 nodes, 16 clients", cases + "kafka/k3-c16.jsonl.zst", "--semantics kafka"},
+		{"Kafka, kill -9, 4 clients", cases + "kafka/k1-kill-c4.jsonl.zst", "--semantics kafka"},
+		{"NATS, 16 clients", cases + "nats/r1-c16-5000.jsonl.zst", "--semantics nats --allow lagging-consumers"},
+		{"Iggy, 4 clients", cases + "iggy/c4-sync-calm-purge-auto.plain.csv.zst", "--semantics iggy"},
+		{"Iggy, kill -9, 16 clients", cases + "iggy/c16-sync-kill-purge-auto.plain.csv.zst", "--semantics iggy"},
+		{"RabbitMQ, 16 clients", cases + "rabbitmq/r-c16-50000.jsonl.zst", "--semantics rabbitmq"},
+	} {
+		by := func(checker string) figure {
+			return measure(t, program, append([]string{"check", h.file, "--json", "--checker", checker}, strings.Fields(h.flags)...))
+		}
+		runs := []figure{by("fast"), by("fast"), by("fast")}
+		slices.SortFunc(runs, func(a, b figure) int { return cmp.Compare(a.seconds, b.seconds) })
+		fast, porcupine := runs[1], by("porcupine")
+		ratio := fmt.Sprintf("%.1f", porcupine.seconds/fast.seconds)
+		if porcupine.Verdict == verdict.Undecided {
+			ratio = "> " + ratio
+		}
+		page += fmt.Sprintf("| %s | %d | %s | %.3f | %.0f | %d | %s | %.3f | %d | %s |\n",
+			h.name, fast.Operations, fast.Verdict, fast.seconds, 1e6*fast.seconds/float64(fast.Operations), fast.peakKiB>>10,
+			porcupine.Verdict, porcupine.seconds, porcupine.peakKiB>>10, ratio)
+	}
+	require.NoError(t, os.WriteFile(*figuresFile, []byte(page), 0o644))
+}
+
+// simulated returns the file of a simulated history.
+func simulated(t *testing.T, clients, ops int) string {
+	file := filepath.Join(cmp.Or(*figuresDir, t.TempDir()), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
+	if _, err := os.Stat(file); err == nil {
+		return file
+	}
+	t.Log("generating", file)
+	r, err := run.Run(t.Context(), run.Settings{Seed: 1, Faults: "all", Clients: clients, Ops: ops, CompactOps: 1000, NoTrace: true})
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	f, err := os.Create(file + ".new")
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(history.Write(f, r.History), f.Close()))
+	require.NoError(t, os.Rename(f.Name(), file))
+	return file
+}
+
+// figure is the result and the cost of one check.
+type figure struct {
+	check.Result
+	seconds float64
+	peakKiB int
+}
+
+// measure samples the peak memory from /proc, because rusage includes that of the parent.
+func measure(t *testing.T, program string, args []string) (f figure) {
+	var out bytes.Buffer
+	cmd, start, done := exec.Command(program, args...), time.Now(), make(chan error)
+	cmd.Stdout = &out
+	require.NoError(t, cmd.Start())
+	go func() { done <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-done:
+			f.seconds = time.Since(start).Seconds()
+			var line struct{ Partitions []check.Result }
+			require.NoError(t, json.Unmarshal(out.Bytes(), &line), "%v: %v", args, err)
+			f.Result = line.Partitions[0]
+			return f
+		case <-time.After(max(time.Millisecond, time.Since(start)/200)):
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
+			if _, peak, ok := strings.Cut(string(status), "VmHWM:"); ok {
+				fmt.Sscan(peak, &f.peakKiB)
+			}
+		}
+	}
+}

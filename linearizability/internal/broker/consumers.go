@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"slices"
+	"sort"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/judge"
+)
+
+// checkConsumers applies the rules for clients that keep their own position, as in
+// Jepsen's kafka workload. These rules hold in any order of the operations.
+func (p *Partition) checkConsumers() {
+	removals := p.Retention || p.has(foreign.Purge) || p.has(foreign.DeleteRecords)
+	lastSend, lastPoll := int32(noOp), map[int]int32{}
+	for i := range int32(len(p.Ops)) {
+		o := &p.Ops[i]
+		switch {
+		case o.F == foreign.Append:
+			if !o.Follows {
+				lastSend = noOp
+			}
+			if p.base(i) == unknown {
+				continue
+			}
+			if j := lastSend; j != noOp && p.base(i) < p.base(j) {
+				p.report(judge.WrongOrder, i, by(j), "%s was sent after %s and stored before it", p.of[i][0], p.of[j][0])
+			}
+			lastSend = i
+		case o.F == foreign.Poll && len(p.of[i]) > 0:
+			previous, ok := lastPoll[o.Process]
+			if !ok || o.Before == nil {
+				previous = noOp
+			}
+			p.checkContinuation(i, previous, removals)
+			lastPoll[o.Process] = i
+		}
+	}
+	if lost, _ := p.Unread(); p.ReadsEverything && !removals && lost > 0 {
+		p.reportLost(lost)
+	}
+}
+
+// checkContinuation checks where a poll begins.
+func (p *Partition) checkContinuation(i, previous int32, removals bool) {
+	o := &p.Ops[i]
+	first, before := p.recordOffset(o, 0), offsetOf(o.Before)
+	if first == unknown || o.Before == nil && !o.FromStart {
+		return
+	}
+	if first <= before {
+		p.report(judge.BookmarkRewound, i, by(previous), "the consumer had read %s, and its next poll began at %s", o.Before, p.position(first))
+		return
+	}
+	n := sort.Search(len(p.placed), func(n int) bool { return p.placed[n].at > before })
+	if n < len(p.placed) && p.placed[n].at < first && !removals {
+		m := p.placed[n]
+		p.report(judge.FreshSkipped, i, by(previous, m.placedBy), "the poll began at %s and skipped %s at %s", p.position(first), m, p.position(m.at))
+	}
+}
+
+// highestRead returns the message with the highest position that a poll returned, or nil.
+func (p *Partition) highestRead() *message {
+	for _, m := range slices.Backward(p.placed) {
+		if len(m.readers) > 0 {
+			return m
+		}
+	}
+	return nil
+}
+
+func (p *Partition) unread(m *message) bool {
+	return m.append != noOp && granted(&p.Ops[m.append]) && len(m.readers) == 0 && !m.shared
+}
+
+// Unread counts the acknowledged messages that no poll returned. One is lost if a poll
+// returned a later message, and unseen otherwise.
+func (p *Partition) Unread() (lost, unseen int) {
+	highest := p.highestRead()
+	for _, m := range p.all {
+		switch {
+		case !p.unread(m):
+		case highest != nil && m.at != unknown && m.at < highest.at:
+			lost++
+		default:
+			unseen++
+		}
+	}
+	return lost, unseen
+}
+
+func (p *Partition) reportLost(lost int) {
+	m, highest := p.placed[slices.IndexFunc(p.placed, p.unread)], p.highestRead()
+	p.report(LostWrite, highest.readers[0], by(m.append), "no poll returned %s at %s, although one returned %s (%d lost in all)",
+		m, p.position(m.at), p.position(highest.at), lost)
+}

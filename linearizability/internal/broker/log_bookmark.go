@@ -1,0 +1,213 @@
+package broker
+
+import (
+	"fmt"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+)
+
+// bookmark is the last offset that a consumer has read, or absent.
+type bookmark struct {
+	span
+	// peak is the highest offset from which the consumer has resumed; see blindPoll.
+	peak int64
+	by   int32 // the operation that set it
+}
+
+// absent lies below every bookmark. A commit of next offset 0 is bookmark -1.
+const absent = -2
+
+// The variants of a poll that resumes at a bookmark.
+const (
+	inRange = iota
+	noBookmark
+	belowStart
+	aboveEnd
+	bookmarkCases
+)
+
+// lastRead converts a bookmark as the file records it.
+func (m *logModel) lastRead(recorded int64) int64 {
+	if m.NextOffsetCommits {
+		return recorded - 1
+	}
+	return recorded
+}
+
+// describeBookmark prints a bookmark as the file records it.
+func (m *logModel) describeBookmark(b span) string {
+	if b.hi == absent {
+		return "no bookmark"
+	}
+	shift := -m.lastRead(0)
+	if b.lo < 0 && b.hi == infinite {
+		return "a bookmark"
+	}
+	return fmt.Sprintf("a bookmark of %s", span{b.lo + shift, b.hi + shift})
+}
+
+// bookmarkIn checks a reply that shows the bookmark.
+func (x *logStep) bookmarkIn(shown span) bool {
+	if x.mark.narrow(shown) {
+		return true
+	}
+	if x.violation == nil {
+		return false
+	}
+	class, cited := judge.FreshSkipped, by(x.mark.by)
+	switch {
+	case shown.hi < x.mark.lo && x.F == foreign.Poll:
+		return x.reject(judge.BookmarkRewound, cited, "%s has %s, and its poll went back to offset %d",
+			excerpt.Name(x.Ask.Key), x.model.describeBookmark(x.mark.span), shown.hi+1)
+	case shown.hi < x.mark.lo:
+		class = judge.BookmarkRewound
+	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != foreign.Poll || x.earlierCommit() != noOp):
+		class, cited = judge.OldBookmark, by(x.purgeBy, x.earlierCommit())
+	case x.F == foreign.Poll:
+		if i := seek(x.entries, max(x.mark.hi+1, x.start.hi)); i < len(x.entries) {
+			e := x.entries[i]
+			return x.reject(class, by(x.mark.by, e.append, x.startBy), "%s has %s, and its poll skipped %s at offset %d",
+				excerpt.Name(x.Ask.Key), x.model.describeBookmark(x.mark.span), e.message, e.offset)
+		}
+	}
+	return x.reject(class, cited, "the reply shows %s for %s, which has %s",
+		x.model.describeBookmark(shown), excerpt.Name(x.Ask.Key), x.model.describeBookmark(x.mark.span))
+}
+
+// earlierCommit finds the latest operation that may have set the bookmark before the purge.
+func (x *logStep) earlierCommit() int32 {
+	found, ops := int32(noOp), x.model.Ops
+	for i := range int32(len(ops)) {
+		o := &ops[i]
+		commits := o.F == foreign.StoreBookmark && granted(o) || o.Ask.AutoCommit && len(o.Answer.Records) > 0
+		if commits && o.Ask.Key == x.Ask.Key && o.Call < min(x.Call, ops[x.purgeBy].Return) && (found == noOp || o.Call > ops[found].Call) {
+			found = i
+		}
+	}
+	return found
+}
+
+func (x *logStep) setBookmark(to span) {
+	x.mark.span, x.mark.by = to, x.index
+	if x.model.tracksPeak[x.key] {
+		x.mark.peak = max(x.mark.peak, to.hi+1)
+	}
+}
+
+// commit is an auto-commit, which never lowers the bookmark.
+func (x *logStep) commit(last span) {
+	if last.raise(x.mark.span); last != x.mark.span {
+		x.setBookmark(last)
+	}
+}
+
+// lateCommit is an auto-commit after its read. A purge in between cancels it.
+func (x *logStep) lateCommit() bool {
+	if i := x.locate(len(x.Answer.Records) - 1); i >= 0 {
+		x.commit(exactly(x.entries[i].offset))
+	}
+	return true
+}
+
+func (x *logStep) storeBookmark() bool {
+	at := x.model.lastRead(x.Ask.At.Offset)
+	if !x.model.UncheckedCommits && (x.Ask.At.Offset < 0 || !x.reaches(at+1)) {
+		return x.reject(WrongAcceptance, by(x.endBy), "bookmark %s was stored, but the log ends at %d", x.Ask.At, x.end)
+	}
+	x.setBookmark(exactly(max(at, absent)))
+	return true
+}
+
+func (x *logStep) getBookmark() bool {
+	switch {
+	case notFound(x.Op):
+		return x.bookmarkIn(exactly(absent))
+	case x.Answer.Position == nil:
+		return x.bookmarkIn(atLeast(absent + 1))
+	}
+	return x.bookmarkIn(exactly(x.model.lastRead(x.Answer.Position.Offset)))
+}
+
+func (x *logStep) deleteBookmark() bool {
+	if !x.model.UncheckedCommits && !x.bookmarkIn(atLeast(absent+1)) {
+		return false
+	}
+	x.setBookmark(exactly(absent))
+	return true
+}
+
+// bookmarkOutOfRange narrows the state to the variant belowStart or aboveEnd.
+func (x *logStep) bookmarkOutOfRange() bool {
+	if x.variant == aboveEnd {
+		return x.mark.narrow(atLeast(x.end))
+	}
+	return x.variant == belowStart && x.mark.narrow(span{absent + 1, max(x.start.hi, x.unsure) - 2}) && x.startFits(atLeast(x.mark.lo+2))
+}
+
+// resumesIn checks that a consumer resumes at an offset in a range.
+func (x *logStep) resumesIn(from span) bool {
+	switch {
+	case x.variant == inRange:
+		return x.bookmarkIn(span{from.lo - 1, from.hi - 1}) && x.startIn(atMost(x.mark.hi+1))
+	case x.variant == noBookmark:
+		// A Kafka consumer without a commit also follows its reset policy.
+		atEnd := x.model.UncheckedCommits && x.Ask.Reset == op.Latest && len(x.Answer.Records) == 0
+		return x.mark.narrow(exactly(absent)) && (atEnd || x.startFits(from))
+	case !x.bookmarkOutOfRange():
+		return false
+	case x.Ask.Reset == op.Latest:
+		return len(x.Answer.Records) == 0 && from.hi >= x.end
+	}
+	return x.Ask.Reset == op.Earliest && x.startFits(from)
+}
+
+// blindPoll is an auto-commit poll whose records nobody saw. In variant 0 it reads nothing.
+func (x *logStep) blindPoll() bool {
+	if x.variant != 1 {
+		return x.variant == 0
+	}
+	from, wanted := span{x.start.lo, max(x.start.hi, x.unsure)}, int64(limit(x.Op))
+	switch x.Ask.Strategy {
+	case op.Next:
+		if x.Ask.Reset != op.Earliest && x.mark.lo > absent && x.mark.hi+1 < x.start.lo {
+			return false
+		}
+		from.raise(span{x.mark.lo + 1, x.mark.hi + 1})
+		if x.model.SplitAutoCommit {
+			// The read may precede the commit by any time, and so begin at an earlier bookmark.
+			from.hi = max(from.hi, x.mark.peak)
+		}
+	case op.AtOffset:
+		from = exactly(x.Ask.At.Offset)
+		if !x.inGeneration(x.Ask.At) || !x.startFits(atMost(from.lo)) {
+			return false
+		}
+	case op.Last:
+		from.raise(exactly(x.lowestEquivalent(x.end) - wanted))
+	case op.AtTimestamp:
+		from.hi = infinite
+	}
+	if x.remaining(from.lo) <= 0 {
+		return false
+	}
+	last := span{x.lastOf(from.lo, wanted), x.lastOf(from.hi, wanted)}
+	switch {
+	case x.model.SplitAutoCommit:
+		last.lo = absent // the commit may also be still to come
+	case x.model.ShortPolls || x.Ask.Max == nil:
+		last.lo = from.lo
+	}
+	x.commit(last)
+	return true
+}
+
+// lastOf is the offset of the last of at most n messages that a read from an offset returns.
+func (x *logStep) lastOf(from, n int64) int64 {
+	if !x.model.Holes {
+		return min(from+n, x.end) - 1
+	}
+	return x.entries[min(seek(x.entries, from)+max(int(n), 1), len(x.entries))-1].offset
+}

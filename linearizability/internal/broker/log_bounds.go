@@ -1,0 +1,202 @@
+package broker
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+func isTagged(at *foreign.Position) bool { return at != nil && at.Incarnation != 0 }
+
+// inGeneration maps a generation and an offset to a clock. Large offsets saturate.
+func inGeneration(g, offset int64) int64 {
+	const offsetBits = 30
+	return g<<offsetBits | min(max(offset, 0), 1<<offsetBits-1)
+}
+
+// bound sets the clock bounds of a step.
+func (m *logModel) bound(s *search.Step) {
+	o := &m.Ops[s.Op]
+	end, start, at := m.neededEnd(s.Op), m.highestStart(s.Op), o.Answer.Position
+	if at == nil && !refused(o) && !isBlind(o) {
+		at = o.Ask.At
+	}
+	switch {
+	case m.monotone:
+		s.Hi[endClock], s.Hi[startClock] = end.hi, start
+		if !m.Holes && !(m.LowWatermarks && m.deletes(o)) {
+			s.Lo[endClock] = end.lo
+		}
+	case m.tagged && isTagged(at) && o.F != foreign.Purge && !notFound(o) && !isBlind(o):
+		g := int64(at.Generation)
+		s.Hi[endClock], s.Hi[startClock] = inGeneration(g, end.hi), inGeneration(g, start)
+	}
+}
+
+// neededEnd is the range in which the end lies when an operation takes effect.
+func (m *logModel) neededEnd(i int32) span {
+	o := &m.Ops[i]
+	at, asked := offsetOf(o.Answer.Position), offsetOf(o.Ask.At)
+	pinned := exactly
+	if m.stale(o) {
+		pinned = atLeast
+	}
+	switch {
+	case o.F == foreign.Append && m.base(i) != unknown:
+		return exactly(m.base(i))
+	case refused(o) && o.Answer.End != nil && o.F != foreign.Purge:
+		return pinned(*o.Answer.End)
+	case !granted(o) || isBlind(o) || notFound(o):
+	case o.F == foreign.Poll && len(m.of[i]) > 0:
+		last := m.recordOffset(o, len(m.of[i])-1)
+		if last != unknown && m.exhausts(o) && !m.Holes {
+			return exactly(last + 1)
+		}
+		return atLeast(max(last+1, 0))
+	case o.F == foreign.Poll && !m.EmptyAboveEnd && !m.EmptyBeyondEnd && !m.stale(o):
+		if o.Ask.Strategy == op.AtOffset {
+			at = asked
+		}
+		return atLeast(max(at, 0))
+	case o.F == foreign.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
+		return pinned(at)
+	case o.F == foreign.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
+		return atLeast(max(at+1, 0))
+	case o.F == foreign.ListOffsets:
+		return atLeast(max(at, 0))
+	case m.deletes(o) && deletesAll(o) && at != unknown && !m.SampledCuts:
+		return exactly(at)
+	case m.deletes(o):
+		return atLeast(max(asked, at, 0))
+	case (o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark) && !m.UncheckedCommits:
+		if o.F == foreign.StoreBookmark {
+			at = asked
+		}
+		return atLeast(m.lastRead(max(at, -1)) + 1)
+	}
+	return atLeast(0)
+}
+
+// highestStart is the highest start at which a read can get its reply.
+func (m *logModel) highestStart(i int32) int64 {
+	o, at := &m.Ops[i], int64(unknown)
+	switch {
+	case refused(o) && o.Answer.Start != nil && o.F != foreign.Purge:
+		at = *o.Answer.Start
+	case !granted(o) || m.stale(o) || notFound(o):
+	case o.F == foreign.Poll && len(m.of[i]) > 0:
+		at = m.recordOffset(o, 0)
+	case o.F == foreign.ListOffsets, m.deletes(o) && !m.LowWatermarks:
+		at = offsetOf(o.Answer.Position)
+	}
+	if at == unknown {
+		return infinite
+	}
+	return at
+}
+
+// CanWait implements search.Postponer. An append that nobody read can wait if the required
+// step does not need a longer log, directly or through another unknown outcome.
+func (p *Partition) CanWait(s search.State, optional, required int32) bool {
+	m, isLog := p.model.(*logModel)
+	if !isLog || m.endMatters || !p.Steps[optional].Is(search.Forced) {
+		return false
+	}
+	i := p.Steps[required].Op
+	o, need := &p.Ops[i], m.neededEnd(i)
+	switch {
+	case s.(*logState).end < need.lo || o.Ask.Expected != nil || isBlind(o):
+		return false
+	case need.lo == need.hi, o.F == foreign.StoreBookmark, o.F == foreign.Purge && m.Restarts, o.F == foreign.GetBookmark && notFound(o):
+		return true
+	case o.F == foreign.GetBookmark:
+		return need.lo > 0
+	case o.F != foreign.Poll || refused(o) || m.ShortPolls:
+		return false
+	case len(m.of[i]) == 0:
+		return o.Ask.Strategy != op.Next && m.EmptyBeyondEnd
+	}
+	return need.lo > 0 && (o.Ask.Strategy == op.Next || !o.Ask.AutoCommit)
+}
+
+// highWater is an end that rises with time.
+type highWater []timedEnd
+
+type timedEnd struct{ time, end int64 }
+
+func (h highWater) at(time int64) int64 {
+	if n := sort.Search(len(h), func(n int) bool { return h[n].time > time }); n > 0 {
+		return h[n-1].end
+	}
+	return 0
+}
+
+// findWritten bounds the leader's log by the appends that were called. An append without a
+// position may lie above all others, and so may one that failed before it was replicated.
+func (m *logModel) findWritten() {
+	var appends []int32
+	for i := range int32(len(m.Ops)) {
+		if m.Ops[i].F == foreign.Append {
+			appends = append(appends, i)
+		}
+	}
+	slices.SortStableFunc(appends, func(a, b int32) int { return cmp.Compare(m.Ops[a].Call, m.Ops[b].Call) })
+	placed, unplaced := m.initial[0].(*logState).end, int64(0)
+	for _, i := range appends {
+		if size := int64(len(m.Ops[i].Ask.Payloads)); m.base(i) == unknown {
+			unplaced += size
+		} else {
+			placed = max(placed, m.base(i)+size)
+		}
+		m.written = append(m.written, timedEnd{m.Ops[i].Call, placed + unplaced})
+	}
+}
+
+func (m *logModel) findConfirmed() {
+	for i := range int32(len(m.Ops)) {
+		end := m.neededEnd(i).lo
+		if m.Ops[i].F == foreign.Append && m.base(i) != unknown {
+			end += int64(len(m.of[i]))
+		}
+
+		if end > 0 {
+			m.confirmed = append(m.confirmed, timedEnd{m.deadline(i), end})
+		}
+	}
+	slices.SortFunc(m.confirmed, func(a, b timedEnd) int { return cmp.Compare(a.time, b.time) })
+	for n := 1; n < len(m.confirmed); n++ {
+		m.confirmed[n].end = max(m.confirmed[n].end, m.confirmed[n-1].end)
+	}
+}
+
+func (m *logModel) findNamed() {
+	for i := range m.Ops {
+		o := &m.Ops[i]
+		for _, at := range []*foreign.Position{o.Ask.At, o.Answer.Position} {
+			switch {
+			case at == nil || o.F == foreign.Append || len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil:
+			case o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark:
+				m.named = append(m.named, at.Offset, at.Offset+1)
+			default:
+				m.named = append(m.named, at.Offset)
+			}
+		}
+	}
+	slices.Sort(m.named)
+	m.named = slices.Compact(m.named)
+}
+
+// namedAbove lists the offsets, besides the end, at which an append without a position may
+// follow a hole. Offsets that no operation names are equivalent to the next lower one.
+func (m *logModel) namedAbove(end int64) []int64 {
+	first, _ := slices.BinarySearch(m.named, end+1)
+	last := len(m.named)
+	if n := sort.Search(len(m.placed), func(n int) bool { return m.placed[n].at >= end }); n < len(m.placed) {
+		last, _ = slices.BinarySearch(m.named, m.placed[n].at)
+	}
+	return m.named[first:max(first, last)]
+}

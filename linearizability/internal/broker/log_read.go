@@ -1,0 +1,231 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+)
+
+func (x *logStep) listOffsets() bool {
+	at := offsetOf(x.Answer.Position)
+	switch {
+	case x.Ask.Which == op.OffsetForTimestamp && notFound(x.Op):
+		return x.firstAtTime(x.end)
+	case notFound(x.Op):
+		return x.reject(WrongRefusal, by(), "the reply holds no %s offset", x.Ask.Which)
+	case at == unknown:
+		return true
+	case x.Ask.Which == op.LatestOffset:
+		return x.endIs(at)
+	case x.Ask.Which == op.EarliestOffset:
+		return x.startIn(exactly(at))
+	case !x.reaches(at + 1):
+		return x.endIs(at + 1)
+	}
+	// A row with only one timestamp may mean that of the query.
+	if i, ts := seek(x.entries, at), x.Answer.Timestamp; ts != nil && x.Ask.Timestamp != nil && i < len(x.entries) && x.entries[i].offset == at {
+		if m := x.entries[i].message; m.timestamp != unknown && m.timestamp != int64(*ts) {
+			return x.reject(WrongTimestamp, by(m.stampedBy), "%s has the timestamps %d and %d", m, m.timestamp, *ts)
+		}
+	}
+	return x.startIn(atMost(at)) && x.firstAtTime(at)
+}
+
+// firstAtTime checks that an offset is that of the first readable message at or after the
+// requested time, as far as the timestamps are recorded.
+func (x *logStep) firstAtTime(offset int64) bool {
+	if x.Ask.Timestamp == nil || x.model.stale(x.Op) {
+		return true
+	}
+	asked, i := int64(*x.Ask.Timestamp), seek(x.entries, offset)
+	if i < len(x.entries) && x.entries[i].offset == offset {
+		if m := x.entries[i].message; m.timestamp != unknown && m.timestamp < asked {
+			return x.reject(WrongTimestamp, by(m.stampedBy), "the query for time %d found %s, which has timestamp %d", asked, m, m.timestamp)
+		}
+	}
+	for _, e := range slices.Backward(x.entries[:i]) {
+		switch {
+		case e.offset < x.start.lo:
+			return true
+		case e.timestamp >= asked:
+			return x.startFits(atLeast(e.offset+1)) || x.missing(e.offset)
+		case e.timestamp != unknown && !x.model.ProducerTime:
+			return true
+		}
+	}
+	return true
+}
+
+// poll finds the offsets from which a read returns the recorded messages, and then checks
+// that the strategy selects one of them.
+func (x *logStep) poll() bool {
+	if len(x.Answer.Records) == 0 {
+		return x.emptyPoll()
+	}
+	first, ok := x.locateRecords()
+	if !ok {
+		return false
+	}
+	after := first + len(x.Answer.Records)
+	e, last := x.entries[first], x.entries[after-1].offset
+	if !x.startFits(atMost(e.offset)) {
+		return x.reject(judge.PurgedReturned, by(e.append, x.startBy), "%s was read at offset %d after the start had moved to %d", e.message, e.offset, x.start.lo)
+	}
+	if x.model.exhausts(x.Op) && x.remaining(last+1) > 0 {
+		return x.missing(last + 1)
+	}
+	if !x.beginsIn(span{x.lowestEquivalent(e.offset), e.offset}) {
+		return false
+	}
+	if x.Ask.AutoCommit && !x.model.SplitAutoCommit {
+		x.commit(exactly(last))
+	}
+	return true
+}
+
+// remaining counts the messages at or above an offset.
+func (x *logStep) remaining(offset int64) int64 {
+	if x.model.Holes {
+		return int64(len(x.entries) - seek(x.entries, offset))
+	}
+	return x.end - offset
+}
+
+// lowestEquivalent is the lowest offset from which only holes lead to the given one.
+func (x *logStep) lowestEquivalent(offset int64) int64 {
+	if !x.model.Holes {
+		return offset
+	}
+	if i := seek(x.entries, offset); i > 0 {
+		return x.entries[i-1].offset + 1
+	}
+	return 0
+}
+
+// locate returns the index of the entry of a record, or -1.
+func (x *logStep) locate(k int) int {
+	m, at := x.model.of[x.index][k], x.model.recordOffset(x.Op, k)
+	if at == unknown && !m.shared {
+		at = m.at
+	}
+	if at != unknown {
+		if i := seek(x.entries, at); i < len(x.entries) && x.entries[i].offset == at && x.entries[i].payload == m.payload {
+			return i
+		}
+		return -1
+	}
+	for i, e := range slices.Backward(x.entries) {
+		if e.message == m {
+			return i
+		}
+	}
+	return -1
+}
+
+// locateRecords checks that the records are adjacent entries, and returns the first index.
+func (x *logStep) locateRecords() (first int, ok bool) {
+	for k, m := range x.model.of[x.index] {
+		if !x.inGeneration(x.Answer.Records[k].At) {
+			return 0, false
+		}
+		i, at := first+k, x.model.recordOffset(x.Op, k)
+		if k == 0 || i >= len(x.entries) || x.entries[i].payload != m.payload || at != unknown && at != x.entries[i].offset {
+			i = x.locate(k)
+		}
+		switch {
+		case i < 0:
+			return 0, x.notStored(m)
+		case k == 0:
+			first = i
+		case i < first+k:
+			previous := x.entries[first+k-1].message
+			return 0, x.reject(judge.WrongOrder, by(m.append, previous.append), "the poll returned %s after %s", m, previous)
+		case i > first+k:
+			return 0, x.missing(x.entries[first+k].offset)
+		case !x.model.Holes && x.entries[i].offset != x.entries[i-1].offset+1:
+			return 0, x.reject(judge.Gap, by(), "the poll returned offset %d after offset %d", x.entries[i].offset, x.entries[i-1].offset)
+		}
+	}
+	return first, true
+}
+
+func (x *logStep) notStored(m *message) bool {
+	switch {
+	case m.append == noOp:
+		return x.reject(Invented, by(x.purgeBy), "%s was read, but no operation appended it", m)
+	case x.purgeBy != noOp && x.model.deadline(m.append) < x.Return:
+		return x.reject(judge.PurgedReturned, by(m.append, x.purgeBy), "%s was read after a purge had removed it", m)
+	}
+	return x.reject(judge.Gap, by(m.append, x.endBy), "%s was read, but the log ends at %d and does not hold it", m, x.end)
+}
+
+func (x *logStep) emptyPoll() bool {
+	from := span{0, x.highestReadable()}
+	if x.model.exhausts(x.Op) {
+		from.lo = x.lowestEquivalent(x.end)
+	}
+	at := offsetOf(x.Answer.Position)
+	switch {
+	case x.Ask.Strategy == op.AtOffset:
+		at = x.Ask.At.Offset
+	case at == unknown || x.model.EmptyBeyondEnd:
+		return x.beginsIn(from)
+	}
+	switch {
+	case at > from.hi || at < x.start.lo:
+		return x.reject(WrongAcceptance, by(x.startBy, x.endBy), "the poll at offset %d succeeded, but the start is %s and the end is %d", at, x.start, x.end)
+	case at < from.lo:
+		return x.missing(at)
+	case !x.model.EmptyAboveEnd:
+		x.reaches(at)
+	}
+	return x.beginsIn(span{x.lowestEquivalent(at), at})
+}
+
+// highestReadable is the highest offset at which a poll is not refused.
+func (x *logStep) highestReadable() int64 {
+	if x.model.Holes || x.model.EmptyBeyondEnd {
+		return infinite
+	}
+	return max(x.end, x.model.written.at(x.Return))
+}
+
+// beginsIn checks that the strategy of a poll selects an offset in a range.
+func (x *logStep) beginsIn(from span) bool {
+	switch x.Ask.Strategy {
+	case op.Next:
+		return x.resumesIn(from)
+	case op.First:
+		return x.startIn(from)
+	case op.AtTimestamp:
+		return len(x.Answer.Records) == 0 && !x.model.exhausts(x.Op) || x.firstAtTime(from.hi)
+	case op.Last:
+		return x.lastBeginsIn(from)
+	}
+	switch at := offsetOf(x.Ask.At); {
+	case at == unknown:
+		return true
+	case at > from.hi:
+		return x.reject(Invented, by(), "the poll at offset %d returned offset %d", at, from.hi)
+	case at < from.lo && at >= x.start.lo:
+		return x.missing(at)
+	case at < from.lo:
+		return x.reject(WrongAcceptance, by(x.startBy), "the poll at offset %d succeeded, but the start is %s", at, x.start)
+	default:
+		return x.startIn(atMost(at))
+	}
+}
+
+// lastBeginsIn checks a poll for the newest messages.
+func (x *logStep) lastBeginsIn(from span) bool {
+	switch wanted := int64(limit(x.Op)); {
+	case x.Ask.Max == nil || x.model.stale(x.Op):
+		return true
+	case x.remaining(from.hi) > wanted:
+		return x.missing(from.hi + wanted)
+	case x.remaining(from.lo) < wanted:
+		return x.startIn(from)
+	}
+	return true
+}

@@ -1,0 +1,289 @@
+package broker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/cespare/xxhash/v2"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+// message is what the whole history shows of one appended message.
+type message struct {
+	payload op.Payload
+	subject string
+	id      uint64
+	append  int32 // noOp if the recording has no append of it
+	// shared says that several appends have this payload, so reads do not identify it.
+	shared bool
+
+	at, timestamp       int64 // or unknown
+	placedBy, stampedBy int32 // the operations that show them
+	readers             []int32
+	// stored is a time by which the message was stored, and needed a time at which it was
+	// not yet removed.
+	stored, needed int64
+	// previous and next are its neighbours in the reply to a poll of a log.
+	previous, next *message
+}
+
+func (m *message) String() string { return excerpt.Name(string(m.payload)) }
+
+// identified reports whether a reply can tell the message from others.
+func (m *message) identified() bool { return len(m.readers) > 0 || m.shared || m.timestamp != unknown }
+
+// identity is equal for messages that no reply tells apart.
+func (m *message) identity() uint64 {
+	if m.identified() {
+		return m.id
+	}
+	return xxhash.Sum64String(m.subject)
+}
+
+// messages indexes the messages of a partition.
+type messages struct {
+	all []*message
+	// of lists, by operation, the messages that it appends, reads, settles or returns.
+	of [][]*message
+	// placed are the messages with a known position, sorted. Preexisting are those without
+	// an append.
+	placed, preexisting []*message
+}
+
+func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
+	m := &message{payload: payload, id: uint64(len(p.all)), append: appendedBy, at: unknown, timestamp: unknown, stored: search.Forever}
+	p.all = append(p.all, m)
+	return m
+}
+
+// indexMessages also reports the violations that hold in any order.
+func (p *Partition) indexMessages() {
+	p.of = make([][]*message, len(p.Ops))
+	byPayload, failed := make(map[op.Payload]*message, len(p.Ops)), map[op.Payload]int32{}
+	for i := range int32(len(p.Ops)) {
+		switch o := &p.Ops[i]; {
+		case o.F != foreign.Append || p.repeat[i]:
+		case o.Outcome == history.NoEffect || refused(o):
+			for _, payload := range o.Ask.Payloads {
+				failed[payload] = i
+			}
+		default:
+			p.indexAppend(i, byPayload)
+		}
+	}
+	lookUp := func(payload op.Payload, i int32) *message {
+		if byPayload[payload] == nil {
+			byPayload[payload] = p.newMessage(payload, noOp)
+			if j, ok := failed[payload]; ok {
+				p.report(AbortedRead, i, by(j), "%s was read, although its append failed", byPayload[payload])
+			}
+		}
+		return byPayload[payload]
+	}
+	for i := range int32(len(p.Ops)) {
+		switch o := &p.Ops[i]; {
+		case o.F == foreign.Poll && granted(o):
+			p.of[i] = make([]*message, len(o.Answer.Records))
+			for k := range o.Answer.Records {
+				p.of[i][k] = lookUp(o.Answer.Records[k].Payload, i)
+			}
+			p.indexPoll(i)
+		case (o.F == foreign.Settle || o.F == foreign.Return) && o.Outcome != history.NoEffect:
+			for _, payload := range o.Ask.Payloads {
+				p.of[i] = append(p.of[i], lookUp(payload, i))
+			}
+		}
+	}
+	p.indexPositions()
+}
+
+func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
+	o := &p.Ops[i]
+	p.of[i] = make([]*message, len(o.Ask.Payloads))
+	for k, payload := range o.Ask.Payloads {
+		m := p.newMessage(payload, i)
+		m.subject, m.stored, p.of[i][k] = o.Ask.Subject, o.Return, m
+		if at := o.Answer.Position; at != nil && granted(o) {
+			m.at, m.placedBy, p.ledgers = offsetOf(at)+int64(k), i, p.ledgers || at.Entry()
+		}
+		// With producer time, the messages of a batch may differ in their timestamps.
+		if ts := o.Answer.Timestamp; ts != nil && *ts > 0 && granted(o) && (!p.ProducerTime || len(o.Ask.Payloads) == 1) {
+			m.timestamp, m.stampedBy = int64(*ts), i
+		}
+		first := byPayload[payload]
+		if first == nil {
+			byPayload[payload] = m
+			continue
+		}
+		first.shared, m.shared = true, true
+		if p.Kind != Log {
+			p.Unsupported = fmt.Sprintf("payload %s is appended twice, and this contract needs unique payloads", m)
+		}
+	}
+}
+
+// recordOffset returns the offset that a poll reports for a record.
+func (p *Partition) recordOffset(o *foreign.Op, k int) int64 {
+	if at := o.Answer.Records[k].At; at != nil {
+		return offsetOf(at)
+	}
+	first := cmp.Or(o.Answer.Records[0].At, o.Answer.Position)
+	if first == nil || k > 0 && (p.Kind != Log || p.Holes) {
+		return unknown
+	}
+	return offsetOf(first) + int64(k)
+}
+
+func (p *Partition) indexPoll(i int32) {
+	o := &p.Ops[i]
+	if len(p.of[i]) > limit(o) {
+		p.report(Oversized, i, by(), "the poll asked for %d records and got %d", limit(o), len(p.of[i]))
+	}
+	for k, m := range p.of[i] {
+		if m.shared {
+			if k == 0 && p.recordOffset(o, 0) == unknown {
+				p.Unsupported = fmt.Sprintf("payload %s is appended twice and read without a position", m)
+			}
+			continue
+		}
+		m.readers, m.stored = append(m.readers, i), min(m.stored, o.Return)
+		if !p.stale(o) && !(p.LaggingConsumers && consumes(o)) && !p.repeat[i] {
+			m.needed = max(m.needed, o.Call)
+		}
+		if m.append != noOp && o.Return < p.Ops[m.append].Call {
+			p.report(judge.WrongOrder, i, by(m.append), "%s was read before its append was called", m)
+		}
+		if k > 0 && m.previous == nil && p.of[i][k-1].next == nil && !p.of[i][k-1].shared {
+			m.previous, p.of[i][k-1].next = p.of[i][k-1], m
+		}
+		record := &o.Answer.Records[k]
+		p.ledgers = p.ledgers || record.At != nil && record.At.Entry()
+		switch at := p.recordOffset(o, k); {
+		case at == unknown || at == m.at:
+		case m.at == unknown:
+			m.at, m.placedBy = at, i
+		default:
+			p.report(judge.Duplicate, i, by(m.append, m.placedBy), "%s is at %s and at %s", m, p.position(m.at), p.position(at))
+		}
+		switch ts := record.Timestamp; {
+		case ts == nil || *ts <= 0 || int64(*ts) == m.timestamp:
+		case m.timestamp == unknown:
+			m.timestamp, m.stampedBy = int64(*ts), i
+		case p.Kind == Log:
+			p.report(WrongTimestamp, i, by(m.stampedBy), "%s has the timestamps %d and %d", m, m.timestamp, *ts)
+		}
+	}
+}
+
+func (p *Partition) indexPositions() {
+	for _, m := range p.all {
+		if m.at != unknown && p.Kind != Queue {
+			p.placed = append(p.placed, m)
+		} else if m.append == noOp && len(m.readers) > 0 && !p.Backlog {
+			p.report(Invented, m.readers[0], by(), "%s was read, but no operation appended it", m)
+		}
+	}
+	slices.SortStableFunc(p.placed, func(a, b *message) int { return cmp.Compare(a.at, b.at) })
+	unique := !p.Restarts || !p.has(foreign.Purge)
+	var appended *message // the first one
+	for n, m := range p.placed {
+		switch {
+		case unique && n > 0 && p.placed[n-1].at == m.at:
+			other := p.placed[n-1]
+			p.report(judge.PositionReused, m.placedBy, by(other.append, other.placedBy, m.append),
+				"position %s holds both %s and %s", p.position(m.at), other, m)
+		case m.append != noOp:
+			appended = cmp.Or(appended, m)
+		case unique && appended != nil:
+			p.report(Invented, m.placedBy, by(appended.append), "%s was read at %s, but no operation appended it", m, p.position(m.at))
+		default:
+			p.preexisting = append(p.preexisting, m)
+		}
+	}
+}
+
+// has reports whether an operation with the given name may have taken effect.
+func (p *Partition) has(f string) bool {
+	for i := range p.Ops {
+		if p.Ops[i].F == f && p.Ops[i].Outcome != history.NoEffect {
+			return true
+		}
+	}
+	return false
+}
+
+// deadline is the time by which an operation took effect: its return, or the first read of
+// one of its messages. It is Forever if the operation may never take effect.
+func (p *Partition) deadline(i int32) int64 {
+	o := &p.Ops[i]
+	if answered(o) {
+		return o.Return
+	}
+	deadline := int64(search.Forever)
+	if o.F == foreign.Append {
+		for _, m := range p.of[i] {
+			deadline = min(deadline, max(m.stored, o.Call))
+		}
+	}
+	return deadline
+}
+
+// base is the offset of the first message of an append, or unknown.
+func (p *Partition) base(i int32) int64 {
+	for k, m := range p.of[i] {
+		if m.at != unknown {
+			return m.at - int64(k)
+		}
+	}
+	return unknown
+}
+
+// appendStep returns the step of an append to a log or a stream. Appends that nobody read
+// are interchangeable. Where holes are allowed they explain nothing, and have no step.
+func (p *Partition) appendStep(i int32) (s search.Step, needed bool) {
+	s = p.step(i)
+	if !s.Is(search.Optional) || slices.ContainsFunc(p.of[i], func(m *message) bool { return m.shared }) {
+		return s, !refused(&p.Ops[i])
+	}
+	s.Flags |= search.Forced
+	s.Class = p.class(foreign.Append, len(p.of[i]), p.Ops[i].Ask.Subject)
+	return s, !p.Holes
+}
+
+// entry is a stored message.
+type entry struct {
+	offset int64
+	*message
+}
+
+func (e entry) hash() uint64 { return search.Mix(uint64(e.offset), e.identity()) }
+
+// seek returns the index of the first entry at or above an offset.
+func seek(entries []entry, offset int64) int {
+	return sort.Search(len(entries), func(i int) bool { return entries[i].offset >= offset })
+}
+
+// extend appends to an immutable list. Lists share their memory until they differ.
+func extend[T comparable](list []T, element T) []T {
+	var unused T
+	if n := len(list); n < cap(list) && list[:n+1][n] != unused && list[:n+1][n] != element {
+		list = slices.Clip(list)
+	}
+	return append(list, element)
+}
+
+// mix hashes numbers.
+func mix(h uint64, values ...int64) uint64 {
+	for _, v := range values {
+		h = search.Mix(h, uint64(v))
+	}
+	return h
+}

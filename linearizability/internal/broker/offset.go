@@ -1,0 +1,127 @@
+package broker
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/search"
+)
+
+const (
+	// unknown is an offset or a timestamp that the history does not record.
+	unknown = math.MinInt64
+	// infinite exceeds every offset, and leaves room for arithmetic.
+	infinite = 1 << 62
+	// entryBits is the part of an offset that holds the entry of a ledger.
+	entryBits = 26
+)
+
+// InRange reports whether the models can represent a position.
+func InRange(at *foreign.Position) bool {
+	if at != nil && at.Entry() {
+		return at.Ledger < infinite>>entryBits && at.Offset >= -1 && at.Offset < 1<<entryBits-1
+	}
+	return at == nil || -infinite < at.Offset && at.Offset < infinite
+}
+
+// offsetOf maps a position to a number and keeps the order.
+func offsetOf(at *foreign.Position) int64 {
+	switch {
+	case at == nil:
+		return unknown
+	case at.Entry():
+		return at.Ledger<<entryBits + at.Offset
+	}
+	return at.Offset
+}
+
+// position is the inverse of offsetOf.
+func (p *Partition) position(offset int64) foreign.Position {
+	if p.ledgers {
+		ledger := (offset + 1) >> entryBits
+		return foreign.Position{Ledger: ledger, Offset: offset - ledger<<entryBits}
+	}
+	return *foreign.At(offset)
+}
+
+// span is the closed range of values that a quantity may have. Replies narrow it.
+type span struct{ lo, hi int64 }
+
+func exactly(v int64) span { return span{v, v} }
+func atLeast(v int64) span { return span{v, infinite} }
+func atMost(v int64) span  { return span{-infinite, v} }
+
+// narrow intersects s with other. If nothing remains, it returns false and leaves s.
+func (s *span) narrow(other span) bool {
+	both := span{max(s.lo, other.lo), min(s.hi, other.hi)}
+	if both.lo > both.hi {
+		return false
+	}
+	*s = both
+	return true
+}
+
+func (s *span) raise(to span) { s.lo, s.hi = max(s.lo, to.lo), max(s.hi, to.hi) }
+
+func (s span) String() string {
+	switch {
+	case s.lo == s.hi, s.hi == 0:
+		return fmt.Sprint(s.hi)
+	case s.hi >= infinite-1:
+		return fmt.Sprintf("at least %d", s.lo)
+	case s.lo <= 0:
+		return fmt.Sprintf("at most %d", s.hi)
+	}
+	return fmt.Sprintf("%d to %d", s.lo, s.hi)
+}
+
+// initialEnds lists the ends that a log may have had when the recording began, the most
+// likely first. The end never moves without an operation, so it is one that the first
+// replies show, less the messages that were appended at unrecorded positions.
+func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
+	until := int64(search.Forever)
+	for i := range int32(len(p.Ops)) {
+		if p.Ops[i].Call <= until && needs(i).lo == needs(i).hi {
+			until = min(until, p.deadline(i))
+		}
+	}
+	var ends []int64
+	highest, unplaced := empty, int64(0)
+	for i := range int32(len(p.Ops)) {
+		if o := &p.Ops[i]; o.Call <= until {
+			need := needs(i)
+			highest = max(highest, need.lo)
+			if need.lo == need.hi {
+				ends = append(ends, need.lo)
+			} else if o.F == foreign.Append && p.deadline(i) != search.Forever {
+				unplaced += int64(len(o.Ask.Payloads))
+			}
+		}
+	}
+	ends = append(ends, highest)
+	slices.Sort(ends)
+	var out []int64
+	seen := map[int64]bool{}
+	for _, end := range append(ends, empty) {
+		for e := max(end-unplaced, empty); e <= end; e++ {
+			if !seen[e] {
+				seen[e], out = true, append(out, e)
+			}
+		}
+	}
+	return out
+}
+
+// InitialEnd returns the end of the log at the beginning of an order, and whether messages
+// had been appended before.
+func (p *Partition) InitialEnd(order *search.Order) (foreign.Position, bool) {
+	switch s := order.Initial.(type) {
+	case *logState:
+		return p.position(s.end), s.end > 0
+	case *streamState:
+		return p.position(s.end), s.end > 1 && (!p.Holes || len(p.preexisting) > 0)
+	}
+	return foreign.Position{}, false
+}

@@ -1,0 +1,253 @@
+package broker
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+// Partition is the history of one partition under one contract.
+type Partition struct {
+	Rules
+	search.Problem
+	Ops []foreign.Op
+	// Violations are those that need no search, at most one of each class.
+	Violations []Violation
+	// Unsupported says why no search can check the history. It is usually empty.
+	Unsupported string
+	// Unchecked counts the replies that hold nothing that the contract can check.
+	Unchecked int
+
+	model   machine
+	parts   []part // by step
+	keys    map[string]search.Key
+	names   []string // by key
+	classes map[string]int32
+	repeat  []bool // by operation: a retry that an earlier operation stands for
+	ledgers bool   // positions name ledgers
+	messages
+}
+
+// machine is a sequential model.
+type machine interface {
+	Initial() []search.State
+	// add adds the steps of an operation.
+	add(i int32)
+	apply(s search.State, x execution, out []search.State) []search.State
+}
+
+// part says which part of its operation a step is.
+type part struct {
+	phase phase
+	nth   int32 // of the operation's messages
+	key   search.Key
+}
+
+type phase uint8
+
+const (
+	primary   phase = iota
+	secondary       // what follows the effect: a commit, a reply, or the end of a batch
+	blind           // a poll whose records nobody saw
+)
+
+// New describes the operations of one partition. It does not change them.
+func New(rules Rules, ops []foreign.Op) *Partition {
+	p := &Partition{Rules: rules, Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
+	p.Model = p
+	p.Steps = make([]search.Step, 0, len(ops)+len(ops)/8)
+	for i := range ops {
+		if name := ops[i].Ask.Key; name != "" && p.keys[name] == 0 {
+			p.keys[name], p.names = search.Key(len(p.names)), append(p.names, name)
+		}
+	}
+	p.mergeRetries()
+	p.indexMessages()
+	p.checkConsumers()
+	switch rules.Kind {
+	case Log:
+		p.model = newLog(p)
+	case Stream:
+		p.model = newStream(p)
+	case Queue:
+		p.model = newQueue(p)
+	}
+	for i := range ops {
+		// A Pulsar truncation that failed may have moved some of the cursors.
+		if p.repeat[i] || p.Ops[i].Outcome == history.NoEffect && !(rules.Cursors && ops[i].F == foreign.Purge) {
+			continue
+		}
+		before := len(p.Steps)
+		p.model.add(int32(i))
+		if len(p.Steps) == before && answered(&p.Ops[i]) {
+			p.Unchecked++
+		}
+	}
+	return p
+}
+
+// Initial implements search.Model.
+func (p *Partition) Initial() []search.State { return p.model.Initial() }
+
+// Apply implements search.Model.
+func (p *Partition) Apply(s search.State, step int32, out []search.State) []search.State {
+	return p.model.apply(s, p.execution(step), out)
+}
+
+func (p *Partition) execution(step int32) execution {
+	i := p.Steps[step].Op
+	return execution{Op: &p.Ops[i], index: i, part: p.parts[step]}
+}
+
+// Explain says why a step does not fit a state.
+func (p *Partition) Explain(d search.DeadEnd) Violation {
+	x := p.execution(d.Step)
+	x.violation = &Violation{}
+	if d.Err != nil {
+		x.reject(judge.StaleRead, by(), "no order explains the replies from this one on; the search for the cause met its limit")
+	}
+	p.model.apply(d.State, x, nil)
+	x.reject(judge.StaleRead, by(), "no order of the concurrent operations explains this reply")
+	return *x.violation
+}
+
+// Counts returns how many operations have a step, how many of those may not have taken
+// effect, and how many have a reply.
+func (p *Partition) Counts() (checked, unknown, replies int) {
+	for n := range p.Steps {
+		i := p.Steps[n].Op
+		if n > 0 && i == p.Steps[n-1].Op {
+			continue
+		}
+		checked++
+		switch o := &p.Ops[i]; {
+		case answered(o) && !isBlind(o):
+			replies++
+		case o.Outcome != history.Accepted && p.deadline(i) == search.Forever:
+			unknown++
+		}
+	}
+	return checked, unknown, replies
+}
+
+// timeClock is the dimension of a clock that holds the earliest time at which a state can
+// exist. Removing a message raises it to the call of the last read of that message, so the
+// fast search does not try a purge too early.
+const timeClock = 2
+
+// step returns a step for the whole interval of an operation.
+func (p *Partition) step(i int32) search.Step {
+	s := search.Step{Op: i, Call: p.Ops[i].Call, Return: p.deadline(i), Hi: search.Unbounded}
+	if s.Return == search.Forever {
+		s.Flags = search.Optional
+	}
+	return s
+}
+
+// push adds a step and returns the value for the After of a step that follows it.
+func (p *Partition) push(s search.Step, x part) int32 {
+	s.Hi[timeClock] = s.Return
+	if x.key == 0 {
+		x.key = p.keys[p.Ops[s.Op].Ask.Key]
+	}
+	p.Steps, p.parts = append(p.Steps, s), append(p.parts, x)
+	return int32(len(p.Steps))
+}
+
+// class numbers the Optional steps that have the same description.
+func (p *Partition) class(description ...any) int32 {
+	name := fmt.Sprintln(description...)
+	if p.classes[name] == 0 {
+		p.classes[name] = int32(len(p.classes) + 1)
+	}
+	return p.classes[name]
+}
+
+// report adds a violation that needs no search.
+func (p *Partition) report(class judge.Class, decisive int32, others cite, format string, args ...any) {
+	if !slices.ContainsFunc(p.Violations, func(v Violation) bool { return v.Class == class || slices.Contains(v.Ops, decisive) }) {
+		p.Violations = append(p.Violations, newViolation(class, decisive, others, format, args...))
+	}
+}
+
+// mergeRetries lets one operation stand for all requests with the same sequence number and
+// payloads. It takes effect between the first call and the first acknowledgement.
+func (p *Partition) mergeRetries() {
+	type number struct {
+		session  op.Session
+		sequence op.Sequence
+		f        string
+	}
+	p.repeat = make([]bool, len(p.Ops))
+	first, cloned := map[number]int32{}, false
+	for i := range int32(len(p.Ops)) {
+		o := &p.Ops[i]
+		if o.Ask.Sequence == nil || !granted(o) && o.Outcome != history.Unknown || isRead(o) {
+			continue
+		}
+		n := number{o.Ask.Session, *o.Ask.Sequence, o.F}
+		j, seen := first[n]
+		if !seen || !slices.Equal(p.Ops[j].Ask.Payloads, o.Ask.Payloads) {
+			first[n] = i
+			continue
+		}
+		if !cloned {
+			p.Ops, cloned = slices.Clone(p.Ops), true
+		}
+		kept, dropped := j, i
+		if a, b := p.Ops[j].Answer.Position, o.Answer.Position; a != nil && b != nil && *a != *b {
+			p.report(judge.RetriedTwice, i, by(j), "sequence %d of session %d was answered with %s and with %s", n.sequence, n.session, a, b)
+			continue
+		}
+		if o.Return < p.Ops[j].Return {
+			kept, dropped = i, j
+		}
+		p.Ops[kept].Call = min(p.Ops[j].Call, o.Call)
+		first[n], p.repeat[dropped] = kept, true
+	}
+}
+
+func answered(o *foreign.Op) bool { return o.Outcome == history.Answered }
+func granted(o *foreign.Op) bool  { return answered(o) && o.Answer.Code == op.OK }
+func refused(o *foreign.Op) bool {
+	return answered(o) && o.Answer.Code != op.OK && o.Answer.Code != op.Gone
+}
+
+// isRead reports whether an operation leaves a log and its bookmarks unchanged.
+func isRead(o *foreign.Op) bool {
+	return o.F == foreign.GetBookmark || o.F == foreign.ListOffsets || o.F == foreign.Poll && !o.Ask.AutoCommit
+}
+
+// consumes reports whether a poll depends on the position of a consumer, or moves it.
+func consumes(o *foreign.Op) bool {
+	return o.F == foreign.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
+}
+
+// isBlind reports whether a poll may have read records that the history does not hold.
+func isBlind(o *foreign.Op) bool {
+	return o.F == foreign.Poll && (o.Outcome == history.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
+}
+
+// stale reports whether a replica that is behind may have served a read.
+func (p *Partition) stale(o *foreign.Op) bool {
+	return p.StaleReads && (o.F == foreign.Poll && !consumes(o) || o.F == foreign.ListOffsets && p.Kind == Log)
+}
+
+// exhausts reports whether a poll claims that no further message was available.
+func (p *Partition) exhausts(o *foreign.Op) bool {
+	return o.Ask.Max != nil && len(o.Answer.Records) < int(*o.Ask.Max) && !p.ShortPolls && !p.stale(o)
+}
+
+// limit is the number of records that a poll may return.
+func limit(o *foreign.Op) int {
+	if o.Ask.Max == nil {
+		return math.MaxInt32
+	}
+	return int(*o.Ask.Max)
+}

@@ -1,0 +1,214 @@
+package broker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/judge"
+	"purgelab/model/search"
+)
+
+// queueModel is a queue whose consumers settle or return each message. Returned messages
+// are delivered before new ones.
+type queueModel struct {
+	*Partition
+	// releases lists the settles and returns of each message.
+	releases map[*message][]int32
+	// blindKeys are the consumers that have a poll whose records nobody saw.
+	blindKeys map[string]bool
+	// With Prefetch: the first call of each consumer, and its latest delivery step.
+	subscribed   map[string]int64
+	lastDelivery map[string]int32
+}
+
+// queueState is a queue between two operations.
+type queueState struct {
+	ready, returned pool
+	held            []item // delivered, and to be settled or returned later
+	// backlog says that messages from before the recording may remain.
+	backlog bool
+	purgeBy int32
+}
+
+func (s *queueState) Hash(search.Key) uint64 {
+	h := search.Mix(search.Mix(1, s.ready.hash), s.returned.hash)
+	for _, it := range s.held {
+		h += it.hash()
+	}
+	if s.backlog {
+		h++
+	}
+	return h
+}
+
+func (s *queueState) Clock() search.Clock { return search.Clock{} }
+
+func (s *queueState) String() string {
+	return fmt.Sprintf("%d ready, %d returned, %d in flight", s.ready.enqueued(), s.returned.enqueued(), len(s.ready.flying)+len(s.returned.flying))
+}
+
+func newQueue(p *Partition) *queueModel {
+	m := &queueModel{
+		Partition:    p,
+		releases:     map[*message][]int32{},
+		blindKeys:    map[string]bool{},
+		subscribed:   map[string]int64{},
+		lastDelivery: map[string]int32{},
+	}
+	for i := range int32(len(p.Ops)) {
+		switch o := &p.Ops[i]; {
+		case o.F == foreign.Poll:
+			m.blindKeys[o.Ask.Key] = m.blindKeys[o.Ask.Key] || isBlind(o)
+			if first, ok := m.subscribed[o.Ask.Key]; !ok || o.Call < first {
+				m.subscribed[o.Ask.Key] = o.Call
+			}
+		case o.F == foreign.Return && !refused(o), o.F == foreign.Settle && granted(o):
+			for _, named := range p.of[i] {
+				m.releases[named] = append(m.releases[named], i)
+			}
+		}
+	}
+	m.checkPurges()
+	return m
+}
+
+// checkPurges reports a message whose first delivery follows a purge that followed its
+// publish. The search would stop earlier, at the first message that overtakes it.
+func (m *queueModel) checkPurges() {
+	var purges []int32
+	firstBlind := int64(search.Forever)
+	for i := range int32(len(m.Ops)) {
+		if o := &m.Ops[i]; o.F == foreign.Purge && granted(o) {
+			purges = append(purges, i)
+		} else if isBlind(o) {
+			firstBlind = min(firstBlind, o.Call)
+		}
+	}
+	byCall := func(a, b int32) int { return cmp.Compare(m.Ops[a].Call, m.Ops[b].Call) }
+	slices.SortFunc(purges, byCall)
+	for _, got := range m.all {
+		if m.Prefetch || got.append == noOp || len(got.readers) == 0 {
+			continue
+		}
+		poll := slices.MinFunc(got.readers, byCall)
+		n := sort.Search(len(purges), func(n int) bool { return m.Ops[purges[n]].Call > m.Ops[got.append].Return })
+		if n < len(purges) && m.Ops[purges[n]].Return < min(m.Ops[poll].Call, firstBlind) {
+			m.report(judge.PurgedReturned, poll, by(got.append, purges[n]), "%s was ready during the purge and was delivered after it", got)
+		}
+	}
+}
+
+func (m *queueModel) Initial() []search.State {
+	s := &queueState{backlog: m.Backlog, purgeBy: noOp}
+	for _, old := range m.all {
+		if it := (item{message: old, op: noOp, call: unknown, done: unknown}); old.append == noOp && m.Backlog {
+			s.ready.back, s.ready.hash = append(s.ready.back, it), s.ready.hash+it.hash()
+		}
+	}
+	return []search.State{s}
+}
+
+func (m *queueModel) add(i int32) {
+	o, s := &m.Ops[i], m.step(i)
+	switch {
+	case refused(o):
+	case o.F == foreign.Poll:
+		m.addPoll(s)
+	case o.F == foreign.Purge:
+		s.Class = m.class(o.F)
+		m.push(s, part{})
+	case o.F == foreign.Settle && !answered(o):
+		// A message that its consumer holds for ever is as good as settled.
+	case o.F == foreign.Append, !answered(o) && !m.deliveryOpen(i):
+		s.Return, s.Flags = s.Call, search.Commutes
+		m.addLanding(i, m.push(s, part{}))
+	default:
+		if answered(o) && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.contested(i, named) }) {
+			s.Flags = search.Commutes
+		}
+		m.addLanding(i, m.push(s, part{}))
+	}
+}
+
+// addLanding adds the instant by which a confirmed publish or return is enqueued.
+func (m *queueModel) addLanding(i, after int32) {
+	if o := &m.Ops[i]; answered(o) && o.F != foreign.Settle {
+		s := m.step(i)
+		s.Call, s.After = s.Return, after
+		m.push(s, part{phase: secondary})
+	}
+}
+
+// deliveryOpen reports whether a return was called during a poll that got its message.
+func (m *queueModel) deliveryOpen(i int32) bool {
+	o := &m.Ops[i]
+	for _, named := range m.of[i] {
+		for _, j := range named.readers {
+			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Call <= o.Call && o.Call <= poll.Return {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// contested reports whether another operation may take the turn of a delivery, a settle or
+// a return of a message. If none can, the step commutes: it only moves the message out of
+// the way of the others, and no purge may remove a message that is still to be named.
+func (m *queueModel) contested(i int32, named *message) bool {
+	o, rivals := &m.Ops[i], m.releases[named]
+	if slices.ContainsFunc(rivals, func(j int32) bool { return m.blindKeys[m.Ops[j].Ask.Key] }) {
+		return true
+	}
+	if o.F == foreign.Poll {
+		if rivals = named.readers; m.Backlog || m.Prefetch && len(rivals) > 1 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(rivals, func(j int32) bool { return j != i && m.Ops[j].Call <= o.Return && o.Call <= m.Ops[j].Return })
+}
+
+// maxBlindDeliveries bounds the steps of a blind poll. One that asks for more may deliver
+// any number of messages.
+const maxBlindDeliveries = 100
+
+// addPoll adds one step for each delivery.
+func (m *queueModel) addPoll(s search.Step) {
+	o := &m.Ops[s.Op]
+	key := o.Ask.Key
+	if m.Prefetch {
+		s.Call = m.subscribed[key]
+	}
+	if isBlind(o) {
+		n := limit(o)
+		s.Return, s.Flags, s.Class = search.Forever, search.Optional, m.class(o.F, s.Op)
+		if n > maxBlindDeliveries {
+			n, s.Flags = 1, search.Optional|search.Repeatable
+		}
+		for range n {
+			m.push(s, part{phase: blind})
+		}
+		return
+	}
+	// A client takes prefetched messages in the order of their delivery.
+	if last := m.lastDelivery[key]; m.Prefetch && last > 0 && m.Steps[last-1].Return < o.Call {
+		s.After, s.Call = last, m.Steps[last-1].Call
+	}
+	for k, got := range m.of[s.Op] {
+		if got.append != noOp {
+			s.Call = min(max(s.Call, m.Ops[got.append].Call), s.Return)
+		}
+		if s.Flags = 0; !m.contested(s.Op, got) {
+			s.Flags = search.Commutes
+		}
+		s.After = m.push(s, part{nth: int32(k)})
+		m.lastDelivery[key] = s.After
+	}
+	if m.exhausts(o) {
+		s.Flags = search.Observes
+		m.push(s, part{phase: secondary})
+	}
+}

@@ -1,0 +1,255 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
+	"purgelab/model/search"
+)
+
+// queueStep applies one step to a copy of a state. Its methods return false if the reply
+// contradicts the state.
+type queueStep struct {
+	execution
+	queueState
+	model *queueModel
+}
+
+func (m *queueModel) apply(from search.State, e execution, out []search.State) []search.State {
+	x := queueStep{e, *from.(*queueState), m}
+	ok := true
+	switch {
+	case x.F == foreign.Purge:
+		return x.purge(out)
+	case x.phase == blind:
+		return x.blindDelivery(out)
+	case x.F == foreign.Poll && x.phase == secondary:
+		if ok = x.isEmpty(); ok && !x.backlog {
+			return append(out, from)
+		}
+		x.backlog = false
+	case x.F == foreign.Poll:
+		ok = x.deliver(m.of[x.index][x.nth])
+	case x.F == foreign.Append && x.phase == secondary:
+		x.ready.land(x.index)
+	case x.phase == secondary:
+		x.returned.land(x.index)
+	case x.F == foreign.Append:
+		for k := range m.of[x.index] {
+			x.ready.send(x.expiring(x.newItem(k)))
+		}
+	default:
+		ok = x.release()
+	}
+	if !ok {
+		return out
+	}
+	return x.appendTo(out)
+}
+
+func (x *queueStep) appendTo(out []search.State) []search.State {
+	next := x.queueState
+	return append(out, &next)
+}
+
+// newItem is a message of a publish or a return.
+func (x *queueStep) newItem(k int) item {
+	messages := x.model.of[x.index]
+	it := item{message: messages[k], op: x.index, call: x.Call, done: x.Return}
+	if k > 0 {
+		it.after = messages[k-1]
+	}
+	return it
+}
+
+// expiring leaves a message in flight for ever if retention may remove it.
+func (x *queueStep) expiring(it item) item {
+	if x.model.Retention && !x.namedLater(it) {
+		it.done = search.Forever
+	}
+	return it
+}
+
+func (x *queueStep) isEmpty() bool {
+	it, found := x.returned.head()
+	if !found {
+		it, found = x.ready.head()
+	}
+	return !found || x.reject(judge.LostAppend, by(it.append, it.op, x.purgeBy), "the poll found the queue empty, but %s was ready", it.message)
+}
+
+// dequeue removes a message that may be at the head of the queue.
+func (x *queueStep) dequeue(m *message) (item, bool) {
+	it, found := x.returned.take(m)
+	var ahead item
+	var blocked bool
+	if found {
+		ahead, blocked = x.returned.ahead(it)
+	} else {
+		ahead, blocked = x.returned.head()
+	}
+	blocked = blocked && !x.model.AnyReturnOrder
+	if !found {
+		if it, found = x.ready.take(m); !found {
+			return it, x.notQueued(m)
+		}
+		if !blocked {
+			ahead, blocked = x.ready.ahead(it)
+		}
+		x.backlog = x.backlog && m.append == noOp
+	}
+	if !blocked {
+		return it, true
+	}
+	class := judge.WrongOrder
+	if !x.namedLater(ahead) {
+		class = judge.FreshSkipped
+	}
+	return it, x.reject(class, by(ahead.op, it.op, x.purgeBy), "%s was delivered while %s was ahead of it", m, ahead.message)
+}
+
+func (x *queueStep) notQueued(m *message) bool {
+	if x.violation == nil {
+		return false
+	}
+	latest := func(ops []int32) int32 {
+		for _, i := range slices.Backward(ops) {
+			if i != x.index && x.model.Ops[i].Call <= x.Return {
+				return i
+			}
+		}
+		return noOp
+	}
+	return x.reject(Redelivered, by(m.append, latest(m.readers), latest(x.model.releases[m])), "%s was delivered again, but nobody had returned it", m)
+}
+
+func (x *queueStep) deliver(m *message) bool {
+	it, ok := x.dequeue(m)
+	if ok && !x.Ask.AutoCommit && len(x.model.releases[m]) > 0 {
+		x.held = append(slices.Clip(x.held), item{message: m, holder: x.key, deliveries: it.deliveries + 1})
+	}
+	return ok
+}
+
+// blindDelivery delivers a message to a client that never sees it. The client cannot name
+// the message, so the broker may return it at any time, as when the channel closes.
+func (x *queueStep) blindDelivery(out []search.State) []search.State {
+	head, _ := x.ready.head()
+	ready := slices.Concat(x.ready.front, x.ready.back, x.ready.flying)
+	ready = slices.DeleteFunc(ready, func(it item) bool { return head.message != nil && head.done < it.call })
+	for _, candidate := range slices.Concat(x.returned.front, x.returned.back, x.returned.flying, ready) {
+		y := *x
+		it, ok := y.dequeue(candidate.message)
+		if !ok || x.Ask.AutoCommit && x.namedLater(it) {
+			continue
+		}
+		if !x.Ask.AutoCommit {
+			y.returned.send(item{message: it.message, op: x.index, call: x.Call, done: search.Forever, holder: x.key, deliveries: it.deliveries})
+		}
+		out = y.appendTo(out)
+	}
+	return out
+}
+
+// release settles or returns messages. A return without a reply leaves its message in
+// flight: the broker may requeue it, or the consumer may still have it.
+func (x *queueStep) release() bool {
+	for k, m := range x.model.of[x.index] {
+		var had item
+		if i := indexOf(x.held, m); i >= 0 && x.held[i].holder == x.key {
+			had, x.held = x.held[i], removeAt(x.held, i)
+		} else if !answered(x.Op) {
+			continue
+		} else if had, _ = x.returned.take(m); had.holder != x.key {
+			return x.reject(WrongAcceptance, by(m.append), "%s does not hold %s", excerpt.Name(x.Ask.Key), m)
+		}
+		if x.F == foreign.Settle {
+			continue
+		}
+		it := x.newItem(k)
+		it.deliveries = had.deliveries
+		if !answered(x.Op) {
+			it.holder = x.key
+		}
+		if x.model.LimitsDelivery && it.deliveries > x.model.DeliveryLimit {
+			it.done = search.Forever
+		}
+		x.returned.send(x.expiring(it))
+	}
+	return true
+}
+
+// namedLater reports whether a later operation needs a message, so that no purge removes it.
+func (x *queueStep) namedLater(it item) bool {
+	return it.deliveries < len(it.readers) || slices.ContainsFunc(x.model.releases[it.message], func(i int32) bool {
+		o := &x.model.Ops[i]
+		return answered(o) && i != it.op && (o.F == foreign.Settle || it.op == it.append || o.Call > it.call && x.model.Ops[it.op].F == foreign.Return && it.holder != 0)
+	})
+}
+
+// removable lists the messages in flight that a purge may remove. Nothing names them
+// later, so they differ only in when they would be enqueued and block the queue. A purge
+// that removes n of them therefore removes the first n.
+func (x *queueStep) removable(p pool) []item {
+	var out []item
+	for _, it := range p.flying {
+		if _, blocked := p.ahead(it); !blocked && !x.namedLater(it) {
+			p.take(it.message)
+			out = append(out, it)
+		}
+	}
+	return out
+}
+
+// purge removes the enqueued messages and some of those in flight.
+func (x *queueStep) purge(out []search.State) []search.State {
+	enqueued := slices.Concat(x.returned.drain(), x.ready.drain())
+	before := len(out)
+	if !slices.ContainsFunc(enqueued, x.namedLater) {
+		ready, returned := x.removable(x.ready), x.removable(x.returned)
+		for a := len(ready); a >= 0; a-- {
+			for b := len(returned); b >= 0; b-- {
+				if n, count := len(enqueued)+a+b, x.Answer.Count; count == nil || int(*count) == n || x.backlog && int(*count) > n {
+					out = append(out, x.purged(ready[:a], returned[:b]))
+				}
+			}
+		}
+	}
+	if len(out) == before && x.violation != nil {
+		x.explainPurge(enqueued)
+	}
+	return out
+}
+
+func (x *queueStep) purged(ready, returned []item) *queueState {
+	next := x.queueState
+	for _, it := range ready {
+		next.ready.take(it.message)
+	}
+	for _, it := range returned {
+		next.returned.take(it.message)
+	}
+	next.backlog, next.purgeBy = false, x.index
+	return &next
+}
+
+func (x *queueStep) explainPurge(enqueued []item) {
+	for _, it := range enqueued {
+		if it.deliveries >= len(it.readers) {
+			continue
+		}
+		purge, poll := x.index, it.readers[it.deliveries]
+		if x.Answer.Count == nil || it.done < x.Call && x.model.Ops[poll].Call > x.Return {
+			x.index = poll
+			x.reject(judge.PurgedReturned, by(it.append, it.op, purge), "%s was ready during the purge and was delivered after it", it.message)
+			return
+		}
+	}
+	if x.Answer.Count != nil {
+		removed := slices.DeleteFunc(enqueued, x.namedLater)
+		x.reject(WrongCount, by(x.purgeBy), "the purge reports %d removed messages, which fits no instant of its call; at its return %d were ready and never delivered afterwards",
+			*x.Answer.Count, len(removed))
+	}
+}

@@ -1,0 +1,60 @@
+// Package broker holds the sequential models of other systems' partitions. Each model
+// turns recorded operations into the steps of a search.Problem:
+//
+//	log*.go     offsets and bookmarks: restart, continue, Kafka and Iggy
+//	stream*.go  subjects and delivery cursors: NATS JetStream and Pulsar
+//	queue*.go   deliveries and acknowledgements: RabbitMQ
+//
+// A reply may omit any field; a model checks what it holds. The code that rejects a step
+// also words the violation, so an explanation cannot drift from its rule.
+// docs/foreign.md states the contracts.
+package broker
+
+// Kind selects a model.
+type Kind uint8
+
+const (
+	Log Kind = iota
+	Stream
+	Queue
+)
+
+// Rules are the parameters of a contract. The zero value is the strict contract of a log
+// whose offsets continue after a purge.
+type Rules struct {
+	Kind Kind
+
+	ShortPolls bool // a poll may return fewer messages than are available
+	StaleReads bool // a read that is not a consumer's may show an earlier state
+	Retention  bool // the oldest messages may be removed without a request
+	Holes      bool // positions need not be consecutive
+
+	// Rules of a Log.
+	Restarts          bool // a purge deletes the bookmarks and restarts offsets at 0
+	AcceptedPurges    bool // a purge may apply after its acknowledgement
+	UndoneCuts        bool // a deletion of unknown outcome may be seen and then undone
+	LowWatermarks     bool // a deletion reports any start from its cutoff to the current one
+	SampledCuts       bool // a deletion of everything reads the end first and moves the start later
+	UncheckedCommits  bool // storing and deleting a bookmark always succeed
+	NextOffsetCommits bool // a bookmark is the next offset to read, not the last one read
+	ProducerTime      bool // timestamps may fall
+	EmptyAboveEnd     bool // a poll at an offset that is being replicated is empty
+	EmptyBeyondEnd    bool // a poll at any offset beyond the end is empty
+	SplitAutoCommit   bool // an auto-commit follows its read as a separate step
+	ReadsEverything   bool // the consumers together read the log from its beginning
+	// PurgeDeadline maps the return of an accepted purge to the time by which it has
+	// applied. If it is nil there is no bound.
+	PurgeDeadline func(returned int64) int64
+
+	// Rules of a Stream.
+	Cursors          bool // a purge moves subscriptions, and only closed ledgers are removed
+	Redelivery       bool // an acknowledged message may be delivered again
+	LaggingConsumers bool // a consumer may not yet have seen an append or a purge
+
+	// Rules of a Queue.
+	Prefetch       bool // a delivery may precede the poll that reports it
+	AnyReturnOrder bool // a returned message may take any place in the queue
+	Backlog        bool // the queue may hold messages when the recording begins
+	LimitsDelivery bool // a message returned more than DeliveryLimit times may be dropped
+	DeliveryLimit  int
+}

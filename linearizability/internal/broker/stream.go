@@ -1,0 +1,216 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+// streamModel is a log from which a purge may remove the messages of single subjects, and
+// whose consumers have a read position apart from their acknowledgements.
+type streamModel struct {
+	*Partition
+	initial []search.State
+}
+
+// streamState is a stream between two operations.
+type streamState struct {
+	streamBounds
+	live    []entry
+	cursors []cursor // by key
+	endBy   int32
+	purges  *removal
+}
+
+// streamBounds is the comparable part of a streamState.
+type streamBounds struct {
+	end int64
+	// Positions from oldStart to oldEnd may hold messages from before the recording.
+	oldStart, oldEnd int64
+	// expirable is the position below which messages may be removed without a request.
+	expirable int64
+	// expired is the position below which they have been.
+	expired int64
+	content uint64 // hash of live
+	time    int64  // see timeClock
+}
+
+// removal records what an operation removed, for explanations.
+type removal struct {
+	op      int32
+	below   int64
+	filter  string
+	earlier *removal
+}
+
+func (s *streamState) start() int64 {
+	switch {
+	case s.oldStart < s.oldEnd:
+		return s.oldStart
+	case len(s.live) > 0:
+		return s.live[0].offset
+	}
+	return s.end
+}
+
+func (s *streamState) Hash(key search.Key) uint64 {
+	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired)
+	for _, c := range selected(s.cursors, key) {
+		h = mix(mix(h, c.next, int64(len(c.unacked)), int64(len(c.returned))), c.unacked...)
+		h = mix(h, c.returned...)
+	}
+	return h
+}
+
+func (s *streamState) Clock() search.Clock {
+	return search.Clock{endClock: s.end, startClock: s.start(), timeClock: s.time}
+}
+
+func (s *streamState) String() string {
+	return fmt.Sprintf("%d messages: %s", len(s.live), list(len(s.live), func(k int) string { return s.live[k].message.String() }))
+}
+
+func newStream(p *Partition) *streamModel {
+	m := &streamModel{Partition: p}
+	empty := int64(1)
+	if p.Cursors || len(p.placed) > 0 && p.placed[0].at == 0 {
+		empty = 0
+	}
+	for _, end := range p.initialEnds(empty, m.neededEnd) {
+		s := &streamState{cursors: slices.Repeat([]cursor{{next: unknown, by: noOp}}, len(p.names)), endBy: noOp}
+		s.end, s.oldStart, s.oldEnd = end, empty, end
+		if p.Retention {
+			s.expirable = infinite
+		}
+		m.initial = append(m.initial, s)
+	}
+	return m
+}
+
+func (m *streamModel) Initial() []search.State { return m.initial }
+
+// neededEnd is the range in which the end lies when an operation takes effect.
+func (m *streamModel) neededEnd(i int32) span {
+	o := &m.Ops[i]
+	need := atLeast(0)
+	switch at := offsetOf(o.Answer.Position); {
+	case o.F == foreign.Append && m.base(i) != unknown:
+		return exactly(m.base(i))
+	case !granted(o):
+	case o.F == foreign.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
+		return exactly(at)
+	case o.F == foreign.ListOffsets:
+		need.lo = max(at, 0)
+	case o.F == foreign.Poll:
+		for _, read := range m.of[i] {
+			need.lo = max(need.lo, read.at+1)
+		}
+	}
+	return need
+}
+
+func (m *streamModel) add(i int32) {
+	o := &m.Ops[i]
+	s, needed := m.step(i), !refused(o)
+	if o.F == foreign.Append {
+		s, needed = m.appendStep(i)
+	}
+	end := m.neededEnd(i)
+	if s.Hi[endClock] = end.hi; !m.Holes {
+		s.Lo[endClock] = end.lo
+	}
+	switch {
+	case o.F == foreign.Poll && (needed || o.Answer.Code == op.NotFound):
+		m.addPoll(s)
+	case !needed:
+	case o.F == foreign.ListOffsets:
+		if at := offsetOf(o.Answer.Position); at != unknown && granted(o) {
+			s.Flags = search.Observes
+			if !m.Holes {
+				s.Hi[startClock] = max(at, 1)
+			}
+			m.push(s, part{})
+		}
+	case o.F == foreign.Purge:
+		m.addPurge(s)
+	case o.F == foreign.Append:
+		m.push(s, part{})
+	case o.F == foreign.Return && !answered(o): // an unacknowledged message may come again anyway
+	default:
+		s.Key = m.keys[o.Ask.Key]
+		m.push(s, part{})
+	}
+}
+
+// addPoll adds one step for each record of a consumer's poll, because the server hands
+// messages to waiting polls in turn.
+func (m *streamModel) addPoll(s search.Step) {
+	o := &m.Ops[s.Op]
+	if consumes(o) {
+		s.Key = m.keys[o.Ask.Key]
+	}
+	switch {
+	case isBlind(o):
+		if consumes(o) {
+			s.Class = m.class(o.F, s.Key, o.Ask.Strategy, o.Ask.Subject, limit(o))
+			m.push(s, part{phase: blind})
+		}
+	case o.Ask.Strategy != op.Next:
+		if !consumes(o) {
+			s.Flags = search.Observes
+		}
+		if !m.stale(o) || len(m.of[s.Op]) > 0 {
+			m.push(s, part{})
+		}
+	default:
+		for k, read := range m.of[s.Op] {
+			s.Lo[endClock] = max(read.at+1, 0)
+			s.After = m.push(s, part{nth: int32(k)})
+		}
+		if m.exhausts(o) && !m.LaggingConsumers {
+			s.Flags = search.Observes
+			m.push(s, part{phase: secondary})
+		}
+	}
+}
+
+func (m *streamModel) addPurge(s search.Step) {
+	o := &m.Ops[s.Op]
+	if !m.Cursors {
+		if o.Answer.Count != nil && *o.Answer.Count == 0 {
+			s.Flags |= search.Observes
+		}
+		m.push(s, part{})
+		return
+	}
+	for key := search.Key(1); int(key) < len(m.names); key++ {
+		if o.Ask.Key == "" || o.Ask.Key == m.names[key] {
+			s.Key = key
+			m.push(s, part{key: key})
+		}
+	}
+	if o.Ask.Key == "" {
+		s.Key = search.Shared
+		m.push(s, part{phase: secondary})
+	}
+}
+
+// matches reports whether a NATS filter selects a subject. The token * stands for one
+// token, and > for all that follow.
+func matches(filter, subject string) bool {
+	for !selectsAll(filter) {
+		want, filterRest, filterGoesOn := strings.Cut(filter, ".")
+		got, subjectRest, subjectGoesOn := strings.Cut(subject, ".")
+		if want != "*" && want != got || filterGoesOn != subjectGoesOn {
+			return false
+		}
+		filter, subject = filterRest, subjectRest
+	}
+	return true
+}
+
+func selectsAll(filter string) bool { return filter == "" || filter == ">" }

@@ -1,0 +1,170 @@
+package broker
+
+import (
+	"math"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+)
+
+// cursor is a NATS consumer or a Pulsar subscription. Its lists are sorted and immutable.
+type cursor struct {
+	// next is the read position, or unknown before the history first uses the cursor.
+	next int64
+	// unacked are the delivered positions that may come again, as after an ack timeout.
+	unacked []int64
+	// returned are those that a nak puts before all new messages.
+	returned []int64
+	by       int32 // the operation that last moved it
+}
+
+func with(list []int64, at int64) []int64 {
+	i, found := slices.BinarySearch(list, at)
+	if found {
+		return list
+	}
+	return slices.Insert(slices.Clip(list), i, at)
+}
+
+func without(list []int64, at int64) []int64 {
+	if i, found := slices.BinarySearch(list, at); found {
+		return slices.Concat(list[:i], list[i+1:])
+	}
+	return list
+}
+
+func notBelow(list []int64, at int64) []int64 {
+	i, _ := slices.BinarySearch(list, at)
+	return list[i:]
+}
+
+// change returns the cursor for a step that changes it.
+func (x *streamStep) change() *cursor {
+	c := &x.cursor
+	c.by, x.moved = x.index, true
+	if !x.model.LaggingConsumers {
+		c.unacked, c.returned = notBelow(c.unacked, x.start()), notBelow(c.returned, x.start())
+	}
+	return c
+}
+
+// advance acknowledges every message below a position.
+func (x *streamStep) advance(to int64) {
+	c := x.change()
+	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
+}
+
+// nothingDue checks that the consumer has no message to get before a position.
+func (x *streamStep) nothingDue(before int64) bool {
+	for _, at := range x.cursor.returned {
+		if !x.noneIn(at, at+1, "") {
+			return false
+		}
+	}
+	if !x.noneIn(x.cursor.next, before, x.Ask.Subject) {
+		return false
+	}
+	if x.model.Cursors && x.cursor.next == unknown {
+		x.advance(0) // the subscription exists from now on
+	}
+	return true
+}
+
+// deliver hands one record of a poll to its consumer.
+func (x *streamStep) deliver() bool {
+	m := x.model.of[x.index][x.nth]
+	at, ok := x.readable(m, x.model.LaggingConsumers)
+	if !ok || at == unknown {
+		return ok
+	}
+	_, unacked := slices.BinarySearch(x.cursor.unacked, at)
+	switch {
+	case at >= x.cursor.next:
+		if !x.nothingDue(at) {
+			return false
+		}
+	case !unacked && !x.model.Redelivery:
+		return x.redelivered(m)
+	}
+	c := x.change()
+	c.next, c.returned = max(c.next, at+1), without(c.returned, at)
+	if x.Ask.AutoCommit {
+		c.unacked = without(c.unacked, at)
+	} else {
+		c.unacked = with(c.unacked, at)
+	}
+	return true
+}
+
+func (x *streamStep) redelivered(m *message) bool {
+	key, ops := excerpt.Name(x.Ask.Key), x.model.Ops
+	if ops[x.cursor.by].F == foreign.Purge {
+		return x.reject(judge.PurgedReturned, by(m.append, x.cursor.by), "%s got %s after its backlog had been cleared", key, m)
+	}
+	earlier := int32(noOp)
+	if n := slices.IndexFunc(m.readers, func(i int32) bool { return i != x.index && ops[i].Ask.Key == x.Ask.Key }); n >= 0 {
+		earlier = m.readers[n]
+	}
+	return x.reject(Redelivered, by(m.append, earlier, x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
+}
+
+// blindPoll delivers as many messages as the variant says. The client did not see them, so
+// it did not acknowledge them.
+func (x *streamStep) blindPoll() {
+	n := limit(x.Op)
+	if x.Ask.Strategy != op.Next {
+		n = math.MaxInt
+	}
+	due := x.selectLive(x.cursor.next, infinite, x.Ask.Subject, n)
+	x.variants = len(due) + 1
+	if x.variant > 0 || len(x.cursor.returned) > 0 {
+		c := x.change()
+		c.returned, c.unacked = nil, slices.Clip(c.unacked)
+		for _, e := range due[:x.variant] {
+			c.next, c.unacked = e.offset+1, append(c.unacked, e.offset)
+		}
+	}
+}
+
+// acknowledge is an ack or a nak of single messages.
+func (x *streamStep) acknowledge() {
+	for _, m := range x.model.of[x.index] {
+		at, _ := x.find(m)
+		if _, unacked := slices.BinarySearch(x.cursor.unacked, at); !unacked {
+			continue
+		}
+		switch c := x.change(); {
+		case x.F == foreign.Settle:
+			c.unacked, c.returned = without(c.unacked, at), without(c.returned, at)
+		case !x.model.Cursors && !x.model.LaggingConsumers: // Pulsar's client delays a nak
+			c.returned = with(c.returned, at)
+		}
+	}
+}
+
+// acknowledgeThrough is a cumulative ack. If the history records no positions, the variant
+// selects the message that it means.
+func (x *streamStep) acknowledgeThrough() {
+	if len(x.model.placed) > 0 {
+		x.advance(min(offsetOf(x.Ask.At)+1, x.end))
+		return
+	}
+	if x.variants = len(x.live) + 1; x.variant > 0 {
+		x.advance(x.live[x.variant-1].offset + 1)
+	}
+}
+
+// skipAll clears the backlog of a subscription. A truncation may also miss a subscription
+// that the history has not used yet, because it may be created later.
+func (x *streamStep) skipAll() {
+	end := x.sampledEnd(x.live)
+	if x.Ask.Key == "" && x.cursor.next == unknown {
+		if x.variants++; x.variant == x.variants-1 {
+			return
+		}
+	}
+	x.advance(end)
+}

@@ -1,0 +1,357 @@
+package broker
+
+import (
+	"math"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+// streamStep applies one step to a copy of a state. Its methods return false if the reply
+// contradicts the state.
+type streamStep struct {
+	execution
+	streamState
+	model *streamModel
+	// cursor is that of the step's key, and moved says that it changed.
+	cursor cursor
+	moved  bool
+	// variants is the number of the step's outcomes, if there are several.
+	variants int
+}
+
+func (m *streamModel) apply(from search.State, e execution, out []search.State) []search.State {
+	s := from.(*streamState)
+	for variants := 1; e.variant < variants; e.variant++ {
+		x := streamStep{execution: e, streamState: *s, model: m, cursor: s.cursors[e.key]}
+		ok := x.run()
+		variants = x.variants
+		switch {
+		case !ok:
+		case !x.moved && x.streamBounds == s.streamBounds:
+			out = append(out, s)
+		default:
+			next := x.streamState
+			if x.moved {
+				next.cursors = slices.Clone(s.cursors)
+				next.cursors[e.key] = x.cursor
+			}
+			out = append(out, &next)
+		}
+	}
+	return out
+}
+
+func (x *streamStep) run() bool {
+	switch {
+	case x.F == foreign.Append:
+		return x.append()
+	case x.F == foreign.ListOffsets:
+		return x.listOffsets()
+	case x.F == foreign.Purge && !x.model.Cursors:
+		return x.purge()
+	case x.F == foreign.Purge && x.phase == secondary:
+		x.closeLedgers()
+	case x.F == foreign.Purge:
+		x.skipAll()
+	case x.F == foreign.StoreBookmark:
+		x.acknowledgeThrough()
+	case x.F != foreign.Poll:
+		x.acknowledge()
+	case x.phase == blind:
+		x.blindPoll()
+	case x.Ask.Strategy != op.Next:
+		return x.get()
+	case x.phase == secondary:
+		return x.nothingDue(infinite)
+	default:
+		return x.deliver()
+	}
+	return true
+}
+
+// latestPurge is the operation that last removed messages.
+func (x *streamStep) latestPurge() int32 {
+	if x.purges == nil {
+		return noOp
+	}
+	return x.purges.op
+}
+
+// endIs checks a reply that shows the end.
+func (x *streamStep) endIs(at int64) bool {
+	class := judge.LatestRegressed
+	switch {
+	case at == x.end || at > x.end && x.model.Holes:
+		return true
+	case at > x.end:
+		class = judge.Gap
+	}
+	return x.reject(class, by(x.endBy, x.latestPurge()), "the reply shows position %s, but the next position is %s", x.model.position(at), x.model.position(x.end))
+}
+
+func (x *streamStep) append() bool {
+	for _, m := range x.model.of[x.index] {
+		if m.at != unknown && !x.endIs(m.at) {
+			return false
+		}
+		e := entry{max(m.at, x.end), m}
+		x.live, x.content, x.end = extend(x.live, e), x.content+e.hash(), e.offset+1
+	}
+	x.endBy = x.index
+	return true
+}
+
+func (x *streamStep) listOffsets() bool {
+	at, lowest := offsetOf(x.Answer.Position), x.start()
+	if x.model.Holes {
+		lowest = x.expired
+	}
+	switch {
+	case x.Ask.Which == op.LatestOffset, at > x.end && !x.model.Holes:
+		return x.endIs(at)
+	case at == 0 && x.end == 1:
+		return true // a stream that was never written reports first sequence 0
+	case at < lowest:
+		return x.reject(judge.StartBack, by(x.latestPurge()), "the reply shows position %s, but the start is %s", x.model.position(at), x.model.position(x.start()))
+	case x.Ask.Which == op.OffsetForTimestamp:
+		return true
+	}
+	x.oldStart = max(x.oldStart, min(at, x.oldEnd))
+	return x.noneIn(0, at, "") && (x.model.Holes || at == x.start() ||
+		x.reject(judge.StartBack, by(x.latestPurge()), "the reply shows the start at %d, but that message was removed", at))
+}
+
+// selectLive lists at most n live messages from one position up to another that a filter
+// selects.
+func (x *streamStep) selectLive(from, to int64, filter string, n int) []entry {
+	first := seek(x.live, from)
+	entries := x.live[first:max(first, seek(x.live, to))]
+	if selectsAll(filter) {
+		return entries[:min(n, len(entries))]
+	}
+	var out []entry
+	for i := 0; i < len(entries) && len(out) < n; i++ {
+		if matches(filter, entries[i].subject) {
+			out = append(out, entries[i])
+		}
+	}
+	return out
+}
+
+// noneIn checks that a range holds no message of a filter. It lets messages expire where
+// that is allowed, and only those that must: the others can still expire later.
+func (x *streamStep) noneIn(from, to int64, filter string) bool {
+	for {
+		found := x.selectLive(from, to, filter, 1)
+		if len(found) == 0 {
+			return true
+		}
+		e, consumer := found[0], x.F == foreign.Poll && x.Ask.Strategy == op.Next
+		// Pulsar trims no ledger that an existing subscription still needs.
+		if e.offset < x.expirable && (x.model.Retention || !consumer || x.cursor.next == unknown) {
+			x.expire(e)
+			continue
+		}
+		if consumer {
+			return x.reject(judge.FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),
+				"%s did not get %s at %s, which no request removed", excerpt.Name(x.Ask.Key), e.message, x.model.position(e.offset))
+		}
+		return x.reject(judge.LostAppend, by(e.append, x.latestPurge(), x.pendingPurge()),
+			"%s at %s is missing, but no request removed it", e.message, x.model.position(e.offset))
+	}
+}
+
+// pendingPurge finds, for an explanation, a purge of unknown outcome that was called after
+// the latest one that took effect.
+func (x *streamStep) pendingPurge() int32 {
+	for i := x.index; x.violation != nil && i > x.latestPurge(); i-- {
+		if o := &x.model.Ops[i]; o.F == foreign.Purge && o.Outcome == history.Unknown {
+			return i
+		}
+	}
+	return noOp
+}
+
+func (x *streamStep) expire(through entry) {
+	x.remove(through.offset+1, "")
+	if x.model.Holes {
+		x.expired = through.offset + 1
+	}
+}
+
+// remove removes the messages of a filter below a position.
+func (x *streamStep) remove(below int64, filter string) {
+	var kept []entry
+	n := seek(x.live, below)
+	for _, e := range x.live[:n] {
+		if matches(filter, e.subject) {
+			x.content, x.time = x.content-e.hash(), max(x.time, e.needed)
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	if len(kept) == 0 {
+		x.live = x.live[n:]
+	} else if len(kept) < n {
+		x.live = append(kept, x.live[n:]...)
+	}
+	if selectsAll(filter) {
+		x.oldStart = max(x.oldStart, min(below, x.oldEnd))
+	}
+	x.purges = &removal{x.index, below, filter, x.purges}
+}
+
+// find returns the position of a message, or unknown, and whether it is stored.
+func (x *streamStep) find(m *message) (at int64, live bool) {
+	if m.append == noOp {
+		return m.at, m.at >= x.oldStart && m.at < x.oldEnd
+	}
+	i := seek(x.live, m.at)
+	if m.at == unknown {
+		i = slices.IndexFunc(x.live, func(e entry) bool { return e.message == m })
+	}
+	if i < 0 || i == len(x.live) || x.live[i].message != m {
+		return m.at, false
+	}
+	return x.live[i].offset, true
+}
+
+// readable checks that a poll may return a message. A reader that is behind may also
+// return one that was removed.
+func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
+	at, live := x.find(m)
+	switch {
+	case m.subject != "" && !matches(x.Ask.Subject, m.subject):
+		return at, x.reject(Invented, by(m.append), "%s has the subject %s", m, excerpt.Name(m.subject))
+	case m.append == noOp && at >= x.oldEnd:
+		return at, x.reject(Invented, by(), "%s was read, but no operation appended it", m)
+	case at >= x.end:
+		return at, x.reject(judge.Gap, by(m.append, x.endBy), "%s was read at %s, but the next position is %s", m, x.model.position(at), x.model.position(x.end))
+	case live || behind:
+		return at, true
+	}
+	purge := int32(noOp)
+	for r := x.purges; r != nil && x.violation != nil; r = r.earlier {
+		if at < r.below && matches(r.filter, m.subject) && (at != unknown || purge == noOp) {
+			purge = r.op
+		}
+	}
+	return at, x.reject(judge.PurgedReturned, by(m.append, purge), "%s was read after it had been removed", m)
+}
+
+// get is a read that does not begin at a consumer's position.
+func (x *streamStep) get() bool {
+	stale, records := x.model.stale(x.Op), x.model.of[x.index]
+	exhausts := x.model.exhausts(x.Op) || refused(x.Op)
+	from, to := max(offsetOf(x.Ask.At), 0), int64(infinite)
+	// anchored says that the request fixes where the read begins.
+	anchored := x.Ask.Strategy == op.First || x.Ask.Strategy == op.Last && exhausts
+	if x.Ask.Strategy == op.AtOffset {
+		anchored = len(x.model.placed) > 0
+		if !x.model.Cursors && x.Ask.Subject == "" && (limit(x.Op) == 1 || refused(x.Op)) {
+			to = from + 1 // a get by sequence
+		}
+	}
+	if !anchored || x.Ask.Strategy != op.AtOffset {
+		from = 0
+	}
+	for _, m := range records {
+		at, ok := x.readable(m, stale)
+		switch {
+		case !ok:
+			return false
+		case at < from && at != unknown:
+			return x.reject(judge.WrongOrder, by(m.append), "the poll returned %s at %s, where it had reached %s", m, x.model.position(at), x.model.position(from))
+		case anchored && !stale && !x.noneIn(from, at, x.Ask.Subject):
+			return false
+		}
+		from, anchored = at+1, true
+	}
+	newest := x.Ask.Strategy == op.Last && !stale && (!x.model.ShortPolls || len(records) == limit(x.Op))
+	if anchored && (exhausts || newest) && !x.noneIn(from, to, x.Ask.Subject) {
+		return false
+	}
+	if len(records) == 0 {
+		return true
+	}
+	if x.Ask.AutoCommit {
+		x.advance(from)
+	}
+	if _, live := x.find(records[0]); !live && !stale {
+		return x.reject(judge.LostAppend, by(records[0].append), "the poll returned %s and lacks a newer message", records[0])
+	}
+	return true
+}
+
+func keep(o *foreign.Op) int {
+	if o.Ask.Keep == nil {
+		return 0
+	}
+	return int(*o.Ask.Keep)
+}
+
+// sampledEnd is the end that a purge saw between its call and its effect. It lies above
+// every message that was stored before the call. The variant selects one.
+func (x *streamStep) sampledEnd(candidates []entry) int64 {
+	first := len(x.live)
+	for first > 0 && x.live[first-1].stored >= x.Call {
+		first--
+	}
+	if first == len(x.live) {
+		x.variants = 1
+		return x.end
+	}
+	survivors := candidates[seek(candidates, x.live[first].offset):]
+	if x.variants = len(survivors) + 1; x.variant == 0 || x.variant > len(survivors) {
+		return x.end
+	}
+	return survivors[len(survivors)-x.variant].offset
+}
+
+// purge is a JetStream purge. A sequence or a keep of 0 is not set.
+func (x *streamStep) purge() bool {
+	filter, below := x.Ask.Subject, offsetOf(x.Ask.At)
+	selected := x.selectLive(0, infinite, filter, math.MaxInt)
+	// old bounds the number of removed messages from before the recording.
+	old := x.oldEnd - x.oldStart
+	switch n := keep(x.Op); {
+	case below > 0:
+		old = min(old, max(below-x.oldStart, 0))
+	case n == 0:
+		below = x.sampledEnd(selected)
+	case n <= len(selected):
+		below = selected[len(selected)-n].offset
+	default:
+		below = 0
+	}
+	removed := seek(selected, below)
+	if count := x.Answer.Count; count != nil {
+		switch surplus := removed - int(*count); {
+		case surplus > 0 && x.model.Retention:
+			x.expire(selected[surplus-1])
+		case surplus > 0 || int64(-surplus) > old:
+			return x.reject(WrongCount, by(x.latestPurge(), x.endBy), "the purge reports %d removed messages, but it selects %d", *count, removed)
+		}
+	}
+	x.remove(min(below, x.end), filter)
+	if below > x.end && selectsAll(filter) {
+		x.end, x.endBy = below, x.index
+	}
+	return true
+}
+
+// closeLedgers lets a Pulsar truncation remove all ledgers but the one in use.
+func (x *streamStep) closeLedgers() {
+	current := x.end - 1
+	if x.model.ledgers {
+		current = current >> entryBits << entryBits
+	}
+	x.expirable = max(x.expirable, current)
+	x.purges = &removal{op: x.index, earlier: x.purges}
+}

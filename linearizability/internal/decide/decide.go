@@ -1,0 +1,159 @@
+// Package decide runs the checkers of package search on a problem and compares their
+// answers. Every history goes through it, whatever its contract.
+package decide
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"purgelab/linearizability/verdict"
+	"purgelab/model/search"
+)
+
+// The checkers that a caller can select.
+const (
+	Auto      = "auto"
+	Porcupine = "porcupine"
+	Fast      = "fast"
+)
+
+// Further values of Outcome.Checker.
+const (
+	Both  = "porcupine and fast"
+	Rules = "rules"
+)
+
+const (
+	// DefaultSteps is the limit of porcupine. The fast search, whose steps need no lasting
+	// memory, gets fastFactor times as many, and stepsPerStep for each step of the history.
+	DefaultSteps = 3_000_000
+	fastFactor   = 10
+	stepsPerStep = 200
+	// DefaultBytes bounds the visited states of either checker.
+	DefaultBytes = 3 << 30
+
+	// CrossCheckSize is the number of steps up to which Auto runs both checkers, and
+	// crossCheckSteps is porcupine's limit once the fast search has decided.
+	CrossCheckSize  = 2500
+	crossCheckSteps = 300_000
+)
+
+// Options select a checker and its limits. Zero values select the defaults.
+type Options struct {
+	Checker string
+	search.Limits
+	// Refuted reports whether a rule proves that no order exists. It may be nil.
+	Refuted func() bool
+}
+
+// Outcome is the verdict on a problem.
+type Outcome struct {
+	search.Result
+	Verdict verdict.Verdict
+	// Checker names who decided. Reason is set only if nobody did.
+	Checker, Reason string
+}
+
+// Summary is the outcome as the result of a property.
+func (o Outcome) Summary(property string) verdict.Result {
+	return verdict.Result{Verdict: o.Verdict, Property: property, Reason: o.Reason, Checker: o.Checker}
+}
+
+// Run decides a problem.
+func Run(ctx context.Context, p *search.Problem, o Options) Outcome {
+	limits := search.Limits{Steps: cmp.Or(o.Steps, DefaultSteps), Bytes: cmp.Or(o.Bytes, DefaultBytes)}
+	switch o.Checker {
+	case Porcupine:
+		return outcome(search.Porcupine(ctx, p, limits), Porcupine)
+	case "", Auto, Fast:
+	default:
+		return Outcome{Reason: fmt.Sprintf("unknown checker %q", o.Checker)}
+	}
+	byRule := false
+	fastLimits := search.Limits{Steps: cmp.Or(o.Steps, fastFactor*DefaultSteps+stepsPerStep*int64(len(p.Steps))), Bytes: limits.Bytes}
+	fast := outcome(search.Fast(ctx, p, fastLimits, func() bool {
+		byRule = o.Refuted != nil && o.Refuted()
+		return byRule
+	}), Fast)
+	if byRule {
+		fast.Checker = Rules
+	}
+	if o.Checker == Fast || len(p.Steps) > CrossCheckSize {
+		return fast
+	}
+	if fast.Verdict != verdict.Undecided {
+		limits.Steps = min(limits.Steps, crossCheckSteps)
+	}
+	return compare(fast, outcome(search.Porcupine(ctx, p, limits), Porcupine))
+}
+
+func compare(fast, porcupine Outcome) Outcome {
+	switch {
+	case porcupine.Verdict == verdict.Undecided:
+		return fast
+	case fast.Verdict == verdict.Undecided:
+		return porcupine
+	case fast.Verdict != porcupine.Verdict:
+		return Internal(fmt.Errorf("the checkers disagree: %s says %s and porcupine says %s", fast.Checker, fast.Verdict, porcupine.Verdict))
+	}
+	fast.Checker = Porcupine + " and " + fast.Checker
+	return fast
+}
+
+// Internal is the outcome of a bug in purgelab.
+func Internal(err error) Outcome {
+	return Outcome{Reason: fmt.Sprintf("internal error: %v; please report this history", err)}
+}
+
+func outcome(r search.Result, checker string) Outcome {
+	switch {
+	case r.Linearizable:
+		return Outcome{Result: r, Verdict: verdict.Pass, Checker: checker}
+	case r.Err == nil:
+		return Outcome{Result: r, Verdict: verdict.Fail, Checker: checker}
+	case errors.Is(r.Err, context.Canceled):
+		return Outcome{Result: r, Reason: r.Err.Error()}
+	}
+	advice := "record fewer concurrent clients or fewer timeouts, or check a shorter history"
+	if checker == Porcupine {
+		advice = "try --checker fast"
+	}
+	if errors.Is(r.Err, context.DeadlineExceeded) {
+		return Outcome{Result: r, Reason: fmt.Sprintf("checker %s met the time limit; raise --timeout, or %s", checker, advice)}
+	}
+	return Outcome{Result: r, Reason: fmt.Sprintf("checker %s: %v; %s", checker, r.Err, advice)}
+}
+
+// ExplainLimits bound a search that only serves an explanation.
+func ExplainLimits(p *search.Problem) search.Limits {
+	return search.Limits{Steps: DefaultSteps + 50*int64(len(p.Steps)), Bytes: DefaultBytes}
+}
+
+// locateGrace lets a verdict that came just before the time limit get its explanation.
+const locateGrace = 3 * time.Second
+
+// Locate finds the step to blame in a problem that has no order.
+func Locate(parent context.Context, p *search.Problem, o Outcome) (search.DeadEnd, error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	defer cancel()
+	defer context.AfterFunc(parent, func() { time.AfterFunc(locateGrace, cancel) })()
+	if o.Checker == Porcupine {
+		o.Result = search.Fast(ctx, p, ExplainLimits(p), nil)
+	}
+	d := search.Locate(ctx, p, o.Result, ExplainLimits(p))
+	if d.Step == search.NoStep {
+		return d, errors.New("a history that was refuted has an order")
+	}
+	return d, nil
+}
+
+// WithTimeout is context.WithTimeout, except that 0 sets no limit.
+func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout <= 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
+}

@@ -1,0 +1,111 @@
+package search
+
+import "slices"
+
+// attempt is a depth-first search for a way past one rank.
+//
+// Consumers are independent of each other, so a plain search would retry every
+// combination of their orders before it corrected the one that is wrong. An attempt
+// therefore checks each node against projections: the Shared steps with the steps of a few
+// keys. By the claim of Key, a node whose projection cannot pass the goal cannot pass it
+// either. Projections are small, and many nodes share one.
+type attempt struct {
+	*graph
+	supply *supply
+	goal   int32
+	// suspects are the projections that are checked. Each has explained a dead end.
+	suspects []view
+	// culprit is the key whose projection failed last.
+	culprit Key
+	failed  frontier
+	novelty novelty         // nil unless the attempt is narrow
+	passed  map[uint64]bool // nodes of projections, with their used steps
+}
+
+// Estimated memory of a visited node, and of a node on the stack.
+const (
+	visitedBytes = 96
+	stackBytes   = 640
+)
+
+// diagnose looks for the smallest projection that explains a dead end.
+func (a *attempt) diagnose(n *node) {
+	if len(a.suspects) == 0 || !a.viable(n, whole) {
+		return
+	}
+	var keys []Key
+	for _, rank := range append(slices.Clip(n.open), a.goal) {
+		if key := a.step(rank).Key; key != Shared && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	for _, v := range a.suspects {
+		if key := v.key(); key > Shared && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	for _, v := range viewsOf(keys) {
+		if a.explore(a.project(n, v), v) == nil {
+			a.suspects, a.culprit = append(a.suspects, v), v.key()
+			return
+		}
+	}
+	a.culprit = All
+}
+
+// viable reports whether n can pass the goal in all suspects that are smaller than a view.
+func (a *attempt) viable(n *node, within view) bool {
+	if within.key() != All {
+		return true
+	}
+	for _, v := range a.suspects {
+		if within.contains(v) && a.explore(a.project(n, v), v) == nil {
+			a.culprit = v.key()
+			return false
+		}
+	}
+	return true
+}
+
+// explore returns a path from start past the goal, or nil. In a projection the path may
+// end at a node that is known to lead there.
+func (a *attempt) explore(start *node, v view) []cursor {
+	var stack []cursor
+	var hashes []uint64
+	defer func() { a.keep(-stackBytes * len(stack)) }()
+	backtracked := false
+	for n := start; !a.stopped(); {
+		if n != nil {
+			a.count()
+			hash := n.hash(v)
+			if n.progress() > a.goal || a.passed[Mix(hash, n.used.hash())] {
+				for i := range stack {
+					a.passed[Mix(hashes[i], stack[i].used.hash())] = true
+				}
+				return append(stack, cursor{node: n})
+			}
+			if !a.failed.covers(a.meter, hash, n.used) && (len(stack) == 0 || a.novelty.admits(n, v)) && a.viable(n, v) {
+				stack, hashes = append(stack, cursor{node: n}), append(hashes, hash)
+				a.keep(stackBytes + visitedBytes)
+			}
+		}
+		top := len(stack) - 1
+		if top < 0 {
+			break
+		}
+		n = nil
+		if !backtracked || a.viable(stack[top].node, v) {
+			n = a.nextChild(&stack[top], v, a.supply)
+		}
+		if backtracked = n == nil; backtracked {
+			a.failed.add(a.meter, hashes[top], stack[top].used)
+			a.novelty.fail(stack[top].node, v)
+			if v == whole {
+				a.diagnose(stack[top].node)
+			}
+			stack, hashes = stack[:top], hashes[:top]
+			a.keep(-stackBytes)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package search
+
+import (
+	"context"
+	"fmt"
+)
+
+// Limits bound a search. Zero means no limit. Both are counted, not measured, so a
+// history meets them at the same point on every machine.
+type Limits struct {
+	Steps int64 // calls of Apply
+	Bytes int64 // estimated size of the visited states
+}
+
+// contextInterval is the number of steps between two checks of the context.
+const contextInterval = 64
+
+// meter calls the model and enforces the limits.
+type meter struct {
+	*Problem
+	ctx    context.Context
+	limits Limits
+	steps  int64
+	bytes  int64
+	err    error // the limit that was met
+	// pauseAt ends the current attempt, but not the search, at this count of steps.
+	pauseAt int64
+}
+
+func newMeter(ctx context.Context, p *Problem, limits Limits) *meter {
+	return &meter{Problem: p, ctx: ctx, limits: limits, pauseAt: Forever}
+}
+
+func (m *meter) apply(s State, step int32, out []State) []State {
+	m.count()
+	return m.Model.Apply(s, step, out)
+}
+
+// count records one step of work.
+func (m *meter) count() {
+	if m.err == nil && m.steps%contextInterval == 0 {
+		m.err = m.ctx.Err()
+	}
+	m.steps++
+	if m.err == nil && m.limits.Steps > 0 && m.steps > m.limits.Steps {
+		m.err = fmt.Errorf("no verdict after %d steps of the model", m.limits.Steps)
+	}
+}
+
+// keep records memory that the search holds on to.
+func (m *meter) keep(bytes int) {
+	m.bytes += int64(bytes)
+	if m.err == nil && m.limits.Bytes > 0 && m.bytes > m.limits.Bytes {
+		m.err = fmt.Errorf("no verdict within %d MiB", m.limits.Bytes>>20)
+	}
+}
+
+func (m *meter) stopped() bool { return m.err != nil || m.steps > m.pauseAt }

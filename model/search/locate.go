@@ -1,0 +1,72 @@
+package search
+
+import (
+	"context"
+	"slices"
+)
+
+// DeadEnd is a step that does not fit, and the state in which it was due.
+type DeadEnd struct {
+	Step  int32
+	State State
+	// Err names the limit that ended Locate. If it is set, the step may be a correct one.
+	Err error
+}
+
+// NoStep is the step that Locate returns if it finds an order after all. That is a bug in
+// the model's description of its steps.
+const NoStep = -1
+
+// locateLevels is the number of repair levels after which Locate accepts a dead end.
+const locateLevels = 3
+
+// Locate finds the first reply that no order explains, in a problem that a checker has
+// refuted. It serves explanations only: the verdict does not depend on it.
+//
+// The fast search often stops before that reply, at a correct step that would take the
+// clock past the bound of the wrong one. Locate therefore searches again without the upper
+// bounds of the steps that were still to come.
+func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) DeadEnd {
+	relaxed := &Problem{p.Model, slices.Clone(p.Steps)}
+	for i := range relaxed.Steps {
+		if s := &relaxed.Steps[i]; !s.Is(Optional) && s.Return >= refuted.Reached {
+			s.Hi = Unbounded
+		}
+	}
+	// The bounds of other keys may have helped to refute the projection.
+	for _, key := range slices.Compact([]Key{refuted.Key, All}) {
+		f := newFast(newMeter(ctx, relaxed, limits), key)
+		f.giveUp = func(level int, _ int64) bool {
+			return level >= locateLevels && f.deadlineAt(int(f.tip().progress())) >= refuted.Reached
+		}
+		if f.run() {
+			continue
+		}
+		if reached := f.deadlineAt(int(f.tip().progress())); reached < refuted.Reached && f.err == nil {
+			return Locate(ctx, p, Result{Reached: reached, Key: f.culprit}, limits) // an earlier violation
+		}
+		d := f.deadEnd()
+		if d.Err != nil && refuted.Reached == f.deadline[d.Step] {
+			d.Err = nil // the checker stopped at the same step
+		}
+		return d
+	}
+	return DeadEnd{Step: NoStep}
+}
+
+// deadEnd picks the earliest state in which the first open step was due.
+func (f *fast) deadEnd() DeadEnd {
+	tip := f.tip()
+	d := DeadEnd{f.byRank[tip.progress()], tip.state, f.err}
+	for f.waits(tip, &f.Steps[d.Step]) {
+		d.Step = f.Steps[d.Step].After - 1
+	}
+	x := &f.Steps[d.Step]
+	for _, c := range slices.Backward(f.checkpoints) {
+		if c.progress() != tip.progress() || !x.Lo.atMost(&c.clock) || f.waits(c.node, x) || len(f.apply(c.state, d.Step, nil)) > 0 {
+			break
+		}
+		d.State = c.state
+	}
+	return d
+}

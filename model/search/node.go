@@ -1,0 +1,218 @@
+package search
+
+import (
+	"math"
+	"slices"
+)
+
+// node is a state together with the set of steps that led to it. That set is
+// byCall[:called] without the open steps.
+type node struct {
+	move
+	clock  Clock
+	called int32
+	// open holds the ranks of the steps that may take effect next, sorted: those called no
+	// later than the first deadline.
+	open []int32
+}
+
+// progress is the lowest rank that has not taken effect.
+func (n *node) progress() int32 {
+	if len(n.open) == 0 {
+		return math.MaxInt32
+	}
+	return n.open[0]
+}
+
+func (n *node) hash(v view) uint64 {
+	return Mix(Mix(v.hash(n.state), multiset(n.open).hash()), uint64(n.called))
+}
+
+// graph generates the nodes of the fast search.
+type graph struct {
+	*meter
+	*schedule
+	classes *classes
+	scratch []State
+	// eager are the flags of the changes that are taken without branching.
+	eager Flags
+}
+
+func (g *graph) step(rank int32) *Step { return &g.Steps[g.byRank[rank]] }
+
+// waits reports whether the step that must precede x is still open.
+func (g *graph) waits(n *node, x *Step) bool {
+	return x.After > 0 && slices.Contains(n.open, g.rankOf[x.After-1])
+}
+
+// ceiling is the highest clock at which all remaining steps but one can still fit.
+func (g *graph) ceiling(n *node, except int32) Clock {
+	hi := g.futureHi[n.called]
+	for _, rank := range n.open {
+		if rank != except {
+			hi.lowerTo(&g.step(rank).Hi)
+		}
+	}
+	return hi
+}
+
+// child returns the node after a move that ends with the given rank. It returns nil if
+// the move takes the clock past the bound of a remaining step, which can then never fit.
+func (g *graph) child(n *node, v view, rank int32, m move) *node {
+	clock := m.state.Clock()
+	if clock != n.clock {
+		if hi := g.ceiling(n, rank); !clock.atMost(&hi) {
+			return nil
+		}
+		m.used = g.classes.relevant(m.used, v, &clock)
+	}
+	c := &node{move: m, clock: clock, called: n.called, open: make([]int32, 0, len(n.open)+2)}
+	for _, r := range n.open {
+		if r != rank {
+			c.open = append(c.open, r)
+		}
+	}
+	g.settle(c, v)
+	return c
+}
+
+// project returns n without the steps of other keys.
+func (g *graph) project(n *node, v view) *node {
+	p := &node{clock: n.clock, called: n.called}
+	p.state, p.used = n.state, g.classes.relevant(n.used, v, &n.clock)
+	for _, rank := range n.open {
+		if v.covers(g.step(rank).Key) {
+			p.open = append(p.open, rank)
+		}
+	}
+	g.settle(p, v)
+	return p
+}
+
+// settle opens the steps that have been called, and takes those that need no choice.
+func (g *graph) settle(n *node, v view) {
+	for checked := State(nil); checked != n.state; {
+		checked = n.state
+		for i := 0; i < len(n.open); i++ {
+			if g.takeAtOnce(n, g.byRank[n.open[i]]) {
+				n.open = slices.Delete(n.open, i, i+1)
+				i--
+			}
+		}
+		for ; int(n.called) < len(g.byCall); n.called++ {
+			step := g.byCall[n.called]
+			if len(n.open) > 0 && g.Steps[step].Call > g.deadline[g.byRank[n.open[0]]] {
+				break
+			}
+			if v.covers(g.Steps[step].Key) && !g.takeAtOnce(n, step) {
+				i, _ := slices.BinarySearch(n.open, g.rankOf[step])
+				n.open = slices.Insert(n.open, i, g.rankOf[step])
+			}
+		}
+	}
+}
+
+// takeAtOnce takes a read that fits, or a step that commutes, without branching.
+//
+// Take any valid order from n and move the step to its front. Real time allows that,
+// because the step is open. The step fits there, and by the claim of its flag all other
+// steps still fit. So if n leads to an order, it leads to one that begins with this step.
+func (g *graph) takeAtOnce(n *node, step int32) bool {
+	x := &g.Steps[step]
+	if !x.Is(Observes|g.eager) || !x.Lo.atMost(&n.clock) || g.waits(n, x) {
+		return false
+	}
+	g.scratch = g.apply(n.state, step, g.scratch[:0])
+	for i, next := range g.scratch {
+		if next != n.state {
+			clock := next.Clock()
+			if !x.Is(g.eager) {
+				continue
+			}
+			if hi := g.ceiling(n, g.rankOf[step]); !clock.atMost(&hi) {
+				continue
+			}
+			n.state, n.clock = next, clock
+		}
+		n.taken = append(n.taken, Taken{step, int32(i)})
+		return true
+	}
+	return false
+}
+
+// cursor enumerates the children of a node in passes over its open steps. Steps that can
+// help the step with the first deadline come first, then chains, and last the Barriers
+// that are not yet due.
+type cursor struct {
+	*node
+	pass    int
+	index   int    // in open
+	rank    int32  // of the step with which the pending moves end
+	pending []move // generated and not yet returned
+}
+
+const (
+	passUrgent = iota
+	passShared
+	passOthers
+	passChains
+	passEarlyBarriers
+)
+
+// nextChild returns nil after the last child. Without a supply it tries no chains.
+func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
+	for !g.stopped() {
+		if len(c.pending) > 0 {
+			m := c.pending[0]
+			c.pending = c.pending[1:]
+			if n := g.child(c.node, v, c.rank, m); n != nil {
+				return n
+			}
+			continue
+		}
+		if c.index == len(c.open) {
+			c.pass, c.index = c.pass+1, 0
+		}
+		if c.pass > passEarlyBarriers || c.pass == passChains && s == nil {
+			break
+		}
+		c.rank = c.open[c.index]
+		c.index++
+		c.pending = g.moves(c, v, s)
+	}
+	return nil
+}
+
+// moves lists the moves of the current pass that end with the cursor's step.
+func (g *graph) moves(c *cursor, v view, s *supply) []move {
+	step := g.byRank[c.rank]
+	x := &g.Steps[step]
+	now := g.deadlineAt(int(c.open[0]))
+	early := x.Is(Barrier) && g.deadline[step] > now
+	if g.waits(c.node, x) || early != (c.pass == passEarlyBarriers) || early && !s.speculative && g.deadline[step] > s.until {
+		return nil
+	}
+	var moves []move
+	if x.Lo.atMost(&c.clock) && (early || g.passOf(c.node, x) == c.pass) {
+		g.scratch = g.apply(c.state, step, g.scratch[:0])
+		for i, next := range g.scratch {
+			moves = append(moves, move{next, c.used, append(make([]Taken, 0, 4), Taken{step, int32(i)})})
+		}
+	}
+	if c.pass >= passChains && len(s.offered) > 0 {
+		if at := (site{c.state, c.used, v, now, g.ceiling(c.node, -1)}); x.Lo.atMost(&at.hi) {
+			moves = append(moves, s.chains(&at, step)...)
+		}
+	}
+	return moves
+}
+
+func (g *graph) passOf(n *node, x *Step) int {
+	switch first := g.step(n.open[0]); {
+	case x.Key == first.Key && first.Lo.atMost(&n.clock):
+		return passUrgent
+	case x.Key == Shared:
+		return passShared
+	}
+	return passOthers
+}

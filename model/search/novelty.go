@@ -1,0 +1,50 @@
+package search
+
+// novelty prunes a narrow attempt. With n concurrent writes, up to 2^n nodes share one state
+// and one first deadline. After some of them have failed, a narrow attempt enters another
+// only if it has taken a step that none of them took, or kept one open that all of them
+// took. That leaves at most 2n. It can miss an order, so it never supports a refutation.
+type novelty map[uint64]openSets
+
+// openSets are the ranks that were open in any, and in all, of the failed nodes.
+type openSets struct{ any, all rankSet }
+
+// rankSet holds ranks modulo its size.
+type rankSet [4]uint64
+
+func noveltyKey(n *node, v view) (key uint64, open rankSet) {
+	for _, rank := range n.open {
+		open[int(rank/64)%len(open)] |= 1 << (rank % 64)
+	}
+	return Mix(Mix(v.hash(n.state), uint64(n.progress())), n.used.hash()), open
+}
+
+func (s openSets) with(open rankSet) openSets {
+	for i, bits := range open {
+		s.any[i] |= bits
+		s.all[i] &= bits
+	}
+	return s
+}
+
+// admits is always true for a nil novelty.
+func (f novelty) admits(n *node, v view) bool {
+	if f == nil {
+		return true
+	}
+	key, open := noveltyKey(n, v)
+	failed, ok := f[key]
+	return !ok || failed.with(open) != failed
+}
+
+func (f novelty) fail(n *node, v view) {
+	if f == nil {
+		return
+	}
+	key, open := noveltyKey(n, v)
+	failed, ok := f[key]
+	if !ok {
+		failed.all = open
+	}
+	f[key] = failed.with(open)
+}

@@ -1,0 +1,172 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"html"
+	"slices"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// Porcupine decides a problem with the porcupine library. Porcupine orders the required
+// steps by their recorded intervals alone, without the reductions of the fast search.
+//
+// The first pass uses Optional steps only where a reply needs them at once. That finds
+// most orders cheaply. If it finds none, the second pass tries them everywhere.
+func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
+	a := NewAdapter(ctx, p, limits)
+	operations := a.Operations()
+	a.supply.speculative = false
+	found := porcupine.CheckOperations(a.Model(), operations)
+	if !found && a.Err() == nil && len(a.supply.offered) > 0 {
+		a.supply.speculative, a.supply.bytes = true, 0
+		found = porcupine.CheckOperations(a.Model(), operations)
+	}
+	if found {
+		return Result{Linearizable: true, Steps: a.Steps()}
+	}
+	return Result{Err: a.Err(), Steps: a.Steps(), Key: All}
+}
+
+// Adapter presents a problem to porcupine. The input of an operation is the index of its
+// step, as an int32. An Optional step is an instant at its call, at which it becomes
+// available to chains; as an operation without a return it would double the search.
+type Adapter struct {
+	supply    supply
+	followers map[int32][]int32 // the steps whose After names a step
+}
+
+// NewAdapter returns an adapter for one run of porcupine.
+func NewAdapter(ctx context.Context, p *Problem, limits Limits) *Adapter {
+	c := newClasses(p.Steps, All)
+	a := &Adapter{followers: map[int32][]int32{}}
+	a.supply = supply{meter: newMeter(ctx, p, limits), classes: c, spent: make([]int32, len(c.members)), quota: noQuota, speculative: true}
+	for class := range c.members {
+		a.supply.offered = append(a.supply.offered, int32(class))
+	}
+	for i := range p.Steps {
+		if first := p.Steps[i].After - 1; first >= 0 {
+			a.followers[first] = append(a.followers[first], int32(i))
+		}
+	}
+	return a
+}
+
+// Err names the limit that was met. After that the model rejects every step, so
+// porcupine's failure to find an order proves nothing.
+func (a *Adapter) Err() error { return a.supply.err }
+
+// Steps counts the calls of Apply.
+func (a *Adapter) Steps() int64 { return a.supply.meter.steps }
+
+// Operations lists one operation for each step.
+func (a *Adapter) Operations() []porcupine.Operation {
+	out := make([]porcupine.Operation, len(a.supply.Steps))
+	for i := range out {
+		s := &a.supply.Steps[i]
+		out[i] = porcupine.Operation{Input: int32(i), Call: s.Call, Return: s.Return}
+		if s.Is(Optional) {
+			out[i].Return = s.Call
+		}
+	}
+	return out
+}
+
+// stateSet is porcupine's state: everything that the model's state may be after the
+// operations so far. The fields now and unlocked follow from the set of those operations.
+type stateSet struct {
+	moves    []move
+	hash     uint64
+	now      int64    // the latest call of an Optional step
+	unlocked multiset // remaining steps whose After has taken effect
+}
+
+// Model returns the porcupine model.
+func (a *Adapter) Model() porcupine.Model {
+	return porcupine.Model{
+		Init: func() any {
+			set := &stateSet{now: -Forever}
+			for _, s := range a.supply.Model.Initial() {
+				set.moves = append(set.moves, move{state: s})
+			}
+			return set
+		},
+		StepContext: func(_ context.Context, state, input, _ any) (bool, any) {
+			next := a.step(state.(*stateSet), input.(int32))
+			return next != nil, next
+		},
+		Equal: func(x, y any) bool { return x.(*stateSet).hash == y.(*stateSet).hash },
+		Hash:  func(x any) uint64 { return x.(*stateSet).hash },
+		// Porcupine's page renders states as HTML, and states hold payloads.
+		DescribeState: func(x any) string { return html.EscapeString(x.(*stateSet).String()) },
+	}
+}
+
+// States lists the model's states in a state of the porcupine model.
+func (a *Adapter) States(state any) []State {
+	var out []State
+	for _, m := range state.(*stateSet).moves {
+		out = append(out, m.state)
+	}
+	return out
+}
+
+// step returns nil if the step fits no state of the set.
+func (a *Adapter) step(from *stateSet, step int32) *stateSet {
+	s := &a.supply
+	x := &s.Steps[step]
+	if s.stopped() || x.After > 0 && from.unlocked.count(step) == 0 {
+		return nil
+	}
+	next := *from
+	if x.Is(Optional) {
+		s.count()
+		next.now = max(from.now, x.Call)
+	} else if next.moves, next.hash = a.outcomes(from, step); len(next.moves) == 0 {
+		return nil
+	}
+	if x.After > 0 {
+		next.unlocked = slices.DeleteFunc(slices.Clone(next.unlocked), func(i int32) bool { return i == step })
+	}
+	for _, i := range a.followers[step] {
+		next.unlocked = next.unlocked.with(i)
+	}
+	// Porcupine keeps each state with one bit for every operation.
+	s.keep(len(s.Steps)/8 + chainBytes*len(next.moves))
+	return &next
+}
+
+// outcomes applies a required step to every state of a set.
+func (a *Adapter) outcomes(from *stateSet, step int32) (moves []move, hash uint64) {
+	s := &a.supply
+	for _, m := range from.moves {
+		for _, next := range s.apply(m.state, step, nil) {
+			moves = append(moves, move{state: next, used: m.used})
+		}
+		if from.now != -Forever && !s.stopped() {
+			moves = append(moves, s.chains(&site{m.state, m.used, whole, from.now, s.Steps[step].Hi}, step)...)
+		}
+	}
+	for i := range moves {
+		clock := moves[i].state.Clock()
+		moves[i].used = s.relevant(moves[i].used, whole, &clock)
+	}
+	slices.SortStableFunc(moves, func(x, y move) int { return cmp.Compare(len(x.used), len(y.used)) })
+	seen, kept := frontier{}, moves[:0]
+	for _, m := range moves {
+		if h := m.state.Hash(All); !s.stopped() && seen.add(s.meter, h, m.used) {
+			kept = append(kept, m)
+			hash += Mix(h, m.used.hash())
+		}
+	}
+	return kept, hash
+}
+
+func (s *stateSet) String() string {
+	if len(s.moves) == 1 {
+		return s.moves[0].state.String()
+	}
+	return fmt.Sprintf("%s, or %d other states", s.moves[0].state, len(s.moves)-1)
+}

@@ -1,0 +1,94 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
+// schedule orders the required steps of a problem. The fast search names a step by its
+// rank: its position in the order of deadlines.
+type schedule struct {
+	byRank   []int32 // rank → step
+	rankOf   []int32 // step → rank
+	deadline []int64 // by step
+	byCall   []int32 // steps
+	// futureHi[i] is the lowest upper bound of the steps byCall[i:].
+	futureHi []Clock
+}
+
+func newSchedule(steps []Step, key Key) *schedule {
+	s := &schedule{rankOf: make([]int32, len(steps)), deadline: make([]int64, len(steps))}
+	s.byCall = make([]int32, 0, len(steps))
+	for i := range steps {
+		s.rankOf[i], s.deadline[i] = -1, steps[i].Return
+		if !steps[i].Is(Optional) && key.Covers(steps[i].Key) {
+			s.byCall = append(s.byCall, int32(i))
+		}
+	}
+	for dimension := range len(Clock{}) {
+		s.tighten(steps, len(Clock{})-1-dimension)
+	}
+	for _, i := range slices.Backward(s.byCall) {
+		if first := steps[i].After - 1; first >= 0 {
+			s.deadline[first] = min(s.deadline[first], s.deadline[i])
+		}
+	}
+	slices.SortFunc(s.byCall, func(a, b int32) int { return cmp.Or(cmp.Compare(steps[a].Call, steps[b].Call), int(a-b)) })
+	s.byRank = slices.Clone(s.byCall)
+	slices.SortFunc(s.byRank, func(a, b int32) int {
+		if s.deadline[a] != s.deadline[b] {
+			return cmp.Compare(s.deadline[a], s.deadline[b])
+		}
+		return cmp.Or(cmp.Compare(steps[a].Hi[0], steps[b].Hi[0]), cmp.Compare(steps[a].Return, steps[b].Return), int(a-b))
+	})
+	for rank, i := range s.byRank {
+		s.rankOf[i] = int32(rank)
+	}
+	s.futureHi = make([]Clock, len(s.byCall)+1)
+	s.futureHi[len(s.byCall)] = Unbounded
+	for n, i := range slices.Backward(s.byCall) {
+		s.futureHi[n] = s.futureHi[n+1]
+		s.futureHi[n].lowerTo(&steps[i].Hi)
+	}
+	return s
+}
+
+// tighten moves deadlines earlier. A clock never decreases, so if x needs a lower value
+// than y does, x precedes y and must take effect by the deadline of y. This is how
+// positions order the appends.
+func (s *schedule) tighten(steps []Step, dimension int) {
+	type bound struct{ lo, deadline int64 }
+	var bounds []bound
+	for _, i := range s.byCall {
+		b := bound{steps[i].Lo[dimension], s.deadline[i]}
+		if n := len(bounds) - 1; n < 0 || b.lo > bounds[n].lo || b.deadline < bounds[n].deadline {
+			bounds = append(bounds, b)
+		}
+	}
+	slices.SortFunc(bounds, func(a, b bound) int { return cmp.Compare(a.lo, b.lo) })
+	for n := len(bounds) - 2; n >= 0; n-- {
+		bounds[n].deadline = min(bounds[n].deadline, bounds[n+1].deadline)
+	}
+	for _, i := range s.byCall {
+		hi := steps[i].Hi[dimension]
+		if n := sort.Search(len(bounds), func(n int) bool { return bounds[n].lo > hi }); n < len(bounds) {
+			s.deadline[i] = min(s.deadline[i], bounds[n].deadline)
+		}
+	}
+}
+
+// contradiction returns the earliest deadline that precedes the call of its step.
+func (s *schedule) contradiction(steps []Step) (deadline int64, found bool) {
+	for _, i := range s.byRank {
+		if s.deadline[i] < steps[i].Call {
+			return s.deadline[i], true
+		}
+	}
+	return 0, false
+}
+
+// deadlineAt returns the deadline of a rank, or of the nearest rank that exists.
+func (s *schedule) deadlineAt(rank int) int64 {
+	return s.deadline[s.byRank[min(max(rank, 0), len(s.byRank)-1)]]
+}

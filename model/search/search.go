@@ -1,0 +1,176 @@
+// Package search decides whether the steps of a history can be ordered so that a
+// sequential model accepts them. It knows no contract. A Problem is decided by either of
+// two checkers, which call the same Model:
+//
+//	Porcupine  the porcupine library (porcupine.go)
+//	Fast       a greedy pass with local, exhaustive repairs (fast.go)
+//
+// A model describes its steps with flags, keys and clock bounds. Each description is a
+// claim that permits one reduction of the search. The claims are stated in this file, and
+// the argument for each reduction stands beside its code.
+//
+// States are compared by 64-bit hash, as in TLC. A collision can hide an order, but it
+// cannot produce one.
+package search
+
+import "math"
+
+// Forever is the return time of a step that has no deadline.
+const Forever = math.MaxInt64
+
+// Model is a sequential model, bound to the steps of one history.
+type Model interface {
+	// Initial lists the states in which the history may begin.
+	Initial() []State
+	// Apply appends to out every state to which a step may lead from s. It appends nothing
+	// if s contradicts the recorded reply, and s itself if the step changes nothing.
+	Apply(s State, step int32, out []State) []State
+}
+
+// Postponer is a Model that can rule out a chain before the search builds it.
+type Postponer interface {
+	// CanWait claims that an Optional step that takes effect in s, on the way to a required
+	// step, could as well follow the required step.
+	CanWait(s State, optional, required int32) bool
+}
+
+// State is an immutable state of a Model.
+type State interface {
+	// Hash covers the shared part of the state and the part of one key, or of All.
+	Hash(Key) uint64
+	Clock() Clock
+	String() string
+}
+
+// Key names a part of the state, such as the bookmark of one consumer. Keys count from 1.
+//
+// The model claims that a step with a key enables only steps with the same key: removing
+// all steps of a key from a valid order leaves a valid order.
+type Key int32
+
+const (
+	// Shared is the key of steps that belong to no consumer.
+	Shared Key = 0
+	// All selects the whole state.
+	All Key = -1
+)
+
+// Covers reports whether the projection onto k includes the steps of another key.
+func (k Key) Covers(other Key) bool { return k == All || other == Shared || other == k }
+
+// Clock holds quantities that no step decreases, such as the end and the start of a log.
+// None is negative.
+type Clock [4]int64
+
+// Unbounded is the upper bound that every clock satisfies.
+var Unbounded = Clock{math.MaxInt64, math.MaxInt64, math.MaxInt64, math.MaxInt64}
+
+func (c *Clock) atMost(d *Clock) bool {
+	return c[0] <= d[0] && c[1] <= d[1] && c[2] <= d[2] && c[3] <= d[3]
+}
+
+func (c *Clock) lowerTo(d *Clock) {
+	c[0], c[1], c[2], c[3] = min(c[0], d[0]), min(c[1], d[1]), min(c[2], d[2]), min(c[3], d[3])
+}
+
+// Step is an operation, or one phase of an operation. It takes effect at one instant of
+// the closed interval from Call to Return.
+type Step struct {
+	Call, Return int64
+	// Lo and Hi bound the clock of every state in which the step can take effect.
+	Lo, Hi Clock
+	// Op identifies the operation for the model. The search does not use it.
+	Op  int32
+	Key Key
+	// After is 1 plus the index of an earlier step that must take effect first, or 0.
+	// Neither step is Optional, and the earlier one is not called later.
+	After int32
+	// Class groups Optional steps that differ only in Call. A step of class 0 is unique.
+	Class int32
+	Flags Flags
+}
+
+// Flags describe a step.
+type Flags uint8
+
+const (
+	// Optional marks a step of unknown outcome. It takes effect at most once, at any time
+	// after Call.
+	Optional Flags = 1 << iota
+	// Repeatable lets an Optional step take effect any number of times.
+	Repeatable
+	// Forced marks an Optional step that rarely fits unless the history needs it. The flag
+	// changes only the order in which the search tries steps.
+	Forced
+	// Timed marks an Optional step whose effect on its key depends on the shared state.
+	// Any other Optional step with a key can be postponed past a Shared step, or is
+	// erased by it.
+	Timed
+	// Barrier marks a Shared step past which no Optional step can be postponed.
+	Barrier
+	// Observes claims that if the step can leave a state unchanged, it enables nothing in
+	// that state or a later one. All reads qualify.
+	Observes
+	// Commutes claims that the step has one outcome, and that taking it as soon as it fits
+	// disables no other step.
+	Commutes
+	// Harmless marks a step that almost always commutes. Only narrow attempts rely on it.
+	Harmless
+)
+
+// Is reports whether the step has any of the flags.
+func (s *Step) Is(f Flags) bool { return s.Flags&f != 0 }
+
+// Problem is the history of one partition under one model.
+type Problem struct {
+	Model Model
+	Steps []Step
+}
+
+// Taken is a step in an order.
+type Taken struct {
+	Step int32
+	// Outcome indexes the states that Apply returns.
+	Outcome int32
+}
+
+// Order is a sequence of steps that the model accepts.
+type Order struct {
+	Initial State
+	Taken   []Taken
+}
+
+// Walk executes an order and calls visit for each step.
+func (p *Problem) Walk(o *Order, visit func(step int32, before, after State)) {
+	var outcomes []State
+	s := o.Initial
+	for _, t := range o.Taken {
+		outcomes = p.Model.Apply(s, t.Step, outcomes[:0])
+		visit(t.Step, s, outcomes[t.Outcome])
+		s = outcomes[t.Outcome]
+	}
+}
+
+// Result is the answer of a checker.
+type Result struct {
+	// Err names the limit that ended the search. If it is not nil, nothing is decided.
+	Err error
+	// Linearizable reports whether an order exists.
+	Linearizable bool
+	// Order is the order that Fast found.
+	Order *Order
+	// Steps counts the calls of Apply.
+	Steps int64
+	// Reached is the time before which Fast ordered every step that returned.
+	Reached int64
+	// Key is the projection that has no order, if the history has none.
+	Key Key
+}
+
+// Mix folds v into the hash h. The constants are those of splitmix64.
+func Mix(h, v uint64) uint64 {
+	h = h*0xff51afd7ed558ccd + v + 0x9e3779b97f4a7c15
+	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
+	h = (h ^ h>>27) * 0x94d049bb133111eb
+	return h ^ h>>31
+}

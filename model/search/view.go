@@ -1,0 +1,58 @@
+package search
+
+import "slices"
+
+// view is a projection of a problem: the Shared steps and the steps of a few keys. Unused
+// elements are Shared.
+type view [3]Key
+
+// whole is the view that holds every step.
+var whole = view{All}
+
+func (v view) covers(key Key) bool {
+	return key == Shared || v[0] == All || key == v[0] || key == v[1] || key == v[2]
+}
+
+// contains reports whether other is a smaller view.
+func (v view) contains(other view) bool {
+	return v != other && !slices.ContainsFunc(other[:], func(key Key) bool { return !v.covers(key) })
+}
+
+func (v view) hash(s State) uint64 {
+	h := Mix(s.Hash(v[0]), uint64(v[0]))
+	for _, key := range v[1:] {
+		if key != Shared {
+			h = Mix(Mix(h, s.Hash(key)), uint64(key))
+		}
+	}
+	return h
+}
+
+// key is the only key of the view, or All if it has several.
+func (v view) key() Key {
+	if v[1] != Shared {
+		return All
+	}
+	return v[0]
+}
+
+// maxCombined bounds the keys from which viewsOf forms pairs and triples.
+const maxCombined = 8
+
+// viewsOf lists the views of some keys, the smallest first.
+func viewsOf(keys []Key) []view {
+	var singles, pairs, triples []view
+	for _, key := range keys {
+		singles = append(singles, view{key})
+	}
+	keys = slices.Sorted(slices.Values(keys[:min(len(keys), maxCombined)]))
+	for i, a := range keys {
+		for j, b := range keys[:i] {
+			pairs = append(pairs, view{a, b})
+			for _, c := range keys[:j] {
+				triples = append(triples, view{a, b, c})
+			}
+		}
+	}
+	return slices.Concat(singles, pairs, triples)
+}
