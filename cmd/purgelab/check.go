@@ -109,6 +109,7 @@ type checkLine struct {
 	File       string               `json:"file"`
 	Partitions []check.Result       `json:"partitions"`
 	NotJudged  []contract.NotJudged `json:"not_judged"`
+	Checker    string               `json:"checker,omitempty"`
 	verdict.Result
 	contract.Findings
 }
@@ -137,7 +138,8 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Con
 		return 0, err
 	}
 	if jsonWanted(cmd) {
-		return report.Total.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{h.Path, report.Partitions, report.NotJudged, report.Total, report.Findings})
+		line := checkLine{h.Path, report.Partitions, report.NotJudged, check.DecidedBy(report.Partitions), report.Total, report.Findings}
+		return line.Verdict, writeJSON(cmd.OutOrStdout(), line)
 	}
 	return report.Total.Verdict, printCheck(cmd.OutOrStdout(), h.Path, report)
 }
@@ -166,8 +168,8 @@ func printCheck(out io.Writer, name string, report *contract.Report) error {
 			}
 		}
 	}
-	if total.Checker != "" {
-		fmt.Fprintf(out, "  checker: %s\n", total.Checker)
+	if checker := check.DecidedBy(report.Partitions); checker != "" {
+		fmt.Fprintf(out, "  checker: %s\n", checker)
 	}
 	if n := report.LateErasures; n != nil {
 		fmt.Fprintf(out, "  late purges: %s erased by a purge that was acknowledged earlier; --max-purge-delay bounds the delay\n", plural(*n, "acknowledged send"))

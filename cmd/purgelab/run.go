@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,11 +170,7 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 			return err
 		}
 	}
-	for _, x := range r.Results {
-		if x.Checker != "" {
-			line("checker", "%s", x.Checker)
-		}
-	}
+	line("checker", "%s", cmp.Or(r.Checker, "none decided the history"))
 	if r.Verdict != verdict.Pass {
 		line("replay", "%s", r.Replay)
 	}

@@ -74,6 +74,8 @@ type Result struct {
 	Order []model.Placed `json:"-"`
 	// Violations lists one violation of each kind. The fields above describe the first.
 	Violations []Violation `json:"violations,omitempty"`
+	// Checker names who decided: "porcupine", "fast", "rules", or two of them.
+	Checker string `json:"checker,omitempty"`
 	// Replies counts the operations whose reply was checked.
 	Replies int `json:"replies"`
 	// Name is the partition as the file names it, if that is not its number.
@@ -101,18 +103,27 @@ func Total(partitions []Result) verdict.Result {
 	replies := 0
 	for _, r := range partitions {
 		replies += r.Replies
-		switch {
-		case verdict.Worst(total.Verdict, r.Verdict) != total.Verdict:
+		if verdict.Worst(total.Verdict, r.Verdict) != total.Verdict {
 			total = r.Result
 			total.Reason = fmt.Sprintf("partition %s: %s", cmp.Or(r.Name, fmt.Sprint(r.Partition)), r.Reason)
-		case total.Verdict == verdict.Pass && (total.Checker == "" || total.Checker == decide.Both):
-			total.Checker = r.Checker
 		}
 	}
 	if replies == 0 && total.Verdict == verdict.Pass {
 		return verdict.Result{Property: Property, Reason: "the history has no operation that can be judged"}
 	}
 	return total
+}
+
+// DecidedBy names the checkers that reached the total verdict, or none if it is undecided.
+// A pass is credited to both checkers only if both decided every partition.
+func DecidedBy(partitions []Result) string {
+	total, checker := Total(partitions).Verdict, ""
+	for _, r := range partitions {
+		if r.Verdict == total && total != verdict.Undecided && (checker == "" || total == verdict.Pass && checker == decide.Both) {
+			checker = r.Checker
+		}
+	}
+	return checker
 }
 
 func checkPartition(ctx context.Context, ops []model.Operation, o Options) Result {
@@ -132,7 +143,7 @@ func checkPartition(ctx context.Context, ops []model.Operation, o Options) Resul
 	})
 	limits := search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}
 	found := decide.Run(ctx, p.Search(), decide.Options{Checker: o.Checker, Limits: limits, Refuted: refuted})
-	r.Result, r.Steps = found.Summary(Property), found.Steps
+	r.Result, r.Steps, r.Checker = found.Summary(Property), found.Steps, found.Checker
 	var err error
 	switch {
 	case found.Order != nil:

@@ -57,14 +57,14 @@ func TestWrongSamples(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, all, 1)
 		require.Equal(t, verdict.Fail, all[0].Verdict, "%s\n%s", name, b.String())
-		if all[0].Class == "" || r.Result.Class != "" { // else the judge has a name for it, which reads it as ours
+		if read.keepsAppends == h.keepsAppends || !strings.Contains(b.String(), `"i1:`) { // else the replica model words it
 			require.Equal(t, like(r.Result), like(all[0]), "%s\n%s", name, b.String())
 		}
 		for k := range r.Ops {
 			part := slices.Delete(slices.Clone(r.Ops), k, k+1)
 			all, err := h.Judge(context.Background(), part, r.Until)
 			require.NoError(t, err)
-			if r.Result.Class != "" && len(all) > 0 && all[0].Verdict == verdict.Fail {
+			if r.Result.Class != "" && len(all) > 0 && all[0].Reason == r.Result.Reason && !isRead(h, r.Ops[k], part) {
 				require.NotEqual(t, r.Result.Quoted, all[0].Quoted, "%s: operation %d of %d can go", name, k, len(r.Ops))
 			}
 		}
@@ -123,4 +123,11 @@ func TestCut(t *testing.T) {
 	got := cut(ops, []int{0, 1, 3}, 5)
 	require.Equal(t, []foreign.Op{ops[0], {Call: 3, Return: history.Never}}, got)
 	require.Len(t, cut(ops, []int{0, 1, 3}, 9), 3)
+}
+
+// isRead reports whether one of the given operations reads a message of an append.
+func isRead(h *Recorded, appended int, by []int) bool {
+	return slices.ContainsFunc(by, func(i int) bool {
+		return slices.ContainsFunc(h.Calls[i].Reads, func(p op.Payload) bool { return slices.Contains(h.Calls[appended].Appends, p) })
+	})
 }

@@ -38,6 +38,10 @@ type Recorded struct {
 	// these indexes, ascending, that were called up to an instant; the outcome of those
 	// that were not over by then is unknown. Lines are those of the whole.
 	Judge func(ctx context.Context, ops []int, until int64) ([]check.Result, error)
+
+	// keepsAppends keeps the append of every message that is read. Without it the message
+	// would pass for one from before the recording.
+	keepsAppends bool
 }
 
 // Call is what has to be known of an operation. No two operations of a partition share an
@@ -244,7 +248,7 @@ func (w *wrong) isRed(ctx context.Context, l *left) (bool, error) {
 		return false, err
 	}
 	if w.class != "" {
-		return true, nil
+		return !w.keepsAppends || w.closed(l.ops), nil
 	}
 	decisive := func(i int) bool { return w.Calls[i].Call == w.until || w.Calls[i].Return == w.until }
 	if wanted(r.Reason) != w.said || !slices.ContainsFunc(l.ops, decisive) || !w.closed(l.ops) {

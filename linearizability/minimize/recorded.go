@@ -97,7 +97,7 @@ func pick(events []history.Event, left []int, until int64) []history.Event {
 
 // foreigners is a history of another system.
 func foreigners(c *contract.Contract, h *contract.History) *Recorded {
-	r := &Recorded{Name: h.Path}
+	r := &Recorded{Name: h.Path, keepsAppends: true}
 	for i := range h.Foreign {
 		o := &h.Foreign[i]
 		x := Call{Partition: o.Partition, Line: o.Line, Call: o.Call, Return: o.Return}

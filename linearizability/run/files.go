@@ -16,6 +16,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/textfile"
@@ -53,6 +54,8 @@ type Record struct {
 	Millis     int64                 `json:"simulatedMilliseconds"`
 	Effects    sim.Effects           `json:"effects"`
 	Faults     map[faults.Kind]int   `json:"faultsInEffect"`
+	// Checker names who decided on the history. It is empty if nobody did.
+	Checker string `json:"checker,omitempty"`
 }
 
 // maxRecordMiB limits the size of run.json.
@@ -167,6 +170,7 @@ func (r *Result) Record() (*Record, error) {
 		Settings: r.Settings, Versions: Versions(), Replay: r.replay(), Digest: d,
 		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations,
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
+		Checker: check.DecidedBy(r.Checked),
 	}, nil
 }
 

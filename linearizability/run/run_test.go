@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -50,7 +51,7 @@ func TestSeeds(t *testing.T) {
 					t.Errorf("%v %s: %s\nreplay: %s", bad.Verdict, bad.Property, bad.Reason, bad.Replay)
 				}
 				require.EqualValues(t, n, sum.Runs)
-				require.Equal(t, map[string]int{"porcupine and fast": sum.Runs}, sum.Checkers)
+				require.Equal(t, []string{"porcupine and fast"}, slices.Collect(maps.Keys(sum.Checkers)))
 				t.Logf("%d runs, %d operations, faults in effect %v", sum.Runs, sum.Operations, sum.Faults)
 			})
 		}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/impl/sim"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
@@ -228,10 +229,8 @@ func (w *Sweep) add(sum *Summary, r *Result) error {
 	sum.Done[r.Settings.Seed-w.From] = true
 	sum.Runs++
 	sum.Operations += r.Ops
-	for _, x := range r.Results {
-		if x.Checker != "" {
-			sum.Checkers[x.Checker]++
-		}
+	if checker := check.DecidedBy(r.Checked); checker != "" {
+		sum.Checkers[checker]++
 	}
 	sum.Steps += r.Steps
 	sum.Millis += r.Millis

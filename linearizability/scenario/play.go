@@ -282,7 +282,8 @@ func (r *Result) judgeHistory(ctx context.Context, rec *history.Recorder) {
 		r.Undecided = err.Error()
 		return
 	}
-	v, _, err := check.Check(ctx, ops, r.options())
+	// The history is short, and an interrupt must not turn a played scenario into "not met".
+	v, _, err := check.Check(context.WithoutCancel(ctx), ops, r.options())
 	switch {
 	case err != nil:
 		r.Undecided = err.Error()

@@ -82,8 +82,6 @@ type Result struct {
 	// Shown are the operations of a history that are wrong together, the decisive one
 	// last; none where they are not known.
 	Shown []Shown `json:"shown,omitempty"`
-	// Checker names who decided on a history: "porcupine", "fast", "rules", or two of them.
-	Checker string `json:"checker,omitempty"`
 }
 
 // Shown is an operation of a history as a person wants to read it.

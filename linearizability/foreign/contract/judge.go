@@ -135,7 +135,7 @@ func judgePartition(ctx context.Context, p *broker.Partition, o Options) (check.
 	default:
 		found = decide.Run(ctx, &p.Problem, decide.Options{Checker: o.Checker})
 	}
-	r := check.Result{Result: found.Summary(check.Property), Partition: p.Ops[0].Partition, Steps: found.Steps}
+	r := check.Result{Result: found.Summary(check.Property), Partition: p.Ops[0].Partition, Steps: found.Steps, Checker: found.Checker}
 	r.Operations, r.Unknown, r.Replies = p.Counts()
 	if found.Verdict == verdict.Fail {
 		list, err := violations(ctx, p, found)

@@ -61,11 +61,11 @@ func (p *Partition) Replay(ctx context.Context, order []model.Placed) error {
 	case p.Unsupported != "":
 		return errors.New(p.Unsupported)
 	}
-	steps, err := p.chain(order)
+	ordered, err := p.chain(order)
 	if err != nil {
 		return err
 	}
-	problem := &search.Problem{Model: p, Steps: steps}
+	problem := &ordered.Problem
 	found := decide.Run(ctx, problem, decide.Options{Checker: decide.Fast})
 	switch found.Verdict {
 	case verdict.Pass:
@@ -77,48 +77,56 @@ func (p *Partition) Replay(ctx context.Context, order []model.Placed) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("line %d: %s", p.Ops[steps[d.Step].Op].Line, p.Explain(d).Note)
+	return fmt.Errorf("line %d: %s", p.Ops[problem.Steps[d.Step].Op].Line, ordered.Explain(d).Note)
 }
 
-// chain returns the steps with each operation of an order after the previous one.
-func (p *Partition) chain(order []model.Placed) ([]search.Step, error) {
-	steps, effective := slices.Clone(p.Steps), p.effective()
-	first := map[int32]int32{} // operation → step
-	for n, s := range slices.Backward(steps) {
-		first[s.Op] = int32(n)
+// chain returns a copy of p in which each operation of an order follows the previous one.
+func (p *Partition) chain(order []model.Placed) (*Partition, error) {
+	c := *p
+	c.Model, c.Steps, c.parts = &c, nil, nil
+	stepsOf := make([][]int, len(p.Ops))
+	for n := range p.Steps {
+		stepsOf[p.Steps[n].Op] = append(stepsOf[p.Steps[n].Op], n)
 	}
-	listed := map[int32]bool{}
+	// add copies the steps of an operation and returns the first.
+	add := func(i int32, after int32, called int64) int32 {
+		first := int32(len(c.Steps))
+		for _, n := range stepsOf[i] {
+			s := p.Steps[n]
+			s.After, s.Call = after, max(s.Call, called)
+			after = c.push(s, p.parts[n])
+		}
+		return first
+	}
+	effective, listed := p.effective(), make([]bool, len(p.Ops))
 	previous, called := int32(0), int64(0)
 	for place, x := range order {
-		if int(x.Index) >= len(effective) {
-			continue // a register, which these models ignore
+		if int(x.Index) >= len(effective) || stepsOf[effective[x.Index]] == nil {
+			continue // a register, or a reply that holds nothing to check
 		}
 		i := effective[x.Index]
-		n, checked := first[i]
+		first := add(i, previous, called)
+		s := &c.Steps[first]
 		switch {
 		case listed[i] || x.As != model.Itself:
 			return nil, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it is in the order twice"}
-		case !checked:
-			continue
-		case steps[n].Return < called:
+		case s.Return < called:
 			return nil, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it returned before an operation that precedes it was called"}
 		}
-		called = max(called, steps[n].Call)
-		steps[n].Call, steps[n].After, steps[n].Hi = called, previous, search.Unbounded
-		steps[n].Flags &^= search.Optional
-		listed[i], previous = true, n+1
+		s.Flags, s.Hi = s.Flags&^search.Optional, search.Unbounded
+		listed[i], previous, called = true, first+1, s.Call
 	}
 	native := p.Native()
-	for n := range steps {
-		switch s := &steps[n]; {
-		case p.parts[n].phase == secondary:
-			s.Call = steps[n-1].Call
-		case listed[s.Op] || s.Is(search.Optional):
-		case !native[s.Op].Partial && !p.mayOmit(&p.Ops[s.Op], s.Key):
-			return nil, &model.OrderError{At: len(order), Line: p.Ops[s.Op].Line, Reason: "it is not in the order"}
+	for i := range int32(len(p.Ops)) {
+		if listed[i] || stepsOf[i] == nil {
+			continue
+		}
+		first := add(i, 0, 0)
+		if s := &c.Steps[first]; !s.Is(search.Optional) && !native[i].Partial && !p.mayOmit(&p.Ops[i], s.Key) {
+			return nil, &model.OrderError{At: len(order), Line: p.Ops[i].Line, Reason: "it is not in the order"}
 		}
 	}
-	return steps, nil
+	return &c, nil
 }
 
 // mayOmit reports whether a certificate may lack an operation whose reply has a position.

@@ -59,7 +59,7 @@ type Outcome struct {
 
 // Summary is the outcome as the result of a property.
 func (o Outcome) Summary(property string) verdict.Result {
-	return verdict.Result{Verdict: o.Verdict, Property: property, Reason: o.Reason, Checker: o.Checker}
+	return verdict.Result{Verdict: o.Verdict, Property: property, Reason: o.Reason}
 }
 
 // Run decides a problem.

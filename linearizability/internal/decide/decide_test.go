@@ -39,7 +39,8 @@ func TestOutcomeNamesTheChecker(t *testing.T) {
 	for checker, name := range map[string]string{"": Both, Auto: Both, Fast: Fast, Porcupine: Porcupine} {
 		for want, c := range map[verdict.Verdict]counter{verdict.Pass: {2, 0, 1}, verdict.Fail: {2, 0, 0}} {
 			got := Run(t.Context(), concurrent(c), Options{Checker: checker})
-			require.Equal(t, verdict.Result{Verdict: want, Checker: name}, got.Summary(""))
+			require.Equal(t, want, got.Verdict)
+			require.Equal(t, name, got.Checker)
 		}
 	}
 }

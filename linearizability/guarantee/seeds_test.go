@@ -1,0 +1,3 @@
+package guarantee
+
+import _ "purgelab/linearizability/seeds" // accepts -seeds

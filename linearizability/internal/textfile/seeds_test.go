@@ -1,0 +1,3 @@
+package textfile
+
+import _ "purgelab/linearizability/seeds" // accepts -seeds

@@ -1,0 +1,3 @@
+package judge
+
+import _ "purgelab/linearizability/seeds" // accepts -seeds

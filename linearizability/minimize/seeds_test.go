@@ -1,0 +1,3 @@
+package minimize
+
+import _ "purgelab/linearizability/seeds" // accepts -seeds

@@ -1,0 +1,3 @@
+package strictjson
+
+import _ "purgelab/linearizability/seeds" // accepts -seeds
