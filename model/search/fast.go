@@ -128,6 +128,8 @@ type effort struct {
 	narrow bool
 	// probe only asks whether the projection that failed last has any path.
 	probe bool
+	// unlimited lets a probe reuse Optional steps, so that it need not count them.
+	unlimited bool
 }
 
 // efforts lists the attempts of a level. An Optional step that is used without need may
@@ -148,7 +150,10 @@ func efforts(level int) []effort {
 		{distance: d / 2, age: 4 * d, quota: level + 1, speculative: true},
 	}
 	if level > 1 {
-		list = slices.Insert(list, 0, effort{distance: noQuota, age: noQuota, quota: noQuota, speculative: true, probe: true})
+		probe := effort{distance: noQuota, age: noQuota, quota: noQuota, speculative: true, probe: true}
+		relaxed := probe
+		relaxed.unlimited = true
+		list = slices.Insert(list, 0, relaxed, probe)
 		list = append(list,
 			effort{distance: d / 4, age: noQuota, quota: noQuota},
 			effort{distance: d / 4, age: noQuota, quota: noQuota, speculative: true})
@@ -168,14 +173,14 @@ func (f *fast) repair() bool {
 	hasOptional := len(f.classes.calledIn(-Forever, f.deadlineAt(stuck))) > 0
 	everything := effort{distance: stuck + 1, age: stuck + 1, quota: noQuota, speculative: true}
 	var exhausted []effort
-	passable := false
+	passable := map[effort]bool{} // probes that found a path
 	for level, began := 0, f.steps; f.err == nil && !f.giveUp(level, f.steps-began); level++ {
 		for _, e := range efforts(level) {
 			if !hasOptional {
-				e.age, e.quota, e.speculative = noQuota, noQuota, true
+				e.age, e.quota, e.speculative, e.unlimited = noQuota, noQuota, true, false
 			}
 			e.distance, e.age = min(e.distance, stuck+1), min(e.age, stuck+1)
-			if slices.ContainsFunc(exhausted, e.within) || e.probe && (passable || firstBudget<<(2*level) < probeCost*stuck) {
+			if slices.ContainsFunc(exhausted, e.within) || e.probe && (passable[e] || firstBudget<<(2*level) < probeCost*stuck) {
 				continue
 			}
 			if level < lastLevel {
@@ -186,7 +191,7 @@ func (f *fast) repair() bool {
 			f.pauseAt, f.bytes = Forever, 0
 			switch {
 			case found && e.probe:
-				passable = true
+				passable[e] = true
 			case found:
 				return true
 			case complete && everything.within(e):
@@ -265,6 +270,7 @@ func (f *fast) try(e effort) bool {
 // supply selects the Optional steps for an attempt.
 func (f *fast) supply(e effort, previous multiset) *supply {
 	s := &supply{meter: f.meter, classes: f.classes, spent: f.spent, previous: previous, quota: e.quota, speculative: e.speculative}
+	s.unlimited, s.narrow = e.unlimited, e.narrow
 	s.offered = slices.Compact(slices.Clone(previous))
 	stuck, since := int(f.tip().progress()), int64(-Forever)
 	if e.age <= stuck {

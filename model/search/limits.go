@@ -56,3 +56,22 @@ func (m *meter) keep(bytes int) {
 }
 
 func (m *meter) stopped() bool { return m.err != nil || m.steps > m.pauseAt }
+
+// Estimated memory of a state with its bookkeeping, and of one step of a chain.
+const (
+	stateBytes = 512
+	takenBytes = 24
+)
+
+// Sized is a State that may not share its lists with the state before it.
+type Sized interface {
+	// Bytes estimates the size of those lists.
+	Bytes() int
+}
+
+func sizeOf(s State) int {
+	if sized, ok := s.(Sized); ok {
+		return stateBytes + sized.Bytes()
+	}
+	return stateBytes
+}

@@ -25,6 +25,10 @@ type supply struct {
 	quota int
 	// speculative also tries chains before a step that fits without one.
 	speculative bool
+	// unlimited lets each chain use all steps anew. That adds orders, so it can only refute.
+	unlimited bool
+	// narrow keeps one order of each set of Forced steps.
+	narrow bool
 }
 
 // noQuota lets a search use any number of Optional steps.
@@ -68,6 +72,9 @@ func (s *supply) chains(at *site, x int32) []move {
 	for _, chain := range s.closure(at, candidates, x) {
 		if s.stopped() {
 			break
+		}
+		if s.unlimited {
+			chain.used = at.used
 		}
 		id := s.chainID(chain.taken)
 		outcomes = s.apply(chain.state, x, outcomes[:0])
@@ -136,9 +143,6 @@ func (s *supply) charged(used multiset) int {
 	return total
 }
 
-// chainBytes estimates the memory of a chain and its state.
-const chainBytes = 512
-
 // closure lists, breadth first, the chains of the given classes that may precede x.
 func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	postponer, _ := s.Model.(Postponer)
@@ -165,8 +169,12 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 				if !u.Is(Repeatable) {
 					used = used.with(class)
 				}
-				if seen.add(s.meter, at.view.hash(next), used) {
-					s.keep(chainBytes)
+				hash := at.view.hash(next)
+				if s.narrow && u.Is(Forced) && !u.Is(Repeatable) {
+					hash = Mix(used.hash(), uint64(i))
+				}
+				if seen.add(s.meter, hash, used) {
+					s.keep(sizeOf(next) + takenBytes*len(from.taken))
 					chains = append(chains, move{next, used, append(slices.Clip(from.taken), Taken{step, int32(i)})})
 				}
 			}

@@ -134,7 +134,7 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 		next.unlocked = next.unlocked.with(i)
 	}
 	// Porcupine keeps each state with one bit for every operation.
-	s.keep(len(s.Steps)/8 + chainBytes*len(next.moves))
+	s.keep(len(s.Steps)/8 + sizeOf(next.moves[0].state)*len(next.moves))
 	return &next
 }
 

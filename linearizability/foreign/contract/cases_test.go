@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
+	"purgelab/model/op"
 )
 
 // Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
@@ -62,4 +64,25 @@ func TestWrongCertificates(t *testing.T) {
 		require.Equal(t, verdict.Undecided, r.Verdict)
 		require.Contains(t, r.Reason, reason)
 	}
+}
+
+// The release 30ce5cb wrote this certificate. It omits the refusals, which have no bounds.
+func TestReleasedCertificate(t *testing.T) {
+	c := find(t, "continue")
+	h, err := c.Read("testdata/released/kafka.jsonl.zst", foreign.Auto)
+	require.NoError(t, err)
+	certificate, err := os.ReadFile("testdata/released/kafka.order")
+	require.NoError(t, err)
+	verify := func() verdict.Verdict {
+		claims, _, err := c.Claims(h)
+		require.NoError(t, err)
+		r, _, err := c.Verify(t.Context(), h, claims, bytes.NewReader(certificate))
+		require.NoError(t, err)
+		return r.Verdict
+	}
+	require.Equal(t, verdict.Pass, verify())
+
+	omitted := slices.IndexFunc(h.Foreign, func(o foreign.Op) bool { return o.F == foreign.DeleteRecords && o.Answer.Code != op.OK })
+	h.Foreign[omitted].Ask.At = foreign.At(0)
+	require.Equal(t, verdict.Undecided, verify())
 }

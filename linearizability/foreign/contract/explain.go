@@ -27,7 +27,7 @@ func violations(ctx context.Context, p *broker.Partition, found decide.Outcome) 
 	ops, list := p.Ops, slices.Clone(p.Violations)
 	decisive := func(v broker.Violation) int32 { return v.Ops[len(v.Ops)-1] }
 	budget := decide.ExplainLimits(&p.Problem)
-	budget.Steps /= 2
+	budget.Steps /= 6
 	for round := 0; round < maxRounds && budget.Steps > 0 && p.Unsupported == ""; round++ {
 		if len(list) > 0 {
 			found = decide.Run(ctx, &p.Problem, decide.Options{Checker: decide.Fast, Limits: budget})

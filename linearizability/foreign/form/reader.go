@@ -22,7 +22,7 @@ type Reader struct {
 	// ReuseItems lets Next overwrite the Items of the form it returned before.
 	ReuseItems bool
 
-	scanner
+	*scanner
 	json   bool
 	depth  int
 	values int  // in the current form
@@ -30,7 +30,7 @@ type Reader struct {
 	first  bool // Next was not called yet
 	// levels[d] holds the current form's values of depth d. The items of one
 	// collection are adjacent there, so they need no allocation of their own.
-	levels  [maxDepth + 1][]Value
+	levels  *[maxDepth + 1][]Value
 	deepest int // highest index of levels in use
 }
 
@@ -41,7 +41,7 @@ func NewEDN(r io.Reader) *Reader { return newReader(r, false) }
 func NewJSON(r io.Reader) *Reader { return newReader(r, true) }
 
 func newReader(r io.Reader, json bool) *Reader {
-	return &Reader{scanner: scanner{in: r, line: 1}, json: json, first: true}
+	return &Reader{scanner: &scanner{in: r, line: 1}, levels: new([maxDepth + 1][]Value), json: json, first: true}
 }
 
 // Next reads one form; at the end the error is io.EOF. If the whole file is one

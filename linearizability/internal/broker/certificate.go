@@ -52,8 +52,11 @@ func (p *Partition) Placed(order *search.Order) []model.Placed {
 }
 
 // Replay checks the history of a log with its operations in a given order. The fast search
-// supplies only what an order does not state: the initial end, second phases, and the place
-// of an operation whose reply has no position, which a certificate may omit.
+// supplies only what an order does not state: the initial end, second phases and unknown
+// outcomes.
+//
+// Certificates of earlier releases omit replies that those did not check, and their order
+// need not have a place for them. Such a history is also checked without the order.
 func (p *Partition) Replay(ctx context.Context, order []model.Placed) error {
 	switch {
 	case len(p.Violations) > 0:
@@ -61,11 +64,19 @@ func (p *Partition) Replay(ctx context.Context, order []model.Placed) error {
 	case p.Unsupported != "":
 		return errors.New(p.Unsupported)
 	}
-	ordered, err := p.chain(order)
+	ordered, omits, err := p.chain(order)
 	if err != nil {
 		return err
 	}
-	problem := &ordered.Problem
+	if err := ordered.linearize(ctx); err != nil || !omits {
+		return err
+	}
+	return p.linearize(ctx)
+}
+
+// linearize returns an error unless the fast search finds an order.
+func (p *Partition) linearize(ctx context.Context) error {
+	problem := &p.Problem
 	found := decide.Run(ctx, problem, decide.Options{Checker: decide.Fast})
 	switch found.Verdict {
 	case verdict.Pass:
@@ -77,26 +88,18 @@ func (p *Partition) Replay(ctx context.Context, order []model.Placed) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("line %d: %s", p.Ops[problem.Steps[d.Step].Op].Line, ordered.Explain(d).Note)
+	return fmt.Errorf("line %d: %s", p.Ops[problem.Steps[d.Step].Op].Line, p.Explain(d).Note)
 }
 
 // chain returns a copy of p in which each operation of an order follows the previous one.
-func (p *Partition) chain(order []model.Placed) (*Partition, error) {
+func (p *Partition) chain(order []model.Placed) (ordered *Partition, omits bool, err error) {
 	c := *p
 	c.Model, c.Steps, c.parts = &c, nil, nil
+	log := *p.model.(*logModel)
+	log.Partition, c.model = &c, &log
 	stepsOf := make([][]int, len(p.Ops))
 	for n := range p.Steps {
 		stepsOf[p.Steps[n].Op] = append(stepsOf[p.Steps[n].Op], n)
-	}
-	// add copies the steps of an operation and returns the first.
-	add := func(i int32, after int32, called int64) int32 {
-		first := int32(len(c.Steps))
-		for _, n := range stepsOf[i] {
-			s := p.Steps[n]
-			s.After, s.Call = after, max(s.Call, called)
-			after = c.push(s, p.parts[n])
-		}
-		return first
 	}
 	effective, listed := p.effective(), make([]bool, len(p.Ops))
 	previous, called := int32(0), int64(0)
@@ -105,13 +108,18 @@ func (p *Partition) chain(order []model.Placed) (*Partition, error) {
 			continue // a register, or a reply that holds nothing to check
 		}
 		i := effective[x.Index]
-		first := add(i, previous, called)
+		first := int32(len(c.Steps))
+		for _, n := range stepsOf[i] {
+			s := p.Steps[n]
+			s.After, s.Call = previous, max(s.Call, called)
+			previous = c.push(s, p.parts[n])
+		}
 		s := &c.Steps[first]
 		switch {
 		case listed[i] || x.As != model.Itself:
-			return nil, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it is in the order twice"}
+			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it is in the order twice"}
 		case s.Return < called:
-			return nil, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it returned before an operation that precedes it was called"}
+			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it returned before an operation that precedes it was called"}
 		}
 		s.Flags, s.Hi = s.Flags&^search.Optional, search.Unbounded
 		listed[i], previous, called = true, first+1, s.Call
@@ -121,12 +129,20 @@ func (p *Partition) chain(order []model.Placed) (*Partition, error) {
 		if listed[i] || stepsOf[i] == nil {
 			continue
 		}
-		first := add(i, 0, 0)
-		if s := &c.Steps[first]; !s.Is(search.Optional) && !native[i].Partial && !p.mayOmit(&p.Ops[i], s.Key) {
-			return nil, &model.OrderError{At: len(order), Line: p.Ops[i].Line, Reason: "it is not in the order"}
+		n := stepsOf[i][0]
+		s := p.Steps[n]
+		if !s.Is(search.Optional) {
+			if omits = true; !native[i].Partial && !p.mayOmit(&p.Ops[i], s.Key) {
+				return nil, false, &model.OrderError{At: len(order), Line: p.Ops[i].Line, Reason: "it is not in the order"}
+			}
+			if isRead(&p.Ops[i]) || refused(&p.Ops[i]) {
+				continue
+			}
+			s.Return, s.Flags, s.Class = search.Forever, search.Optional|search.Timed, 0
 		}
+		c.push(s, p.parts[n])
 	}
-	return &c, nil
+	return &c, omits, nil
 }
 
 // mayOmit reports whether a certificate may lack an operation whose reply has a position.

@@ -99,15 +99,14 @@ func (m *logModel) highestStart(i int32) int64 {
 	return at
 }
 
-// CanWait implements search.Postponer. An append that nobody read can wait if the required
+// canWait reports that an append that nobody read can wait if the required
 // step does not need a longer log, directly or through another unknown outcome.
-func (p *Partition) CanWait(s search.State, optional, required int32) bool {
-	m, isLog := p.model.(*logModel)
-	if !isLog || m.endMatters || !p.Steps[optional].Is(search.Forced) {
+func (m *logModel) canWait(s search.State, optional, required int32) bool {
+	if m.endMatters || !m.Steps[optional].Is(search.Forced) {
 		return false
 	}
-	i := p.Steps[required].Op
-	o, need := &p.Ops[i], m.neededEnd(i)
+	i := m.Steps[required].Op
+	o, need := &m.Ops[i], m.neededEnd(i)
 	switch {
 	case s.(*logState).end < need.lo || o.Ask.Expected != nil || isBlind(o):
 		return false
@@ -144,7 +143,7 @@ func (m *logModel) findWritten() {
 			appends = append(appends, i)
 		}
 	}
-	slices.SortStableFunc(appends, func(a, b int32) int { return cmp.Compare(m.Ops[a].Call, m.Ops[b].Call) })
+	slices.SortStableFunc(appends, m.byCall)
 	placed, unplaced := m.initial[0].(*logState).end, int64(0)
 	for _, i := range appends {
 		if size := int64(len(m.Ops[i].Ask.Payloads)); m.base(i) == unknown {

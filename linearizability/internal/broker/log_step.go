@@ -121,7 +121,7 @@ func (x *logStep) startFits(shown span) bool {
 	if x.model.Retention {
 		start.hi = infinite
 	}
-	if start.lo > x.start.lo {
+	if start.lo > x.start.lo && (x.model.Retention || x.startBy == noOp) {
 		x.startBy = x.index
 	}
 	x.start = start
@@ -233,7 +233,7 @@ func (x *logStep) deleteRecords() bool {
 		return true
 	case reported != unknown && !cutoff.narrow(atMost(reported)):
 		return x.reject(judge.StartBack, by(x.endBy), "the deletion up to %d reports a start of %d", cutoff.lo, reported)
-	case cutoff.lo > x.start.lo:
+	case cutoff.lo > x.start.lo || cutoff.hi > x.start.hi:
 		x.startBy = x.index
 	}
 	x.start.raise(cutoff)

@@ -1,9 +1,11 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
@@ -40,6 +42,7 @@ type machine interface {
 	// add adds the steps of an operation.
 	add(i int32)
 	apply(s search.State, x execution, out []search.State) []search.State
+	canWait(s search.State, optional, required int32) bool
 }
 
 // part says which part of its operation a step is.
@@ -98,6 +101,11 @@ func (p *Partition) Initial() []search.State { return p.model.Initial() }
 // Apply implements search.Model.
 func (p *Partition) Apply(s search.State, step int32, out []search.State) []search.State {
 	return p.model.apply(s, p.execution(step), out)
+}
+
+// CanWait implements search.Postponer.
+func (p *Partition) CanWait(s search.State, optional, required int32) bool {
+	return p.model.canWait(s, optional, required)
 }
 
 func (p *Partition) execution(step int32) execution {
@@ -250,4 +258,22 @@ func limit(o *foreign.Op) int {
 		return math.MaxInt32
 	}
 	return int(*o.Ask.Max)
+}
+
+func (p *Partition) byCall(a, b int32) int { return cmp.Compare(p.Ops[a].Call, p.Ops[b].Call) }
+
+// grantedPurges lists the purges that succeeded, by call.
+func (p *Partition) grantedPurges() (purges []int32) {
+	for i := range int32(len(p.Ops)) {
+		if o := &p.Ops[i]; o.F == foreign.Purge && granted(o) {
+			purges = append(purges, i)
+		}
+	}
+	slices.SortFunc(purges, p.byCall)
+	return purges
+}
+
+// calledAfter returns the end of a list that is sorted by call.
+func (p *Partition) calledAfter(ops []int32, time int64) []int32 {
+	return ops[sort.Search(len(ops), func(n int) bool { return p.Ops[ops[n]].Call > time }):]
 }

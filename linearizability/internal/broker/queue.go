@@ -1,10 +1,9 @@
 package broker
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"sort"
+	"unsafe"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
@@ -18,7 +17,8 @@ type queueModel struct {
 	// releases lists the settles and returns of each message.
 	releases map[*message][]int32
 	// blindKeys are the consumers that have a poll whose records nobody saw.
-	blindKeys map[string]bool
+	blindKeys   map[string]bool
+	blindPurges bool // some purge has an unknown outcome
 	// With Prefetch: the first call of each consumer, and its latest delivery step.
 	subscribed   map[string]int64
 	lastDelivery map[string]int32
@@ -42,6 +42,10 @@ func (s *queueState) Hash(search.Key) uint64 {
 		h++
 	}
 	return h
+}
+
+func (s *queueState) Bytes() int {
+	return (len(s.held) + len(s.ready.flying) + len(s.returned.flying)) * int(unsafe.Sizeof(item{}))
 }
 
 func (s *queueState) Clock() search.Clock { return search.Clock{} }
@@ -78,25 +82,20 @@ func newQueue(p *Partition) *queueModel {
 // checkPurges reports a message whose first delivery follows a purge that followed its
 // publish. The search would stop earlier, at the first message that overtakes it.
 func (m *queueModel) checkPurges() {
-	var purges []int32
-	firstBlind := int64(search.Forever)
-	for i := range int32(len(m.Ops)) {
-		if o := &m.Ops[i]; o.F == foreign.Purge && granted(o) {
-			purges = append(purges, i)
-		} else if isBlind(o) {
+	purges, firstBlind := m.grantedPurges(), int64(search.Forever)
+	for i := range m.Ops {
+		if o := &m.Ops[i]; isBlind(o) {
 			firstBlind = min(firstBlind, o.Call)
 		}
 	}
-	byCall := func(a, b int32) int { return cmp.Compare(m.Ops[a].Call, m.Ops[b].Call) }
-	slices.SortFunc(purges, byCall)
 	for _, got := range m.all {
 		if m.Prefetch || got.append == noOp || len(got.readers) == 0 {
 			continue
 		}
-		poll := slices.MinFunc(got.readers, byCall)
-		n := sort.Search(len(purges), func(n int) bool { return m.Ops[purges[n]].Call > m.Ops[got.append].Return })
-		if n < len(purges) && m.Ops[purges[n]].Return < min(m.Ops[poll].Call, firstBlind) {
-			m.report(judge.PurgedReturned, poll, by(got.append, purges[n]), "%s was ready during the purge and was delivered after it", got)
+		poll := slices.MinFunc(got.readers, m.byCall)
+		later := m.calledAfter(purges, m.Ops[got.append].Return)
+		if len(later) > 0 && m.Ops[later[0]].Return < min(m.Ops[poll].Call, firstBlind) {
+			m.report(judge.PurgedReturned, poll, by(got.append, later[0]), "%s was ready during the purge and was delivered after it", got)
 		}
 	}
 }
@@ -118,7 +117,7 @@ func (m *queueModel) add(i int32) {
 	case o.F == foreign.Poll:
 		m.addPoll(s)
 	case o.F == foreign.Purge:
-		s.Class = m.class(o.F)
+		s.Class, m.blindPurges = m.class(o.F), m.blindPurges || !answered(o)
 		m.push(s, part{})
 	case o.F == foreign.Settle && !answered(o):
 		// A message that its consumer holds for ever is as good as settled.
@@ -160,15 +159,57 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 // the way of the others, and no purge may remove a message that is still to be named.
 func (m *queueModel) contested(i int32, named *message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
-	if slices.ContainsFunc(rivals, func(j int32) bool { return m.blindKeys[m.Ops[j].Ask.Key] }) {
+	if m.releasedBlindly(named) {
 		return true
 	}
 	if o.F == foreign.Poll {
-		if rivals = named.readers; m.Backlog || m.Prefetch && len(rivals) > 1 {
+		if rivals = named.readers; m.Backlog {
 			return true
 		}
 	}
 	return slices.ContainsFunc(rivals, func(j int32) bool { return j != i && m.Ops[j].Call <= o.Return && o.Call <= m.Ops[j].Return })
+}
+
+// releasedBlindly reports whether a consumer settles or returns a message more often than
+// its polls had reported it by then, so that a blind poll may have delivered it.
+func (m *queueModel) releasedBlindly(named *message) bool {
+	return slices.ContainsFunc(m.releases[named], func(i int32) bool {
+		o, held := &m.Ops[i], 0
+		if !answered(o) || !m.blindKeys[o.Ask.Key] {
+			return false
+		}
+		for _, j := range named.readers {
+			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Return < o.Call && !poll.Ask.AutoCommit {
+				held++
+			}
+		}
+		for _, j := range m.releases[named] {
+			if m.Ops[j].Ask.Key == o.Ask.Key && m.Ops[j].Call <= o.Return {
+				held--
+			}
+		}
+		return held < 0
+	})
+}
+
+// canWait reports whether a blind delivery can follow a step. It only unblocks the queue, so
+// it need not precede a step that fits, except a purge, from which it saves its message.
+func (m *queueModel) canWait(s search.State, optional, required int32) bool {
+	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
+}
+
+// earliestDelivery is the time before which a poll cannot have got a message: the call of
+// its publish, or the end of an earlier poll, whose client had to return it first.
+func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest int64) {
+	if got.append != noOp {
+		earliest = m.Ops[got.append].Call
+	}
+	for _, j := range got.readers {
+		if returned := m.Ops[j].Return; returned < poll.Call {
+			earliest = max(earliest, returned+1)
+		}
+	}
+	return earliest
 }
 
 // maxBlindDeliveries bounds the steps of a blind poll. One that asks for more may deliver
@@ -182,9 +223,14 @@ func (m *queueModel) addPoll(s search.Step) {
 	if m.Prefetch {
 		s.Call = m.subscribed[key]
 	}
+	// A client takes prefetched messages in the order of their delivery.
+	if last := m.lastDelivery[key]; m.Prefetch && last > 0 && m.Steps[last-1].Return < o.Call {
+		s.After, s.Call = last, m.Steps[last-1].Call
+	}
 	if isBlind(o) {
 		n := limit(o)
-		s.Return, s.Flags, s.Class = search.Forever, search.Optional, m.class(o.F, s.Op)
+		s.Return, s.After, s.Flags = search.Forever, 0, search.Optional|search.Forced
+		s.Class = m.class(o.F, o.Ask.AutoCommit, n > maxBlindDeliveries)
 		if n > maxBlindDeliveries {
 			n, s.Flags = 1, search.Optional|search.Repeatable
 		}
@@ -193,21 +239,15 @@ func (m *queueModel) addPoll(s search.Step) {
 		}
 		return
 	}
-	// A client takes prefetched messages in the order of their delivery.
-	if last := m.lastDelivery[key]; m.Prefetch && last > 0 && m.Steps[last-1].Return < o.Call {
-		s.After, s.Call = last, m.Steps[last-1].Call
-	}
 	for k, got := range m.of[s.Op] {
-		if got.append != noOp {
-			s.Call = min(max(s.Call, m.Ops[got.append].Call), s.Return)
-		}
+		s.Call = min(max(s.Call, m.earliestDelivery(o, got)), s.Return)
 		if s.Flags = 0; !m.contested(s.Op, got) {
 			s.Flags = search.Commutes
 		}
 		s.After = m.push(s, part{nth: int32(k)})
 		m.lastDelivery[key] = s.After
 	}
-	if m.exhausts(o) {
+	if m.exhausts(o) && !m.Prefetch { // an empty buffer says nothing about the queue
 		s.Flags = search.Observes
 		m.push(s, part{phase: secondary})
 	}

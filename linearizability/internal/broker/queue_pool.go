@@ -27,9 +27,16 @@ type item struct {
 	after      *message
 	holder     search.Key // the consumer that has it, or that may still have it
 	deliveries int
+	// anonymous items are interchangeable.
+	anonymous bool
 }
 
-func (it item) hash() uint64 { return mix(it.id, int64(it.op), int64(it.holder), int64(it.deliveries)) }
+func (it item) hash() uint64 {
+	if it.anonymous {
+		return mix(0, 0)
+	}
+	return mix(it.id, int64(it.op), int64(it.holder), int64(it.deliveries))
+}
 
 func indexOf(items []item, m *message) int {
 	return slices.IndexFunc(items, func(it item) bool { return it.message == m })

@@ -38,7 +38,7 @@ func (m *queueModel) apply(from search.State, e execution, out []search.State) [
 		x.returned.land(x.index)
 	case x.F == foreign.Append:
 		for k := range m.of[x.index] {
-			x.ready.send(x.expiring(x.newItem(k)))
+			x.ready.send(x.classified(x.newItem(k)))
 		}
 	default:
 		ok = x.release()
@@ -64,10 +64,12 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// expiring leaves a message in flight for ever if retention may remove it.
-func (x *queueStep) expiring(it item) item {
-	if x.model.Retention && !x.namedLater(it) {
+// classified prepares an item that nothing names later. Retention may remove it, so it
+// stays in flight, and once in flight for ever it can only add to the count of a purge.
+func (x *queueStep) classified(it item) item {
+	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
+		it.anonymous = len(x.model.of[x.index]) <= 1 && !x.model.releasedBlindly(it.message)
 	}
 	return it
 }
@@ -127,28 +129,56 @@ func (x *queueStep) notQueued(m *message) bool {
 
 func (x *queueStep) deliver(m *message) bool {
 	it, ok := x.dequeue(m)
-	if ok && !x.Ask.AutoCommit && len(x.model.releases[m]) > 0 {
+	if ok && !x.Ask.AutoCommit && slices.ContainsFunc(x.model.releases[m], x.mayRelease) {
 		x.held = append(slices.Clip(x.held), item{message: m, holder: x.key, deliveries: it.deliveries + 1})
 	}
 	return ok
 }
 
+// mayRelease reports whether a settle or a return can refer to a delivery of this poll.
+func (x *queueStep) mayRelease(i int32) bool {
+	o := &x.model.Ops[i]
+	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
+}
+
+// anyBlindKey holds a message that a blind poll took.
+const anyBlindKey = search.All
+
 // blindDelivery delivers a message to a client that never sees it. The client cannot name
 // the message, so the broker may return it at any time, as when the channel closes.
 func (x *queueStep) blindDelivery(out []search.State) []search.State {
-	head, _ := x.ready.head()
-	ready := slices.Concat(x.ready.front, x.ready.back, x.ready.flying)
-	ready = slices.DeleteFunc(ready, func(it item) bool { return head.message != nil && head.done < it.call })
-	for _, candidate := range slices.Concat(x.returned.front, x.returned.back, x.returned.flying, ready) {
+	for _, candidate := range slices.Concat(x.worthHiding(&x.returned), x.worthHiding(&x.ready)) {
 		y := *x
 		it, ok := y.dequeue(candidate.message)
 		if !ok || x.Ask.AutoCommit && x.namedLater(it) {
 			continue
 		}
 		if !x.Ask.AutoCommit {
-			y.returned.send(item{message: it.message, op: x.index, call: x.Call, done: search.Forever, holder: x.key, deliveries: it.deliveries})
+			y.returned.send(x.classified(item{message: it.message, op: it.append, done: search.Forever, holder: anyBlindKey, deliveries: it.deliveries}))
 		}
 		out = y.appendTo(out)
+	}
+	return out
+}
+
+// worthHiding lists the messages whose blind delivery can explain a reply: the head, which
+// blocks the most; one that must outlive a purge, since all such must and any can go first;
+// one that blocks the rest of its batch; and one that its consumer names without a delivery.
+func (x *queueStep) worthHiding(p *pool) []item {
+	var out []item
+	head, _ := p.head()
+	survivor := false
+	for _, items := range [][]item{p.front, p.back, p.flying} {
+		for _, it := range items {
+			if _, blocked := p.ahead(it); blocked && !(p == &x.returned && x.model.AnyReturnOrder) {
+				continue
+			}
+			survives := !survivor && indexOf(p.flying, it.message) < 0 && x.namedLater(it)
+			inBatch := it.op != noOp && it.holder != anyBlindKey && len(x.model.of[it.op]) > 1
+			if it == head || survives || inBatch || x.model.releasedBlindly(it.message) {
+				out, survivor = append(out, it), survivor || survives
+			}
+		}
 	}
 	return out
 }
@@ -162,7 +192,7 @@ func (x *queueStep) release() bool {
 			had, x.held = x.held[i], removeAt(x.held, i)
 		} else if !answered(x.Op) {
 			continue
-		} else if had, _ = x.returned.take(m); had.holder != x.key {
+		} else if had, _ = x.returned.take(m); had.holder != x.key && (had.holder != anyBlindKey || !x.model.blindKeys[x.Ask.Key]) {
 			return x.reject(WrongAcceptance, by(m.append), "%s does not hold %s", excerpt.Name(x.Ask.Key), m)
 		}
 		if x.F == foreign.Settle {
@@ -176,7 +206,7 @@ func (x *queueStep) release() bool {
 		if x.model.LimitsDelivery && it.deliveries > x.model.DeliveryLimit {
 			it.done = search.Forever
 		}
-		x.returned.send(x.expiring(it))
+		x.returned.send(x.classified(it))
 	}
 	return true
 }
@@ -185,7 +215,9 @@ func (x *queueStep) release() bool {
 func (x *queueStep) namedLater(it item) bool {
 	return it.deliveries < len(it.readers) || slices.ContainsFunc(x.model.releases[it.message], func(i int32) bool {
 		o := &x.model.Ops[i]
-		return answered(o) && i != it.op && (o.F == foreign.Settle || it.op == it.append || o.Call > it.call && x.model.Ops[it.op].F == foreign.Return && it.holder != 0)
+		neverDelivered := it.op == it.append && it.holder != anyBlindKey
+		stillHeld := it.holder > 0 && o.Call > it.call
+		return answered(o) && i != it.op && (o.F == foreign.Settle || neverDelivered || stillHeld)
 	})
 }
 

@@ -2,10 +2,13 @@ package broker
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/judge"
 	"purgelab/model/op"
 	"purgelab/model/search"
 )
@@ -15,6 +18,15 @@ import (
 type streamModel struct {
 	*Partition
 	initial []search.State
+	// firstBlindPurge is the first call of a purge of unknown outcome.
+	firstBlindPurge int64
+	// nakked are the deliveries that a confirmed nak puts before new messages.
+	nakked map[delivery]bool
+}
+
+type delivery struct {
+	key string
+	*message
 }
 
 // streamState is a stream between two operations.
@@ -57,6 +69,23 @@ func (s *streamState) start() int64 {
 	return s.end
 }
 
+// selectLive lists at most n live messages from one position up to another that a filter
+// selects.
+func (s *streamState) selectLive(from, to int64, filter string, n int) []entry {
+	first := seek(s.live, from)
+	entries := s.live[first:max(first, seek(s.live, to))]
+	if selectsAll(filter) {
+		return entries[:min(n, len(entries))]
+	}
+	var out []entry
+	for i := 0; i < len(entries) && len(out) < n; i++ {
+		if matches(filter, entries[i].subject) {
+			out = append(out, entries[i])
+		}
+	}
+	return out
+}
+
 func (s *streamState) Hash(key search.Key) uint64 {
 	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired)
 	for _, c := range selected(s.cursors, key) {
@@ -65,6 +94,8 @@ func (s *streamState) Hash(key search.Key) uint64 {
 	}
 	return h
 }
+
+func (s *streamState) Bytes() int { return len(s.live) * int(unsafe.Sizeof(entry{})) }
 
 func (s *streamState) Clock() search.Clock {
 	return search.Clock{endClock: s.end, startClock: s.start(), timeClock: s.time}
@@ -75,7 +106,15 @@ func (s *streamState) String() string {
 }
 
 func newStream(p *Partition) *streamModel {
-	m := &streamModel{Partition: p}
+	m := &streamModel{Partition: p, nakked: map[delivery]bool{}, firstBlindPurge: search.Forever}
+	for i := range p.Ops {
+		// Pulsar's client delays a nak, so there it promises nothing.
+		if o := &p.Ops[i]; o.F == foreign.Return && granted(o) && !p.Cursors && !p.LaggingConsumers {
+			for _, named := range p.of[i] {
+				m.nakked[delivery{o.Ask.Key, named}] = true
+			}
+		}
+	}
 	empty := int64(1)
 	if p.Cursors || len(p.placed) > 0 && p.placed[0].at == 0 {
 		empty = 0
@@ -88,10 +127,51 @@ func newStream(p *Partition) *streamModel {
 		}
 		m.initial = append(m.initial, s)
 	}
+	if !p.Cursors {
+		m.checkPurges()
+	}
 	return m
 }
 
+// checkPurges reports a message that was read after a purge that had to remove it. The
+// search finds this too, but many publishes of unknown outcome can exhaust it first.
+func (m *streamModel) checkPurges() {
+	purges := m.grantedPurges()
+	for _, got := range m.all {
+		for _, i := range m.calledAfter(purges, got.stored) {
+			o := &m.Ops[i]
+			if o.Call >= got.needed {
+				break
+			}
+			below := offsetOf(o.Ask.At)
+			selected := keep(o) == 0 && matches(o.Ask.Subject, got.subject) && (below <= 0 || got.at != unknown && got.at < below)
+			if selected && o.Return < got.needed {
+				poll := got.readers[slices.IndexFunc(got.readers, func(j int32) bool { return m.Ops[j].Call == got.needed })]
+				m.report(judge.PurgedReturned, poll, by(got.append, i), "%s was read after it had been removed", got)
+				return
+			}
+		}
+	}
+}
+
 func (m *streamModel) Initial() []search.State { return m.initial }
+
+// canWait reports that a publish that nobody read can wait if the required step needs
+// neither a higher sequence nor more messages, and no purge of unknown outcome can remove
+// the message in between.
+func (m *streamModel) canWait(from search.State, optional, required int32) bool {
+	s, i := from.(*streamState), m.Steps[required].Op
+	o, need := &m.Ops[i], m.neededEnd(i)
+	switch {
+	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || s.end < need.lo:
+		return false
+	case o.F != foreign.Purge:
+		return need.lo == need.hi || o.F != foreign.Append && o.F != foreign.StoreBookmark && !isBlind(o)
+	case o.Answer.Count == nil:
+		return false
+	}
+	return len(s.selectLive(0, infinite, o.Ask.Subject, math.MaxInt)) >= int(*o.Answer.Count)+keep(o)
+}
 
 // neededEnd is the range in which the end lies when an operation takes effect.
 func (m *streamModel) neededEnd(i int32) span {
@@ -140,6 +220,11 @@ func (m *streamModel) add(i int32) {
 	case o.F == foreign.Append:
 		m.push(s, part{})
 	case o.F == foreign.Return && !answered(o): // an unacknowledged message may come again anyway
+	case o.F != foreign.StoreBookmark && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.nakked[delivery{o.Ask.Key, named}] }):
+		// An ack that cancels no nak only forbids a redelivery, so it enables nothing.
+		if s.Key, s.Flags = m.keys[o.Ask.Key], search.Observes; answered(o) {
+			m.push(s, part{})
+		}
 	default:
 		s.Key = m.keys[o.Ask.Key]
 		m.push(s, part{})
@@ -180,6 +265,9 @@ func (m *streamModel) addPoll(s search.Step) {
 
 func (m *streamModel) addPurge(s search.Step) {
 	o := &m.Ops[s.Op]
+	if !answered(o) {
+		m.firstBlindPurge = min(m.firstBlindPurge, o.Call)
+	}
 	if !m.Cursors {
 		if o.Answer.Count != nil && *o.Answer.Count == 0 {
 			s.Flags |= search.Observes

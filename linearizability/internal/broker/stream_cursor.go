@@ -91,12 +91,24 @@ func (x *streamStep) deliver() bool {
 	}
 	c := x.change()
 	c.next, c.returned = max(c.next, at+1), without(c.returned, at)
-	if x.Ask.AutoCommit {
+	if x.Ask.AutoCommit || !x.comesUpAgain(m) {
 		c.unacked = without(c.unacked, at)
 	} else {
 		c.unacked = with(c.unacked, at)
 	}
 	return true
+}
+
+// comesUpAgain reports whether the consumer naks a message or gets it in another poll. The
+// state omits all other unacknowledged messages.
+func (x *streamStep) comesUpAgain(m *message) bool {
+	polls := 0
+	for _, i := range m.readers {
+		if x.model.Ops[i].Ask.Key == x.Ask.Key {
+			polls++
+		}
+	}
+	return polls > 1 || polls == 1 && x.phase == blind || x.model.nakked[delivery{x.Ask.Key, m}]
 }
 
 func (x *streamStep) redelivered(m *message) bool {
@@ -124,7 +136,9 @@ func (x *streamStep) blindPoll() {
 		c := x.change()
 		c.returned, c.unacked = nil, slices.Clip(c.unacked)
 		for _, e := range due[:x.variant] {
-			c.next, c.unacked = e.offset+1, append(c.unacked, e.offset)
+			if c.next = e.offset + 1; x.comesUpAgain(e.message) {
+				c.unacked = append(c.unacked, e.offset)
+			}
 		}
 	}
 }
@@ -136,10 +150,12 @@ func (x *streamStep) acknowledge() {
 		if _, unacked := slices.BinarySearch(x.cursor.unacked, at); !unacked {
 			continue
 		}
-		switch c := x.change(); {
+		switch {
 		case x.F == foreign.Settle:
+			c := x.change()
 			c.unacked, c.returned = without(c.unacked, at), without(c.returned, at)
-		case !x.model.Cursors && !x.model.LaggingConsumers: // Pulsar's client delays a nak
+		case x.model.nakked[delivery{x.Ask.Key, m}]:
+			c := x.change()
 			c.returned = with(c.returned, at)
 		}
 	}

@@ -127,23 +127,6 @@ func (x *streamStep) listOffsets() bool {
 		x.reject(judge.StartBack, by(x.latestPurge()), "the reply shows the start at %d, but that message was removed", at))
 }
 
-// selectLive lists at most n live messages from one position up to another that a filter
-// selects.
-func (x *streamStep) selectLive(from, to int64, filter string, n int) []entry {
-	first := seek(x.live, from)
-	entries := x.live[first:max(first, seek(x.live, to))]
-	if selectsAll(filter) {
-		return entries[:min(n, len(entries))]
-	}
-	var out []entry
-	for i := 0; i < len(entries) && len(out) < n; i++ {
-		if matches(filter, entries[i].subject) {
-			out = append(out, entries[i])
-		}
-	}
-	return out
-}
-
 // noneIn checks that a range holds no message of a filter. It lets messages expire where
 // that is allowed, and only those that must: the others can still expire later.
 func (x *streamStep) noneIn(from, to int64, filter string) bool {
@@ -157,6 +140,9 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 		if e.offset < x.expirable && (x.model.Retention || !consumer || x.cursor.next == unknown) {
 			x.expire(e)
 			continue
+		}
+		if consumer && slices.Contains(x.cursor.returned, e.offset) {
+			return x.reject(IgnoredNak, by(e.append, x.cursor.by, x.latestPurge()), "%s did not get %s again after its nak", excerpt.Name(x.Ask.Key), e.message)
 		}
 		if consumer {
 			return x.reject(judge.FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),

@@ -25,6 +25,7 @@ const (
 	WrongCount      judge.Class = "wrong purge count"
 	WrongTimestamp  judge.Class = "wrong timestamp"
 	Redelivered     judge.Class = "unexpected redelivery"
+	IgnoredNak      judge.Class = "nak ignored"
 	Oversized       judge.Class = "too many records"
 )
 
@@ -50,6 +51,7 @@ var promises = map[judge.Class]string{
 	WrongCount:            "a purge reports the number of messages that it removed",
 	WrongTimestamp:        "a message keeps its timestamp, and timestamps that the broker assigns never fall",
 	Redelivered:           "a message is delivered again only after it was returned or left unacknowledged",
+	IgnoredNak:            "after a confirmed nak, the message is delivered before any new one",
 	Oversized:             "a poll returns at most the requested number of messages",
 }
 
