@@ -76,7 +76,6 @@ func addChecker(cmd *cobra.Command) *choice {
 }
 
 func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
-	debug.SetGCPercent(check.GCPercent)
 	c, err := f.contract()
 	if err != nil {
 		return err
@@ -104,6 +103,13 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	return exitWith(code)
 }
 
+// Reading makes little garbage, and a short history needs little memory, so the collector
+// runs often only while a history of more than longHistory operations is checked.
+const (
+	readingGCPercent = 150
+	longHistory      = 200_000
+)
+
 // checkLine is the verdict on one history.
 type checkLine struct {
 	File       string               `json:"file"`
@@ -115,7 +121,11 @@ type checkLine struct {
 }
 
 func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Contract, o contract.Options) (verdict.Verdict, error) {
+	debug.SetGCPercent(readingGCPercent)
 	h, err := c.ReadMerged(paths, foreign.Format(f.format.value))
+	if err == nil && h.Len() > longHistory {
+		debug.SetGCPercent(check.GCPercent)
+	}
 	if err == nil {
 		err = c.Validate(h)
 	}

@@ -1,7 +1,9 @@
 package history
 
 import (
+	"bytes"
 	"io"
+	"sync"
 
 	"purgelab/model/op"
 )
@@ -11,20 +13,62 @@ import (
 // It returns false at the first line that is anything else, valid or not; package
 // foreign reads such files and reports their errors.
 func ReadCanonical(r io.Reader) ([]Op, bool) {
-	in, parser := scanLines(r), newPlain()
-	p := pairing{open: map[int]int{}}
+	in, p := scanLines(r), pairing{open: map[int]int{}}
+	var blocks [4]block // parsed concurrently, paired in order
 	var last int64
-	for line := 1; in.Scan(); line++ {
-		if len(in.Bytes()) == 0 {
-			continue
-		}
-		e, ok := parser.parse(in.Bytes())
-		if !ok || parser.lossy || e.Partial || e.Time <= last || p.add(&e, line) != nil {
+	for n, line, drained := 0, 0, 0; drained <= len(blocks); n++ {
+		b := &blocks[n%len(blocks)]
+		if b.parsing.Wait(); b.unusual {
 			return nil, false
 		}
-		last = e.Time
+		for i := range b.events {
+			e := &b.events[i]
+			if e.Time <= last || p.add(e, e.Line) != nil {
+				return nil, false
+			}
+			last = e.Time
+		}
+		b.text, b.events, b.line = b.text[:0], b.events[:0], line
+		for len(b.text) < blockBytes && in.Scan() {
+			b.text = append(append(b.text, in.Bytes()...), '\n')
+			line++
+		}
+		if len(b.text) == 0 {
+			drained++
+			continue
+		}
+		b.parsing.Go(b.parse)
 	}
 	return p.ops, in.Err() == nil
+}
+
+const blockBytes = 256 << 10
+
+// block is a run of lines and their events.
+type block struct {
+	text    []byte
+	line    int // the number of the line before text
+	parser  *plain
+	events  []Event
+	unusual bool // a line is not canonical
+	parsing sync.WaitGroup
+}
+
+func (b *block) parse() {
+	if b.parser == nil {
+		b.parser = newPlain()
+	}
+	for text := range bytes.Lines(b.text) {
+		if b.line++; len(text) == 1 {
+			continue
+		}
+		e, ok := b.parser.parse(text[:len(text)-1])
+		if b.unusual = !ok || b.parser.lossy || e.Partial; b.unusual {
+			return
+		}
+		e.Line = b.line
+		b.events = append(b.events, e)
+	}
 }
 
 // lossy reports whether r, decoded from v, means less than v says.

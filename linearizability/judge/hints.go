@@ -1,9 +1,6 @@
 package judge
 
 import (
-	"errors"
-	"fmt"
-
 	"purgelab/model"
 	"purgelab/model/op"
 )
@@ -21,16 +18,10 @@ type hints struct {
 	logs map[op.Generation][]int32
 	// read is where the messages of appends of unknown outcome are.
 	read map[int32]reading
-	// purgesOf lists the purges that may have begun a generation.
-	purgesOf map[op.Generation][]int32
-	// stamps are the timestamps that list-offsets found.
-	stamps map[op.Position]op.Timestamp
 
-	room op.Offset // how many more offsets may be noted
-	// unfit is why no order can be looked for; reasons are those that were met.
-	unfit  error
-	begins bool // there are new incarnations
-	later  bool // there was something before, of which nothing is known
+	room   op.Offset // how many more offsets may be noted
+	begins bool      // there are new incarnations
+	later  bool      // there was something before, of which nothing is known
 	// succeeded: other incarnations come before or after, and were left out
 	succeeded bool
 	reasons   []Reason
@@ -43,7 +34,7 @@ type hints struct {
 // hintsOf reads a history.
 func hintsOf(sem model.Semantics, ops []model.Operation) *hints {
 	h := newHints(sem, ops)
-	if h.judgeable(); h.unfit == nil {
+	if h.judgeable() {
 		h.learn()
 	}
 	return h
@@ -52,7 +43,6 @@ func hintsOf(sem model.Semantics, ops []model.Operation) *hints {
 func newHints(sem model.Semantics, ops []model.Operation) *hints {
 	return &hints{
 		sem: sem, ops: ops, keys: map[op.Key]int32{}, logs: map[op.Generation][]int32{}, read: map[int32]reading{},
-		purgesOf: map[op.Generation][]int32{}, stamps: map[op.Position]op.Timestamp{},
 	}
 }
 
@@ -63,28 +53,22 @@ func (h *hints) learn() {
 	h.needs = make([]need, len(h.ops))
 	for i := range h.ops {
 		o := &h.ops[i]
-		if o.Request.Kind == op.Purge {
-			h.intends(int32(i))
-		}
 		if o.Reply == nil {
 			continue
 		}
 		h.needs[i] = h.needOf(o, o.Reply)
-		if o.Request.Kind == op.ListOffsets && o.Reply.Timestamp != 0 {
-			h.stamps[op.Position{Generation: o.Reply.Position.Generation, Offset: o.Reply.Position.Offset}] = o.Reply.Timestamp
-		}
 	}
 }
 
 // judgeable tells whether this package knows what the answers of a history reveal.
-func (h *hints) judgeable() {
+func (h *hints) judgeable() bool {
 	purged := false
 	for i := range h.ops {
 		o := &h.ops[i]
 		switch {
 		case o.Request.Kind == op.NewIncarnation:
-			h.unfit, h.begins = fmt.Errorf("line %d: a new incarnation begins", o.Line), true
-			return
+			h.begins = true
+			return false
 		case o.Request.Kind == op.Purge:
 			purged = true
 		}
@@ -92,21 +76,7 @@ func (h *hints) judgeable() {
 			h.born = max(h.born, o.Reply.Position.Incarnation)
 		}
 	}
-	if h.born == 0 && purged && h.sem.Numbering == model.Restart {
-		h.unfit = errors.New("no answer tells its generation")
-	}
-}
-
-func (h *hints) intends(i int32) {
-	o := &h.ops[i]
-	g := o.Request.Intent
-	switch {
-	case o.Reply != nil && o.Reply.Code != op.OK:
-		return
-	case o.Reply != nil:
-		g = o.Reply.Position.Generation
-	}
-	h.purgesOf[g] = append(h.purgesOf[g], i) // 0: any generation
+	return h.born != 0 || !purged || h.sem.Numbering != model.Restart
 }
 
 // key numbers bookmarks.
@@ -144,7 +114,6 @@ func (h *hints) put(i int32, p op.Position, reader int32) bool {
 	held, end := h.logs[p.Generation], p.Offset+op.Offset(len(h.ops[i].Request.Payloads))
 	n := end - op.Offset(len(held))
 	if p.Offset < 0 || n > h.room {
-		h.unfit = fmt.Errorf("line %d: position %s: no appends reach there", h.ops[max(i, reader)].Line, p)
 		return false
 	}
 	if n > 0 {

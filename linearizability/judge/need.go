@@ -33,7 +33,6 @@ type need struct {
 	role                               role
 	anyGen                             bool // the answer does not show the generation
 	pure                               bool // it cannot change anything
-	unlisted                           bool // no message at or after its timestamp is readable
 }
 
 func (n *need) start(o op.Offset) { n.startMin, n.startMax = o, o }
@@ -107,7 +106,7 @@ func (h *hints) granted(n *need, o *model.Operation, a *op.Reply) {
 		case r.Which == op.LatestOffset:
 			n.end(p.Offset)
 		case !a.Found:
-			n.anyGen, n.unlisted = true, true
+			n.anyGen = true
 		default:
 			n.startMax, n.endMin = p.Offset, p.Offset+1
 			n.startMin = h.startAtTimestamp(p, r.Timestamp)

@@ -139,7 +139,6 @@ func (h *hints) completed(r *Reason) (last int64) {
 // or by what polls show. A generation assigns an offset once, so that cannot be, unless
 // both are the same numbered request.
 func (h *hints) reused(a, b, reader int32, o op.Offset) {
-	h.unfit = fmt.Errorf("line %d: offset %d holds the messages of line %d, too", h.ops[b].Line, o, h.ops[a].Line)
 	if x, y := h.ops[a].Request, h.ops[b].Request; x.Session != 0 && x.Session == y.Session && x.Sequence == y.Sequence {
 		return
 	}
@@ -173,7 +172,6 @@ func contains(list []int32, i int32) bool {
 // known to have written there). If one append alone wrote that message, once, it is at
 // one position for ever; so it must not be known to be at another one.
 func (h *hints) misplaced(poll int32, p op.Position, m op.Payload, owner int32) {
-	h.unfit = fmt.Errorf("line %d: nobody is known to have appended %s at %s", h.ops[poll].Line, m, p)
 	if owner >= 0 && h.ops[owner].Reply != nil {
 		h.because(PositionReused, fmt.Sprintf("%s holds %s for one and %s for the other", p, h.ops[owner].Request.Payloads[p.Offset-h.first(owner)], m), owner, poll)
 		return

@@ -30,7 +30,7 @@ const (
 
 // diagnose looks for the smallest projection that explains a dead end.
 func (a *attempt) diagnose(n *node) {
-	if len(a.suspects) == 0 || !a.viable(n, whole) {
+	if len(a.suspects) == 0 || !a.viable(n, whole, Shared) {
 		return
 	}
 	var keys []Key
@@ -53,18 +53,26 @@ func (a *attempt) diagnose(n *node) {
 	a.culprit = All
 }
 
-// viable reports whether n can pass the goal in all suspects that are smaller than a view.
-func (a *attempt) viable(n *node, within view) bool {
+// viable reports whether n can pass the goal in all suspects that are smaller than a view
+// and hold the key that changed.
+func (a *attempt) viable(n *node, within view, changed Key) bool {
 	if within.key() != All {
 		return true
 	}
 	for _, v := range a.suspects {
-		if within.contains(v) && a.explore(a.project(n, v), v) == nil {
+		if v.covers(changed) && within.contains(v) && a.explore(a.project(n, v), v) == nil {
 			a.culprit = v.key()
 			return false
 		}
 	}
 	return true
+}
+
+func (a *attempt) promising(n *node, v view, first bool) bool {
+	if first {
+		return a.viable(n, v, Shared)
+	}
+	return a.novelty.admits(n, v) && a.viable(n, v, n.changed)
 }
 
 // explore returns a path from start past the goal, or nil. In a projection the path may
@@ -84,7 +92,7 @@ func (a *attempt) explore(start *node, v view) []cursor {
 				}
 				return append(stack, cursor{node: n})
 			}
-			if !a.failed.covers(a.meter, hash, n.used) && (len(stack) == 0 || a.novelty.admits(n, v)) && a.viable(n, v) {
+			if !a.failed.covers(a.meter, hash, n.used) && a.promising(n, v, len(stack) == 0) {
 				stack, hashes = append(stack, cursor{node: n}), append(hashes, hash)
 				a.keep(stackBytes + visitedBytes)
 			}
@@ -94,7 +102,7 @@ func (a *attempt) explore(start *node, v view) []cursor {
 			break
 		}
 		n = nil
-		if !backtracked || a.viable(stack[top].node, v) {
+		if !backtracked || a.viable(stack[top].node, v, Shared) {
 			n = a.nextChild(&stack[top], v, a.supply)
 		}
 		if backtracked = n == nil; backtracked {

@@ -11,6 +11,8 @@ type node struct {
 	move
 	clock  Clock
 	called int32
+	// changed is the only key that the move to this node changed, or Shared.
+	changed Key
 	// open holds the ranks of the steps that may take effect next, sorted: those called no
 	// later than the first deadline.
 	open []int32
@@ -67,6 +69,9 @@ func (g *graph) child(n *node, v view, rank int32, m move) *node {
 		m.used = g.classes.relevant(m.used, v, &clock)
 	}
 	c := &node{move: m, clock: clock, called: n.called, open: make([]int32, 0, len(n.open)+2)}
+	if len(m.taken) == 1 {
+		c.changed = g.step(rank).Key
+	}
 	for _, r := range n.open {
 		if r != rank {
 			c.open = append(c.open, r)
@@ -78,7 +83,8 @@ func (g *graph) child(n *node, v view, rank int32, m move) *node {
 
 // project returns n without the steps of other keys.
 func (g *graph) project(n *node, v view) *node {
-	p := &node{clock: n.clock, called: n.called}
+	// No step has the key All, so settle skips the reads that did not fit n.
+	p := &node{clock: n.clock, called: n.called, changed: All, open: make([]int32, 0, len(n.open))}
 	p.state, p.used = n.state, g.classes.relevant(n.used, v, &n.clock)
 	for _, rank := range n.open {
 		if v.covers(g.step(rank).Key) {
@@ -94,7 +100,8 @@ func (g *graph) settle(n *node, v view) {
 	for checked := State(nil); checked != n.state; {
 		checked = n.state
 		for i := 0; i < len(n.open); i++ {
-			if g.takeAtOnce(n, g.byRank[n.open[i]]) {
+			affected := n.changed == Shared || n.changed == g.step(n.open[i]).Key
+			if affected && g.takeAtOnce(n, g.byRank[n.open[i]]) {
 				n.open = slices.Delete(n.open, i, i+1)
 				i--
 			}
@@ -124,17 +131,18 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 	}
 	g.scratch = g.apply(n.state, step, g.scratch[:0])
 	for i, next := range g.scratch {
+		outcome := int32(unchanged)
 		if next != n.state {
-			clock := next.Clock()
 			if !x.Is(g.eager) {
 				continue
 			}
+			clock := next.Clock()
 			if hi := g.ceiling(n, g.rankOf[step]); !clock.atMost(&hi) {
 				continue
 			}
-			n.state, n.clock = next, clock
+			n.state, n.clock, n.changed, outcome = next, clock, Shared, int32(i)
 		}
-		n.taken = append(n.taken, Taken{step, int32(i)})
+		n.taken = append(n.taken, Taken{step, outcome})
 		return true
 	}
 	return false

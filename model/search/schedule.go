@@ -70,9 +70,10 @@ func (s *schedule) tighten(steps []Step, dimension int) {
 	for n := len(bounds) - 2; n >= 0; n-- {
 		bounds[n].deadline = min(bounds[n].deadline, bounds[n+1].deadline)
 	}
+	bounds = slices.CompactFunc(bounds, func(a, b bound) bool { return a.lo == b.lo })
 	for _, i := range s.byCall {
-		hi := steps[i].Hi[dimension]
-		if n := sort.Search(len(bounds), func(n int) bool { return bounds[n].lo > hi }); n < len(bounds) {
+		if hi := steps[i].Hi[dimension]; hi < bounds[len(bounds)-1].lo {
+			n := sort.Search(len(bounds), func(n int) bool { return bounds[n].lo > hi })
 			s.deadline[i] = min(s.deadline[i], bounds[n].deadline)
 		}
 	}

@@ -130,9 +130,12 @@ type Problem struct {
 // Taken is a step in an order.
 type Taken struct {
 	Step int32
-	// Outcome indexes the states that Apply returns.
+	// Outcome indexes the states that Apply returns, or is unchanged.
 	Outcome int32
 }
+
+// unchanged is the outcome of a step that is known to leave the state as it is.
+const unchanged = -1
 
 // Order is a sequence of steps that the model accepts.
 type Order struct {
@@ -145,6 +148,10 @@ func (p *Problem) Walk(o *Order, visit func(step int32, before, after State)) {
 	var outcomes []State
 	s := o.Initial
 	for _, t := range o.Taken {
+		if t.Outcome == unchanged {
+			visit(t.Step, s, s)
+			continue
+		}
 		outcomes = p.Model.Apply(s, t.Step, outcomes[:0])
 		visit(t.Step, s, outcomes[t.Outcome])
 		s = outcomes[t.Outcome]
