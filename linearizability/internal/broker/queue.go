@@ -3,7 +3,6 @@ package broker
 import (
 	"fmt"
 	"slices"
-	"unsafe"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
@@ -44,8 +43,10 @@ func (s *queueState) Hash(search.Key) uint64 {
 	return h
 }
 
+const itemBytes = 64
+
 func (s *queueState) Bytes() int {
-	return (len(s.held) + len(s.ready.flying) + len(s.returned.flying)) * int(unsafe.Sizeof(item{}))
+	return (len(s.held) + len(s.ready.flying) + len(s.returned.flying)) * itemBytes
 }
 
 func (s *queueState) Clock() search.Clock { return search.Clock{} }

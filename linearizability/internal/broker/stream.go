@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
@@ -95,7 +94,9 @@ func (s *streamState) Hash(key search.Key) uint64 {
 	return h
 }
 
-func (s *streamState) Bytes() int { return len(s.live) * int(unsafe.Sizeof(entry{})) }
+const entryBytes = 16
+
+func (s *streamState) Bytes() int { return len(s.live) * entryBytes }
 
 func (s *streamState) Clock() search.Clock {
 	return search.Clock{endClock: s.end, startClock: s.start(), timeClock: s.time}
