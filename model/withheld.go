@@ -48,10 +48,17 @@ func removalsOf(ops []Operation) removals {
 		k := o.Request.Kind
 		return (k == op.Purge || k == op.DeleteRecords || k == op.NewIncarnation) && (o.Reply == nil || o.Reply.Code == op.OK)
 	}
+	begins := byCall(ops, func(o *Operation) bool { return o.Request.Kind == op.NewIncarnation && o.Reply != nil })
+	// A purge that a new incarnation lacks is carried out again, long after its reply.
+	repeatable := func(o *Operation) bool {
+		return slices.ContainsFunc(begins, func(i int32) bool {
+			return o.Call < ops[i].Return && o.Request.Intent > ops[i].Reply.Position.Generation
+		})
+	}
 	for _, i := range byCall(ops, removes) {
 		o := &ops[i]
 		until := o.Return
-		if o.Reply == nil {
+		if o.Reply == nil || repeatable(o) {
 			until = forever
 		}
 		if n := len(r.until); n > 0 {

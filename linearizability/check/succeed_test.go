@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
 )
@@ -49,4 +50,15 @@ func TestOrdersOfNewIncarnations(t *testing.T) {
 	t.Logf("%d histories with new incarnations, %d ordered, in %d of which something is lost", begun, ordered, lost)
 	require.Greater(t, 10*ordered, 8*begun)
 	require.Greater(t, 10*lost, ordered)
+}
+
+// In this history a new incarnation loses a purge, and its repetition removes the records of
+// a poll, which is answered "gone".
+func TestGoneByRepeatedPurge(t *testing.T) {
+	rec, _ := generate(113, shape{clients: 4, ops: 300, unknown: 0.05, keys: 2, begins: 3, loses: op.LosesMessages | op.LosesBookmarks})
+	ops, err := rec.Ops()
+	require.NoError(t, err)
+	total, _, err := Check(t.Context(), ops, Options{})
+	require.NoError(t, err)
+	require.Equal(t, verdict.Pass, total.Verdict, total.Reason)
 }
