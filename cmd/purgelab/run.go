@@ -170,7 +170,9 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 			return err
 		}
 	}
-	line("checker", "%s", cmp.Or(r.Checker, "none decided the history"))
+	if r.Checker != "" || r.Verdict == verdict.Pass {
+		line("checker", "%s", cmp.Or(r.Checker, "none: no client got a reply"))
+	}
 	if r.Verdict != verdict.Pass {
 		line("replay", "%s", r.Replay)
 	}

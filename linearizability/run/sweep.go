@@ -183,8 +183,8 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 			if err != nil {
 				return err
 			}
-			if ctx.Err() != nil && r.Verdict == verdict.Undecided {
-				return nil // cut off, not judged: it is run again
+			if ctx.Err() != nil {
+				return nil // the run or one of its checkers may have been cut off: it is run again
 			}
 			if w.made != nil {
 				w.made(r)
