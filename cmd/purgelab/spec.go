@@ -24,13 +24,13 @@ func newSpecCmd() *cobra.Command {
 }
 
 func newSpecListCmd() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the models in spec/manifest.json",
 		Example: "  purgelab spec list",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, list, err := loadModels()
+			_, list, err := loadSpec(cmd)
 			if err != nil {
 				return err
 			}
@@ -49,6 +49,8 @@ func newSpecListCmd() *cobra.Command {
 			return t.write(cmd.OutOrStdout())
 		},
 	}
+	addSpecFlag(cmd)
+	return cmd
 }
 
 func newSpecCheckCmd() *cobra.Command {
@@ -78,18 +80,18 @@ Exit code: 0 all as expected, 1 a difference, 2 undecided, 3 bad usage.`,
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(cmd *cobra.Command, names []string) error {
-			root, list, err := loadModels()
+			dir, list, err := loadSpec(cmd)
 			if err != nil {
 				return err
 			}
 			if list, err = models.Select(list, tier.value, names); err != nil {
 				return &exitError{exitUsage, err}
 			}
-			tool, err := findTLC(cmd.Context(), root, cmd.ErrOrStderr())
+			tool, err := locateTLC(cmd)
 			if err != nil {
 				return err
 			}
-			o.Dir = filepath.Join(root, "spec")
+			o.Dir = dir
 			p := &specPrinter{out: cmd.OutOrStdout(), json: jsonWanted(cmd), named: len(names) > 0}
 			if !p.json {
 				fmt.Fprintf(p.out, "%s\n\n", tool)
@@ -99,6 +101,7 @@ Exit code: 0 all as expected, 1 a difference, 2 undecided, 3 bad usage.`,
 			return p.finish(outcomes)
 		},
 	}
+	addSpecFlag(cmd)
 	f := cmd.Flags()
 	f.Var(tier, "tier", "models of this tier and of those below it: "+tier.list())
 	completeChoices(cmd, "tier", tier)

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 )
 
-// landmark is a file by which the project's folder is known.
-var landmark = filepath.Join("spec", "Partition.tla")
+// landmarks are the files that identify a checkout.
+var landmarks = []string{filepath.Join("spec", "Partition.tla"), filepath.Join("spec", Manifest)}
 
-// Root finds the project's folder: the working folder or one above it, or else
-// one above the running program.
+// Root finds the enclosing checkout: the working directory or one of its parents, or
+// else a directory above the running program.
 func Root() (string, error) {
 	var starts []string
 	if wd, err := os.Getwd(); err == nil {
@@ -21,7 +21,7 @@ func Root() (string, error) {
 	}
 	for _, start := range starts {
 		for dir := start; ; dir = filepath.Dir(dir) {
-			if _, err := os.Stat(filepath.Join(dir, landmark)); err == nil {
+			if isCheckout(dir) {
 				return dir, nil
 			}
 			if dir == filepath.Dir(dir) {
@@ -29,8 +29,17 @@ func Root() (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("%s: not found in %v or above: run purgelab within its project", landmark, starts)
+	return "", fmt.Errorf("not inside a purgelab checkout: no %s in or above %v", landmarks[0], starts)
 }
 
-// ToolFolder is where the project keeps the tools that it fetches.
+func isCheckout(dir string) bool {
+	for _, name := range landmarks {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// ToolFolder is the directory of a checkout that may hold its own copy of TLC.
 func ToolFolder(root string) string { return filepath.Join(root, ".tools") }

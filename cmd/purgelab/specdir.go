@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/spec"
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+// addSpecFlag gives cmd the flag --spec, which specDir reads.
+func addSpecFlag(cmd *cobra.Command) {
+	cmd.Flags().String("spec", "", "read the specification from `DIR` (default: spec/ of the enclosing checkout, else the built-in copy)")
+	_ = cmd.MarkFlagDirname("spec") // fails only for an unknown flag
+}
+
+// specDir returns the absolute path of the specification that cmd uses: --spec, else
+// spec/ of the enclosing checkout, else the embedded copy unpacked into the cache. It
+// reports the first two on standard error, so call it once per command.
+func specDir(cmd *cobra.Command) (string, error) {
+	dir, origin, err := resolveSpec(cmd)
+	if err != nil {
+		return "", &exitError{exitUsage, err}
+	}
+	if origin != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "using the specification in %s (%s)\n", relativeToWorkDir(dir), origin)
+	}
+	return dir, nil
+}
+
+// resolveSpec is specDir without output. The origin of the embedded copy is empty.
+func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
+	if f := cmd.Flags().Lookup("spec"); f != nil && f.Changed {
+		dir = f.Value.String()
+		if _, err := os.Stat(filepath.Join(dir, models.Manifest)); err != nil {
+			return "", "", fmt.Errorf("--spec %q: not a specification directory ('purgelab spec export DIR' creates one): %w", dir, err)
+		}
+		dir, err = filepath.Abs(dir)
+		return dir, "--spec", err
+	}
+	if root, err := models.Root(); err == nil {
+		return filepath.Join(root, "spec"), "checkout", nil
+	}
+	cache, err := tlc.CacheDir()
+	if err != nil {
+		return "", "", err
+	}
+	if dir, err = models.Unpack(spec.Files, cache); err != nil {
+		return "", "", fmt.Errorf("%w (set PURGELAB_CACHE to a writable directory)", err)
+	}
+	return dir, "", nil
+}
+
+// relativeToWorkDir shortens a path that lies below the working directory.
+func relativeToWorkDir(path string) string {
+	if wd, err := os.Getwd(); err == nil {
+		if rel, err := filepath.Rel(wd, path); err == nil && filepath.IsLocal(rel) {
+			return rel
+		}
+	}
+	return path
+}
+
+// loadSpec returns specDir and the models of its manifest.
+func loadSpec(cmd *cobra.Command) (dir string, list []models.Model, err error) {
+	if dir, err = specDir(cmd); err != nil {
+		return "", nil, err
+	}
+	if list, err = models.Load(dir); err != nil {
+		return "", nil, &exitError{exitUsage, err}
+	}
+	return dir, list, nil
+}
