@@ -11,7 +11,7 @@ import (
 func someOf(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return usageError("%s: want one %s or more, got none\nSee '%s --help'", cmd.CommandPath(), what, cmd.CommandPath())
+			return usageError("%s: requires at least one %s\nSee '%s --help'", cmd.CommandPath(), what, cmd.CommandPath())
 		}
 		return nil
 	}
@@ -29,7 +29,7 @@ func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 	cmd.Example = strings.Join(examples, "\n")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			return usageError("%s %s: want one of %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
+			return usageError("%s %s: unknown subcommand; must be one of %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
 		}
 		return nil
 	}
@@ -42,11 +42,7 @@ func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 func checkFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if t := f.Value.Type(); err == nil && (t == "int" || t == "duration") && strings.HasPrefix(f.Value.String(), "-") {
-			want := "no number below 0"
-			if t == "duration" {
-				want = "a time of 0s or more"
-			}
-			err = usageError("--%s %s: want %s", f.Name, f.Value, want)
+			err = usageError("--%s %s: must not be negative", f.Name, f.Value)
 		}
 	})
 	return err

@@ -18,6 +18,8 @@ type choice struct {
 	// other, if not nil, accepts values beyond the names.
 	other func(string) bool
 	hint  string // what other accepts, for messages
+	// listedBy is the command that lists the names, if they are too many for an error.
+	listedBy string
 }
 
 func newChoice(value string, legal ...string) *choice {
@@ -34,7 +36,10 @@ func (c *choice) Set(s string) error {
 		c.value = s
 		return nil
 	}
-	return fmt.Errorf("want one of %s", c.list())
+	if c.listedBy != "" {
+		return fmt.Errorf("unknown name; '%s' lists the valid ones", c.listedBy)
+	}
+	return fmt.Errorf("must be one of %s", c.list())
 }
 
 // list is the legal values as help and errors print them.
@@ -65,16 +70,18 @@ func flagError(err error) error {
 	if !errors.As(err, &bad) {
 		return err
 	}
-	want := errors.Unwrap(bad)
+	reason := errors.Unwrap(bad)
 	switch bad.GetFlag().Value.Type() {
 	case "uint64":
-		want = errors.New("want a whole number, at least 0")
-	case "int":
-		want = errors.New("want a whole number")
+		reason = errors.New("must be a non-negative integer")
+	case "uint16":
+		reason = errors.New("must be an integer from 0 to 65535")
+	case "int", "int64":
+		reason = errors.New("must be an integer")
 	case "duration":
-		want = errors.New("want a time, such as 30s or 2m")
+		reason = errors.New("must be a duration, such as 30s or 2m")
 	case "bool":
-		want = errors.New("want true or false")
+		reason = errors.New("must be true or false")
 	}
-	return fmt.Errorf("--%s %s: %w", bad.GetFlag().Name, bad.GetValue(), want)
+	return fmt.Errorf("--%s %s: %w", bad.GetFlag().Name, bad.GetValue(), reason)
 }

@@ -14,7 +14,7 @@ import (
 // user's to move.
 func makeFolder(flag, dir string) error {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return usageError("--%s %s: want a folder, got a file", flag, dir)
+		return usageError("--%s %s: not a directory", flag, dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return usageError("--%s: %w", flag, err)

@@ -7,9 +7,12 @@ import (
 	"io"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
+
+func init() { cobra.EnableCommandSorting = false }
 
 // execute runs one command line and returns its exit code.
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
@@ -40,16 +43,16 @@ func newRootCmd() *cobra.Command {
 	logLevel := newChoice("warn", "trace", "debug", "info", "warn", "error", "off")
 	root := &cobra.Command{
 		Use:   "purgelab",
-		Short: "A laboratory for purging a partition of a replicated log",
-		Long: `purgelab checks what a purge of a message broker's partition guarantees:
-with TLC on a specification, with fault-injected runs of a real replica whose
-client histories are judged, and with traces of those runs that the
-specification has to accept.
+		Short: "Check that purging a partition of a replicated log is correct",
+		Long: `purgelab checks that purging a message broker's partition is correct. It
+model-checks a TLA+ specification with TLC, runs replicas under injected faults and
+checks their client histories for linearizability, and validates traces of those
+runs against the specification. It also checks histories recorded from real brokers.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab demo
   purgelab run --seed 7 --replicas 3 --faults all --out out/seven
-  purgelab sweep --seeds 1..100 --faults all
+  purgelab check history.jsonl --semantics kafka
   purgelab spec check --tier smoke`,
 		Args:          cobra.NoArgs,
 		SilenceErrors: true,
@@ -61,19 +64,43 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 			return cmd.Help()
 		},
 	}
-	root.Flags().BoolVar(&version, "version", false, "print revision, Go and TLC versions")
-	root.PersistentFlags().BoolVar(&asJSON, "json", false, "print one JSON object per result line, and nothing else")
-	root.PersistentFlags().Var(logLevel, "log-level", "log to standard error: "+logLevel.list())
+	root.Flags().BoolVar(&version, "version", false, "print the revision and the Go and TLC versions")
+	root.PersistentFlags().BoolVar(&asJSON, "json", false, "print results as JSON, one object per line")
+	root.PersistentFlags().Var(logLevel, "log-level", "level of the log on standard error: "+logLevel.list())
 	completeChoices(root, "log-level", logLevel)
-	root.AddCommand(newCheckCmd(), newDemoCmd(), newMatrixCmd(), newMinimizeCmd(), newPoliciesCmd(), newReportCmd(), newRunCmd(), newScenarioCmd(), newSpecCmd(), newSweepCmd(), newTeethCmd(), newToolsCmd(), newTraceCmd())
+	addGroup(root, "everyday", "Everyday commands:",
+		newDemoCmd(),
+		newCheckCmd(),
+		newRunCmd(),
+		newSweepCmd(),
+		newMinimizeCmd(),
+		newReportCmd(),
+		newScenarioCmd(),
+		newSpecCmd(),
+		newTraceCmd(),
+	)
+	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
+	addGroup(root, "setup", "Setup and help:", newToolsCmd())
+	root.SetHelpCommandGroupID("setup")
+	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 100 "))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError("%w\nSee '%s --help'", flagError(err), cmd.CommandPath())
 	})
 	return root
 }
 
-// exemplifyCompletion gives cobra's own command examples, as every other has.
+// addGroup adds commands that help lists under one title, in the given order.
+func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: id, Title: title})
+	for _, c := range commands {
+		c.GroupID = id
+	}
+	root.AddCommand(commands...)
+}
+
+// exemplifyCompletion adds examples to cobra's completion command.
 func exemplifyCompletion(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
@@ -117,7 +144,7 @@ func printVersion(cmd *cobra.Command) error {
 	}
 	changed := ""
 	if b.Modified {
-		changed = ", with changes"
+		changed = " (modified)"
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "purgelab revision %s%s\n%s %s\n%s\n", b.Revision, changed, b.Go, b.Platform, b.TLC)
 	return err

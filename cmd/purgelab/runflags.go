@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
@@ -38,8 +37,8 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	f.positions = newChoice("tagged", "tagged", "bare")
 	f.purgeAck = newChoice("applied", "applied", "accepted", "mixed")
 	f.faults = newChoice("none", append([]string{"none", "network", "process", "power", "storage", "all", "cleanup", "memory", "swarm"}, matrixClasses()...)...)
-	f.faults.other, f.faults.hint = fileExists, "a file FILE.json"
-	f.defect = newChoice("", defect.Names()...)
+	f.faults.other, f.faults.hint = fileExists, "or a fault plan FILE.json"
+	f.defect = addDefect(cmd)
 	f.checker = addChecker(cmd)
 	fs := cmd.Flags()
 	for _, c := range []struct {
@@ -47,35 +46,34 @@ func (f *runFlags) add(cmd *cobra.Command) {
 		c    *choice
 		help string
 	}{
-		{"replicas", f.replicas, "replicas of each partition"},
-		{"design", f.design, "design of the purge"},
-		{"messages", f.messages, "when an append is acknowledged"},
-		{"bookmarks", f.bookmarks, "when a bookmark is acknowledged"},
-		{"positions", f.positions, "what clients send for a position"},
+		{"replicas", f.replicas, "replicas per partition"},
+		{"design", f.design, "purge design"},
+		{"messages", f.messages, "durability of an append when it is acknowledged"},
+		{"bookmarks", f.bookmarks, "durability of a bookmark when it is acknowledged"},
+		{"positions", f.positions, "whether clients tag offsets with incarnation and generation"},
 		{"purge-ack", f.purgeAck, "when a purge is acknowledged"},
-		{"faults", f.faults, "what breaks"},
-		{"defect", f.defect, "switch a bug on"},
+		{"faults", f.faults, "faults to inject"},
 	} {
 		fs.Var(c.c, c.name, c.help+": "+c.c.list())
 		if c.name != "faults" { // whose value may be a file, too
 			completeChoices(cmd, c.name, c.c)
 		}
 	}
-	fs.StringVar(&f.variant, "variant", "", "variants of design reset-record, with commas between them: "+strings.Join(replica.VariantNames, ", "))
+	fs.StringVar(&f.variant, "variant", "", "comma-separated variants of the reset-record design: "+strings.Join(replica.VariantNames, ", "))
 	completeList(cmd, "variant", replica.VariantNames)
-	fs.StringVar(&f.workload, "workload", "", "a file FILE.jsonl of what clients ask, instead of --clients and --ops that are drawn")
-	fs.IntVar(&f.partitions, "partitions", 1, "partitions")
-	fs.IntVar(&f.clients, "clients", 4, "clients at a time")
-	fs.IntVar(&f.ops, "ops", 300, "operations, of all clients together")
-	fs.IntVar(&f.recreate, "recreate", 0, "how many times a partition is deleted and created again")
-	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact a journal that holds more ops, and move state to whoever needs what was dropped; 0: never")
-	fs.BoolVar(&f.hold, "hold", false, "hold appends and changes of bookmarks while a purge is outstanding")
-	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "longest time to judge one history")
+	fs.StringVar(&f.workload, "workload", "", "replay the client requests in this `file` instead of generating them")
+	fs.IntVar(&f.partitions, "partitions", 1, "number of partitions")
+	fs.IntVar(&f.clients, "clients", 4, "number of concurrent clients")
+	fs.IntVar(&f.ops, "ops", 300, "total number of client operations")
+	fs.IntVar(&f.recreate, "recreate", 0, "number of times a partition is deleted and recreated")
+	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact the journal when it exceeds this many ops, so that lagging replicas need state transfer (0 disables compaction)")
+	fs.BoolVar(&f.hold, "hold", false, "delay appends and bookmark changes while a purge is in progress")
+	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }
 
 // addSeed gives a command the flag --seed.
 func (f *runFlags) addSeed(cmd *cobra.Command) {
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "seed of the run (default: a random one, which is printed)")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "seed of the run (default: random, and printed)")
 }
 
 // matrixClasses are the classes of the guarantee matrix but none.
@@ -132,11 +130,11 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 		v    int
 	}{{"partitions", f.partitions}, {"clients", f.clients}, {"ops", f.ops}} {
 		if n.v < 1 {
-			return s, usageError("--%s %d: want at least 1", n.flag, n.v)
+			return s, usageError("--%s %d: must be at least 1", n.flag, n.v)
 		}
 	}
 	if f.workload != "" && (cmd.Flags().Changed("ops") || cmd.Flags().Changed("clients")) {
-		return s, usageError("--workload %s: want neither --ops nor --clients: it has its own", f.workload)
+		return s, usageError("--workload %s: cannot be combined with --ops or --clients", f.workload)
 	}
 	if err := s.Complete(); err != nil {
 		return s, &exitError{exitUsage, err}

@@ -16,7 +16,7 @@ import (
 
 // newTraceReplayCmd is "purgelab trace replay".
 func newTraceReplayCmd() *cobra.Command {
-	var name string
+	var chosen *choice
 	cmd := &cobra.Command{
 		Use:   "replay FILE...",
 		Short: "Lead the implementation through behaviours of the specification",
@@ -30,7 +30,7 @@ Exit code: 0 agree, 1 a difference, 2 undecided, 3 a malformed file, by line.`,
 		Example: "  purgelab trace replay out/behaviours/sim-ordered-7.ndjson",
 		Args:    someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			defects, err := defect.Parse(name)
+			defects, err := defect.Parse(chosen.value)
 			if err != nil {
 				return usageError("--defect: %w", err)
 			}
@@ -59,7 +59,7 @@ Exit code: 0 agree, 1 a difference, 2 undecided, 3 a malformed file, by line.`,
 			return exitWith(code)
 		},
 	}
-	cmd.Flags().StringVar(&name, "defect", "", "switch a bug on in the implementation")
+	chosen = addDefect(cmd)
 	return cmd
 }
 
