@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSwitches: no two names have the same number, which are given out in several
-// files, and none has that of no defect.
+// TestSwitches: every defect has a value of its own, which is not zero.
 func TestSwitches(t *testing.T) {
 	all := map[Set]string{0: "none"}
 	for _, name := range Names() {
@@ -23,4 +22,22 @@ func TestSwitches(t *testing.T) {
 	require.Zero(t, none)
 	_, err = Parse("no-such")
 	require.ErrorContains(t, err, `defect "no-such": want one of ack-before-sync, `)
+}
+
+func TestCatalog(t *testing.T) {
+	var names []string
+	for _, g := range Catalog() {
+		require.NotEmpty(t, g.Title)
+		for _, d := range g.Defects {
+			require.Regexp(t, `^[A-Z].*\.$`, d.Description, d.Name)
+			found, ok := Lookup(d.Name)
+			require.True(t, ok)
+			require.Equal(t, d, found)
+			names = append(names, d.Name)
+		}
+	}
+	require.ElementsMatch(t, Names(), names)
+
+	Catalog()[0].Defects[0].Name = "changed"
+	require.NotContains(t, Names(), "changed", "Catalog returns a copy")
 }
