@@ -41,9 +41,11 @@ type Sweep struct {
 	StopAtRed bool
 	// Traces, if not nil, judges the trace of every run, those of many runs at once.
 	Traces *TraceJudge
+	// Observe, if not nil, is called with each completed run before its trace is validated.
+	// Calls may be concurrent.
+	Observe func(*Result)
 
-	lines []runLine     // not yet written
-	made  func(*Result) // of tests: called after each run, before it is finished
+	lines []runLine // not yet written
 }
 
 // Red is a run that did not pass.
@@ -186,8 +188,8 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 			if ctx.Err() != nil {
 				return nil // the run or one of its checkers may have been cut off: it is run again
 			}
-			if w.made != nil {
-				w.made(r)
+			if w.Observe != nil {
+				w.Observe(r)
 			}
 			runs := []*Result{r}
 			if w.Traces != nil {

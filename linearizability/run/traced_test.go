@@ -122,7 +122,7 @@ func TestInterruptedTraces(t *testing.T) {
 	require.Empty(t, red.Results) // nothing is said of its trace
 
 	ctx, stop = context.WithCancel(context.Background())
-	w := &Sweep{Settings: Settings{Ops: 40, Faults: "all", Defect: "local-boundary"}, From: 1, To: 3, Jobs: 1, Traces: nobody, made: func(r *Result) {
+	w := &Sweep{Settings: Settings{Ops: 40, Faults: "all", Defect: "local-boundary"}, From: 1, To: 3, Jobs: 1, Traces: nobody, Observe: func(r *Result) {
 		if r.Settings.Seed == 2 {
 			stop()
 		}
