@@ -10,8 +10,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// documented is a disk call as docs/transfer.md shows it: a record, which is several
-// calls, by its name.
+// documented returns the name that docs/transfer.md uses for a disk call. The calls that
+// write one record share the record's name.
 func documented(label vfs.Label) string {
 	parts := strings.Split(strings.TrimSuffix(string(label), "-sync"), ".")
 	if len(parts) > 2 && parts[1] != "chunk" {
@@ -20,13 +20,12 @@ func documented(label vfs.Label) string {
 	return strings.Join(parts, ".")
 }
 
-// TestDocumentedSteps: docs/transfer.md names every disk call of an install, in the
-// order in which they are made, file by file. The record of the install is that of
-// the replica, with a name of its own.
+// TestDocumentedSteps checks that docs/transfer.md lists every disk call of an install, in
+// order. It skips the commit, which a real replica makes under the label replica.member.
 func TestDocumentedSteps(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/transfer.md")
 	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(raw), "| disk calls | action |")
+	_, table, ok := strings.Cut(string(raw), "| Disk calls | Action |")
 	require.True(t, ok)
 	table, _, _ = strings.Cut(table, "\n\n")
 	each(t, func(t *testing.T, l layout) {
