@@ -22,7 +22,9 @@ type hunt struct {
 	// met are the seeds whose runs were red, and not by nature: their traces are worth
 	// judging.
 	met []uint64
-	err error
+	// rejectedSeed is the seed whose trace was rejected, 0 if there is none.
+	rejectedSeed uint64
+	err          error
 }
 
 func newHunt(t Tooth, layers []Layer) *hunt {

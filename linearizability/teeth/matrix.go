@@ -264,7 +264,8 @@ func (m *job) judged(ctx context.Context, tool tlc.Tool, missing error, hunts []
 			hunts[i].met = nil // its traces are nobody's business
 		}
 	}
-	err := m.rejected(ctx, tool, hunts, cells)
+	validate := m.validator(ctx, tool)
+	err := m.rejected(ctx, validate, hunts, cells)
 	if err != nil {
 		for _, c := range cells {
 			if c.Outcome == "" {
@@ -278,7 +279,7 @@ func (m *job) judged(ctx context.Context, tool tlc.Tool, missing error, hunts []
 	if err != nil {
 		return Control{Of: string(Trace), Outcome: Undecided, Reason: err.Error()}
 	}
-	control, err := m.accepted(ctx, tool, hunts)
+	control, err := m.accepted(ctx, validate, hunts)
 	if err != nil {
 		control.undecided(err.Error())
 	}

@@ -12,15 +12,24 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// traceLimit bounds one TLC process that judges traces.
+// traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// metRounds is how many traces of a defect are judged at most that are of runs in which
-// another layer saw it. One may yet have met it where the specification allows the same,
-// so there are as many rounds of the first seeds: a trace can tell what nobody else sees.
-const metRounds = 6
+// failingRounds is the number of traces per defect that are taken from runs which another
+// layer found failing. The specification may allow what those runs did, so as many rounds
+// of the lowest seeds follow: a trace can show a defect that no other layer sees.
+const failingRounds = 6
 
-// traced makes the run again, with its trace.
+// validateFunc validates a batch of traces, as traces.Validate does.
+type validateFunc func([]*traces.Trace) ([]traces.Report, error)
+
+func (m *job) validator(ctx context.Context, tool tlc.Tool) validateFunc {
+	return func(list []*traces.Trace) ([]traces.Report, error) {
+		return traces.Validate(ctx, tool, traces.Options{Spec: m.o.Spec, Jobs: m.jobs(), Timeout: traceLimit}, list)
+	}
+}
+
+// traced repeats a run and returns its trace.
 func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	s.NoTrace = false
 	r, err := run.Run(ctx, s)
@@ -34,30 +43,66 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	return traces.Read(&b, r.Settings.Replay())
 }
 
-// rejected fills in the cells of the layer trace for hunts that have a cell open,
-// a round after the other: all traces of a round are judged together.
-func (m *job) rejected(ctx context.Context, tool tlc.Tool, hunts []*hunt, cells []*Cell) error {
-	for round := range 2 * metRounds {
+// corrupted reports whether a disk silently corrupted data during the run. The
+// specification has no such disk, so a boot that it rejects may be the disk's fault, and
+// the trace is undecided. That is evidence neither for nor against a defect: both the
+// search and the control then turn to runs without silent corruption.
+func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
+
+// traceSearch chooses the traces of one defect, one per round.
+type traceSearch struct {
+	hunt          *hunt
+	failing       int    // seeds of hunt.met that are used up
+	lowest        uint64 // lowest seeds that are used up
+	seed          uint64 // of the latest trace
+	skipCorrupted bool
+}
+
+// next returns the trace for a round, or nil if the first limit seeds offer none.
+func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace, error) {
+	for h := s.hunt; ctx.Err() == nil; {
+		if round < failingRounds {
+			h.until(ctx, limit, func() bool { return len(h.met) > s.failing })
+			if len(h.met) <= s.failing {
+				break
+			}
+			s.seed = h.met[s.failing]
+			s.failing++
+		} else {
+			if s.lowest++; s.lowest > uint64(max(limit, failingRounds)) {
+				break
+			}
+			s.seed = s.lowest
+		}
+		t, err := traced(ctx, h.tooth.settings(s.seed))
+		if err != nil || !s.skipCorrupted || !corrupted(t) {
+			return t, err
+		}
+	}
+	return nil, nil
+}
+
+// rejected fills in the open cells of the trace layer. The traces of a round are validated
+// together. Only a rejection catches a defect; if none comes and a trace was undecided, so
+// is the cell.
+func (m *job) rejected(ctx context.Context, validate validateFunc, hunts []*hunt, cells []*Cell) error {
+	searches := make([]traceSearch, len(hunts))
+	for i, h := range hunts {
+		searches[i].hunt = h
+	}
+	for round := range 2 * failingRounds {
 		var list []*traces.Trace
 		var of []int
-		for i, h := range hunts {
-			if cells[i].Outcome != "" {
+		for i, c := range cells {
+			if c.Outcome != "" {
 				continue
 			}
-			seed := uint64(max(1, round-metRounds+1))
-			if round < metRounds {
-				h.until(ctx, m.o.Runs, func() bool { return len(h.met) > round })
-				if len(h.met) <= round {
-					continue // none of these is left
-				}
-				seed = h.met[round]
+			switch t, err := searches[i].next(ctx, round, m.o.Runs); {
+			case err != nil:
+				c.fail(err.Error())
+			case t != nil:
+				list, of = append(list, t), append(of, i)
 			}
-			t, err := traced(ctx, h.tooth.settings(seed))
-			if err != nil {
-				cells[i].fail(err.Error())
-				continue
-			}
-			list, of = append(list, t), append(of, i)
 		}
 		if ctx.Err() != nil {
 			break
@@ -65,70 +110,107 @@ func (m *job) rejected(ctx context.Context, tool tlc.Tool, hunts []*hunt, cells 
 		if len(list) == 0 {
 			continue
 		}
-		reports, err := traces.Validate(ctx, tool, m.tlcOptions(), list)
+		reports, err := validate(list)
 		if err != nil {
 			return err
 		}
 		for k, r := range reports {
-			c := cells[of[k]]
+			c, s := cells[of[k]], &searches[of[k]]
 			c.Runs++
-			switch r.Verdict {
-			case tlc.Fail:
+			switch {
+			case r.Verdict == tlc.Fail:
 				x := r.Rejections[0]
 				c.Condition = condition(c.Defect, x.Reason)
 				c.red(c.Condition != "", string(x.Event.Action), fmt.Sprintf("line %d: %s", x.Line, x.Reason), r.Trace)
-			case tlc.Undecided:
+				s.hunt.rejectedSeed = s.seed
+			case r.Verdict == tlc.Undecided && corrupted(list[k]):
+				c.Reason, s.skipCorrupted = r.Reason, true
+			case r.Verdict == tlc.Undecided:
 				c.fail(r.Reason)
 			}
 		}
 	}
 	for _, c := range cells {
-		if c.Outcome != "" {
-			continue
-		}
-		c.Outcome = Missed
-		if ctx.Err() != nil {
+		switch {
+		case c.Outcome != "":
+		case ctx.Err() != nil:
 			c.fail(interrupted + context.Cause(ctx).Error())
+		case c.Reason != "":
+			c.Outcome = Undecided
+		default:
+			c.Outcome = Missed
 		}
 	}
 	return nil
 }
 
-// accepted judges the traces of the same seeds without a defect.
-func (m *job) accepted(ctx context.Context, tool tlc.Tool, hunts []*hunt) (Control, error) {
+// accepted is the control of the trace layer. With the defects disabled, it validates the
+// first failing seed of each and the seed whose trace was rejected.
+func (m *job) accepted(ctx context.Context, validate validateFunc, hunts []*hunt) (Control, error) {
 	control := Control{Of: string(Trace), Outcome: Holds}
+	var settings []run.Settings
 	var list []*traces.Trace
-	var have []string
 	for _, h := range hunts {
-		for _, seed := range h.met[:min(1, len(h.met))] {
+		for _, seed := range append([]uint64{h.rejectedSeed}, h.met[:min(1, len(h.met))]...) {
 			s := h.tooth.settings(seed)
 			s.Defect = ""
-			if key := s.Replay(); !slices.Contains(have, key) {
-				have = append(have, key)
-				t, err := traced(ctx, s)
-				if err != nil {
-					return control, err
-				}
-				list = append(list, t)
+			if seed == 0 || slices.ContainsFunc(settings, func(x run.Settings) bool { return x.Replay() == s.Replay() }) {
+				continue
 			}
+			t, err := traced(ctx, s)
+			if err != nil {
+				return control, err
+			}
+			settings, list = append(settings, s), append(list, t)
 		}
 	}
-	reports, err := traces.Validate(ctx, tool, m.tlcOptions(), list)
+	reports, err := validate(list)
 	if err != nil {
 		return control, err
 	}
-	for _, r := range reports {
-		control.Runs++
-		switch {
-		case r.Verdict == tlc.Fail:
-			control.red(r.Rejections[0].Reason, r.Trace)
-		case r.Verdict == tlc.Undecided:
-			control.undecided(r.Reason)
+	var substitutes []*traces.Trace
+	for i, r := range reports {
+		if r.Verdict == tlc.Undecided && corrupted(list[i]) {
+			t, err := uncorrupted(ctx, settings[i], m.o.Runs)
+			if err != nil {
+				return control, err
+			}
+			if t != nil {
+				substitutes = append(substitutes, t)
+				continue
+			}
+		}
+		control.addTrace(r)
+	}
+	if len(substitutes) > 0 {
+		if reports, err = validate(substitutes); err != nil {
+			return control, err
+		}
+		for _, r := range reports {
+			control.addTrace(r)
 		}
 	}
 	return control, nil
 }
 
-func (m *job) tlcOptions() traces.Options {
-	return traces.Options{Spec: m.o.Spec, Jobs: m.jobs(), Timeout: traceLimit}
+// uncorrupted returns the trace of the next seed after s.Seed that has no silent
+// corruption, or nil if none of the next limit seeds has one.
+func uncorrupted(ctx context.Context, s run.Settings, limit int) (*traces.Trace, error) {
+	for ; limit > 0 && ctx.Err() == nil; limit-- {
+		s.Seed++
+		if t, err := traced(ctx, s); err != nil || !corrupted(t) {
+			return t, err
+		}
+	}
+	return nil, nil
+}
+
+func (c *Control) addTrace(r traces.Report) {
+	c.Runs++
+	switch r.Verdict {
+	case tlc.Fail:
+		c.red(r.Rejections[0].Reason, r.Trace)
+	case tlc.Undecided:
+		c.undecided(r.Reason)
+	}
 }

@@ -1,0 +1,92 @@
+package teeth
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/verdict"
+	"purgelab/traces"
+	"purgelab/traces/tlc"
+)
+
+// corruptedRun returns a hunt whose first failing run has silent corruption, with the
+// defect and without it, and whose later failing runs include one without any.
+func corruptedRun(t *testing.T) *hunt {
+	h := newHunt(Tooth{Name: "boundary-not-rebased", Design: "ordered", Must: []Layer{Trace}, Faults: "storage"}, Layers)
+	for seed := uint64(1); len(h.met) < 2; seed++ {
+		require.Less(t, seed, uint64(100), "no seeds with and without silent corruption")
+		s := h.tooth.settings(seed)
+		with, err := traced(context.Background(), s)
+		require.NoError(t, err)
+		if len(h.met) == 1 {
+			if !corrupted(with) {
+				h.met = append(h.met, seed)
+			}
+			continue
+		}
+		s.Defect = ""
+		without, err := traced(context.Background(), s)
+		require.NoError(t, err)
+		if corrupted(with) && corrupted(without) {
+			h.met = append(h.met, seed)
+		}
+	}
+	return h
+}
+
+// scripted stands in for TLC: corrupted traces are undecided, all others get one verdict.
+func scripted(others tlc.Verdict) validateFunc {
+	return func(list []*traces.Trace) (out []traces.Report, _ error) {
+		for _, t := range list {
+			r := traces.Report{Trace: t.Name, Verdict: others, Rejections: []traces.Rejection{{Reason: "the marker on the disk is begun"}}}
+			if corrupted(t) {
+				r.Verdict, r.Reason = tlc.Undecided, "silent corruption"
+			}
+			out = append(out, r)
+		}
+		return out, nil
+	}
+}
+
+// A trace that silent corruption leaves undecided does not end the search, and counts
+// neither as a catch, nor as a miss, nor as a passing control.
+func TestUndecidedTraceIsNoEvidence(t *testing.T) {
+	ctx, h := context.Background(), corruptedRun(t)
+	search := func(v tlc.Verdict, failing []uint64) Cell {
+		one := *h
+		one.met = failing
+		c := Cell{Defect: h.tooth.Name, Layer: Trace}
+		require.NoError(t, (&job{}).rejected(ctx, scripted(v), []*hunt{&one}, []*Cell{&c}))
+		return c
+	}
+	caught := search(tlc.Fail, h.met)
+	require.Equal(t, Caught, caught.Outcome)
+	require.Equal(t, 2, caught.Runs)
+	require.Equal(t, Undecided, search(tlc.Pass, h.met[:1]).Outcome)
+
+	control := func(v tlc.Verdict, runs int) Outcome {
+		c, err := (&job{o: Options{Runs: runs}}).accepted(ctx, scripted(v), []*hunt{h})
+		require.NoError(t, err)
+		require.Equal(t, 1, c.Runs)
+		return c.Outcome
+	}
+	require.Equal(t, Holds, control(tlc.Pass, 100))
+	require.Equal(t, Red, control(tlc.Fail, 100))
+	require.Equal(t, Undecided, control(tlc.Pass, 0), "there is no substitute")
+}
+
+// This defect shows only in a boot, and its runs inject silent corruption.
+func TestBootDefectIsCaughtDespiteCorruption(t *testing.T) {
+	if testing.Short() {
+		t.Skip("repeats TestUndecidedTraceIsNoEvidence with TLC")
+	}
+	one, err := Select(Table, []string{"boundary-not-rebased"})
+	require.NoError(t, err)
+	m := Make(context.Background(), Options{Teeth: one, Layers: []Layer{Trace}, Spec: "../../spec", Tool: func(ctx context.Context) (tlc.Tool, error) {
+		return tlc.Find(ctx, "../../.tools", os.Stderr)
+	}})
+	require.Equal(t, verdict.Pass, m.Verdict(), "%+v", m)
+}
