@@ -22,6 +22,9 @@ import (
 // modules tell states by the cursor, which would hide a second one, so here TLC tells
 // them by all that they are.
 func TestNothingIsLeftToSearchFor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: counts the successors of every state of every accepted sample")
+	}
 	own, err := fs.Sub(modules, "tla")
 	require.NoError(t, err)
 	whole := fstest.MapFS{}
@@ -35,8 +38,7 @@ func TestNothingIsLeftToSearchFor(t *testing.T) {
 		}
 		whole[name] = &fstest.MapFile{Data: []byte(strings.Replace(string(text), "VIEW TraceView\n", "", 1))}
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
+	tool := FindTLC(t)
 	v := &validator{tool: tool, o: Options{Spec: "../spec", Modules: whole, Timeout: 5 * time.Minute, Keep: t.TempDir()}}
 	var jobs []*job
 	paths, err := filepath.Glob("testdata/accepted/*.ndjson")

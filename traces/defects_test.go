@@ -6,9 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -19,14 +20,15 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// shown are the defects that a trace shows, with the property whose violation
-// on the replicas says that a run has met the bug, the action that the
-// specification does not allow, and the condition of it that the reason names.
-var shown = []struct {
-	design, defect, property string
-	rejected                 observe.Action // empty: differs from run to run
-	says                     string
-}{
+// shownDefect is a defect that a trace shows.
+type shownDefect struct {
+	design, defect string
+	property       string         // its violation on the replicas marks a run that hit the defect
+	rejected       observe.Action // the action that is not allowed; empty: differs from run to run
+	says           string         // part of the reason
+}
+
+var shown = []shownDefect{
 	{"ordered", "suspect-votes", "AckDurable", "Boot", "may have forgotten what it acknowledged"},
 	{"ordered", "suspect-acks", "AckDurable", "Boot", "may have forgotten what it acknowledged"},
 	{"advance", "commit-clamped", "AckDurable", "Boot", "may have forgotten what it acknowledged"},
@@ -48,10 +50,7 @@ var shown = []struct {
 	{"reset-record", "retry-resets-again", "RetryIdempotent", "", "the floor is"},
 }
 
-// tables are docs/traces.md with what was rejected, and why.
-var tables = flag.String("defects-page", "", "page that gets the table of defects, between its marks")
-
-const tableBegins, tableEnds = "<!-- begin: make mutations -->\n", "<!-- end -->\n"
+var defectsPage = flag.String("defects-page", "", "file for the table of rejected defects")
 
 // met finds a run in which the property is violated.
 func met(t *testing.T, design, defect, property string) *run.Result {
@@ -86,17 +85,25 @@ func traceOf(t testing.TB, r *run.Result) *traces.Trace {
 	return tr
 }
 
-// Traces of an implementation with a bug are rejected.
-func TestDefectsAreRejected(t *testing.T) {
-	var list []*traces.Trace
-	for _, d := range shown {
+// inShortRun are the defects that are validated under -short.
+var inShortRun = []string{"local-boundary", "complete-early", "start-not-replayed"}
+
+func testedDefects() []shownDefect {
+	return slices.DeleteFunc(slices.Clone(shown), func(d shownDefect) bool { return testing.Short() && !slices.Contains(inShortRun, d.defect) })
+}
+
+var defectTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
+	for _, d := range testedDefects() {
 		list = append(list, traceOf(t, met(t, d.design, d.defect, d.property)))
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
-	reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../spec", Jobs: 2, Timeout: 5 * time.Minute}, list)
-	require.NoError(t, err)
-	table := "| defect | run | refused | reason |\n|---|---|---|---|\n"
+	return list
+})
+
+// Traces of an implementation with a defect are rejected.
+func TestDefectsAreRejected(t *testing.T) {
+	shown, reports := testedDefects(), defectTraces.Reports(t)
+	require.Len(t, reports, len(shown))
+	table := "# Defects that trace validation rejects\n\n| defect | run | rejected event | reason |\n|---|---|---|---|\n"
 	for i, r := range reports {
 		if r.Verdict != tlc.Fail {
 			t.Errorf("%s: %s %s, want it rejected", r.Trace, r.Verdict, r.Reason)
@@ -110,13 +117,14 @@ func TestDefectsAreRejected(t *testing.T) {
 		table += fmt.Sprintf("| %s | `%s` | %s, line %d | %s |\n", shown[i].defect, r.Trace, x.Event.Action, x.Line, strings.ReplaceAll(x.Reason, "|", `\|`))
 		t.Logf("%s", x.Explain(r.Trace))
 	}
-	if *tables != "" {
-		page, err := os.ReadFile(*tables)
-		require.NoError(t, err)
-		before, rest, ok := strings.Cut(string(page), tableBegins)
-		_, after, closed := strings.Cut(rest, tableEnds)
-		require.True(t, ok && closed, "%s has no %q", *tables, tableBegins)
-		require.NoError(t, os.WriteFile(*tables, []byte(before+tableBegins+"\n"+table+"\n"+tableEnds+after), 0o644))
+	writePage(t, *defectsPage, table)
+}
+
+// writePage writes a generated page, if a flag named one.
+func writePage(t *testing.T, file, text string) {
+	if file != "" {
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	}
 }
 
@@ -129,8 +137,7 @@ func BenchmarkValidate(b *testing.B) {
 		require.NoError(b, err)
 		list = append(list, traceOf(b, r))
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(b, err)
+	tool := traces.FindTLC(b)
 	steps := 0
 	for b.Loop() {
 		reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../spec", Jobs: 2}, list)

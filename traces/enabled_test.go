@@ -4,7 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,10 +25,12 @@ var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyS
 // good traces, the action that was taken there; and of each action there are states in
 // which it is not listed.
 func TestEnabledIsWhatMayHappen(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: prints the enabled actions in every state of every accepted sample")
+	}
 	paths, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
+	tool := FindTLC(t)
 	own, err := fs.Sub(modules, "tla")
 	require.NoError(t, err)
 	v := &validator{tool: tool, o: Options{Spec: "../spec", Modules: own, Timeout: 5 * time.Minute}}

@@ -7,10 +7,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -177,6 +175,9 @@ func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 // TestMutations: a good trace that is changed in one place is accepted no more, but
 // for changes of which the table says why they are.
 func TestMutations(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: random corruptions of traces; TestSamples covers chosen ones")
+	}
 	var texts []text
 	for _, s := range mutated {
 		texts = append(texts, textOf(t, s))
@@ -214,8 +215,7 @@ func TestMutations(t *testing.T) {
 		}
 		list, of = append(list, tr), append(of, i)
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", io.Discard)
-	require.NoError(t, err)
+	tool := traces.FindTLC(t)
 	reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../spec", Jobs: 2, Timeout: 10 * time.Minute}, list)
 	require.NoError(t, err)
 	for k, rep := range reports {
@@ -246,7 +246,5 @@ func TestMutations(t *testing.T) {
 			require.True(t, table.used[i], "%v excuses nothing", u)
 		}
 	}
-	if *mutationsPage != "" {
-		require.NoError(t, os.WriteFile(*mutationsPage, []byte(table.page()), 0o644))
-	}
+	writePage(t, *mutationsPage, table.page())
 }

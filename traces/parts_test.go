@@ -2,7 +2,6 @@ package traces
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -10,13 +9,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"purgelab/traces/tlc"
 )
 
 // TestPartsSayWhatTheWholeSays: some good and bad samples of every module are judged whole, and
 // with their ends cut into parts of a few steps. Each report is the same.
 func TestPartsSayWhatTheWholeSays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: starts TLC once per part of every trace module; TestInterruptedBetweenParts covers parts")
+	}
 	const parts = 2 // after a first one that is long: each takes a process
 	sizes := []int{1, 2, 3, 7}
 	good, err := filepath.Glob("testdata/accepted/*.ndjson")
@@ -30,8 +30,7 @@ func TestPartsSayWhatTheWholeSays(t *testing.T) {
 		whole = append(whole, readSample(t, path))
 		cut, size = append(cut, whole[i]), append(size, n)
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
+	tool := FindTLC(t)
 	carried := map[string]int{} // by module: parts that begin where another one ended
 	got, err := Validate(context.Background(), tool, Options{Spec: "../spec", Jobs: 2, Timeout: 5 * time.Minute, cut: func(j *job) int {
 		n := size[j.trace]

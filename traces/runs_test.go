@@ -2,16 +2,12 @@ package traces_test
 
 import (
 	"context"
-	"os"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/run"
 	"purgelab/traces"
-	"purgelab/traces/tlc"
 )
 
 // judged are runs whose traces the specification has to accept: each design, policy,
@@ -46,10 +42,9 @@ var judged = []run.Settings{
 	{Design: "ordered", Replicas: 3, Faults: "all", Seed: 83, Ops: 60},                       // stops over damage, and joins anew
 }
 
-// What replicas do is what the specification allows, with members that join anew and
-// new incarnations among it.
-func TestRunsAreAccepted(t *testing.T) {
-	var list []*traces.Trace
+// runTraces are the traces of those runs: under -short, of the three-replica runs with
+// compaction, and of one run without.
+var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 	seen := map[string]int{}
 	for _, s := range judged {
 		if s.Ops == 0 {
@@ -61,25 +56,15 @@ func TestRunsAreAccepted(t *testing.T) {
 		for _, l := range tr.Lines {
 			seen[string(l.Action)]++
 		}
-		list = append(list, tr)
+		if !testing.Short() || s.CompactOps > 0 || len(list) == 0 {
+			list = append(list, tr)
+		}
 	}
 	for _, a := range []string{"Rejoin", "Joined", "ChangeMembers", "NewIncarnation", "Compact", "CommitInstall", "CopyState", "BeginSequence", "PurgeDuplicate", "Filtered", "Hold", "MaterializeFails"} {
 		require.Positive(t, seen[a], "%s: choose other seeds", a)
 	}
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
-	told, judged := [2]int{}, 0
-	reports, err := traces.Validate(context.Background(), tool, traces.Options{Spec: "../spec", Jobs: 2, Timeout: 5 * time.Minute, Progress: func(done, all int) {
-		assert.Greater(t, done, told[0])
-		told = [2]int{done, all}
-	}}, list)
-	require.NoError(t, err)
-	for _, r := range reports {
-		judged += r.Judged
-		for _, x := range r.Rejections {
-			t.Log(x.Explain(r.Trace))
-		}
-		require.Equal(t, tlc.Pass, r.Verdict, "%s: %s", r.Trace, r.Reason)
-	}
-	require.Equal(t, [2]int{judged, judged}, told, "steps done, of all")
-}
+	return list
+})
+
+// The specification allows what the replicas do, including rejoins and new incarnations.
+func TestRunsAreAccepted(t *testing.T) { runTraces.RequireAccepted(t) }

@@ -8,7 +8,6 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/model/op"
-	"purgelab/traces/tlc"
 )
 
 // in narrows a search to an incarnation.
@@ -94,7 +93,9 @@ var memberCorruptions = []corruption{
 
 // A machine that was down when its incarnation ended may come back in it: it takes no
 // part until it hears of the next one.
-func TestBootInAnEndedIncarnationIsAccepted(t *testing.T) {
+func TestBootInAnEndedIncarnationIsAccepted(t *testing.T) { lateBoot.RequireAccepted(t) }
+
+var lateBoot = NewTraceSet(func(t *testing.T) []*Trace {
 	tr := readSample(t, "testdata/accepted/new-incarnation.ndjson")
 	out := &Trace{Name: tr.Name, Header: tr.Header}
 	var late []Line
@@ -114,6 +115,5 @@ func TestBootInAnEndedIncarnationIsAccepted(t *testing.T) {
 	}
 	require.NotEqual(t, tr.Lines, out.Lines)
 	require.Len(t, out.Lines, len(tr.Lines))
-	r := validate(t, out)[0]
-	require.Equal(t, tlc.Pass, r.Verdict, "%s %v", r.Reason, r.Rejections)
-}
+	return []*Trace{out}
+})

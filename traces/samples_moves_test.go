@@ -4,10 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"purgelab/impl/observe"
-	"purgelab/traces/tlc"
 )
 
 // installed is the first boot after the first install.
@@ -88,7 +85,9 @@ var moveCorruptions = []corruption{
 
 // A crash may come right after the record of an install, before anybody tells it: the
 // next boot shows it.
-func TestInstallThatNobodyToldIsAccepted(t *testing.T) {
+func TestInstallThatNobodyToldIsAccepted(t *testing.T) { unreportedInstalls.RequireAccepted(t) }
+
+var unreportedInstalls = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	tr := readSample(t, "testdata/accepted/state-taken.ndjson")
 	for _, untold := range [][]observe.Action{{CommitInstall}, {StageState, CommitInstall}} {
 		out := &Trace{Name: tr.Name, Header: tr.Header}
@@ -102,7 +101,7 @@ func TestInstallThatNobodyToldIsAccepted(t *testing.T) {
 				out.Lines = append(out.Lines, l)
 			}
 		}
-		r := validate(t, out)[0]
-		require.Equal(t, tlc.Pass, r.Verdict, "%s %v", r.Reason, r.Rejections)
+		list = append(list, out)
 	}
-}
+	return list
+})

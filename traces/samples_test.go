@@ -215,30 +215,42 @@ func (tr *Trace) write(t *testing.T) {
 	require.NoError(t, os.WriteFile(tr.Name, b.Bytes(), 0o666))
 }
 
-func TestSamples(t *testing.T) {
-	rewrite := os.Getenv("REWRITE") != ""
-	var list []*Trace
+var allCorruptions = slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, moveCorruptions, toldCorruptions)
+
+var rewrite = os.Getenv("REWRITE") != ""
+
+// samples are the accepted samples, followed by the rejected ones: under -short, every
+// fourth of those.
+var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	accepted, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
 	require.Len(t, accepted, 14)
 	for _, path := range accepted {
 		list = append(list, readSample(t, path))
 	}
+	for i, c := range allCorruptions {
+		if i%4 == 0 || !testing.Short() {
+			list = append(list, readSample(t, filepath.Join("testdata", "rejected", c.name+".ndjson")))
+		}
+	}
+	return list
+})
+
+func TestSamples(t *testing.T) {
+	require.False(t, rewrite && testing.Short(), "REWRITE=1 needs all samples: drop -short")
 	lines := map[string]int{}
-	for _, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, moveCorruptions, toldCorruptions) {
+	for _, c := range allCorruptions {
 		tr, line := spoiled(t, c)
 		if rewrite {
 			require.NoError(t, os.MkdirAll("testdata/rejected", 0o777))
 			tr.write(t)
 		}
-		committed := readSample(t, tr.Name)
-		require.Equal(t, tr.Lines, committed.Lines, "%s: REWRITE=1 makes it again", tr.Name)
+		require.Equal(t, tr.Lines, readSample(t, tr.Name).Lines, "%s: REWRITE=1 regenerates it", tr.Name)
 		lines[tr.Name] = line
-		list = append(list, committed)
 	}
 
-	var told strings.Builder
-	for _, r := range validate(t, list...) {
+	var messages []string
+	for _, r := range samples.Reports(t) {
 		line, bad := lines[r.Trace]
 		if !bad {
 			require.Equal(t, tlc.Pass, r.Verdict, "%s: %s %v", r.Trace, r.Reason, r.Rejections)
@@ -247,15 +259,21 @@ func TestSamples(t *testing.T) {
 		if !assertRejected(t, r, line) {
 			continue
 		}
-		require.NotContains(t, r.Rejections[0].Reason, "|->", "a reason has the words of the field")
-		told.WriteString(filepath.Base(r.Trace) + "\n" + r.Rejections[0].Explain(filepath.Base(r.Trace)) + "\n")
+		require.NotContains(t, r.Rejections[0].Reason, "|->", "a reason must not contain raw TLA+")
+		messages = append(messages, filepath.Base(r.Trace)+"\n"+r.Rejections[0].Explain(filepath.Base(r.Trace))+"\n")
 	}
 	if rewrite {
-		require.NoError(t, os.WriteFile("testdata/rejected.txt", []byte(told.String()), 0o666))
+		require.NoError(t, os.WriteFile("testdata/rejected.txt", []byte(strings.Join(messages, "")), 0o666))
 	}
 	want, err := os.ReadFile("testdata/rejected.txt")
 	require.NoError(t, err)
-	require.Equal(t, string(want), told.String(), "REWRITE=1 rewrites it")
+	if !testing.Short() {
+		require.Equal(t, string(want), strings.Join(messages, ""), "REWRITE=1 rewrites it")
+		return
+	}
+	for _, m := range messages {
+		require.True(t, strings.Contains(string(want), m), "testdata/rejected.txt lacks this message (REWRITE=1 rewrites it):\n%s", m)
+	}
 }
 
 // assertRejected reports a trace that is not rejected, or for another line.

@@ -3,9 +3,7 @@ package traces
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,39 +11,43 @@ import (
 	"purgelab/traces/tlc"
 )
 
-func validate(t testing.TB, list ...*Trace) []Report {
-	t.Helper()
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
-	out, err := Validate(context.Background(), tool, Options{Spec: "../spec", Jobs: 2, Timeout: 2 * time.Minute, Keep: os.Getenv("KEEP")}, list)
-	require.NoError(t, err)
-	require.Len(t, out, len(list))
-	return out
-}
-
-func TestLegalTracesAreAccepted(t *testing.T) {
-	var list []*Trace
-	for seed := range uint64(12) {
+var toyTraces = NewTraceSet(func(t *testing.T) (list []*Trace) {
+	seeds := uint64(12)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range seeds {
 		list = append(list, toyTrace(t, seed, 3, 250))
 	}
-	for _, r := range validate(t, list...) {
-		for _, rej := range r.Rejections {
-			t.Log(rej.Explain(r.Trace))
-		}
-		require.Equal(t, tlc.Pass, r.Verdict, "%s: %s", r.Trace, r.Reason)
+	return list
+})
+
+func TestLegalTracesAreAccepted(t *testing.T) {
+	toyTraces.RequireAccepted(t)
+	for _, r := range toyTraces.Reports(t) {
 		require.Equal(t, 4, r.Pieces)
 	}
 }
 
-// Where a disk lost a write and said nothing, a trace is accepted if nobody missed it;
-// what a boot finds may be the disk's doing, so it is undecided. Nothing else is excused.
+var silentlyCorrupted = NewTraceSet(func(t *testing.T) []*Trace {
+	list := []*Trace{
+		readSample(t, "testdata/accepted/one-replica.ndjson"),
+		readSample(t, "testdata/rejected/reset-bookmark-back-at-boot.ndjson"),
+		readSample(t, "testdata/rejected/purge-begin-dropped.ndjson"),
+	}
+	if testing.Short() {
+		list[1] = readSample(t, "testdata/rejected/marker-forgotten.ndjson") // also a boot, and inBatch
+	}
+	for _, tr := range list {
+		tr.Header.Silent = []string{"drop-write"}
+	}
+	return list
+})
+
+// After silent disk corruption, a valid trace is still accepted, a rejected boot is
+// undecided because the disk may be at fault, and any other rejection stands.
 func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
-	missed := readSample(t, "testdata/rejected/reset-bookmark-back-at-boot.ndjson")
-	wrong := readSample(t, "testdata/rejected/purge-begin-dropped.ndjson")
-	wrong.Header.Silent = []string{"drop-write"}
-	unmissed := readSample(t, "testdata/accepted/one-replica.ndjson")
-	missed.Header.Silent, unmissed.Header.Silent = []string{"drop-write"}, []string{"drop-write"}
-	out := validate(t, unmissed, missed, wrong)
+	out := silentlyCorrupted.Reports(t)
 	require.Equal(t, tlc.Fail, out[2].Verdict)
 	require.Equal(t, tlc.Pass, out[0].Verdict, out[0].Reason)
 	require.Equal(t, tlc.Undecided, out[1].Verdict)
@@ -55,8 +57,10 @@ func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
 
 // What was judged before an interrupt is kept, and the rest is undecided.
 func TestInterruptedValidation(t *testing.T) {
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
+	if testing.Short() {
+		t.Skip("starts TLC once per piece; TestInterruptedBetweenParts covers interrupts")
+	}
+	tool := FindTLC(t)
 	one := readSample(t, "testdata/accepted/one-replica.ndjson")
 	ctx, stop := context.WithCancel(context.Background())
 	left := 3 // pieces of a group come first
@@ -88,19 +92,22 @@ func TestRejectionInJSON(t *testing.T) {
 
 // Progress goes on part by part, and an interrupt says how far a piece is explained.
 func TestInterruptedBetweenParts(t *testing.T) {
-	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
-	require.NoError(t, err)
+	tool := FindTLC(t)
 	ctx, stop := context.WithCancel(context.Background())
+	want := []int{20, 40, 60} // parts of the group piece, which is validated first
+	if testing.Short() {
+		want = want[:2]
+	}
 	var told []int
 	out, err := Validate(ctx, tool, Options{Spec: "../spec", Part: 20, Batch: 1, Progress: func(done, all int) {
-		if told = append(told, done); len(told) == 3 {
-			stop() // those were parts of the group: a step of it costs most
+		if told = append(told, done); len(told) == len(want) {
+			stop()
 		}
 	}}, []*Trace{readSample(t, "testdata/accepted/one-replica.ndjson")})
 	require.NoError(t, err)
-	require.Equal(t, []int{20, 40, 60}, told[:3])
+	require.Equal(t, want, told[:len(want)])
 	require.Equal(t, tlc.Undecided, out[0].Verdict)
 	require.Regexp(t, `partition 0, all replicas: .*context canceled.* \(\d+ of its \d+ steps are explained\)`, out[0].Reason)
 	require.Equal(t, out[0].Steps, told[len(told)-1]) // of which nobody has to judge any more
-	require.Equal(t, 60, out[0].Judged)
+	require.Equal(t, want[len(want)-1], out[0].Judged)
 }

@@ -109,7 +109,11 @@ func TestWhatIsNotRedStaysAsItIs(t *testing.T) {
 
 // Some runs that show defects can be told as scenarios, which then show them.
 func TestSmallRunIsAScenario(t *testing.T) {
-	for _, name := range []string{"sessions-lost-at-purge", "end-from-records", "start-not-stored", "read-moved"} {
+	names := []string{"end-from-records", "sessions-lost-at-purge", "start-not-stored", "read-moved"}
+	if testing.Short() {
+		names = names[:1]
+	}
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			sel, err := teeth.Select(teeth.Table, []string{name})
 			require.NoError(t, err)

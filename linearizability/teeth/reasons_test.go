@@ -17,7 +17,7 @@ import (
 // TestReasonsNameThePromise: what the judge calls a defect is the promise that it breaks.
 // purgelab teeth --reasons looks at more runs.
 func TestReasonsNameThePromise(t *testing.T) {
-	list, err := ReasonsOf(context.Background(), Table, int(seeds.Count()), 2, runtime.GOMAXPROCS(0), func(int, int) {})
+	list, err := ReasonsOf(context.Background(), sample(t, Table, "read-moved", "apply-past-purge", "offset-at-proposal"), int(seeds.Count()), 2, runtime.GOMAXPROCS(0), func(int, int) {})
 	require.NoError(t, err)
 	shown := 0
 	for i := range list {

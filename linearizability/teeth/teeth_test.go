@@ -16,12 +16,22 @@ import (
 	"purgelab/traces/tlc"
 )
 
+// sample returns the whole table, or under -short only the named defects.
+func sample(t *testing.T, table []Tooth, names ...string) []Tooth {
+	if !testing.Short() {
+		return table
+	}
+	some, err := Select(table, names)
+	require.NoError(t, err)
+	return some
+}
+
 // TestBoot switches on each defect that replicas show and demands a red by a
 // property that it is known to break, and none without. The whole matrix is `make
 // teeth`: histories need more runs, and the layers of TLC more time; what TLC says
 // of the models is in the smoke tier.
 func TestBoot(t *testing.T) {
-	m := Make(context.Background(), Options{Teeth: Table, Layers: []Layer{Boot}})
+	m := Make(context.Background(), Options{Teeth: sample(t, Table, "marker-no-dirsync", "end-from-records", "held-dropped"), Layers: []Layer{Boot}})
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {
 			if c.Outcome != NotExpected && c.Outcome != Caught {
@@ -36,7 +46,7 @@ func TestBoot(t *testing.T) {
 func TestHistory(t *testing.T) {
 	quick, err := Select(Table, []string{"replay-below-boundary", "local-boundary", "read-moved", "start-not-stored", "sessions-lost-at-purge"})
 	require.NoError(t, err)
-	m := Make(context.Background(), Options{Teeth: quick, Layers: []Layer{History}})
+	m := Make(context.Background(), Options{Teeth: sample(t, quick, "read-moved"), Layers: []Layer{History}})
 	require.Equal(t, verdict.Pass, m.Verdict(), "%+v", m)
 }
 
@@ -69,11 +79,11 @@ func TestTable(t *testing.T) {
 func TestScenarios(t *testing.T) {
 	own, err := scenario.Own()
 	require.NoError(t, err)
-	table := WithScenarios(Table, own)
+	table := sample(t, WithScenarios(Table, own), "sync-retried", "complete-early", "few-shown")
 	m := Make(context.Background(), Options{Teeth: table, Layers: []Layer{Scenario}, Scenarios: own})
 	require.Equal(t, verdict.Pass, m.Verdict(), "%v", m.Controls)
 	_, caught, _, _ := m.Sum()
-	require.Greater(t, caught, 30)
+	require.GreaterOrEqual(t, caught, min(31, len(table)))
 
 	none := Tooth{Name: "vote-before-sync", Must: onlyScript}
 	m = Make(context.Background(), Options{Teeth: []Tooth{none}, Layers: []Layer{Scenario}})
