@@ -1,18 +1,20 @@
-# Every target does its own set-up: Go fetches its modules, and the program
-# fetches TLC into .tools/ the first time that it needs it. Needed beforehand:
-# Go, a Java runtime, and Maven or the TLC jar named by TLA2TOOLS_JAR.
+# The targets need Go, a Java runtime, and Maven or the TLC jar that TLA2TOOLS_JAR
+# names. Go fetches its modules, and purgelab fetches TLC on first use.
 #
-# make ends with 2 whenever a command fails. Whoever has to tell a violated
-# property (1), no verdict (2) and bad usage (3) apart calls bin/purgelab.
+# make exits with 2 whenever a command fails. Call bin/purgelab directly to tell a
+# violation (1) from an undecided check (2) and a usage error (3).
 
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help tools build demo test check spec spec-full traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
+.PHONY: help tools build install dist demo test test-full check apidiff spec spec-full spec-nightly
+.PHONY: traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
 BIN         := bin/purgelab
 OUT         ?= out
+PREFIX      ?= $(HOME)/.local
+PLATFORMS   ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 SEEDS       ?= 200
 SWEEP       ?= 1..500
 POLICIES    ?= 1..1000
@@ -21,8 +23,11 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-# Compilers and tests live briefly: memory is cheaper there than collecting it.
-test check: export GOGC ?= 400
+APIDIFF     := golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
+RELEASE     := 30ce5cb
+
+# Compilers and tests are short-lived, so less garbage collection saves time.
+test test-full check: export GOGC ?= 400
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -31,20 +36,50 @@ build: ## bin/purgelab
 	@command -v $(GO) >/dev/null || { echo "make: Go is missing: install Go (the version is in go.mod) and put it on PATH" >&2; exit 3; }
 	$(GO) build -buildvcs=auto -o $(BIN) ./cmd/purgelab
 
-tools: build ## Java and TLC: found, fetched, or what to install
+install: build ## install purgelab in PREFIX/bin (default ~/.local/bin)
+	install -d "$(DESTDIR)$(PREFIX)/bin"
+	install -m 755 $(BIN) "$(DESTDIR)$(PREFIX)/bin/purgelab"
+	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo "Add $(PREFIX)/bin to PATH to run purgelab by name." ;; esac
+
+dist: ## archives for PLATFORMS, with SHA256SUMS, in out/dist
+	rm -rf "$(OUT)/dist"
+	@for platform in $(PLATFORMS); do \
+	  name=purgelab-$${platform/\//-}; dir="$(OUT)/dist/$$name"; \
+	  echo "building $$dir.tar.gz"; \
+	  CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} \
+	    $(GO) build -buildvcs=auto -trimpath -o "$$dir/purgelab" ./cmd/purgelab; \
+	  cp -R README.md ARCHITECTURE.md LICENSE docs "$$dir"; \
+	  tar -C "$(OUT)/dist" -czf "$$dir.tar.gz" "$$name"; \
+	  rm -r "$$dir"; \
+	done
+	cd "$(OUT)/dist" && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) *.tar.gz >SHA256SUMS
+
+tools: build ## find Java and TLC, and fetch TLC if it is missing
 	@$(BIN) tools
 
-demo: tools ## model-check, torture, judge, validate traces: a verdict table and a page, in two minutes
+demo: tools ## models, fault-injected runs, traces and broker recordings, in under a minute
 	$(BIN) demo --out $(OUT)/demo
 
-test: tools ## every Go test, the smoke tier of the specification, the trace samples
-	$(GO) test -timeout 18m ./...
+test: tools ## the quick tests of every layer
+	$(GO) test -short -timeout 10m ./...
 
-check: ## format, vet, staticcheck, import arrows and forbidden constructs
+test-full: tools ## all tests with their exhaustive cases, then teeth
+	$(GO) test -timeout 60m ./...
+	$(BIN) teeth
+
+check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt: not formatted:" >&2; echo "$$unformatted" >&2; exit 1; }
 	$(GO) vet ./...
 	$(GO) run $(STATICCHECK) ./...
 	$(GO) run ./cmd/lint
+
+apidiff: ## fail if the Go API is incompatible with that of the last release
+	rm -rf "$(OUT)/apidiff" && mkdir -p "$(OUT)/apidiff/release"
+	git archive $(RELEASE) | tar -x -C "$(OUT)/apidiff/release"
+	cd "$(OUT)/apidiff/release" && $(GO) run $(APIDIFF) -m -w ../release.api purgelab
+	rm -r "$(OUT)/apidiff/release"
+	$(GO) run $(APIDIFF) -m -incompatible "$(OUT)/apidiff/release.api" purgelab >"$(OUT)/apidiff/changes.txt"
+	@if grep . "$(OUT)/apidiff/changes.txt"; then echo "make: these changes break programs written against $(RELEASE)" >&2; exit 1; fi
 
 spec: tools ## model-check the specification, smoke tier
 	$(BIN) spec check --tier smoke
@@ -52,18 +87,21 @@ spec: tools ## model-check the specification, smoke tier
 spec-full: tools ## model-check the specification, full tier: a quarter of an hour
 	$(BIN) spec check --tier full
 
-traces: build ## traces of two runs of each design, and whether the specification accepts them
+spec-nightly: tools ## model-check the specification, nightly tier: up to ten minutes per model
+	$(BIN) spec check --tier nightly
+
+traces: build ## generate and validate traces of two runs of each design
 	for d in ordered reset-record advance; do $(BIN) trace generate --design $$d --seed 1 --faults all --ops 100 --count 2 --out $(OUT)/traces/$$d; done
 	$(BIN) trace validate $(OUT)/traces/*/*.ndjson
 
-replay: tools ## every transition of a model of each design, and REPLAYS drawn behaviours of each, and GROUPS of groups, replayed on the implementation
+replay: tools ## replay behaviours of the specification on the implementation
 	for m in ordered transfer advance transfer-advance reset-record reset-record-crashes transfer-reset; do $(BIN) trace behaviours --model sim-$$m --cover --out $(OUT)/replay; done
 	for d in ordered transfer advance transfer-advance reset-record transfer-reset; do $(BIN) trace behaviours --model sim-$$d-long --count $(REPLAYS) --out $(OUT)/replay; done
 	for d in ordered-group advance-group reset-record-group ordered-group-succession ordered-group-succession-messages ordered-group-rejoin advance-group-succession transfer-group transfer-group-succession transfer-advance-group transfer-reset-group agreed-log agreed-log-replicated agreed-log-persisted; do $(BIN) trace behaviours --model sim-$$d --count $(GROUPS) --steps 60 --out $(OUT)/replay; done
 	$(BIN) trace replay $(OUT)/replay/*.ndjson
 	$(GO) test ./traces/behaviours -run TestCoversAreShort -states 50000
 
-traces-all: tools ## traces of 2,160 runs of 60 operations, every design, policy, size and kind of fault, half of them compacted: whether all are accepted
+traces-all: tools ## validate 2,160 traces of all designs, policies, cluster sizes and fault profiles
 	rm -rf $(OUT)/traces-all
 	seed=1; for d in ordered reset-record advance; do for m in replicated persisted; do for b in replicated persisted; do for n in 1 3 5; do for f in network process power storage all; do for c in 0 6; do \
 	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed $$seed --ops 60 --count 6 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; seed=$$((seed + 6)); \
@@ -83,17 +121,17 @@ spec-mutations: tools ## guards of each module of the specification changed unti
 linearizability: ## linearizability tests over SEEDS seeds
 	$(GO) test ./linearizability/... -seeds $(SEEDS)
 
-agree: ## both checkers and the rules against exhaustive searches, on small random histories of every contract
+agree: ## compare both checkers with exhaustive searches on small random histories
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO' -timeout 0 -seeds 400
 
 sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep
 
-policies: build ## every durability policy and size over the seeds POLICIES, logs whole and compacted, all faults on; what was not met fails
+policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies
 
-crash-points: ## one machine, and an install of a state, broken at every disk call and again in recovery; the cases are counted
+crash-points: ## crash a replica at every disk call, and again during its recovery
 	$(GO) test ./linearizability/crashpoints -run TestMatrix -crash-points -v
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
@@ -101,7 +139,7 @@ crash-points: ## one machine, and an install of a state, broken at every disk ca
 teeth-reasons: build ## what the judge calls each known bug that clients see, written to docs/judging.md
 	$(BIN) teeth --reasons docs/judging.md
 
-teeth: tools ## every known bug switched on, in every layer that has to catch it: the kill matrix
+teeth: tools ## switch on every defect and require the checks to catch it
 	$(BIN) teeth
 
 minimize: build ## how small the runs get that show the known bugs: docs/minimize.md
@@ -110,15 +148,15 @@ minimize: build ## how small the runs get that show the known bugs: docs/minimiz
 matrix: tools ## the guarantee matrix, by models and by runs: docs/guarantees.md
 	$(BIN) matrix --out docs/guarantees.md
 
-benchmarks: ## what a verdict costs, beside porcupine in the same run: docs/benchmarks.md
+benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.md
 	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md) -figures-dir $(abspath $(OUT)/benchmarks)
 
-bench: benchmarks ## speed and memory, of the simulator beside bare consensus, of a replica on real files beside bare writes
+bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
 	$(GO) test -run '^$$' -bench . -benchmem -cpu 1 -benchtime 200ms $$($(GO) list ./impl/... | grep -v /impl/node)
 	$(GO) test ./impl/transfer -run '^$$' -bench Transfer -benchtime 1x -transfer-mib 1024
 	$(GO) test -run '^$$' -bench Append -benchmem -benchtime 40000x ./impl/node
 	$(GO) test -run '^$$' -bench Recovery -benchtime 1x ./impl/node
 
-clean: ## remove what was built and found; keeps .tools
+clean: ## remove bin and out
 	rm -rf bin $(OUT)

@@ -21,6 +21,9 @@ var topLevel = map[string]bool{
 	"linearizability": true, "traces": true, "cmd": true,
 }
 
+// specEmbed embeds the specification in the program.
+const specEmbed = "spec/embed.go"
+
 // longest is the number of lines above which a Go file is to be divided.
 const longest = 500
 
@@ -113,8 +116,8 @@ func checkTree(root string, files []string) ([]finding, error) {
 			strange[top] = true
 			out = append(out, finding{File: top, Rule: "top-level", Text: "not one of the fixed entries of the tree"})
 		}
-		if strings.HasPrefix(name, "spec/") && (strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".mod")) {
-			out = append(out, finding{File: name, Rule: "spec-no-go", Text: "the specification knows nothing of Go"})
+		if strings.HasPrefix(name, "spec/") && name != specEmbed && (strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".mod")) {
+			out = append(out, finding{File: name, Rule: "spec-no-go", Text: "the only Go file of the specification is " + specEmbed})
 		}
 		body, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name)))
 		if err != nil {
