@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +35,7 @@ func transitions(t *testing.T, spec, cfg string) []transition {
 	tool, err := tlc.Find(context.Background(), "../.tools", os.Stderr)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	text, err := os.ReadFile(filepath.Join(spec, cfg))
+	text, err := os.ReadFile(tlc.Locate(spec, cfg))
 	require.NoError(t, err)
 	limits, _, ok := strings.Cut(string(text), "INVARIANTS")
 	require.True(t, ok, cfg)
@@ -137,6 +136,10 @@ func TestModelIsSpec(t *testing.T) {
 			difference, replayed, aside := judge(x.sem, all)
 			require.Empty(t, difference, x.cfg)
 			t.Logf("%s: %d transitions replayed, %d aside", x.cfg, replayed, aside)
+			require.NotZero(t, replayed, x.cfg)
+			if testing.Short() {
+				break
+			}
 			total += replayed
 			for _, one := range all {
 				if a := one.answer(); a != "" {
@@ -152,6 +155,9 @@ func TestModelIsSpec(t *testing.T) {
 		return
 	}
 	t.Run("enough", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("needs all four models; -short replays the smallest")
+		}
 		require.Equal(t, allAnswers, slices.Sorted(maps.Keys(answers)))
 		t.Logf("%d transitions replayed, %d distinct", total, len(distinct))
 		require.GreaterOrEqual(t, len(distinct), 40000)
@@ -171,19 +177,17 @@ func TestDriftIsSeen(t *testing.T) {
 		{"MCPartitionSuccessionFew.cfg", "Contract.tla", `c.began[j].o > p.o`, `c.began[j].o >= p.o`},
 	} {
 		dir := t.TempDir()
-		files, err := filepath.Glob(filepath.Join(specDir, "*"))
+		require.NoError(t, os.CopyFS(dir, os.DirFS(specDir)))
+		module := tlc.Locate(dir, drift.module)
+		text, err := os.ReadFile(module)
 		require.NoError(t, err)
-		for _, f := range files {
-			if text, err := os.ReadFile(f); err == nil && regexp.MustCompile(`\.(tla|cfg)$`).MatchString(f) {
-				if filepath.Base(f) == drift.module {
-					require.Equal(t, 1, strings.Count(string(text), drift.rule), drift.rule)
-					text = []byte(strings.Replace(string(text), drift.rule, drift.other, 1))
-				}
-				require.NoError(t, os.WriteFile(filepath.Join(dir, filepath.Base(f)), text, 0o644))
-			}
-		}
+		require.Equal(t, 1, strings.Count(string(text), drift.rule), drift.rule)
+		require.NoError(t, os.WriteFile(module, []byte(strings.Replace(string(text), drift.rule, drift.other, 1)), 0o644))
 		difference, _, _ := judge(Semantics{}, transitions(t, dir, drift.cfg))
 		require.NotEmpty(t, difference, drift.rule)
 		t.Logf("%s for %s: %s", drift.other, drift.rule, difference)
+		if testing.Short() {
+			break
+		}
 	}
 }

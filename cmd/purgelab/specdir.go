@@ -34,13 +34,16 @@ func specDir(cmd *cobra.Command) (string, error) {
 
 // resolveSpec is specDir without output. The origin of the embedded copy is empty.
 func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
-	if f := cmd.Flags().Lookup("spec"); f != nil && f.Changed {
-		dir = f.Value.String()
+	if f := cmd.Flags().Lookup("spec"); f != nil && (f.Changed || f.Value.String() != "") {
+		dir, origin = f.Value.String(), "--spec"
+		if !f.Changed {
+			origin = "it contains the configuration"
+		}
 		if _, err := os.Stat(filepath.Join(dir, models.Manifest)); err != nil {
 			return "", "", fmt.Errorf("--spec %q: not a specification directory ('purgelab spec export DIR' creates one): %w", dir, err)
 		}
 		dir, err = filepath.Abs(dir)
-		return dir, "--spec", err
+		return dir, origin, err
 	}
 	if root, err := models.Root(); err == nil {
 		return filepath.Join(root, "spec"), "checkout", nil

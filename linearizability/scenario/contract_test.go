@@ -3,7 +3,6 @@ package scenario
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -44,9 +43,9 @@ func toured(t *testing.T, numbering string, steps ...string) *behaviours.Behavio
 			"{k1}", "{k1, g1}", "Sessions = {}", "Sessions = {s1}", "TableSize = 0", "TableSize = 1", "MaxEnd = 2", "MaxEnd = 9",
 		},
 	} {
-		text, err := os.ReadFile(filepath.Join(dir, file))
+		text, err := os.ReadFile(tlc.Locate(dir, file))
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(strings.NewReplacer(changes...).Replace(string(text))), 0o666))
+		require.NoError(t, os.WriteFile(tlc.Locate(dir, file), []byte(strings.NewReplacer(changes...).Replace(string(text))), 0o666))
 	}
 	b, _, err := behaviours.Counterexample(t.Context(), tool, dir, m)
 	require.NoError(t, err)

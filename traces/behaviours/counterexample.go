@@ -130,7 +130,7 @@ func Counterexample(ctx context.Context, tool tlc.Tool, spec string, m models.Mo
 		return nil, "", err
 	}
 	at := drivables[m.Module]
-	cfg, err := os.ReadFile(filepath.Join(spec, m.Cfg))
+	cfg, err := os.ReadFile(tlc.Locate(spec, m.Cfg))
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	}

@@ -81,7 +81,7 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 		return fmt.Errorf("behaviours: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	cfg, err := os.ReadFile(filepath.Join(spec, m.Cfg))
+	cfg, err := os.ReadFile(tlc.Locate(spec, m.Cfg))
 	if err != nil {
 		return fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	}

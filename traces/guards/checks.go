@@ -36,8 +36,10 @@ type check struct {
 	pkg  string // whose test it is; empty: none is run
 	// modules that it has TLC read, with all that these extend and instantiate.
 	modules []string
-	// files of the project that it reads beside, configurations and samples, and what
-	// else decides what it says.
+	// configs of the specification that it reads, by their names in the manifest.
+	configs []string
+	// files are its other inputs, relative to the project, and expect is whatever else
+	// decides its result.
 	files  []string
 	expect string
 	// red says how the specification in the workspace differs from what is expected;
@@ -61,6 +63,13 @@ func (c *check) ready(a *Asker) error {
 	fmt.Fprintf(h, "%q %q %q\n", a.tool.Build, c.name, c.expect)
 	for _, m := range slices.Sorted(maps.Keys(c.reads)) {
 		fmt.Fprintf(h, "%q %q\n", m, a.texts[m])
+	}
+	for _, name := range c.configs {
+		text, err := os.ReadFile(tlc.Locate(filepath.Join(a.root, "spec"), name))
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(h, "%q %q\n", path.Join("spec", name), text)
 	}
 	for _, f := range c.files {
 		text, err := os.ReadFile(filepath.Join(a.root, f))
@@ -94,10 +103,10 @@ func (c *check) question(g *Guard) question {
 }
 
 // errMalformed is a change after which a module is none: a fault of Find.
-var errMalformed = errors.New("the changed module is not well-formed")
+var errMalformed = errors.New("the mutated module does not parse")
 
 // errLate is a check that has no answer when its time is up.
-var errLate = errors.New("no answer in time")
+var errLate = errors.New("the check timed out")
 
 // senseless is what is said of a change after which TLC can make nothing of a module.
 const senseless = "TLC cannot evaluate it"
@@ -165,6 +174,6 @@ func modelCheck(m models.Model) check {
 	}
 	return check{
 		name: m.Name, kind: Model, modules: []string{strings.TrimSuffix(path.Base(m.Module), ".tla")},
-		files: []string{path.Join("spec", m.Cfg)}, expect: fmt.Sprint(m.Expect, m.Distinct, m.Depth), red: red, notices: notices,
+		configs: []string{m.Cfg}, expect: fmt.Sprint(m.Expect, m.Distinct, m.Depth), red: red, notices: notices,
 	}
 }

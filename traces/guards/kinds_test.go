@@ -32,6 +32,9 @@ func TestKinds(t *testing.T) {
 	require.NoError(t, err)
 	for _, n := range noticed {
 		t.Run(n.check, func(t *testing.T) {
+			if testing.Short() && n.check != "liveness" {
+				t.Skip("exhaustive: -short mutates one guard; the cross-checks rebuild and rerun other packages' tests")
+			}
 			i := slices.IndexFunc(of[n.module], func(g Guard) bool { return g.Name == n.name && strings.HasPrefix(g.Text, n.text) })
 			require.GreaterOrEqual(t, i, 0)
 			g := of[n.module][i]
@@ -48,6 +51,9 @@ func TestKinds(t *testing.T) {
 
 // A tie whose test is not there says nothing.
 func TestNoSuchTest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the test binary of another package")
+	}
 	a, _ := asker(t, t.TempDir())
 	dir := t.TempDir()
 	w, err := newWorkspace(a.root, dir, a.tool, &programs{root: a.root, dir: filepath.Join(dir, "tests")})

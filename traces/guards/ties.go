@@ -57,10 +57,7 @@ const follows = "follows"
 
 // testCheck is a test of the project that has TLC read a module with configurations.
 func testCheck(name, pkg, run, module string, cfgs ...string) check {
-	c := check{name: name, kind: Tie, pkg: pkg, modules: []string{strings.TrimSuffix(module, ".tla")}}
-	for _, cfg := range cfgs {
-		c.files = append(c.files, filepath.Join("spec", cfg))
-	}
+	c := check{name: name, kind: Tie, pkg: pkg, modules: []string{strings.TrimSuffix(module, ".tla")}, configs: cfgs}
 	c.red = func(ctx context.Context, w *workspace) (string, error) { return w.test(ctx, pkg, run) }
 	return c
 }

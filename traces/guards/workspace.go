@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
@@ -56,18 +57,18 @@ func (w *workspace) put(path, text string) error {
 // modulesOf reads the modules of a project: by name, their texts and where they are.
 func modulesOf(root string) (texts, paths map[string]string, err error) {
 	texts, paths = map[string]string{}, map[string]string{}
-	for _, d := range []string{"spec", filepath.Join("spec", "matrix"), traceModules} {
-		files, err := fs.Glob(os.DirFS(filepath.Join(root, d)), "*.tla")
+	for _, pattern := range []string{"spec/*.tla", "spec/*/*.tla", filepath.ToSlash(traceModules) + "/*.tla"} {
+		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil {
 			return nil, nil, err
 		}
 		for _, f := range files {
-			text, err := os.ReadFile(filepath.Join(root, d, f))
+			text, err := os.ReadFile(filepath.Join(root, f))
 			if err != nil {
 				return nil, nil, err
 			}
-			name := f[:len(f)-len(".tla")]
-			texts[name], paths[name] = string(text), filepath.Join(d, f)
+			name := strings.TrimSuffix(filepath.Base(f), ".tla")
+			texts[name], paths[name] = string(text), filepath.FromSlash(f)
 		}
 	}
 	return texts, paths, nil

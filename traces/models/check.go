@@ -3,7 +3,6 @@ package models
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"runtime"
 	"sort"
 	"sync"
@@ -19,8 +18,14 @@ type Options struct {
 	Jobs     int           // models at once; 0: as many as the processors allow
 	Timeout  time.Duration // per model; 0: none
 	Keep     string        // folder for TLC's output
-	Enough   bool          // end a model, undecided, that has more distinct states than its row says
+	Enough   bool          // compare state counts even of modified models, and stop one that exceeds its count
 	Coverage bool          // of models that must pass: count how often each action is taken
+	Observer Observer      // receives interim reports; may be nil
+}
+
+// Observer follows running checks. Models that run in parallel call it concurrently.
+type Observer interface {
+	Progress(Model, tlc.Progress)
 }
 
 // shortSeconds is up to how long a model counts as a short one.
@@ -35,6 +40,9 @@ type Outcome struct {
 	Verdict tlc.Verdict
 	// Problem says in one line what disagrees, or why there is no verdict.
 	Problem string
+	// Modified reports that the model's files differ from those that its state count was
+	// recorded for.
+	Modified bool
 }
 
 // Got is what TLC found, in the words of the manifest.
@@ -97,18 +105,22 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
 		return Outcome{Model: m, Problem: "not started: " + context.Cause(ctx).Error()}
 	}
-	path := filepath.Join(o.Dir, filepath.FromSlash(m.Module))
-	cfg, err := filepath.Rel(filepath.Dir(path), filepath.Join(o.Dir, filepath.FromSlash(m.Cfg)))
+	modified, err := m.modified(o.Dir)
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
-	lib, err := filepath.Abs(o.Dir)
-	if err != nil {
-		return Outcome{Model: m, Problem: err.Error()}
+	expected := m
+	if modified && !o.Enough {
+		expected = m.Uncounted()
+		expected.Seconds = 0
 	}
 	opt := tlc.Options{
-		Dir: filepath.Dir(path), Module: filepath.Base(path), Config: cfg, Library: []string{lib},
-		Workers: o.Workers, Timeout: o.Timeout, Short: m.Seconds > 0 && m.Seconds <= shortSeconds, Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass, Keep: o.Keep, Name: m.Name,
+		Dir: o.Dir, Module: m.Module, Config: m.Cfg, Name: m.Name, Keep: o.Keep,
+		Workers: o.Workers, Timeout: o.Timeout, Short: expected.Seconds > 0 && expected.Seconds <= shortSeconds,
+		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass,
+	}
+	if o.Observer != nil {
+		opt.Progress = func(p tlc.Progress) { o.Observer.Progress(m, p) }
 	}
 	if o.Enough {
 		opt.Most = m.Distinct
@@ -120,12 +132,13 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
-	verdict, problem := Compare(m, res, o.Workers > 1)
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem}
+	verdict, problem := Compare(expected, res, o.Workers > 1)
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified}
 }
 
-// Compare holds a result against the manifest. With several workers TLC's
-// depth is an estimate and is not compared.
+// Compare compares a result with the manifest entry. The size of the state space is
+// compared if the entry records one; with several workers the depth is only an estimate
+// and is left out.
 func Compare(m Model, res *tlc.Result, several bool) (tlc.Verdict, string) {
 	got := Outcome{Model: m, Result: res}.Got()
 	switch {
@@ -135,12 +148,12 @@ func Compare(m Model, res *tlc.Result, several bool) (tlc.Verdict, string) {
 		return tlc.Fail, "violated: " + got
 	case got != m.Expect:
 		return tlc.Fail, fmt.Sprintf("expected %s to be violated, got %s", m.Expect, got)
-	case got != ExpectPass || m.Mode == "simulate":
+	case got != ExpectPass || m.Mode == "simulate" || m.Distinct == 0:
 		return tlc.Pass, ""
 	case res.Distinct != m.Distinct:
-		return tlc.Fail, fmt.Sprintf("%d distinct states, the manifest says %d", res.Distinct, m.Distinct)
+		return tlc.Fail, fmt.Sprintf("%d distinct states, but the manifest records %d", res.Distinct, m.Distinct)
 	case !several && res.Depth != 0 && res.Depth != m.Depth:
-		return tlc.Fail, fmt.Sprintf("depth %d, the manifest says %d", res.Depth, m.Depth)
+		return tlc.Fail, fmt.Sprintf("depth %d, but the manifest records %d", res.Depth, m.Depth)
 	}
 	return tlc.Pass, ""
 }

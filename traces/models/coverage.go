@@ -16,8 +16,7 @@ import (
 // Every action has one, so the headers are the list of all actions.
 var reActionHeader = regexp.MustCompile(`(?m)^\s*\(?\\?\*+\s*ACTION:?\s+([A-Za-z_][A-Za-z0-9_]*)`)
 
-// Actions lists the actions of the modules in dir, by module, from their
-// headers. MC modules, which only bound a base module, have none.
+// Actions lists the actions of the design modules in dir, by module, from their headers.
 func Actions(dir string) (map[string][]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.tla"))
 	if err != nil {

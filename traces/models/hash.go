@@ -9,33 +9,52 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
+
+	"purgelab/traces/tlc"
 )
 
 var words = regexp.MustCompile(`\w+`)
 
-// HashModule hashes a module and all that its text names, each once: those that it
-// extends and instantiates are among them. One that is in none of the folders is TLC's
-// own, or only a word.
+// HashModule hashes a module and, once each, every module that its text mentions, which
+// includes those that it extends or instantiates. Modules are looked up on the search
+// path of dirs; the hash does not depend on where they are found.
 func HashModule(h io.Writer, dirs []string, name string) error {
-	return hashModule(h, dirs, name, map[string]bool{})
+	return newModuleHasher(h, dirs, verbatim).add(name)
 }
 
-func hashModule(h io.Writer, dirs []string, name string, seen map[string]bool) error {
-	if seen[name] {
+func verbatim(text string) string { return text }
+
+// moduleHasher writes the text of modules to a hash, after passing it through filter.
+type moduleHasher struct {
+	h      io.Writer
+	dirs   []string
+	filter func(string) string
+	seen   map[string]bool
+}
+
+func newModuleHasher(h io.Writer, dirs []string, filter func(string) string) moduleHasher {
+	return moduleHasher{h, tlc.SearchPath(dirs...), filter, map[string]bool{}}
+}
+
+// add ignores a name without a file: it is a standard module, or just a word.
+func (m moduleHasher) add(name string) error {
+	if m.seen[name] {
 		return nil
 	}
-	seen[name] = true
-	for _, dir := range dirs {
-		text, err := os.ReadFile(filepath.Join(dir, name+".tla"))
+	m.seen[name] = true
+	for _, dir := range m.dirs {
+		raw, err := os.ReadFile(filepath.Join(dir, name+".tla"))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(h, "%q %q\n", name, text)
-		for _, word := range words.FindAllString(string(text), -1) {
-			if err := hashModule(h, dirs, word, seen); err != nil {
+		text := m.filter(string(raw))
+		fmt.Fprintf(m.h, "%q %q\n", name, text)
+		for _, word := range words.FindAllString(text, -1) {
+			if err := m.add(word); err != nil {
 				return err
 			}
 		}
@@ -44,17 +63,20 @@ func hashModule(h io.Writer, dirs []string, name string, seen map[string]bool) e
 	return nil
 }
 
-// hash is that of all that TLC reads of a model, and of the TLC that reads it.
+func (m Model) hashModules(h io.Writer, dir string, filter func(string) string) error {
+	path := tlc.Locate(dir, m.Module)
+	return newModuleHasher(h, []string{filepath.Dir(path), dir}, filter).add(strings.TrimSuffix(filepath.Base(path), ".tla"))
+}
+
+// hash covers everything that TLC reads for a model, and the TLC build.
 func (m *Model) hash(dir, build string) (string, error) {
 	h := sha256.New()
-	cfg, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(m.Cfg)))
+	cfg, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
 	if err != nil {
 		return "", fmt.Errorf("models: %w", err)
 	}
 	fmt.Fprintf(h, "%q %q %q %q %d %d %d\n", build, m.Module, cfg, m.Mode, m.Count, m.Steps, m.Seed)
-	path := filepath.Join(dir, filepath.FromSlash(m.Module))
-	name := filepath.Base(path)
-	if err := HashModule(h, []string{filepath.Dir(path), dir}, name[:len(name)-len(filepath.Ext(name))]); err != nil {
+	if err := m.hashModules(h, dir, verbatim); err != nil {
 		return "", fmt.Errorf("models: %w", err)
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil

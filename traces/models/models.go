@@ -1,13 +1,13 @@
-// Package models checks the specification's models with TLC and compares what
-// TLC says with what spec/manifest.json expects.
+// Package models checks the bounded models of the specification with TLC and compares
+// the results with spec/manifest.json.
 //
-// The manifest lists every model: a module and a configuration, the result
-// that is expected of it and, for a model that must pass, the size of its
-// state space. A model that must fail names the property that it violates. So
-// a change that makes a check vacuous, too small or toothless shows as a
-// difference and not as a green light.
+// The manifest lists each model's module, configuration and expected result. A model
+// that must fail names the property that it violates. A model that must pass records the
+// size of its state space, so that a change which makes the check vacuous is noticed,
+// and a fingerprint of the files that gave this size. The size is compared only while
+// the fingerprint matches: an edited model is checked on its properties alone.
 //
-// Tiers hold each other: demo, smoke, full, nightly.
+// Each tier includes those before it: demo, smoke, full, nightly.
 package models
 
 import (
@@ -19,8 +19,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
+
+	"purgelab/traces/tlc"
 )
 
 // Tiers in the order in which they hold each other.
@@ -32,8 +33,8 @@ const ExpectPass = "pass"
 // Manifest is the file's name within the folder of the specification.
 const Manifest = "manifest.json"
 
-// Model is one entry of the manifest. Paths are relative to the folder of the
-// specification.
+// Model is one entry of the manifest. tlc.Locate finds Module and Cfg in the directory
+// of the specification.
 type Model struct {
 	Name     string  `json:"name"`
 	Module   string  `json:"module"`
@@ -53,6 +54,20 @@ type Model struct {
 	Seed  int64 `json:"seed,omitempty"`
 	// Deadlock says that a state without a successor is no error.
 	Deadlock bool `json:"deadlock,omitempty"`
+
+	// Fingerprint identifies the modules and the configuration that Distinct and Depth
+	// were recorded for. If it is empty, they are compared whatever the files hold.
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// counted reports whether the model is of the kind that has a state count.
+func (m Model) counted() bool { return m.Mode == "check" && m.Expect == ExpectPass }
+
+// Uncounted returns the model without its recorded state count, so that only its
+// properties are checked.
+func (m Model) Uncounted() Model {
+	m.Distinct, m.Depth, m.Fingerprint = 0, 0, ""
+	return m
 }
 
 // Load reads and checks the manifest of the specification in dir.
@@ -80,7 +95,7 @@ func Load(dir string) ([]Model, error) {
 			return nil, fmt.Errorf("%s: model %d (%s): %w", path, i+1, m.Name, err)
 		}
 		if seen[m.Name] {
-			return nil, fmt.Errorf("%s: model %d: the name %s is taken", path, i+1, m.Name)
+			return nil, fmt.Errorf("%s: model %d: duplicate name %s", path, i+1, m.Name)
 		}
 		seen[m.Name] = true
 	}
@@ -109,19 +124,19 @@ func (m Model) check(dir string) error {
 		return errors.New("has no name")
 	}
 	if m.Mode != "check" && m.Mode != "simulate" {
-		return fmt.Errorf("mode %q: want check or simulate", m.Mode)
+		return fmt.Errorf("mode %q: must be check or simulate", m.Mode)
 	}
 	if m.Mode == "simulate" && m.Count <= 0 {
-		return fmt.Errorf("count %d: want the number of behaviours to simulate", m.Count)
+		return fmt.Errorf("count %d: a simulation needs a positive number of behaviours", m.Count)
 	}
 	if m.Expect == "" {
-		return errors.New("expects nothing: want pass or a property's name")
+		return errors.New("expect: must be pass or the name of a property")
 	}
 	if !slices.Contains(Tiers, m.Tier) {
-		return fmt.Errorf("tier %q: want one of %s", m.Tier, strings.Join(Tiers, ", "))
+		return fmt.Errorf("tier %q: must be one of %s", m.Tier, strings.Join(Tiers, ", "))
 	}
 	for _, f := range []string{m.Module, m.Cfg} {
-		if _, err := os.Stat(filepath.Join(dir, filepath.FromSlash(f))); err != nil {
+		if _, err := os.Stat(tlc.Locate(dir, f)); err != nil {
 			return err
 		}
 	}
@@ -136,7 +151,7 @@ func Within(own, wanted string) bool {
 // Select picks models by name, or, without names, those of a tier.
 func Select(list []Model, tier string, names []string) ([]Model, error) {
 	if !slices.Contains(Tiers, tier) {
-		return nil, fmt.Errorf("tier %q: want one of %s", tier, strings.Join(Tiers, ", "))
+		return nil, fmt.Errorf("tier %q: must be one of %s", tier, strings.Join(Tiers, ", "))
 	}
 	if len(names) == 0 {
 		var out []Model
@@ -146,7 +161,7 @@ func Select(list []Model, tier string, names []string) ([]Model, error) {
 			}
 		}
 		if len(out) == 0 {
-			return nil, fmt.Errorf("tier %s holds no model", tier)
+			return nil, fmt.Errorf("tier %s has no models", tier)
 		}
 		return out, nil
 	}
@@ -154,18 +169,24 @@ func Select(list []Model, tier string, names []string) ([]Model, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(list, func(m Model) bool { return m.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("model %q: want one of %s", name, strings.Join(modelNames(list), ", "))
+			return nil, unknownModel(list, name)
 		}
 		out = append(out, list[i])
 	}
 	return out, nil
 }
 
-func modelNames(list []Model) []string {
-	var out []string
+// unknownModel suggests a few of the names that contain the given one, or that it contains.
+func unknownModel(list []Model, name string) error {
+	var similar []string
 	for _, m := range list {
-		out = append(out, m.Name)
+		if name != "" && len(similar) < 5 && (strings.Contains(m.Name, name) || strings.Contains(name, m.Name)) {
+			similar = append(similar, m.Name)
+		}
 	}
-	sort.Strings(out)
-	return out
+	hint := ""
+	if len(similar) > 0 {
+		hint = " (similar: " + strings.Join(similar, ", ") + ")"
+	}
+	return fmt.Errorf("unknown model %q%s; 'purgelab spec list' shows all models", name, hint)
 }

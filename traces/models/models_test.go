@@ -29,6 +29,13 @@ func lamps(t *testing.T, manifest string) string {
 	return dir
 }
 
+func findTLC(t *testing.T) tlc.Tool {
+	t.Helper()
+	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	require.NoError(t, err)
+	return tool
+}
+
 const lampManifest = `[
  {"name":"lamp","module":"Lamp.tla","cfg":"pass.cfg","mode":"check","expect":"pass","distinct":35,"depth":7,"seconds":1,"tier":"demo","defect":"","why":"holds"},
  {"name":"lamp-twice","module":"Lamp.tla","cfg":"invariant.cfg","mode":"check","expect":"NeverTwice","distinct":0,"depth":0,"seconds":1,"tier":"smoke","defect":"","why":"fails"},
@@ -38,8 +45,7 @@ const lampManifest = `[
 ]`
 
 func TestCheckComparesWithTheManifest(t *testing.T) {
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
-	require.NoError(t, err)
+	tool := findTLC(t)
 	dir := lamps(t, lampManifest)
 	list, err := Load(dir)
 	require.NoError(t, err)
@@ -71,8 +77,8 @@ func TestCompare(t *testing.T) {
 		problem string
 	}{
 		{tlc.Result{Verdict: tlc.Pass, Distinct: 35, Depth: 7}, "pass", false, tlc.Pass, ""},
-		{tlc.Result{Verdict: tlc.Pass, Distinct: 34, Depth: 7}, "pass", false, tlc.Fail, "34 distinct states, the manifest says 35"},
-		{tlc.Result{Verdict: tlc.Pass, Distinct: 35, Depth: 8}, "pass", false, tlc.Fail, "depth 8, the manifest says 7"},
+		{tlc.Result{Verdict: tlc.Pass, Distinct: 34, Depth: 7}, "pass", false, tlc.Fail, "34 distinct states, but the manifest records 35"},
+		{tlc.Result{Verdict: tlc.Pass, Distinct: 35, Depth: 8}, "pass", false, tlc.Fail, "depth 8, but the manifest records 7"},
 		{tlc.Result{Verdict: tlc.Pass, Distinct: 35, Depth: 8}, "pass", true, tlc.Pass, ""},
 		{tlc.Result{Verdict: tlc.Fail, Property: "A"}, "pass", false, tlc.Fail, "violated: A"},
 		{tlc.Result{Verdict: tlc.Fail, Property: "A"}, "B", false, tlc.Fail, "expected B to be violated, got A"},
@@ -112,17 +118,19 @@ func TestSelect(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"blink", "lamp"}, []string{got[0].Name, got[1].Name})
 	_, err = Select(list, "demo", []string{"candle"})
-	require.EqualError(t, err, `model "candle": want one of blink, lamp, lamp-broken, lamp-twice, lamp-wrong`)
+	require.EqualError(t, err, `unknown model "candle"; 'purgelab spec list' shows all models`)
+	_, err = Select(list, "demo", []string{"twice"})
+	require.ErrorContains(t, err, "(similar: lamp-twice)")
 	_, err = Select(list, "slow", nil)
-	require.EqualError(t, err, `tier "slow": want one of demo, smoke, full, nightly`)
+	require.EqualError(t, err, `tier "slow": must be one of demo, smoke, full, nightly`)
 }
 
 func TestMalformedManifests(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
-		{`"demo"`, `"often"`, `model 1 (lamp): tier "often": want one of demo, smoke, full, nightly`},
-		{`"name":"lamp-twice"`, `"name":"lamp"`, `model 2: the name lamp is taken`},
-		{`"expect":"NeverTwice"`, `"expect":""`, `model 2 (lamp-twice): expects nothing`},
-		{`"mode":"simulate"`, `"mode":"guess"`, `model 3 (blink): mode "guess": want check or simulate`},
+		{`"demo"`, `"often"`, `model 1 (lamp): tier "often": must be one of demo, smoke, full, nightly`},
+		{`"name":"lamp-twice"`, `"name":"lamp"`, `model 2: duplicate name lamp`},
+		{`"expect":"NeverTwice"`, `"expect":""`, `model 2 (lamp-twice): expect: must be pass`},
+		{`"mode":"simulate"`, `"mode":"guess"`, `model 3 (blink): mode "guess": must be check or simulate`},
 		{`"count":5`, `"count":0`, `model 3 (blink): count 0`},
 		{`"distinct":35`, `"distinct":"many"`, `manifest.json:2: json: cannot unmarshal string`},
 		{`"cfg":"invariant.cfg"`, `"cfg":"none.cfg"`, `none.cfg`},

@@ -6,9 +6,6 @@ import (
 	"path/filepath"
 )
 
-// landmarks are the files that identify a checkout.
-var landmarks = []string{filepath.Join("spec", "Partition.tla"), filepath.Join("spec", Manifest)}
-
 // Root finds the enclosing checkout: the working directory or one of its parents, or
 // else a directory above the running program.
 func Root() (string, error) {
@@ -21,7 +18,7 @@ func Root() (string, error) {
 	}
 	for _, start := range starts {
 		for dir := start; ; dir = filepath.Dir(dir) {
-			if isCheckout(dir) {
+			if isSpec(filepath.Join(dir, "spec")) {
 				return dir, nil
 			}
 			if dir == filepath.Dir(dir) {
@@ -29,16 +26,12 @@ func Root() (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("not inside a purgelab checkout: no %s in or above %v", landmarks[0], starts)
+	return "", fmt.Errorf("not inside a purgelab checkout: no spec directory in or above %v", starts)
 }
 
-func isCheckout(dir string) bool {
-	for _, name := range landmarks {
-		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			return false
-		}
-	}
-	return true
+// isSpec recognizes a copy of the specification by its manifest and its contract.
+func isSpec(dir string) bool {
+	return isFile(filepath.Join(dir, Manifest)) && isFile(filepath.Join(dir, "Partition.tla"))
 }
 
 // ToolFolder is the directory of a checkout that may hold its own copy of TLC.

@@ -4,12 +4,15 @@ import (
 	"context"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/spec"
 	"purgelab/traces/tlc"
 )
 
@@ -19,13 +22,14 @@ const specDir = "../../spec"
 // manifest; and it demands that every action of every base module is taken in
 // some model that passes, so that no check passes because nothing happens.
 func TestSmokeTier(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: takes minutes; TestRepresentativeModels runs a sample and 'make spec' the tier")
+	}
 	list, err := Load(specDir)
 	require.NoError(t, err)
 	list, err = Select(list, "smoke", nil)
 	require.NoError(t, err)
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
-	require.NoError(t, err)
-	outcomes := Check(context.Background(), tool, list, Options{Dir: specDir, Timeout: 5 * time.Minute, Coverage: true}, func(o Outcome) {
+	outcomes := Check(context.Background(), findTLC(t), list, Options{Dir: specDir, Timeout: 5 * time.Minute, Coverage: true}, func(o Outcome) {
 		if o.Verdict != tlc.Pass {
 			t.Errorf("%s: %s: %s", o.Model.Name, o.Verdict, o.Problem)
 		}
@@ -43,6 +47,45 @@ func TestSmokeTier(t *testing.T) {
 	}
 }
 
+// One model that holds and one that must fail.
+func TestRepresentativeModels(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	list, err = Select(list, "smoke", []string{"agreed-log", "defect-marker-no-dirsync"})
+	require.NoError(t, err)
+	for _, o := range Check(t.Context(), findTLC(t), list, Options{Dir: specDir, Timeout: 5 * time.Minute}, nil) {
+		require.Equal(t, tlc.Pass, o.Verdict, "%s: %s", o.Model.Name, o.Problem)
+	}
+}
+
+// Check does not compare the state count of a modified model, so a committed change must
+// record new counts. This covers every tier without running TLC.
+func TestStateCountsAreCurrent(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	var stale []string
+	for _, m := range list {
+		modified, err := m.modified(specDir)
+		require.NoError(t, err)
+		if modified || m.counted() && m.Fingerprint == "" {
+			stale = append(stale, m.Name)
+		}
+	}
+	require.Empty(t, stale, "run 'purgelab spec check --update %s' and review the new counts", strings.Join(stale, " "))
+}
+
+// The binary embeds every file of the specification.
+func TestEverythingIsEmbedded(t *testing.T) {
+	onDisk, err := readAll(os.DirFS(specDir))
+	require.NoError(t, err)
+	for _, f := range onDisk {
+		if slices.Contains([]string{".tla", ".cfg", ".json", ".md"}, filepath.Ext(f.path)) {
+			_, err := fs.Stat(spec.Files, f.path)
+			require.NoError(t, err)
+		}
+	}
+}
+
 // Every model says why it is there, every defect's model expects a violation,
 // and every configuration in the folder is in the manifest.
 func TestManifestIsComplete(t *testing.T) {
@@ -50,7 +93,7 @@ func TestManifestIsComplete(t *testing.T) {
 	require.NoError(t, err)
 	listed := map[string]bool{}
 	for _, m := range list {
-		listed[m.Cfg] = true
+		listed[tlc.Locate(specDir, m.Cfg)] = true
 		require.NotEmpty(t, m.Why, m.Name)
 		if m.Defect != "" {
 			require.NotEqual(t, ExpectPass, m.Expect, m.Name)
@@ -60,11 +103,11 @@ func TestManifestIsComplete(t *testing.T) {
 		}
 	}
 	for _, pattern := range []string{"*.cfg", "*/*.cfg"} {
-		files, err := globFrom(specDir, pattern)
+		files, err := filepath.Glob(filepath.Join(specDir, pattern))
 		require.NoError(t, err)
 		for _, f := range files {
 			if !listed[f] {
-				t.Errorf("spec/%s is not in the manifest", f)
+				t.Errorf("%s is not in the manifest", f)
 			}
 		}
 	}
@@ -73,8 +116,4 @@ func TestManifestIsComplete(t *testing.T) {
 		tiers = append(tiers, m.Tier)
 	}
 	require.True(t, slices.Contains(tiers, "demo"))
-}
-
-func globFrom(dir, pattern string) ([]string, error) {
-	return fs.Glob(os.DirFS(dir), pattern)
 }

@@ -42,7 +42,7 @@ func Count(ctx context.Context, tool tlc.Tool, list []Model, kept string, o Opti
 			err = json.Unmarshal(text, &out[i])
 		}
 		if err != nil {
-			return nil, fmt.Errorf("models: %s: %w: remove it, and it is asked again", files[i], err)
+			return nil, fmt.Errorf("models: %s: %w: delete the file to recompute it", files[i], err)
 		}
 		out[i].Model = m.Name
 		done()

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // specFile is one file of a specification. Its path is relative and slash-separated.
@@ -55,6 +56,38 @@ func Unpack(spec fs.FS, cache string) (string, error) {
 		}
 	}
 	return dir, nil
+}
+
+// Export copies the files of spec into dir for editing. It never overwrites: if a file in
+// dir differs from its original, Export writes nothing and names the file. It returns the
+// number of files written, which excludes those that were there already.
+func Export(spec fs.FS, dir string) (int, error) {
+	files, err := readAll(spec)
+	if err != nil {
+		return 0, err
+	}
+	var missing []specFile
+	var edited []string
+	for _, f := range files {
+		text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(f.path)))
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			missing = append(missing, f)
+		case err != nil:
+			return 0, err
+		case !bytes.Equal(text, f.text):
+			edited = append(edited, f.path)
+		}
+	}
+	if len(edited) > 0 {
+		return 0, fmt.Errorf("%s: refusing to overwrite files that differ from the specification: %s; nothing was written, choose another directory", dir, strings.Join(edited, ", "))
+	}
+	for i, f := range missing {
+		if err := replaceFile(filepath.Join(dir, filepath.FromSlash(f.path)), f.text); err != nil {
+			return i, err
+		}
+	}
+	return len(missing), nil
 }
 
 // replaceFile writes a file atomically and creates its directory if necessary.

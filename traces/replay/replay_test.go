@@ -60,7 +60,7 @@ func explored(t *testing.T, module string, limits []string) *behaviours.Graph {
 	t.Helper()
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
-	text, err := os.ReadFile(filepath.Join(specDir, module+".cfg"))
+	text, err := os.ReadFile(tlc.Locate(specDir, module+".cfg"))
 	require.NoError(t, err)
 	for i := 0; i < len(limits); i += 2 {
 		require.Contains(t, string(text), limits[i])

@@ -72,7 +72,7 @@ func archive(ctx context.Context, tool Tool, version []byte, tools string, log i
 		return ""
 	}
 	defer os.RemoveAll(into)
-	fmt.Fprintln(log, "preparing TLC for quicker starts")
+	fmt.Fprintln(log, "building a Java class archive to speed up TLC (first use only)")
 	made := filepath.Join(into, "made.jsa")
 	err = writeArchive(ctx, tool, into, made)
 	if ctx.Err() != nil {

@@ -18,9 +18,7 @@ func TestArchive(t *testing.T) {
 	found := tool(t)
 	require.NotEmpty(t, found.Archive)
 	elsewhere := filepath.Join(t.TempDir(), "linked")
-	folder, err := filepath.Abs("../../.tools")
-	require.NoError(t, err)
-	require.NoError(t, os.Symlink(folder, elsewhere))
+	require.NoError(t, os.Symlink(filepath.Dir(found.Archive), elsewhere))
 	linked, err := Find(context.Background(), elsewhere, io.Discard)
 	require.NoError(t, err)
 	if os.Getenv(envJar) == "" {
@@ -36,7 +34,7 @@ func TestArchive(t *testing.T) {
 	broken := found
 	broken.Archive = write(t, filepath.Join(t.TempDir(), "broken.jsa"), "no archive", 0o666)
 	for _, tlc := range []Tool{found, broken} {
-		res, err := Run(context.Background(), tlc, Options{Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Timeout: time.Minute})
+		res, err := Run(context.Background(), tlc, Options{Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true, Timeout: time.Minute})
 		require.NoError(t, err)
 		require.Equal(t, Pass, res.Verdict, res.Reason)
 		require.EqualValues(t, 35, res.Distinct)

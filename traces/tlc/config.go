@@ -63,6 +63,8 @@ func (c Config) violated(m Message) string {
 		return Deadlock
 	case msgAssumptionFalse:
 		return Assumption
+	case msgAssertion:
+		return Assertion
 	}
 	if f := reNamed.FindStringSubmatch(m.Text); f != nil && reName.MatchString(f[1]) {
 		return f[1]

@@ -53,7 +53,7 @@ var ErrMissing = errors.New("tool missing")
 type ChecksumError struct{ File, Want, Have string }
 
 func (e *ChecksumError) Error() string {
-	return fmt.Sprintf("tlc: %s: sha256 is %s, want %s", e.File, e.Have, e.Want)
+	return fmt.Sprintf("tlc: %s: sha256 is %s, expected %s", e.File, e.Have, e.Want)
 }
 
 // Find locates Java and TLC. It tries the jar that TLA2TOOLS_JAR names, then the
@@ -70,7 +70,7 @@ func Find(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 		return Tool{}, err
 	}
 	if tools, err = filepath.Abs(tools); err != nil {
-		return Tool{}, fmt.Errorf("tlc: tool folder: %w", err)
+		return Tool{}, fmt.Errorf("tlc: tool directory: %w", err)
 	}
 	if cache, err := CacheDir(); err == nil && !HasJar(tools) && HasJar(cache) {
 		tools = cache
@@ -122,7 +122,7 @@ func findJar(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 			continue
 		}
 		if err != nil {
-			return Tool{}, fmt.Errorf("%w (delete it and it is fetched anew)", err)
+			return Tool{}, fmt.Errorf("%w (delete the file to download it again)", err)
 		}
 		return Tool{Jar: jar, Build: name, Source: filepath.Base(tools) + "/" + b.file}, nil
 	}
@@ -169,10 +169,10 @@ func tryJava(ctx context.Context, java string) ([]byte, error) {
 	}
 	m := javaVersion.FindSubmatch(out)
 	if err != nil || m == nil {
-		return nil, fmt.Errorf("tlc: %w: %s -version does not name a version (%v): %s", ErrMissing, java, err, bytes.TrimSpace(out))
+		return nil, fmt.Errorf("tlc: %w: %s -version did not print a version (%v): %s", ErrMissing, java, err, bytes.TrimSpace(out))
 	}
 	if have, err := strconv.Atoi(string(m[1])); err != nil || have < oldestJava {
-		return nil, fmt.Errorf("tlc: %w: %s is Java %s, want %d or newer: install one or set JAVA_HOME", ErrMissing, java, m[1], oldestJava)
+		return nil, fmt.Errorf("tlc: %w: %s is Java %s, but TLC needs %d or newer: install a newer runtime or set JAVA_HOME", ErrMissing, java, m[1], oldestJava)
 	}
 	return out, nil
 }
@@ -218,7 +218,7 @@ var reColour = regexp.MustCompile("\x1b\\[[0-9;]*m")
 func download(ctx context.Context, tools string, log io.Writer) error {
 	mvn, err := exec.LookPath("mvn")
 	if err != nil {
-		return fmt.Errorf("tlc: %w: TLC is neither in %s nor named by %s, and there is no Maven (mvn) to fetch it: install Maven (Debian and Ubuntu: apt-get install maven; macOS: brew install maven), or put tla2tools.jar of TLA+ release v1.7.4 into that folder, or set %s to it", ErrMissing, tools, envJar, envJar)
+		return fmt.Errorf("tlc: %w: TLC is neither in %s nor named by %s, and there is no Maven (mvn) to download it: install Maven (Debian and Ubuntu: apt-get install maven; macOS: brew install maven), or put tla2tools.jar of TLA+ release v1.7.4 into that directory, or set %s to its path", ErrMissing, tools, envJar, envJar)
 	}
 	if err := os.MkdirAll(tools, 0o777); err != nil {
 		return fmt.Errorf("tlc: %w", err)
@@ -228,13 +228,13 @@ func download(ctx context.Context, tools string, log io.Writer) error {
 		return fmt.Errorf("tlc: %w", err)
 	}
 	defer os.RemoveAll(into)
-	fmt.Fprintf(log, "fetching TLC: mvn dependency:copy %s\n", mavenArtifact)
+	fmt.Fprintf(log, "downloading TLC: mvn dependency:copy %s\n", mavenArtifact)
 	cmd := exec.CommandContext(ctx, mvn, "-B", "-q", "dependency:copy", "-Dartifact="+mavenArtifact, "-DoutputDirectory="+into)
 	cmd.Dir = into // no project file of the caller's is read
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		words := bytes.TrimSpace(reColour.ReplaceAll(out, nil))
-		return fmt.Errorf("tlc: %w: Maven could not fetch %s: %w\n%s\nput tla2tools.jar of TLA+ release v1.7.4 into %s, or set %s to it", ErrMissing, mavenArtifact, err, words, tools, envJar)
+		return fmt.Errorf("tlc: %w: Maven could not download %s: %w\n%s\nput tla2tools.jar of TLA+ release v1.7.4 into %s, or set %s to its path", ErrMissing, mavenArtifact, err, words, tools, envJar)
 	}
 	jar := filepath.Join(into, mavenBuild.file)
 	if _, err := verify(jar, "", mavenBuild); err != nil {

@@ -33,6 +33,7 @@ func fakeTools(t *testing.T, java, mvn bool, mvnDoes string) {
 	t.Setenv("JAVA_HOME", "")
 	t.Setenv(envJar, "")
 	t.Setenv(envSum, "")
+	t.Setenv(envCache, t.TempDir())
 }
 
 func TestMissingJavaSaysWhatToInstall(t *testing.T) {
@@ -51,9 +52,9 @@ func javaSays(words string) string { return "#!/bin/sh\necho '" + words + "' >&2
 
 func TestJavaMustWorkAndBeNewEnough(t *testing.T) {
 	for words, want := range map[string]string{
-		`openjdk version "11.0.2"`:  "is Java 11, want 17 or newer",
-		`java version "1.8.0_292"`:  "is Java 8, want 17 or newer",
-		"cannot open shared object": "does not name a version",
+		`openjdk version "11.0.2"`:  "is Java 11, but TLC needs 17 or newer",
+		`java version "1.8.0_292"`:  "is Java 8, but TLC needs 17 or newer",
+		"cannot open shared object": "did not print a version",
 	} {
 		fakeTools(t, true, false, "")
 		write(t, filepath.Join(os.Getenv("PATH"), "java"), javaSays(words), 0o755)
@@ -128,4 +129,22 @@ func TestJarSaysItsVersion(t *testing.T) {
 	require.Regexp(t, `^TLC 2\.\d+ of `, ask(context.Background(), tool))
 	tool.Jar = filepath.Join(t.TempDir(), "none.jar")
 	require.Equal(t, unknownBuild, ask(context.Background(), tool))
+}
+
+// Without a jar in the tool directory, Find uses the cached one and downloads nothing.
+func TestCachedJarIsUsed(t *testing.T) {
+	real := tool(t)
+	if real.Source == envJar && filepath.Base(real.Jar) != officialBuild.file && filepath.Base(real.Jar) != mavenBuild.file {
+		t.Skip("TLA2TOOLS_JAR names a jar that the cache would not hold")
+	}
+	fakeTools(t, true, false, "")
+	cache, err := CacheDir()
+	require.NoError(t, err)
+	jar := filepath.Join(cache, filepath.Base(real.Jar))
+	require.NoError(t, os.Symlink(real.Jar, jar))
+	tools := filepath.Join(t.TempDir(), ".tools")
+	found, err := Find(context.Background(), tools, io.Discard)
+	require.NoError(t, err)
+	require.Equal(t, jar, found.Jar)
+	require.NoDirExists(t, tools)
 }

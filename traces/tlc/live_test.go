@@ -33,7 +33,7 @@ func TestLiveRuns(t *testing.T) {
 	} {
 		keep := t.TempDir()
 		res, err := Run(context.Background(), tlc, Options{
-			Dir: "testdata", Module: c.module, Config: c.config, Heap: "512m", Timeout: time.Minute, Coverage: true, Keep: keep,
+			Dir: "testdata", Module: c.module, Config: c.config, Heap: "512m", Short: true, Timeout: time.Minute, Coverage: true, Keep: keep,
 		})
 		require.NoError(t, err)
 		require.Equal(t, c.verdict, res.Verdict, "%s: %s", c.config, res.Reason)
@@ -51,7 +51,7 @@ func TestLiveRuns(t *testing.T) {
 
 func TestLiveSimulation(t *testing.T) {
 	res, err := Run(context.Background(), tool(t), Options{
-		Dir: "testdata", Module: "Blink.tla", Config: "simulatepass.cfg", Heap: "512m", Timeout: time.Minute, Simulate: 5, Depth: 8, Seed: 3,
+		Dir: "testdata", Module: "Blink.tla", Config: "simulatepass.cfg", Heap: "512m", Short: true, Timeout: time.Minute, Simulate: 5, Depth: 8, Seed: 3,
 	})
 	require.NoError(t, err)
 	require.Equal(t, Pass, res.Verdict, res.Reason)
@@ -60,7 +60,7 @@ func TestLiveSimulation(t *testing.T) {
 
 func TestTimeoutIsUndecided(t *testing.T) {
 	res, err := Run(context.Background(), tool(t), Options{
-		Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Timeout: 20 * time.Millisecond,
+		Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true, Timeout: 20 * time.Millisecond,
 	})
 	require.NoError(t, err)
 	require.Equal(t, Undecided, res.Verdict)

@@ -20,6 +20,7 @@ const classError = 1
 
 // Message numbers that carry meaning here; tlc2.output.EC lists them all.
 const (
+	msgErrorPosition      = 2103 // the expressions that TLC was evaluating
 	msgAssumptionFalse    = 2104
 	msgInvariantInitial   = 2107
 	msgPropertyInitial    = 2108
@@ -28,6 +29,7 @@ const (
 	msgDeadlock           = 2114
 	msgTemporal           = 2116
 	msgBackToState        = 2122
+	msgAssertion          = 2132
 	msgFinished           = 2186
 	msgSuccess            = 2193
 	msgDepth              = 2194
@@ -66,6 +68,9 @@ func readMessages(r io.Reader, message func(Message), line func(string)) error {
 				message(Message{Class: classError, Text: fmt.Sprintf("malformed frame %q", text)})
 				continue
 			}
+			if open && m.Class == classError {
+				class = classError // the cause of an error is nested in its frame
+			}
 			m, body, open = Message{Number: number, Class: class}, nil, true
 		case strings.HasPrefix(text, frameEnd):
 			if open {
@@ -95,6 +100,7 @@ var (
 	reNamed    = regexp.MustCompile(`^(?:Invariant|Action property|Property) (.+?) is (?:violated|false)`)
 	reStats    = regexp.MustCompile(`^([\d,]+) states generated, ([\d,]+) distinct states found`)
 	reProgress = regexp.MustCompile(`^Progress\((-?\d+)\) at [^:]*:\d+:\d+: ([\d,]+) states generated(?: \([^)]*\))?, (-?[\d,]+) distinct states`)
+	reQueue    = regexp.MustCompile(`([\d,]+) states left on queue`)
 	reDepth    = regexp.MustCompile(`complete state graph search is (\d+)`)
 	reState    = regexp.MustCompile(`^(\d+): (?:<?(Initial predicate|Stuttering|Back to state)|<(.+?) line \d+, col )`)
 	reModule   = regexp.MustCompile(` of module ([A-Za-z0-9_]+)>`)
@@ -109,8 +115,8 @@ type reader struct {
 	most      int64       // distinct states; 0: any number
 	stop      func(error) // is called when there are more
 	success   bool
-	violation Message // the first one that names or implies a violation
-	progress  string  // the latest progress message
+	violation Message        // the first one that names or implies a violation
+	progress  func(Progress) // gets interim reports, if set
 	finished  bool
 	badState  error
 }
@@ -134,7 +140,7 @@ func (r *reader) message(m Message) {
 			if d := number(f[3]); d >= 0 {
 				res.Distinct = d
 			}
-			r.progress = firstLine(m.Text)
+			r.report(m, int(number(f[1])))
 			if r.most > 0 && res.Distinct > r.most && !r.success && r.violation.Number == 0 {
 				r.stop(fmt.Errorf("more than %d distinct states", r.most))
 			}
@@ -154,15 +160,32 @@ func (r *reader) message(m Message) {
 		}
 	case msgBehaviour, msgTemporalBehaviour:
 		// An introduction to the states that follow.
-	case msgInvariantInitial, msgPropertyInitial, msgInvariant, msgActionProperty, msgDeadlock, msgTemporal, msgAssumptionFalse:
+	case msgInvariantInitial, msgPropertyInitial, msgInvariant, msgActionProperty, msgDeadlock, msgTemporal, msgAssumptionFalse, msgAssertion:
 		if r.violation.Number == 0 {
 			r.violation = m
 			r.initialState(m)
 		}
 	default:
+		if m.Number == msgErrorPosition && r.violation.Number == msgAssertion {
+			return // it locates the assertion and is not a second error
+		}
 		if m.Class == classError {
 			res.Errors = append(res.Errors, strings.TrimSpace(m.Text))
 		}
+	}
+}
+
+// report passes on a progress message, except the one that TLC prints with its verdict.
+func (r *reader) report(m Message, depth int) {
+	if r.progress == nil || r.success || r.violation.Number != 0 || len(r.result.Errors) > 0 {
+		return
+	}
+	p := Progress{Generated: r.result.Generated, Distinct: r.result.Distinct, Depth: max(depth, 0)}
+	if f := reQueue.FindStringSubmatch(m.Text); f != nil && m.Number == msgProgress {
+		p.Queue = number(f[1])
+	}
+	if p.Queue > 0 || m.Number == msgSimulationProgress {
+		r.progress(p)
 	}
 }
 
@@ -228,7 +251,7 @@ func parseState(text string) ([]Binding, error) {
 		}
 		name, value, ok := strings.Cut(part, " = ")
 		if !ok || !reName.MatchString(name) {
-			return out, fmt.Errorf("want variable = value, have %q", firstLine(part))
+			return out, fmt.Errorf("expected variable = value, found %q", firstLine(part))
 		}
 		v, err := ParseValue(value)
 		if err != nil {

@@ -40,6 +40,29 @@ func TestMoreStatesAreEnough(t *testing.T) {
 	}
 }
 
+func TestProgress(t *testing.T) {
+	var got []Progress
+	rd := &reader{result: &Result{}, progress: func(p Progress) { got = append(got, p) }}
+	for _, text := range []string{
+		"Progress(5) at 2026-11-30 02:18:39: 6,000 states generated (315 s/min), 4,000 distinct states found (195 ds/min), 1,420 states left on queue.",
+		"Progress(9) at 2026-11-30 02:18:49: 9,000 states generated, 5,000 distinct states found, 0 states left on queue.",
+	} {
+		rd.message(Message{Number: msgProgress, Text: text})
+	}
+	require.Equal(t, []Progress{{Generated: 6000, Distinct: 4000, Queue: 1420, Depth: 5}}, got, "the final report is not progress")
+}
+
+// TLC nests the cause of an error in the frame of that error.
+func TestNestedErrorIsReported(t *testing.T) {
+	text := "@!@!@STARTMSG 2111:1 @!@!@\nEvaluating invariant I failed.\n@!@!@STARTMSG 2154:0 @!@!@\nAttempted to divide by zero.\n@!@!@ENDMSG 2154 @!@!@\n@!@!@ENDMSG 2111 @!@!@\n"
+	res := &Result{Code: 76}
+	rd := &reader{result: res}
+	require.NoError(t, readMessages(strings.NewReader(text), rd.message, rd.line))
+	rd.decide(Config{}, false, "")
+	require.Equal(t, Undecided, res.Verdict)
+	require.Equal(t, "Attempted to divide by zero.", res.Reason)
+}
+
 func TestRecordedVerdicts(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -60,6 +83,8 @@ func TestRecordedVerdicts(t *testing.T) {
 		{"liveness", 13, Fail, "EventuallyOn", 35, 0, 6, "Temporal properties were violated."},
 		{"loop", 13, Fail, "Settles", 6, 0, 7, "Temporal properties were violated."},
 		{"assume", 10, Fail, Assumption, 0, 0, 0, "Assumption line 4, col 8 to line 4, col 12 of module Assume is false."},
+		{"assert", 14, Fail, Assertion, 3, 0, 3, `Assertion failed: "counted too far"`},
+		{"assertinvariant", 76, Fail, Assertion, 3, 3, 3, `Assertion failed: "too large"`},
 		{"evaluation", 75, Undecided, "", 1, 0, 0, "Attempted to apply function"},
 		{"config", 151, Undecided, "", 0, 0, 0, "The invariant NoSuchThing specified in the configuration file is not defined in the specification."},
 		{"syntax", 150, Undecided, "", 0, 0, 0, "Parsing or semantic analysis failed."},
@@ -95,7 +120,7 @@ func TestDisagreementIsUndecided(t *testing.T) {
 	}{
 		{"pass", 1}, {"pass", 12}, {"pass", 255}, {"pass", -1},
 		{"invariant", 0}, {"invariant", 13}, {"invariant", 77},
-		{"deadlock", 12}, {"refinement", 12}, {"simulatepass", 0},
+		{"assert", 0}, {"assert", 12}, {"deadlock", 12}, {"refinement", 12}, {"simulatepass", 0},
 	} {
 		res := readRecorded(t, c.name, c.code, false)
 		require.Equal(t, Undecided, res.Verdict, "%s with exit code %d", c.name, c.code)

@@ -16,10 +16,10 @@ import (
 
 // Options say what to check and how.
 type Options struct {
-	Dir     string   // folder of the module; TLC runs in it
-	Module  string   // file name, MCOrderedLocal.tla
-	Config  string   // file name
-	Library []string // further folders that hold modules
+	Dir     string   // directory of the module, or of the specification that holds it
+	Module  string   // file name, such as MCOrderedLocal.tla; see Locate
+	Config  string   // file name; see Locate
+	Library []string // further directories that hold modules; see SearchPath
 
 	Workers  int           // 0: one
 	Timeout  time.Duration // 0: none beyond the context's
@@ -36,7 +36,10 @@ type Options struct {
 	// Result.Output.
 	Line func(string)
 
-	// Keep, if set, is a folder that receives TLC's output as <Name>.txt.
+	// Progress, if set, is called about every ten seconds while TLC explores states.
+	Progress func(Progress)
+
+	// Keep, if set, is a directory that receives TLC's output as <Name>.txt.
 	Keep string
 	Name string // of the kept file; the configuration's by default
 }
@@ -57,12 +60,19 @@ var codeOf = map[int][]int{
 	msgPropertyInitial:  {12, 13},
 	msgActionProperty:   {13},
 	msgTemporal:         {13},
+	// 14 in an action; the others when TLC was evaluating an initial state, an
+	// invariant or an action property.
+	msgAssertion: {14, 75, 76, 77},
 }
 
 // Run starts TLC and waits for its answer. An error means that it could not be
 // started or that its output made no sense; a run that ends without a verdict
 // is a Result that is Undecided and says why.
 func Run(ctx context.Context, tool Tool, o Options) (*Result, error) {
+	o, err := o.resolved()
+	if err != nil {
+		return nil, fmt.Errorf("tlc: %w", err)
+	}
 	config, err := ReadConfig(filepath.Join(o.Dir, o.Config))
 	if err != nil {
 		return nil, fmt.Errorf("tlc: %w", err)
@@ -100,12 +110,12 @@ func Run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 
 	start := time.Now()
 	if err := cmd.Start(); err != nil && ctx.Err() != nil {
-		return &Result{Reason: fmt.Sprintf("not begun: %v", context.Cause(ctx))}, nil
+		return &Result{Reason: fmt.Sprintf("not started: %v", context.Cause(ctx))}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("tlc: start %s: %w", tool.Java, err)
 	}
 	res := &Result{}
-	rd := &reader{result: res, printed: o.Line, most: o.Most, stop: stop}
+	rd := &reader{result: res, printed: o.Line, progress: o.Progress, most: o.Most, stop: stop}
 	readErr := readMessages(io.TeeReader(out, keep), rd.message, rd.line)
 	waitErr := cmd.Wait()
 	res.Seconds = time.Since(start).Seconds()
@@ -145,6 +155,9 @@ func (o Options) arguments(tool Tool, meta string) []string {
 	if o.Short {
 		// Halves the work of a run of a few seconds, most of which is start-up.
 		args = append(args, "-XX:TieredStopAtLevel=1")
+	}
+	if o.Progress != nil {
+		args = append(args, "-Dtlc2.TLC.progressInterval=10") // seconds
 	}
 	if len(o.Library) > 0 {
 		args = append(args, "-DTLA-Library="+strings.Join(o.Library, string(os.PathListSeparator)))
@@ -195,10 +208,14 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 			known = known || code == res.Code
 		}
 		if !known {
-			undecided(fmt.Sprintf("TLC says %q but exits with %d", firstLine(r.violation.Text), res.Code))
+			undecided(fmt.Sprintf("TLC reported %q but exited with code %d", firstLine(r.violation.Text), res.Code))
 			return
 		}
 		res.Verdict, res.Property, res.Reason = Fail, c.violated(r.violation), firstLine(r.violation.Text)
+		if r.violation.Number == msgAssertion {
+			_, argument, _ := strings.Cut(r.violation.Text, "\n")
+			res.Reason = "Assertion failed: " + clip(strings.Join(strings.Fields(argument), " "), 500)
+		}
 		if r.badState != nil {
 			// The verdict stands; only the table is incomplete.
 			res.Reason += " (counterexample not readable: " + r.badState.Error() + ")"
@@ -212,8 +229,8 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 	case res.Code == 0 && r.finished && (r.success || simulated):
 		res.Verdict = Pass
 	case stderr != "":
-		undecided(fmt.Sprintf("exit code %d: %s", res.Code, firstLine(stderr)))
+		undecided(fmt.Sprintf("TLC stopped with exit code %d: %s", res.Code, firstLine(stderr)))
 	default:
-		undecided(fmt.Sprintf("exit code %d without a verdict", res.Code))
+		undecided(fmt.Sprintf("TLC stopped with exit code %d without a verdict", res.Code))
 	}
 }

@@ -55,14 +55,23 @@ func (v *Verdict) UnmarshalText(b []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("verdict %q: want pass, fail or undecided", b)
+	return fmt.Errorf("verdict %q: must be pass, fail or undecided", b)
 }
 
 // Names of violations that are not properties of a configuration.
 const (
 	Deadlock   = "Deadlock"   // a state without a successor
 	Assumption = "Assumption" // an ASSUME of a module is false
+	Assertion  = "Assertion"  // the condition of an Assert is false
 )
+
+// Progress is an interim report of a running check.
+type Progress struct {
+	Generated int64 // states generated
+	Distinct  int64 // distinct states; 0 in a simulation
+	Queue     int64 // distinct states whose successors are still to be explored
+	Depth     int   // breadth-first level reached; 0 in a simulation
+}
 
 // Result is what one run of TLC found.
 type Result struct {

@@ -130,7 +130,7 @@ func (p *valueParser) fail(want string) error {
 	if len(rest) > 20 {
 		rest = rest[:20]
 	}
-	return fmt.Errorf("at character %d: want %s, have %q", p.at+1, want, rest)
+	return fmt.Errorf("at character %d: expected %s, found %q", p.at+1, want, rest)
 }
 
 func (p *valueParser) blanks() {

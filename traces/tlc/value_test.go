@@ -36,12 +36,12 @@ func TestSortedOrdersFields(t *testing.T) {
 
 func TestMalformedValues(t *testing.T) {
 	for s, want := range map[string]string{
-		"<<1, 2":    `TLA+ value: at character 7: want "," or ">>", have ""`,
-		"[a -> 1]":  `TLA+ value: at character 4: want "|->", have "-> 1]"`,
-		`"open`:     `TLA+ value: at character 1: want a closing quote, have "\"open"`,
-		"1 2":       `TLA+ value: at character 3: want the end, have "2"`,
-		"{1,}":      `TLA+ value: at character 4: want a value, have "}"`,
-		"(1 :> 2 @": `TLA+ value: at character 9: want "@@" or ")", have "@"`,
+		"<<1, 2":    `TLA+ value: at character 7: expected "," or ">>", found ""`,
+		"[a -> 1]":  `TLA+ value: at character 4: expected "|->", found "-> 1]"`,
+		`"open`:     `TLA+ value: at character 1: expected a closing quote, found "\"open"`,
+		"1 2":       `TLA+ value: at character 3: expected the end, found "2"`,
+		"{1,}":      `TLA+ value: at character 4: expected a value, found "}"`,
+		"(1 :> 2 @": `TLA+ value: at character 9: expected "@@" or ")", found "@"`,
 	} {
 		_, err := ParseValue(s)
 		require.EqualError(t, err, want, s)

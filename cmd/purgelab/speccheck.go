@@ -1,0 +1,201 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+// specCheck holds the flags of "purgelab spec check".
+type specCheck struct {
+	options  models.Options
+	tier     *choice
+	settings []string
+	module   string
+	update   bool
+}
+
+func newSpecCheckCmd() *cobra.Command {
+	c := &specCheck{tier: newChoice("smoke", models.Tiers...)}
+	cmd := &cobra.Command{
+		Use:   "check [NAME | FILE.cfg]...",
+		Short: "Model-check the specification with TLC",
+		Long: `Run TLC on the named models, on your own configuration files, or on a tier.
+
+A model passes if TLC finds what the manifest expects: no violation, or, for a
+defect, witness or limit, a violation of one particular property. The number of
+states is compared too, unless you have changed the model's files or constants.
+A FILE.cfg that the manifest does not list is expected to have no violation.
+
+A counterexample is printed as a table of steps when a model is named or fails.
+Progress goes to standard error every ten seconds.
+
+Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
+		Example: `  purgelab spec check --tier demo
+  purgelab spec check agreed-log --set MaxTerm=3
+  purgelab spec check mine.cfg --module MCOrderedLocal --workers 2
+  purgelab spec check ordered-local --spec my-spec`,
+		ValidArgsFunction: completeModels,
+		RunE:              c.run,
+	}
+	addSpecFlag(cmd)
+	f := cmd.Flags()
+	f.Var(c.tier, "tier", "without arguments, check this tier and the smaller ones: "+c.tier.list())
+	completeChoices(cmd, "tier", c.tier)
+	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration, as `NAME=VALUE` (repeatable)")
+	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
+	f.BoolVar(&c.update, "update", false, "record the state counts of passing models in the manifest")
+	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model")
+	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: processors / workers)")
+	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
+	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
+	return cmd
+}
+
+func isConfigFile(arg string) bool { return strings.HasSuffix(arg, ".cfg") }
+
+func (c *specCheck) run(cmd *cobra.Command, args []string) error {
+	files := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !isConfigFile(arg) })
+	if err := useEnclosingSpec(cmd, files); err != nil {
+		return err
+	}
+	if err := c.checkUsage(cmd, args, files); err != nil {
+		return err
+	}
+	dir, manifest, err := loadSpec(cmd)
+	if err != nil {
+		return err
+	}
+	list, err := c.selectModels(cmd.ErrOrStderr(), dir, manifest, args)
+	if err != nil {
+		return &exitError{exitUsage, err}
+	}
+	scratch, err := os.MkdirTemp("", "purgelab-spec-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	for i := range list {
+		if c.update {
+			list[i] = list[i].Uncounted()
+		} else if list[i], err = models.Override(dir, list[i], c.settings, scratch); err != nil {
+			return usageError("--set %w", err)
+		}
+	}
+	tool, err := locateTLC(cmd)
+	if err != nil {
+		return err
+	}
+
+	p := newSpecPrinter(cmd, tool, list, len(args) > 0)
+	c.options.Dir, c.options.Observer = dir, p
+	outcomes := models.Check(cmd.Context(), tool, list, c.options, p.print)
+	if c.update {
+		n, err := models.Record(dir, outcomes)
+		if err != nil {
+			return usageError("--update: %w", err)
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "updated %s in the manifest\n", plural(n, "model"))
+	}
+	err = p.finish(outcomes)
+	if codeOf(err) == exitUndecided && len(files)+len(c.settings) > 0 {
+		for _, o := range outcomes {
+			if o.Result != nil && (o.Result.Code == tlc.CodeParse || o.Result.Code == tlc.CodeConfig) {
+				return usageError("%s: TLC rejected the module or its configuration: %s", o.Model.Name, o.Problem)
+			}
+		}
+	}
+	return err
+}
+
+// checkUsage rejects flags that would be ignored, or would record wrong counts.
+func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
+	switch {
+	case len(c.settings) > 0 && len(args) == 0:
+		return usageError("--set: requires a model NAME or a FILE.cfg")
+	case c.module != "" && len(files) == 0:
+		return usageError("--module: requires a FILE.cfg")
+	case !c.update:
+		return nil
+	case len(c.settings)+len(files) > 0:
+		return usageError("--update: records the manifest's own models, so it cannot be combined with --set or a FILE.cfg")
+	case c.options.Workers > 1:
+		return usageError("--update: requires --workers 1, because TLC only estimates the depth with several workers")
+	}
+	if _, origin, err := resolveSpec(cmd); err == nil && origin == "" {
+		return usageError("--update: the built-in specification is read-only; use --spec DIR")
+	}
+	return nil
+}
+
+// useEnclosingSpec makes a configuration that lies in a copy of the specification use
+// that copy, so that edits to its modules are not silently ignored. --spec overrides it.
+func useEnclosingSpec(cmd *cobra.Command, files []string) error {
+	if cmd.Flags().Changed("spec") {
+		return nil
+	}
+	var chosen string
+	for _, file := range files {
+		abs, err := filepath.Abs(file)
+		if err != nil {
+			return err
+		}
+		dir, ok := models.Enclosing(abs)
+		if ok && chosen != "" && dir != chosen {
+			return usageError("the files belong to different specifications, %s and %s: check them separately", relativeToWorkDir(chosen), relativeToWorkDir(dir))
+		}
+		if ok {
+			chosen = dir
+		}
+	}
+	if chosen == "" {
+		return nil
+	}
+	return cmd.Flags().Lookup("spec").Value.Set(chosen) // as a default: Changed stays false
+}
+
+// selectModels returns the models for the arguments, or those of the tier.
+func (c *specCheck) selectModels(log io.Writer, dir string, manifest []models.Model, args []string) ([]models.Model, error) {
+	if len(args) == 0 {
+		return models.Select(manifest, c.tier.value, nil)
+	}
+	var list []models.Model
+	for _, arg := range args {
+		if !isConfigFile(arg) {
+			named, err := models.Select(manifest, c.tier.value, []string{arg})
+			if err != nil {
+				return nil, err
+			}
+			list = append(list, named...)
+			continue
+		}
+		m, err := models.FromFile(dir, manifest, arg, c.module)
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(log, "checking %s with module %s\n", arg, relativeToWorkDir(m.Module))
+		list = append(list, m)
+	}
+	return list, nil
+}
+
+// completeModels offers the names of models; the shell falls back to file names.
+func completeModels(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	var names []string
+	if dir, _, err := resolveSpec(cmd); err == nil {
+		list, _ := models.Load(dir) // without a manifest there is nothing to offer
+		for _, m := range list {
+			names = append(names, m.Name)
+		}
+	}
+	return names, cobra.ShellCompDirectiveDefault
+}

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+// specPrinter prints one row per model as soon as that model and those before it are
+// done, with counterexamples below their rows.
+type specPrinter struct {
+	out, log io.Writer
+	json     bool
+	named    bool // print the counterexamples of expected violations too
+	// Column widths.
+	nameWidth, resultWidth int
+
+	mu      sync.Mutex // progress reports arrive from several goroutines
+	started bool
+	err     error
+}
+
+func newSpecPrinter(cmd *cobra.Command, tool tlc.Tool, list []models.Model, named bool) *specPrinter {
+	p := &specPrinter{
+		out: cmd.OutOrStdout(), log: cmd.ErrOrStderr(), json: jsonWanted(cmd), named: named,
+		nameWidth: len("model"), resultWidth: len("expected"),
+	}
+	for _, m := range list {
+		p.nameWidth = max(p.nameWidth, len(m.Name))
+		p.resultWidth = max(p.resultWidth, len(m.Expect))
+	}
+	if !p.json {
+		fmt.Fprintf(p.out, "%s\n\n", tool)
+	}
+	return p
+}
+
+// Progress implements models.Observer.
+func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m.Mode == "simulate" {
+		fmt.Fprintf(p.log, "%s: %d states generated\n", m.Name, at.Generated)
+		return
+	}
+	fmt.Fprintf(p.log, "%s: %d distinct states, depth %d, %d in the queue\n", m.Name, at.Distinct, at.Depth, at.Queue)
+}
+
+type specLine struct {
+	Name     string      `json:"name"`
+	Verdict  tlc.Verdict `json:"verdict"`
+	Expected string      `json:"expected"`
+	Got      string      `json:"got"`
+	Distinct int64       `json:"distinct"`
+	Depth    int         `json:"depth"`
+	Seconds  float64     `json:"seconds"`
+	Modified bool        `json:"modified,omitempty"`
+	Problem  string      `json:"problem,omitempty"`
+	Trace    []string    `json:"trace,omitempty"`
+}
+
+func (p *specPrinter) print(o models.Outcome) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l := specLine{Name: o.Model.Name, Verdict: o.Verdict, Expected: o.Model.Expect, Got: o.Got(), Modified: o.Modified, Problem: o.Problem}
+	if o.Result != nil {
+		l.Distinct, l.Depth, l.Seconds = o.Result.Distinct, o.Result.Depth, o.Result.Seconds
+		if len(o.Result.Trace) > 0 && (p.named || o.Verdict != tlc.Pass) {
+			l.Trace = strings.Split(strings.TrimRight(tlc.Table(o.Result.Trace), "\n"), "\n")
+		}
+	}
+	if p.json {
+		p.err = cmp.Or(p.err, writeJSON(p.out, l))
+		return
+	}
+	if !p.started {
+		p.started = true
+		p.row("model", "verdict", "expected", "got", "states", "depth", "seconds")
+	}
+	p.row(l.Name, l.Verdict.String(), l.Expected, l.Got, orDash(l.Distinct), orDash(int64(l.Depth)), fmt.Sprintf("%.1f", l.Seconds))
+	if l.Modified {
+		fmt.Fprintln(p.out, "  modified model: the state count is not compared with the manifest")
+	}
+	if l.Problem != "" {
+		fmt.Fprintf(p.out, "  %s\n", l.Problem)
+	}
+	if l.Trace != nil {
+		fmt.Fprintf(p.out, "\n  %s\n", strings.Join(l.Trace, "\n  "))
+	}
+	// A false assumption, for example, has a reason but no trace.
+	if o.Result != nil && o.Result.Verdict == tlc.Fail && (l.Trace != nil || o.Verdict == tlc.Fail) {
+		fmt.Fprintf(p.out, "  %s\n\n", o.Result.Reason)
+	}
+}
+
+func (p *specPrinter) row(name, verdict, expected, got, states, depth, seconds string) {
+	fmt.Fprintf(p.out, "%-*s  %-9s  %-*s  %-*s  %10s  %5s  %7s\n", p.nameWidth, name, verdict, p.resultWidth, expected, p.resultWidth, got, states, depth, seconds)
+}
+
+// finish prints the summary and returns the exit status. A failure outranks an
+// undecided model.
+func (p *specPrinter) finish(outcomes []models.Outcome) error {
+	count := map[tlc.Verdict]int{}
+	var seconds float64
+	for _, o := range outcomes {
+		count[o.Verdict]++
+		if o.Result != nil {
+			seconds += o.Result.Seconds
+		}
+	}
+	total := plural(len(outcomes), "model")
+	if !p.json {
+		fmt.Fprintf(p.out, "\n%s: %d as expected, %d not, %d undecided; %.0f s of TLC\n", total, count[tlc.Pass], count[tlc.Fail], count[tlc.Undecided], seconds)
+	}
+	switch {
+	case p.err != nil:
+		return p.err
+	case count[tlc.Fail] > 0:
+		return &exitError{exitViolated, fmt.Errorf("%d of %s failed", count[tlc.Fail], total)}
+	case count[tlc.Undecided] > 0:
+		return undecidedError("no verdict for %d of %s", count[tlc.Undecided], total)
+	}
+	return nil
+}
+
+func orDash(n int64) string {
+	if n == 0 {
+		return "-"
+	}
+	return fmt.Sprint(n)
+}

@@ -1,0 +1,91 @@
+package models
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// FromFile returns the model for a TLC configuration file, to be checked against the
+// specification in dir, whose manifest is list.
+//
+// A file that the manifest lists is that model. Any other file is expected to pass, and
+// its module is the first of: the argument module, unless empty; the .tla file of the same
+// name beside it; the module of a listed configuration with the same file name; the
+// listed module with the longest name that starts the file name.
+func FromFile(dir string, list []Model, file, module string) (Model, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return Model{}, err
+	}
+	if info.IsDir() {
+		return Model{}, fmt.Errorf("%s: is a directory", file)
+	}
+	cfg, err := filepath.Abs(file)
+	if err != nil {
+		return Model{}, err
+	}
+	name := strings.TrimSuffix(filepath.Base(cfg), ".cfg")
+	m := Model{Name: name, Cfg: cfg, Mode: "check", Expect: ExpectPass}
+	if module != "" {
+		m.Module, err = findModule(dir, filepath.Dir(cfg), module)
+		return m, err
+	}
+	for _, listed := range list {
+		if other, err := os.Stat(tlc.Locate(dir, listed.Cfg)); err == nil && os.SameFile(info, other) {
+			return listed, nil
+		}
+	}
+	if sibling := filepath.Join(filepath.Dir(cfg), name+".tla"); isFile(sibling) {
+		m.Module = sibling
+		return m, nil
+	}
+	longest := 0
+	for _, listed := range list {
+		prefix := strings.TrimSuffix(filepath.Base(listed.Module), ".tla")
+		switch {
+		case filepath.Base(listed.Cfg) == filepath.Base(cfg):
+			m.Module, longest = listed.Module, len(name)+1
+		case strings.HasPrefix(name, prefix) && len(prefix) > longest:
+			m.Module, longest = listed.Module, len(prefix)
+		}
+	}
+	if m.Module == "" {
+		return m, fmt.Errorf("%s: cannot tell which module it configures: there is no %s.tla beside it, and its name does not start with that of a model's module; name one with --module", file, name)
+	}
+	if sibling := filepath.Join(filepath.Dir(cfg), filepath.Base(m.Module)); isFile(sibling) {
+		m.Module = sibling
+	}
+	return m, nil
+}
+
+// findModule resolves a module given by path or by name. A name is looked up beside the
+// configuration first, and then in the specification.
+func findModule(dir, beside, module string) (string, error) {
+	module = strings.TrimSuffix(module, ".tla") + ".tla"
+	for _, path := range []string{module, filepath.Join(beside, module), tlc.Locate(dir, module), filepath.Join(dir, "matrix", module)} {
+		if isFile(path) {
+			return filepath.Abs(path)
+		}
+	}
+	return "", fmt.Errorf("module %s: no such file in the working directory, beside the configuration or in the specification", module)
+}
+
+// Enclosing returns the specification directory that contains file, directly or in one
+// of its subdirectories.
+func Enclosing(file string) (dir string, ok bool) {
+	for _, dir := range []string{filepath.Dir(file), filepath.Join(filepath.Dir(file), "..")} {
+		if isSpec(dir) {
+			return dir, true
+		}
+	}
+	return "", false
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
+}

@@ -1,0 +1,127 @@
+package models
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// fingerprint identifies what determines the state space of a model: its configuration
+// and every module that it uses, without comments and blank lines.
+func (m Model) fingerprint(dir string) (string, error) {
+	cfg, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
+	if err != nil {
+		return "", err
+	}
+	h := sha256.New()
+	fmt.Fprintf(h, "%q\n", significant(string(cfg)))
+	if err := m.hashModules(h, dir, significant); err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(h.Sum(nil)[:6]), nil
+}
+
+// modified reports whether the files of a model differ from those for which the manifest
+// recorded its state count.
+func (m Model) modified(dir string) (bool, error) {
+	if m.Fingerprint == "" {
+		return false, nil
+	}
+	now, err := m.fingerprint(dir)
+	return now != m.Fingerprint, err
+}
+
+// significant drops comments, trailing spaces and blank lines. It keeps indentation,
+// which has meaning in TLA+.
+func significant(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(blankComments(text)) {
+		if line = strings.TrimRight(line, " \t\r\n"); line != "" {
+			b.WriteString(line + "\n")
+		}
+	}
+	return b.String()
+}
+
+var reString = regexp.MustCompile(`^"(?:[^"\\\n]|\\.)*"`)
+
+// blankComments replaces TLA+ comments with spaces, so that all other text keeps its
+// offset. Block comments nest.
+func blankComments(text string) string {
+	out := []byte(text)
+	depth := 0
+	for i := 0; i < len(text); {
+		rest, n, comment := text[i:], 1, depth > 0
+		switch {
+		case strings.HasPrefix(rest, "(*"):
+			depth, n, comment = depth+1, 2, true
+		case depth > 0 && strings.HasPrefix(rest, "*)"):
+			depth, n = depth-1, 2
+		case depth == 0 && strings.HasPrefix(rest, `\*`):
+			line, _, _ := strings.Cut(rest, "\n")
+			n, comment = len(line), true
+		case depth == 0 && rest[0] == '"':
+			n = max(1, len(reString.FindString(rest)))
+		}
+		for end := i + n; i < end; i++ {
+			if comment && out[i] != '\n' {
+				out[i] = ' '
+			}
+		}
+	}
+	return string(out)
+}
+
+// Record stores the state count, depth and fingerprint of each exhaustive check that
+// passed in the manifest of dir. The outcomes must come from runs with one worker, since
+// the depth is only an estimate otherwise. It returns the number of entries that changed.
+func Record(dir string, outcomes []Outcome) (int, error) {
+	list, err := Load(dir)
+	if err != nil {
+		return 0, err
+	}
+	changed := 0
+	for _, o := range outcomes {
+		i := slices.IndexFunc(list, func(m Model) bool { return m.Name == o.Model.Name })
+		if i < 0 || !list[i].counted() || o.Got() != ExpectPass {
+			continue
+		}
+		m := list[i]
+		m.Distinct, m.Depth = o.Result.Distinct, o.Result.Depth
+		if m.Fingerprint, err = m.fingerprint(dir); err != nil {
+			return 0, fmt.Errorf("model %s: %w", m.Name, err)
+		}
+		if m != list[i] {
+			list[i] = m
+			changed++
+		}
+	}
+	if changed == 0 {
+		return 0, nil
+	}
+	return changed, save(dir, list)
+}
+
+// save writes the manifest, one model per line.
+func save(dir string, list []Model) error {
+	var rows []string
+	for _, m := range list {
+		var row bytes.Buffer
+		enc := json.NewEncoder(&row)
+		enc.SetEscapeHTML(false)
+		if err := enc.Encode(m); err != nil {
+			return err
+		}
+		rows = append(rows, " "+strings.TrimSpace(row.String()))
+	}
+	return replaceFile(filepath.Join(dir, Manifest), []byte("[\n"+strings.Join(rows, ",\n")+"\n]\n"))
+}

@@ -1,0 +1,146 @@
+package models
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// Override returns model m of the specification in dir with other values for its
+// constants. Each setting has the form NAME=VALUE, and VALUE must be of the same kind as
+// the value that it replaces. The new configuration is written below the directory
+// scratch. Unless it equals the old one, the result has no recorded state count.
+func Override(dir string, m Model, settings []string, scratch string) (Model, error) {
+	raw, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
+	if err != nil {
+		return m, err
+	}
+	text, seen := string(raw), map[string]bool{}
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		switch {
+		case name == "" || value == "":
+			return m, fmt.Errorf("%q: must have the form NAME=VALUE", s)
+		case seen[name]:
+			return m, fmt.Errorf("%s: %s is set twice", s, name)
+		}
+		seen[name] = true
+		if text, err = setConstant(text, name, value); err != nil {
+			return m, fmt.Errorf("%s: model %s: %w", s, m.Name, err)
+		}
+	}
+	if text == string(raw) {
+		return m, nil
+	}
+	into, err := os.MkdirTemp(scratch, "")
+	if err != nil {
+		return m, err
+	}
+	m = m.Uncounted()
+	m.Seconds = 0
+	if m.Cfg, err = filepath.Abs(filepath.Join(into, filepath.Base(m.Cfg))); err != nil {
+		return m, err
+	}
+	return m, os.WriteFile(m.Cfg, []byte(text), 0o666)
+}
+
+// reAssignment matches the start of "NAME = value" or "NAME <- Operator".
+var reAssignment = regexp.MustCompile(`(\w+)\s*(=|<-)\s*`)
+
+// setConstant replaces the value of a constant in the text of a TLC configuration.
+func setConstant(text, name, value string) (string, error) {
+	code := blankComments(text)
+	var names []string
+	for at := 0; ; {
+		match := reAssignment.FindStringSubmatchIndex(code[at:])
+		if match == nil {
+			slices.Sort(names)
+			return "", fmt.Errorf("no constant %s; the constants are: %s", name, strings.Join(names, ", "))
+		}
+		found, operator := code[at+match[2]:at+match[3]], code[at+match[4]:at+match[5]]
+		start := at + match[1]
+		at = start + valueLength(code[start:])
+		if found != name {
+			names = append(names, found)
+			continue
+		}
+		value, err := checkValue(operator, code[start:at], value)
+		if err != nil {
+			return "", fmt.Errorf("%s %w (it is %s now)", name, err, code[start:at])
+		}
+		return text[:start] + value + text[at:], nil
+	}
+}
+
+var (
+	reAtom       = regexp.MustCompile(`^-?\w+`)
+	reNumber     = regexp.MustCompile(`^-?\d+$`)
+	reIdentifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// valueLength returns the length of the configuration value at the start of s: a number,
+// a name, a string, or a set of values. It returns 0 if there is none.
+func valueLength(s string) int {
+	if !strings.HasPrefix(s, "{") {
+		return max(len(reString.FindString(s)), len(reAtom.FindString(s)))
+	}
+	skip := func(rest string) string { return strings.TrimLeft(rest, " \t\r\n") }
+	rest := skip(s[1:])
+	for first := true; !strings.HasPrefix(rest, "}"); first = false {
+		if !first {
+			after, ok := strings.CutPrefix(rest, ",")
+			if !ok {
+				return 0
+			}
+			rest = skip(after)
+		}
+		n := valueLength(rest)
+		if n == 0 {
+			return 0
+		}
+		rest = skip(rest[n:])
+	}
+	return len(s) - len(rest) + 1
+}
+
+// checkValue returns value as a configuration spells it, if it is of the same kind as
+// old. TLC itself would accept any kind and fail much later, or check something else.
+func checkValue(operator, old, value string) (string, error) {
+	whole := valueLength(value) == len(value)
+	switch {
+	case operator == "<-":
+		if !reIdentifier.MatchString(value) {
+			return "", errors.New("must be the name of an operator that the module defines")
+		}
+	case old == "TRUE" || old == "FALSE":
+		if value = strings.ToUpper(value); value != "TRUE" && value != "FALSE" {
+			return "", errors.New("must be TRUE or FALSE")
+		}
+	case reNumber.MatchString(old):
+		if _, err := strconv.ParseUint(value, 10, 31); err != nil {
+			return "", errors.New("must be an integer from 0 to 2147483647")
+		}
+	case strings.HasPrefix(old, `"`):
+		if !strings.ContainsAny(value, "\"\\\n") {
+			return `"` + value + `"`, nil // the shell has usually removed the quotes
+		}
+		if !whole || value[0] != '"' {
+			return "", errors.New("must be a string")
+		}
+	case strings.HasPrefix(old, "{"):
+		if !whole || value[0] != '{' {
+			return "", errors.New("must be a set, such as {a, b}")
+		}
+	case !whole:
+		return "", errors.New("must be a name, a number, a string or a set")
+	}
+	return value, nil
+}
