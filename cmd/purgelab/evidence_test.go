@@ -13,14 +13,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
 
-var evidenceLines = flag.Int("evidence", 60, "how many commands of the guarantee matrix to try; 0: all")
+var evidenceLines = flag.Int("evidence", 60, "number of commands of the guarantee matrix to run; 0: all")
 
-// evidence is a line of the page: a command that shows that a property is violated.
+// evidence is a command that the matrix cites for the violation of a property.
 type evidence struct{ property, command string }
 
 var (
@@ -56,12 +55,12 @@ func (e evidence) red(t *testing.T) bool {
 	return false
 }
 
-// TestEvidence tries commands of the page, at even distances: each must show what it
-// stands there for. What is not true any more means that the matrix is to be computed
-// anew.
+// TestEvidence renders the embedded matrix outside the checkout and runs evenly spaced
+// commands from it. Each must violate the property for which it is cited.
 func TestEvidence(t *testing.T) {
-	t.Chdir("../..")
-	page, err := os.ReadFile(guarantee.Document)
+	t.Chdir(t.TempDir())
+	require.Equal(t, exitPass, execute(context.Background(), []string{"matrix", "--embedded", "--out", "out/matrix.md"}, io.Discard, io.Discard))
+	page, err := os.ReadFile("out/matrix.md")
 	require.NoError(t, err)
 	list := readEvidence(string(page))
 	require.Greater(t, len(list), 100)
@@ -69,9 +68,12 @@ func TestEvidence(t *testing.T) {
 	if *evidenceLines > 0 {
 		n = min(n, *evidenceLines)
 	}
+	if testing.Short() {
+		n = min(n, 12)
+	}
 	for i := range n {
 		e := list[i*len(list)/n]
-		require.True(t, e.red(t), "purgelab %s: %s is not violated: %s is not of this program", e.command, e.property, guarantee.Document)
+		require.True(t, e.red(t), "purgelab %s does not violate %s: the embedded matrix is stale, run make matrix", e.command, e.property)
 	}
 	require.False(t, evidence{list[0].property, "run --seed 1 --ops 40"}.red(t), "a run in which it holds")
 }

@@ -9,28 +9,30 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// listing says of a violated property whether the guarantee matrix has it.
+// listing tells a reader whether the violation of a property is expected of the design.
 func listing(s *run.Settings, property string) string {
 	if guarantee.Listed(guarantee.SubjectOf(s), property) {
-		return "as listed in " + guarantee.Document
+		return "expected (see " + guarantee.Document + ")"
 	}
-	return "NOT listed"
+	return "unexpected"
 }
 
-// listings are those of many properties, for output by programs.
+// listings returns the JSON field "listed". Programs match its two values.
 func listings(s *run.Settings, properties []string) map[string]string {
 	if len(properties) == 0 {
 		return nil
 	}
 	out := map[string]string{}
 	for _, p := range properties {
-		out[p] = listing(s, p)
+		out[p] = "NOT listed"
+		if guarantee.Listed(guarantee.SubjectOf(s), p) {
+			out[p] = "as listed in " + guarantee.Document
+		}
 	}
 	return out
 }
 
-// unlisted are the reds that the matrix does not have of their design: one property
-// that it does not list is enough.
+// unlisted returns the failing runs that have at least one unexpected violation.
 func unlisted(s *run.Settings, reds []run.Red) []run.Red {
 	var out []run.Red
 	for _, r := range reds {
@@ -41,7 +43,7 @@ func unlisted(s *run.Settings, reds []run.Red) []run.Red {
 	return out
 }
 
-// byProperty counts the red runs in which each property is violated.
+// byProperty counts the failing runs that violate each property.
 func byProperty(s *run.Settings, reds []run.Red) *table {
 	count, first := map[string]int{}, map[string]uint64{}
 	var names []string
@@ -55,7 +57,7 @@ func byProperty(s *run.Settings, reds []run.Red) *table {
 	}
 	slices.Sort(names)
 	sort.SliceStable(names, func(i, j int) bool { return count[names[i]] > count[names[j]] })
-	t := &table{header: []string{"violated", "runs", "first seed", "by nature?"}}
+	t := &table{header: []string{"violated", "runs", "first seed", "for this design"}}
 	for _, p := range names {
 		t.add(p, fmt.Sprint(count[p]), fmt.Sprint(first[p]), listing(s, p))
 	}

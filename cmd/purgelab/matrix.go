@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,122 +18,137 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// modelTimeout bounds each process of TLC; most take seconds.
+// modelTimeout limits each TLC process; most take seconds.
 const modelTimeout = 10 * time.Minute
 
 // newMatrixCmd is "purgelab matrix".
 func newMatrixCmd() *cobra.Command {
 	var o guarantee.Options
 	var out string
-	var fresh bool
+	var fresh, embedded bool
 	var only partOfMatrix
 	cmd := &cobra.Command{
 		Use:   "matrix",
-		Short: "The guarantee matrix: design, policies and faults by property, by models and by runs",
-		Long: `Compute what a purge guarantees: for each design, variant and policy, under each
-class of faults, whether each property holds, or what shows that it is violated.
-TLC checks models of it, the simulator makes runs, and the two are compared: a
-violation in simulation where the model says that the property holds is a failure,
-and so is one in a model that no run shows, neither of a drawn seed nor of the
-plans in ` + guarantee.Folder + `.
+		Short: "Compute which properties each design keeps under each class of faults",
+		Long: `Compute the guarantee matrix: whether each property holds for each design, variant
+and durability policy under each class of faults. TLC checks models and the simulator
+makes runs. The command fails if one finds a violation where the other finds none.
+This takes about 45 minutes on two cores; --embedded shows the matrix that is built
+into the program at once.
 
-With --out the page is written, and the data beside it; for ` + guarantee.Document + `
-those that other commands ask whether a violation is listed.
+--out NAME.md writes the full matrix, its data to NAME.json, and the fault plans that
+it cites to NAME-plans/. The exception is ` + guarantee.Document + ` in a checkout: there
+the command updates only the table of expected violations, and the data that the next
+build embeds.
 
-An interrupted computation goes on where it was when the same command is given
-again; one that came to its end begins anew. Answers of TLC stay in the folder of the
-state. They are named after all that TLC reads, and are used as long as that is the
-same.
+Repeat an interrupted command to resume it. TLC results stay in the --state directory
+and are reused while the specification is unchanged. --design and --class repeat only
+some of the runs, and take the others from the embedded matrix.
 
-With --design or --class the runs of a part are made anew, and of the rest those count
-that were made last, of which there must be as many.
-
-Exit code: 0 the two agree, 1 they do not, 2 something was not decided, 3 bad usage.`,
-		Example: "  purgelab matrix\n  purgelab matrix --runs 50 --out out/matrix.md\n  purgelab matrix --design reset-record --class topic-crash,second-crash",
+Exit codes: 0 TLC and the simulator agree, 1 they disagree, 2 undecided, 3 bad usage.`,
+		Example: "  purgelab matrix --embedded --out out/matrix.md\n  purgelab matrix --out out/matrix.md\n  purgelab matrix --design reset-record --class topic-crash,second-crash",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.Runs < 1 || o.Jobs < 0 {
-				return usageError("--runs %d, --jobs %d: want at least one run, and no negative number", o.Runs, o.Jobs)
+			if o.Runs < 1 {
+				return usageError("--runs %d: must be at least 1", o.Runs)
+			}
+			for _, name := range []string{"runs", "jobs", "state", "fresh", "design", "class", "spec"} {
+				if embedded && cmd.Flags().Changed(name) {
+					return usageError("--%s: cannot be used with --embedded, which computes nothing", name)
+				}
 			}
 			if err := only.choose(&o, cmd.Flags().Changed("runs")); err != nil {
 				return err
 			}
-			if err := makeFolder("state", o.State); err != nil {
-				return err
-			}
-			if fresh {
-				if err := guarantee.Clear(o.State); err != nil {
-					return err
-				}
-			}
-			log := cmd.ErrOrStderr()
-			root, _, err := loadModels()
+			output, err := prepareMatrixOutput(out)
 			if err != nil {
 				return err
 			}
-			tool, missing := findTLC(cmd.Context(), root, log)
-			switch {
-			case missing == nil:
-				o.Models = guarantee.NewModels(tool, guarantee.ModelOptions{Dir: filepath.Join(root, "spec"), Timeout: modelTimeout, Keep: o.State}).Ask
-			case codeOf(missing) == exitUsage:
-				return missing
-			default:
-				fmt.Fprintln(log, "purgelab: models are not asked:", missing)
-			}
-			if o.Weaknesses, err = guarantee.Weaknesses(); err != nil {
-				return &exitError{exitUsage, err}
-			}
-			o.Versions = run.Versions()
-			b := newBar(log, 1, "matrix")
-			o.Progress = func(done, all int) { b.of(done, all) }
-			o.Resumed = func(done, all int) {
-				fmt.Fprintf(log, "purgelab: going on: %d of %d parts were there before\n", done, all)
-			}
-			m, err := guarantee.Make(cmd.Context(), o)
-			b.done()
-			switch {
-			case err == nil:
-			case interrupted(cmd.Context(), err):
-				return undecidedError("interrupted; the same command goes on")
-			case errors.Is(err, guarantee.ErrOther):
-				return &exitError{exitUsage, err}
-			default:
-				return &exitError{exitViolated, err}
-			}
-			if out != "" {
-				if err := writeMatrix(m, out); err != nil {
+			if embedded {
+				m := guarantee.Known()
+				if err := output.write(m, "purgelab matrix --embedded --out "+out); err != nil {
 					return err
 				}
+				return reportMatrix(cmd, m, m.Summary(), output)
 			}
-			if jsonWanted(cmd) {
-				err = matrixJSON(cmd.OutOrStdout(), m)
-			} else {
-				err = printMatrix(cmd.OutOrStdout(), m, out)
-			}
-			if err := errors.Join(err, guarantee.Clear(o.State)); err != nil {
-				return err
-			}
-			code := m.Verdict().ExitCode()
-			if missing != nil {
-				code = worse(code, exitUndecided)
-			}
-			return exitWith(code)
+			return computeMatrix(cmd, o, fresh, output)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&out, "out", "", "write the page to this Markdown file, and the data beside it")
-	f.IntVar(&o.Runs, "runs", guarantee.DefaultRuns, "runs of each subject under each class")
-	f.IntVar(&o.Jobs, "jobs", 0, "parts at a time (default: one per core)")
-	f.StringVar(&o.State, "state", filepath.Join("out", "matrix"), "folder for what was found so far")
-	f.BoolVar(&fresh, "fresh", false, "make all runs anew, whatever an interrupted computation left")
-	f.StringSliceVar(&only.designs, "design", nil, "only these designs")
-	f.StringSliceVar(&only.classes, "class", nil, "only these classes of faults")
+	f.StringVar(&out, "out", "", "write the matrix to this Markdown `FILE`")
+	f.BoolVar(&embedded, "embedded", false, "show the matrix that is built into the program instead of computing it")
+	f.IntVar(&o.Runs, "runs", guarantee.DefaultRuns, "runs per configuration and fault class")
+	f.IntVar(&o.Jobs, "jobs", 0, "parallel jobs (default: one per core)")
+	f.StringVar(&o.State, "state", filepath.Join("out", "matrix"), "`DIR` for intermediate results")
+	f.BoolVar(&fresh, "fresh", false, "discard the runs of an interrupted computation")
+	f.StringSliceVar(&only.designs, "design", nil, "repeat only the runs of these designs")
+	f.StringSliceVar(&only.classes, "class", nil, "repeat only the runs of these fault classes")
+	addSpecFlag(cmd)
 	completeList(cmd, "design", designNames())
 	completeList(cmd, "class", matrixClasses())
 	return cmd
 }
 
-// partOfMatrix is what is computed anew; nil: all of it.
+// computeMatrix computes, writes and reports the matrix. Without TLC it makes the runs
+// alone, and the verdict is undecided at best.
+func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output matrixOutput) error {
+	if err := makeFolder("state", o.State); err != nil {
+		return err
+	}
+	if fresh {
+		if err := guarantee.Clear(o.State); err != nil {
+			return err
+		}
+	}
+	log := cmd.ErrOrStderr()
+	dir, err := specDir(cmd)
+	if err != nil {
+		return err
+	}
+	tool, missing := locateTLC(cmd)
+	switch {
+	case missing == nil:
+		o.Models = guarantee.NewModels(tool, guarantee.ModelOptions{Dir: dir, Timeout: modelTimeout, Keep: o.State}).Ask
+	case codeOf(missing) == exitUsage, output.manual != "": // never embed half a matrix
+		return missing
+	default:
+		fmt.Fprintln(log, "purgelab: skipping the models:", missing)
+	}
+	if o.Weaknesses, err = guarantee.Weaknesses(); err != nil {
+		return &exitError{exitUsage, err}
+	}
+	o.Versions = run.Versions()
+	manyRuns()
+	b := newBar(log, 1, "matrix")
+	o.Progress = func(done, all int) { b.of(done, all) }
+	o.Resumed = func(done, all int) {
+		fmt.Fprintf(log, "purgelab: resuming: %d of %d parts are already done\n", done, all)
+	}
+	m, err := guarantee.Make(cmd.Context(), o)
+	b.done()
+	switch {
+	case err == nil:
+	case interrupted(cmd.Context(), err):
+		return undecidedError("interrupted; repeat the command to resume")
+	case errors.Is(err, guarantee.ErrOther):
+		return &exitError{exitUsage, err}
+	default:
+		return &exitError{exitViolated, err}
+	}
+	if err := output.write(m, m.Command(filepath.ToSlash(output.page))); err != nil {
+		return err
+	}
+	if err := guarantee.Clear(o.State); err != nil {
+		return err
+	}
+	sum := m.Summary()
+	if missing != nil {
+		sum.Verdict = verdict.Worst(sum.Verdict, verdict.Undecided)
+	}
+	return reportMatrix(cmd, m, sum, output)
+}
+
+// partOfMatrix selects the runs to repeat; if both lists are nil, all of them.
 type partOfMatrix struct{ designs, classes []string }
 
 func designNames() []string {
@@ -147,22 +161,22 @@ func designNames() []string {
 	return out
 }
 
-// choose narrows what is computed to the part. What is left out comes from as many
-// runs.
+// choose restricts o to the part. The rest comes from the embedded matrix, so the number
+// of runs must match it.
 func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	if p.designs == nil && p.classes == nil {
 		return nil
 	}
 	for _, d := range p.designs {
 		if !slices.Contains(designNames(), d) {
-			return usageError("--design %s: want some of %s", d, strings.Join(designNames(), ", "))
+			return usageError("--design %s: must be one of %s", d, strings.Join(designNames(), ", "))
 		}
 	}
 	for _, c := range p.classes {
-		// What is violated without faults counts under all classes, so that none cannot
-		// be had alone.
+		// A violation without faults counts under every class, so the class none cannot
+		// be repeated alone.
 		if !slices.Contains(faults.Matrix[1:], faults.Class(c)) {
-			return usageError("--class %s: want some of %v", c, faults.Matrix[1:])
+			return usageError("--class %s: must be one of %s", c, strings.Join(matrixClasses(), ", "))
 		}
 		o.Classes = append(o.Classes, faults.Class(c))
 	}
@@ -173,78 +187,29 @@ func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	}
 	o.Base = guarantee.Known()
 	if runsGiven && o.Runs != o.Base.Runs {
-		return usageError("--runs %d: the rest, which is not computed anew, is of %d runs", o.Runs, o.Base.Runs)
+		return usageError("--runs %d: with --design or --class it must be %d, as in the embedded matrix", o.Runs, o.Base.Runs)
 	}
 	o.Runs = o.Base.Runs
 	return nil
 }
 
-// dataOf is where the data of a page goes.
-func dataOf(page string) string {
-	if root, ok := strings.CutSuffix(filepath.ToSlash(page), guarantee.Document); ok {
-		return filepath.FromSlash(root + guarantee.Data)
+// reportMatrix prints the matrix and returns the exit status of its verdict.
+func reportMatrix(cmd *cobra.Command, m *guarantee.Matrix, sum guarantee.Summary, output matrixOutput) (err error) {
+	if jsonWanted(cmd) {
+		err = matrixJSON(cmd.OutOrStdout(), m, sum)
+	} else {
+		err = printMatrix(cmd.OutOrStdout(), m, sum, output)
 	}
-	return strings.TrimSuffix(page, filepath.Ext(page)) + ".json"
-}
-
-// writeMatrix writes the page and the data. A page whose answers are not what the
-// cells say is not written.
-func writeMatrix(m *guarantee.Matrix, page string) error {
-	text, err := m.Markdown(m.Command(filepath.ToSlash(page)))
-	if err != nil {
-		return &exitError{exitViolated, err}
-	}
-	data, err := m.Encode()
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(page, []byte(text), 0o644); err != nil {
-		return err
-	}
-	return os.WriteFile(dataOf(page), data, 0o644)
+	return exitWith(sum.Verdict.ExitCode())
 }
 
-// sums of a matrix.
-type sums struct {
-	Verdict   verdict.Verdict `json:"verdict"`
-	Cells     int             `json:"cells"`
-	Violated  int             `json:"violated"`
-	Compared  int             `json:"compared"` // both halves were asked
-	Disagree  int             `json:"disagree"`
-	Undecided int             `json:"undecided"`
-	Simulated int             `json:"runs"`
-}
-
-func sumUp(m *guarantee.Matrix) sums {
-	s := sums{Verdict: m.Verdict()}
-	for _, c := range m.Cells() {
-		s.Cells++
-		if c.Violated() {
-			s.Violated++
-		}
-		if c.TLC.Outcome != guarantee.NotAsked && c.Simulation.Outcome != guarantee.NotAsked {
-			s.Compared++
-		}
-	}
-	for _, p := range m.Problems() {
-		if p.Verdict == verdict.Fail {
-			s.Disagree++
-		} else {
-			s.Undecided++
-		}
-	}
-	for _, b := range m.Blocks {
-		if b.Simulated != nil {
-			s.Simulated += b.Simulated.Runs
-		}
-	}
-	return s
-}
-
-// printMatrix tells how many properties each subject violates under each class.
-func printMatrix(w io.Writer, m *guarantee.Matrix, page string) error {
+// printMatrix prints how many properties each subject violates under each class.
+func printMatrix(w io.Writer, m *guarantee.Matrix, s guarantee.Summary, output matrixOutput) error {
 	var b bytes.Buffer
-	t := table{header: []string{"violated, of"}}
+	t := table{header: []string{"properties violated by"}}
 	row := map[guarantee.Subject][]any{}
 	var order []guarantee.Subject
 	for _, block := range m.Blocks {
@@ -276,18 +241,17 @@ func printMatrix(w io.Writer, m *guarantee.Matrix, page string) error {
 	for _, p := range m.Problems() {
 		fmt.Fprintf(&b, "\n%s: %s\n", p.Verdict, &p)
 	}
-	s := sumUp(m)
-	fmt.Fprintf(&b, "\n%s in %d runs: %d violated, %d compared with a model, %d disagree, %d undecided\n", plural(s.Cells, "cell"), s.Simulated, s.Violated, s.Compared, s.Disagree, s.Undecided)
-	if page != "" {
-		fmt.Fprintf(&b, "written to %s\n", page)
+	fmt.Fprintf(&b, "\n%s in %d runs: %d violated, %d compared with a model, %d disagree, %d undecided\n", plural(s.Cells, "cell"), s.Runs, s.Violated, s.Compared, s.Disagree, s.Undecided)
+	if output.page != "" {
+		fmt.Fprintf(&b, "written to %s and %s\n", output.page, output.data)
 	}
 	fmt.Fprintf(&b, "verdict %s\n", s.Verdict)
 	_, err := w.Write(b.Bytes())
 	return err
 }
 
-// matrixJSON prints each cell, each problem, and the sum.
-func matrixJSON(w io.Writer, m *guarantee.Matrix) error {
+// matrixJSON prints each cell, each problem and the summary.
+func matrixJSON(w io.Writer, m *guarantee.Matrix, sum guarantee.Summary) error {
 	for _, c := range m.Cells() {
 		if err := writeJSON(w, c); err != nil {
 			return err
@@ -298,5 +262,5 @@ func matrixJSON(w io.Writer, m *guarantee.Matrix) error {
 			return err
 		}
 	}
-	return writeJSON(w, sumUp(m))
+	return writeJSON(w, sum)
 }

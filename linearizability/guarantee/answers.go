@@ -47,7 +47,7 @@ const (
 // checkLost tells what was lost instead.
 func (m *Matrix) checkLost(r Ref) error {
 	if n := m.lostIn(r.Subject, r.Classes); r.Lost != Any && (n > 0) != (r.Lost == Some) {
-		return fmt.Errorf("%s, %v: %d acknowledged operations were lost, not %s", r.Subject.Name(), r.Classes, n, r.Lost)
+		return fmt.Errorf("%s, %v: %d acknowledged operations were lost, but the answer claims %s", r.Subject.Name(), r.Classes, n, r.Lost)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (m *Matrix) check(r Ref) error {
 				met++
 			case r.Somewhere || word == "–" && (r.Classes == nil || r.Properties == nil):
 			default:
-				return fmt.Errorf("%s, %s, %s: %s, not %s", b.Name(), b.Class, property, word, r.Outcome)
+				return fmt.Errorf("%s, %s, %s: the cell says %s, but the answer claims %s", b.Name(), b.Class, property, word, r.Outcome)
 			}
 		}
 		if all += met; r.Properties == nil && asked == 0 {
@@ -108,7 +108,7 @@ func (r Ref) String() string {
 	}
 	out := fmt.Sprintf("[%s](#%s): %s, %s: %s", r.Subject.Name(), anchor(r.Subject.Name()), property, class, r.Outcome)
 	if r.Lost != Any {
-		out += fmt.Sprintf(", and of what was acknowledged %s is lost", r.Lost)
+		out += "; acknowledged operations lost: " + map[Loss]string{Some: "some", Nothing: "none"}[r.Lost]
 	}
 	return out
 }
@@ -127,11 +127,11 @@ func (p *page) answers(list []Question) error {
 			var where []string
 			for _, r := range c.Cells {
 				if err := errors.Join(p.m.check(r), p.m.checkLost(r)); err != nil {
-					return fmt.Errorf("answer %q: %w", c.Says, err)
+					return fmt.Errorf("the matrix does not support the answer %q: %w", c.Says, err)
 				}
 				where = append(where, r.String())
 			}
-			p.line("* %s\n  (%s)", c.Says, strings.Join(where, "; "))
+			p.line("* %s\n  * %s", c.Says, strings.Join(where, "\n  * "))
 		}
 		p.line("")
 	}

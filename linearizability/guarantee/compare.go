@@ -30,9 +30,9 @@ func (m *Matrix) Problems() []Problem {
 		tlc, sim := c.TLC, c.Simulation
 		switch {
 		case sim.Outcome == Violated && tlc.Outcome == Holds:
-			add(verdict.Fail, "violated in simulation, holds in %s: %s: %s", tlc.Evidence, sim.Evidence, sim.Text)
+			add(verdict.Fail, "violated in simulation but holds in %s: %s: %s", tlc.Evidence, sim.Evidence, sim.Text)
 		case tlc.Outcome == Violated && (sim.Outcome == Holds || sim.Outcome == NotMet):
-			add(verdict.Fail, "violated in %s, and no run shows it: %s", tlc.Evidence, tlc.Text)
+			add(verdict.Fail, "violated in %s, but no run reproduces it: %s", tlc.Evidence, tlc.Text)
 		case tlc.Outcome == Undecided:
 			add(verdict.Undecided, "%s: %s", tlc.Evidence, tlc.Text)
 		case sim.Outcome == Undecided || sim.Outcome == NotMet:
@@ -42,7 +42,7 @@ func (m *Matrix) Problems() []Problem {
 	for _, b := range m.Blocks {
 		if b.Simulated != nil && b.Simulated.Lost > 0 && b.Messages == persisted && b.Bookmarks == persisted {
 			c := m.Cell(b, "AckDurable")
-			out = append(out, Problem{verdict.Fail, c, fmt.Sprintf("%d acknowledged operations were lost, and the policy lets none be", b.Simulated.Lost)})
+			out = append(out, Problem{verdict.Fail, c, fmt.Sprintf("%d acknowledged operations were lost although both policies are persisted", b.Simulated.Lost)})
 		}
 	}
 	return out
@@ -58,4 +58,42 @@ func (m *Matrix) Verdict() verdict.Verdict {
 		return verdict.Undecided
 	}
 	return v
+}
+
+// Summary counts the cells of a matrix.
+type Summary struct {
+	Verdict   verdict.Verdict `json:"verdict"`
+	Cells     int             `json:"cells"`
+	Violated  int             `json:"violated"`
+	Compared  int             `json:"compared"` // checked by both TLC and simulation
+	Disagree  int             `json:"disagree"`
+	Undecided int             `json:"undecided"`
+	Runs      int             `json:"runs"` // with random faults, in total
+}
+
+// Summary returns the verdict and the counts of m.
+func (m *Matrix) Summary() Summary {
+	s := Summary{Verdict: m.Verdict()}
+	for _, c := range m.Cells() {
+		s.Cells++
+		if c.Violated() {
+			s.Violated++
+		}
+		if c.TLC.Outcome != NotAsked && c.Simulation.Outcome != NotAsked {
+			s.Compared++
+		}
+	}
+	for _, p := range m.Problems() {
+		if p.Verdict == verdict.Fail {
+			s.Disagree++
+		} else {
+			s.Undecided++
+		}
+	}
+	for _, b := range m.Blocks {
+		if b.Simulated != nil {
+			s.Runs += b.Simulated.Runs
+		}
+	}
+	return s
 }

@@ -28,7 +28,7 @@ func (l *level) config(dir string, known []string) (*config, error) {
 	for _, k := range slices.Sorted(maps.Keys(l.set)) {
 		line := regexp.MustCompile(`(?m)^    ` + regexp.QuoteMeta(k) + ` (=|<-) .*$`)
 		if !line.MatchString(text) {
-			return nil, fmt.Errorf("models: spec/%s sets no constant %s", l.cfg, k)
+			return nil, fmt.Errorf("models: spec/%s does not set the constant %s", l.cfg, k)
 		}
 		text = line.ReplaceAllLiteralString(text, "    "+k+" "+l.set[k])
 	}

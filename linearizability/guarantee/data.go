@@ -7,10 +7,10 @@ import (
 	"fmt"
 )
 
-// Document is the page that lists what is violated by nature.
+// Document is the page of the manual that lists the expected violations.
 const Document = "docs/guarantees.md"
 
-// Data is the file that the list is read from, from the root of the project.
+// Data is the path of the embedded matrix, relative to the root of a checkout.
 const Data = "linearizability/guarantee/guarantees.json"
 
 //go:embed guarantees.json
@@ -68,7 +68,7 @@ func Decode(text []byte) (*Matrix, error) {
 	for i, b := range f.Blocks {
 		for _, n := range b.Models {
 			if n < 0 || n >= len(f.Models) {
-				return nil, fmt.Errorf("matrix: block %d has model %d of %d", i, n, len(f.Models))
+				return nil, fmt.Errorf("matrix: block %d refers to model %d, but there are only %d", i, n, len(f.Models))
 			}
 			b.Block.Models = append(b.Block.Models, f.Models[n])
 		}

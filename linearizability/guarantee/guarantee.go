@@ -1,17 +1,18 @@
-// Package guarantee computes what a purge guarantees: for each design, variant
-// and policy, under each class of faults, whether each named property holds. Two
-// halves answer independently and are compared:
+// Package guarantee computes the guarantee matrix: whether each property holds for each
+// design, variant and durability policy under each class of faults. Two independent
+// methods fill in every cell, and their results are compared:
 //
 //	TLC         a bounded model of the design with the faults of the class
-//	simulation  a stated number of seeded runs of the implementation
+//	simulation  a fixed number of seeded runs of the implementation
 //
-// A property that a design violates by nature is no bug of it: the matrix lists
-// it, with the evidence that shows it, and everything else that judges runs asks
-// the list. What a half was not asked is said to be "not asked", and never counts
-// as holding.
+// A violation that is inherent in a design is expected, not a bug. The last computed
+// matrix is embedded in the program, and other packages call Listed to tell expected
+// violations from unexpected ones. A cell that a method did not check never counts as
+// holding.
 //
-//	guarantee.go  the words: subjects, cells, findings
-//	subjects.go   the rows, as data
+// subjects.go lists the configurations, levels.go their models and simulate.go their
+// runs. make.go computes the matrix and compare.go checks it. markdown.go renders all of
+// it, and manual.go the summary in docs/guarantees.md.
 package guarantee
 
 import (

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -166,7 +165,7 @@ func TestDataSayThingsOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, m, again)
 	_, err = Decode([]byte(`{"models": [], "blocks": [{"class": "none", "models": [0]}]}`))
-	require.EqualError(t, err, "matrix: block 0 has model 0 of 0")
+	require.EqualError(t, err, "matrix: block 0 refers to model 0, but there are only 0")
 	_, err = Decode([]byte(`{"blocks": 3}`))
 	require.Error(t, err)
 }
@@ -180,7 +179,7 @@ func TestLost(t *testing.T) {
 	require.Empty(t, m.Problems())
 	m.Blocks[1].Simulated.Lost = 2
 	require.Len(t, m.Problems(), 1)
-	require.Equal(t, "ordered, power-all, AckDurable: 2 acknowledged operations were lost, and the policy lets none be", m.Problems()[0].String())
+	require.Equal(t, "ordered, power-all, AckDurable: 2 acknowledged operations were lost although both policies are persisted", m.Problems()[0].String())
 	for _, b := range m.Blocks {
 		b.Messages = replicated
 	}
@@ -213,9 +212,9 @@ func TestHalvesThatDisagree(t *testing.T) {
 	}{
 		{"BoundaryAgreement", Violated, verdict.Pass, ""},
 		{"BoundaryAgreement", NotAsked, verdict.Pass, ""},
-		{"BoundaryAgreement", Holds, verdict.Fail, "violated in simulation, holds in a model"},
+		{"BoundaryAgreement", Holds, verdict.Fail, "violated in simulation but holds in a model"},
 		{"CommittedPrefixSafe", Holds, verdict.Pass, ""},
-		{"CommittedPrefixSafe", Violated, verdict.Fail, "violated in a model, 2 steps, and no run shows it"},
+		{"CommittedPrefixSafe", Violated, verdict.Fail, "violated in a model, 2 steps, but no run reproduces it"},
 		{"CommittedPrefixSafe", Undecided, verdict.Undecided, "a model"},
 	} {
 		o.Models = saying(c.property, c.tlc)
@@ -267,10 +266,10 @@ func TestAnswersMustBeTrue(t *testing.T) {
 	require.NoError(t, page(Ref{Subject: ordered, Properties: []string{"NoLateProgress"}, Outcome: Violated}))
 	require.NoError(t, page(Ref{Subject: ordered, Properties: []string{"NextContract"}, Outcome: Holds}))
 	require.EqualError(t, page(Ref{Subject: ordered, Outcome: Holds}),
-		`answer "Because.": ordered, none, NoLateProgress: violated, not holds`)
+		`the matrix does not support the answer "Because.": ordered, none, NoLateProgress: the cell says violated, but the answer claims holds`)
 	require.NoError(t, page(Ref{Subject: ordered, Properties: []string{"NextContract"}, Outcome: Holds, Lost: Nothing}))
 	require.EqualError(t, page(Ref{Subject: ordered, Properties: []string{"NextContract"}, Outcome: Holds, Lost: Some}),
-		`answer "Because.": ordered, []: 0 acknowledged operations were lost, not some`)
+		`the matrix does not support the answer "Because.": ordered, []: 0 acknowledged operations were lost, but the answer claims some`)
 	require.ErrorContains(t, page(Ref{Subject: resets, Outcome: Holds}), "no cell says holds")
 	require.ErrorContains(t, page(Ref{Subject: ordered, Properties: []string{"NextContract"}, Outcome: Violated, Somewhere: true}), "no cell says violated")
 }
@@ -292,8 +291,8 @@ func TestPolicies(t *testing.T) {
 		"| property | [both persisted](#ordered) | [both replicated](#ordered-replicated) |",
 		"| NextContract | runs | **violated**: power-all |",
 		"| OffsetUnique | runs | runs |",
-		"| *what may be lost* | nothing | any of the last, a purge among them |",
-		"| *acknowledged operations that were lost* | none | power-all 3 |",
+		"| *what may be lost* | nothing | any recent operation, including a purge |",
+		"| *acknowledged operations lost* | none | power-all 3 |",
 	} {
 		require.Contains(t, text, line+"\n")
 	}
@@ -304,13 +303,13 @@ func TestPolicies(t *testing.T) {
 
 func TestBadPlans(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
-		{`{"faults": []}`, `w/x.json: want "shows"`},
+		{`{"faults": []}`, `w/x.json: the plan has no "shows" section`},
 		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"sead": 1}}}`, `w/x.json: settings: json: unknown field "sead"`},
 		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"replicas": 2}}}`, "w/x.json: settings: replicas 2"},
 		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"design": "reset-record", "variant": "keep-floor,retry-sync"}}}`, "is not in the matrix"},
-		{`{"shows": {"class": "rain", "properties": ["OffsetUnique"], "settings": {}}}`, `class "rain": want one of`},
-		{`{"shows": {"class": "none", "properties": ["Luck"], "settings": {}}}`, `property "Luck": want one of`},
-		{`{"shows": {"class": "none", "settings": {}}}`, "want the properties"},
+		{`{"shows": {"class": "rain", "properties": ["OffsetUnique"], "settings": {}}}`, `class "rain" must be one of`},
+		{`{"shows": {"class": "none", "properties": ["Luck"], "settings": {}}}`, `property "Luck" must be one of`},
+		{`{"shows": {"class": "none", "settings": {}}}`, "lists no violated properties"},
 	} {
 		_, err := readWeaknesses(fstest.MapFS{"d/x.json": {Data: []byte(c.text)}}, "d", "w")
 		require.ErrorContains(t, err, c.want)
@@ -319,12 +318,15 @@ func TestBadPlans(t *testing.T) {
 	list, err := readWeaknesses(fstest.MapFS{"d/x.json": {Data: []byte(`{"shows": {"class": "none", "properties": ["CommittedPrefixSafe"], "settings": {"design": "reset-record", "ops": 20}}}`)}}, "d", "w")
 	require.NoError(t, err)
 	_, err = list[0].Show(context.Background(), list[0].Subject)
-	require.ErrorContains(t, err, "w/x.json: CommittedPrefixSafe is not violated")
+	require.ErrorContains(t, err, "w/x.json: the run does not violate CommittedPrefixSafe")
 }
 
 // Nearly every run of a class meets one of its faults.
 func TestClassesAreMet(t *testing.T) {
-	const n = 12
+	n := 12
+	if testing.Short() {
+		n = 2
+	}
 	for _, s := range []Subject{ordered, resets} {
 		for _, c := range faults.Matrix {
 			m, err := Simulate(context.Background(), s, c, n, 0, nil)
@@ -335,23 +337,18 @@ func TestClassesAreMet(t *testing.T) {
 	}
 }
 
-// The page is what the data say.
-func TestDocument(t *testing.T) {
+// The embedded matrix is complete, has no disagreement or undecided cell, and supports
+// every answer.
+func TestEmbeddedMatrix(t *testing.T) {
 	m := Known()
 	require.Len(t, m.Blocks, len(Subjects)*len(faults.Matrix))
-	want, err := os.ReadFile(filepath.Join("..", "..", filepath.FromSlash(Document)))
+	require.Empty(t, m.Problems())
+	_, err := m.Markdown("purgelab matrix")
 	require.NoError(t, err)
-	got, err := m.Markdown(m.Command(Document))
-	require.NoError(t, err)
-	require.Equal(t, string(want), got)
 	encoded, err := m.Encode()
 	require.NoError(t, err)
 	require.Equal(t, string(data), string(encoded))
-	// The halves agree, and nothing is open.
-	for _, p := range m.Problems() {
-		require.Fail(t, p.String())
-	}
-	require.Less(t, len(data), 250_000, "what is said twice is said once")
+	require.Less(t, len(data), 250_000, "shared models and evidence are stored once")
 }
 
 // A run in which nobody was answered leaves open what clients see, and does so for no

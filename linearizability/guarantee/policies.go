@@ -29,11 +29,11 @@ func (p policy) mayLose() string {
 	case policies[0]:
 		return "nothing"
 	case policies[1]:
-		return "appends and deletions of records"
+		return "recent appends and delete-records"
 	case policies[2]:
-		return "changes of bookmarks"
+		return "recent bookmark changes"
 	}
-	return "any of the last, a purge among them"
+	return "any recent operation, including a purge"
 }
 
 // family is a subject without its policy.
@@ -70,10 +70,10 @@ func (p *page) byPolicy() {
 	}
 }
 
-const readingPolicies = `The same cells, with the policies as columns. *holds*: under every class that the row
-is run under; otherwise the classes under which the property is violated. What a
-policy lets a loss of power take of what was acknowledged is no violation of
-AckDurable; how many such operations were lost is told class by class.
+const readingPolicies = `These tables merge all fault classes and have one column per durability policy.
+**violated** is followed by the classes in which it occurs, unless it occurs in all.
+Losing operations that the policy does not protect is no violation of AckDurable; the last
+row counts them.
 `
 
 func (p *page) policiesOf(of Subject, columns []policy) {
@@ -96,7 +96,7 @@ func (p *page) policiesOf(of Subject, columns []policy) {
 	}
 	row("*what may be lost*", func(s Subject) string { return policy{s.Messages, s.Bookmarks}.mayLose() })
 	if of.Design != "reset-record" {
-		row("*acknowledged operations that were lost*", func(s Subject) string { return p.m.lost(s) })
+		row("*acknowledged operations lost*", func(s Subject) string { return p.m.lost(s) })
 	}
 }
 

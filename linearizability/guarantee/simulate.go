@@ -16,8 +16,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// DefaultRuns is how many runs each subject has under each class. They take seventeen
-// minutes on two cores, and models that were not asked before four.
+// DefaultRuns is how many runs each subject has under each class. The whole matrix then
+// takes about 45 minutes on two cores.
 const DefaultRuns = 500
 
 // runOps is how many operations a run has: enough for several purges and faults.
@@ -51,15 +51,15 @@ func Settings(s Subject, class faults.Class, seed uint64) run.Settings {
 func Unasked(s Subject, class faults.Class) string {
 	switch {
 	case s.Replicas == 1 && (class == faults.LeaderChange || class == faults.PowerOne || class == faults.PowerMinority || class == faults.PowerMajority):
-		return "there is one machine: its loss of power is that of all"
+		return "there is only one machine (see power-all)"
 	case s.Design == "advance" && class == faults.Topic:
-		return "a deletion of records has no intent, so each partition's is asked for on its own"
+		return "delete-records is requested separately for each partition"
 	case s.Replicas == 1 && class == faults.Transfer:
-		return "there is one machine: nobody has a state to give"
+		return "a single replica has no peer to send it a snapshot"
 	case s.Design == "reset-record" && class == faults.Transfer:
-		return "what an install does to a floor is a model of its own, MCTransferReset"
+		return "the model MCTransferReset covers snapshot installs for this design"
 	case s.Design == "reset-record" && (s.Messages == replicated || s.Bookmarks == replicated) && class != faults.PowerAll:
-		return "of this design, only what follows when all replicas lose power together is made"
+		return "with a replicated policy, this design is checked only under power-all"
 	}
 	return ""
 }
@@ -150,8 +150,8 @@ func answered(r *run.Result) bool {
 
 // unjudged says why runs do not judge a property by its name.
 var unjudged = map[string]string{
-	"EarliestIsStart": "runs judge it as a part of Linearizable",
-	"InstallAtomic":   "runs judge what a crash in an install leaves by all other properties",
+	"EarliestIsStart": "runs check it as part of Linearizable",
+	"InstallAtomic":   "runs check the state after an interrupted install through the other properties",
 }
 
 // finding says it of one property.
@@ -160,7 +160,7 @@ func (m *Simulated) finding(s Subject, class faults.Class, property string) Find
 	switch {
 	case slices.Contains(s.judged(class), property):
 	case slices.Contains(invariant.Installs, property):
-		return Finding{Outcome: NotAsked, Text: "no state is installed"}
+		return Finding{Outcome: NotAsked, Text: "no snapshot is installed under this class"}
 	default:
 		return Finding{Outcome: NotAsked, Text: unjudged[property]}
 	}

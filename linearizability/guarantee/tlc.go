@@ -202,7 +202,7 @@ func (m *Models) which(ctx context.Context, l *level, c *config) (*tlc.Result, e
 			return res, ctx.Err()
 		}
 	}
-	return &tlc.Result{Reason: "a property is violated, and none of them by itself"}, nil
+	return &tlc.Result{Reason: "TLC reported a violation, but each property holds when checked alone"}, nil
 }
 
 // run starts TLC on one configuration, which is written beside no other file.

@@ -57,6 +57,9 @@ func outcomes(of map[string]Finding, o Outcome) []string {
 }
 
 func TestModels(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts TLC a dozen times; TestModelsFindEach checks one model")
+	}
 	m := NewModels(tool(t), ModelOptions{Dir: specDir, Timeout: 5 * time.Minute})
 
 	// A single replica of ordered holds, under crashes in its recovery too, and bare
@@ -96,9 +99,16 @@ func TestModelsFindEach(t *testing.T) {
 	s := Subject{"reset-record", "", "tagged", persisted, persisted, 0}
 	l := resetGroup(s, faults.None)[0]
 	l.set["MaxOps"] = number(2)
+	properties := []string{"BoundaryAgreement", "OffsetUnique", "BookmarkBound", "CommittedPrefixSafe"}
+	if testing.Short() {
+		// Each violated property costs one more start of TLC.
+		l.only, properties = []string{"BoundaryAgreement", "BookmarkBound"}, properties[:1]
+	}
 	got, err := m.level(context.Background(), l, nil)
 	require.NoError(t, err)
-	for _, p := range []string{"BoundaryAgreement", "OffsetUnique", "BookmarkBound", "CommittedPrefixSafe"} {
+	require.Contains(t, got.Violated, "BoundaryAgreement")
+	require.Contains(t, got.Rest, "BookmarkBound")
+	for _, p := range properties {
 		l.only = []string{p}
 		alone, err := m.level(context.Background(), l, nil)
 		require.NoError(t, err)
@@ -145,7 +155,7 @@ func TestLevels(t *testing.T) {
 		}
 	}
 	_, err := (&level{cfg: "matrix/OrderedLocal.cfg", set: map[string]string{"MaxMoons": "= 1"}}).config(specDir, nil)
-	require.EqualError(t, err, "models: spec/matrix/OrderedLocal.cfg sets no constant MaxMoons")
+	require.EqualError(t, err, "models: spec/matrix/OrderedLocal.cfg does not set the constant MaxMoons")
 }
 
 func TestConfig(t *testing.T) {

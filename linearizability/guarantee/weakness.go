@@ -6,7 +6,9 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 
 	"purgelab/linearizability/faults"
@@ -32,6 +34,28 @@ type Weakness struct {
 
 // Weaknesses reads the plans that are kept.
 func Weaknesses() ([]Weakness, error) { return readWeaknesses(kept, "weaknesses", Folder) }
+
+// WritePlans copies the embedded fault plans into dir, so that the evidence of the matrix
+// can be replayed without a checkout.
+func WritePlans(dir string) error {
+	entries, err := kept.ReadDir("weaknesses")
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		text, err := kept.ReadFile("weaknesses/" + e.Name())
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, e.Name()), text, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func readWeaknesses(files fs.FS, dir, called string) ([]Weakness, error) {
 	names, err := fs.Glob(files, path.Join(dir, "*.json"))
@@ -59,7 +83,7 @@ func readWeakness(file string, text []byte) (*Weakness, error) {
 		return nil, err
 	}
 	if plan.Shows == nil {
-		return nil, fmt.Errorf("%s: want \"shows\": what it is there to show", file)
+		return nil, fmt.Errorf("%s: the plan has no \"shows\" section", file)
 	}
 	w := &Weakness{File: file, Says: plan.Shows.Says, Class: plan.Shows.Class, Properties: plan.Shows.Properties}
 	if w.Settings, err = run.Kept(plan.Shows); err != nil {
@@ -74,15 +98,15 @@ func readWeakness(file string, text []byte) (*Weakness, error) {
 		return nil, fmt.Errorf("%s: settings: %s is not in the matrix", file, w.Subject.Name())
 	}
 	if !slices.Contains(faults.Matrix, w.Class) {
-		return nil, fmt.Errorf("%s: class %q: want one of %v", file, w.Class, faults.Matrix)
+		return nil, fmt.Errorf("%s: class %q must be one of %v", file, w.Class, faults.Matrix)
 	}
 	for _, p := range w.Properties {
 		if !slices.Contains(w.Subject.Properties(), p) {
-			return nil, fmt.Errorf("%s: property %q: want one of %v", file, p, w.Subject.Properties())
+			return nil, fmt.Errorf("%s: property %q must be one of %v", file, p, w.Subject.Properties())
 		}
 	}
 	if len(w.Properties) == 0 {
-		return nil, fmt.Errorf("%s: want the properties that it shows to be violated", file)
+		return nil, fmt.Errorf("%s: \"shows\" lists no violated properties", file)
 	}
 	return w, nil
 }
@@ -125,7 +149,7 @@ func (w *Weakness) Show(ctx context.Context, s Subject) (map[string]string, erro
 	}
 	for _, p := range w.Properties {
 		if _, red := out[p]; !red && s == w.Subject {
-			return nil, fmt.Errorf("%s: %s is not violated; violated are %v", w.File, p, r.Violated())
+			return nil, fmt.Errorf("%s: the run does not violate %s as the plan claims; it violates %v", w.File, p, r.Violated())
 		}
 	}
 	return out, nil

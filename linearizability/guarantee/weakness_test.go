@@ -41,6 +41,12 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 	all := map[string]bool{}
 	for i := range list {
 		w := &list[i]
+		for _, p := range w.Properties {
+			all[p] = true
+		}
+		if testing.Short() && i%5 != 0 {
+			continue
+		}
 		shown, harmless := shows(t, w)
 		if *findSeeds && (shown != nil || harmless != nil) {
 			for w.Settings.Seed = 1; w.Settings.Seed < 5000; w.Settings.Seed++ {
@@ -56,9 +62,6 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 		}
 		require.NoError(t, shown)
 		require.NoError(t, harmless)
-		for _, p := range w.Properties {
-			all[p] = true
-		}
 	}
 	for _, p := range []string{
 		"BoundaryAgreement", "OffsetUnique", "SessionOnce", "AckDurable", "NoHiddenFresh", "NoResurrectedMessage", "NoResurrectedBookmark",

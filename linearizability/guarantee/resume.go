@@ -12,8 +12,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// This file keeps what runs found, a file for each block, for the same program to go
-// on from. What TLC found is kept apart, by what it was asked: see kept.go.
+// The results of runs are saved in one file per block, so that the same build can resume
+// an interrupted computation. TLC results are cached separately: see modelcache.go.
 
 // keptBlock is the file of a block.
 type keptBlock struct {
@@ -27,7 +27,7 @@ func stateFile(dir string, s Subject, c faults.Class) string {
 	return filepath.Join(dir, strings.ReplaceAll(name, ",", "+")+".json")
 }
 
-// Clear removes what runs left in a folder.
+// Clear removes the saved results of runs from dir.
 func Clear(dir string) error {
 	for _, s := range Subjects {
 		for _, c := range faults.Matrix {
@@ -39,10 +39,10 @@ func Clear(dir string) error {
 	return nil
 }
 
-// ErrOther marks a state of another program or of other settings.
-var ErrOther = errors.New("begin anew with --fresh, or choose another folder")
+// ErrOther marks saved results that come from another build or other settings.
+var ErrOther = errors.New("start over with --fresh, or choose another --state directory")
 
-// resume reads what is there of a block; nil if there is nothing.
+// resume returns the saved block, or nil.
 func (j *job) resume(s Subject, c faults.Class) (*Block, error) {
 	if j.o.State == "" {
 		return nil, nil
@@ -56,19 +56,21 @@ func (j *job) resume(s Subject, c faults.Class) (*Block, error) {
 		return nil, fmt.Errorf("matrix: %w", err)
 	}
 	var k keptBlock
-	if err := json.Unmarshal(text, &k); err != nil || k.Block == nil {
+	if err := json.Unmarshal(text, &k); err != nil {
 		return nil, fmt.Errorf("matrix: %s: %w: %w", file, err, ErrOther)
 	}
 	switch {
+	case k.Block == nil:
+		return nil, fmt.Errorf("matrix: %s holds no results: %w", file, ErrOther)
 	case !maps.Equal(k.Versions, j.o.Versions):
-		return nil, fmt.Errorf("matrix: %s is of program %v, this one is %v: %w", file, k.Versions, j.o.Versions, ErrOther)
+		return nil, fmt.Errorf("matrix: %s was written by build %v, but this is build %v: %w", file, k.Versions, j.o.Versions, ErrOther)
 	case k.Runs != j.o.Runs:
-		return nil, fmt.Errorf("matrix: %s has %d runs, not %d: %w", file, k.Runs, j.o.Runs, ErrOther)
+		return nil, fmt.Errorf("matrix: %s was written with --runs %d, not %d: %w", file, k.Runs, j.o.Runs, ErrOther)
 	}
 	return k.Block, nil
 }
 
-// save keeps a block, whole or not at all.
+// save writes the results of a block.
 func (j *job) save(b *Block) error {
 	if j.o.State == "" {
 		return nil
@@ -76,7 +78,7 @@ func (j *job) save(b *Block) error {
 	return writeWhole(stateFile(j.o.State, b.Subject, b.Class), keptBlock{j.o.Versions, j.o.Runs, b})
 }
 
-// writeWhole makes a file, and its folder, that is never seen half written.
+// writeWhole replaces file atomically, and creates its directory if needed.
 func writeWhole(file string, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {

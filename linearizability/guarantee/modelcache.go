@@ -12,16 +12,14 @@ import (
 	"purgelab/traces/models"
 )
 
-// Answers of TLC are kept in files that are named after all that was asked: the build
-// of TLC, the module, the text of the configuration, and the text of every module that
-// is named there, and in those. An answer is found again while all of these are the
-// same, whatever else of the program changes. What was not decided is not kept.
+// TLC results are cached in files named after a hash of all inputs: the TLC build, the
+// configuration, the module and every module that it imports. A result is reused while
+// these are unchanged, even by another build of purgelab. Undecided results are not cached.
 
-// answerFormat is raised when a kept answer must be asked for again although the
-// question is the same: another form, or other words for a way.
+// answerFormat must be raised when the format or the wording of cached results changes.
 const answerFormat = "1"
 
-// question is the hash of all that TLC reads.
+// question returns the hash of everything that TLC reads.
 func (m *Models) question(l *level, c *config) (string, error) {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q\n", answerFormat, m.tool.Build, l.module, c.String())
@@ -36,7 +34,7 @@ func (m *Models) keptFile(question string) string {
 	return filepath.Join(m.o.Keep, "model-"+question+".json")
 }
 
-// kept is the answer to a question that was asked before; nil if there is none.
+// kept returns the cached result for a question, or nil.
 func (m *Models) kept(question string) (*Model, error) {
 	if m.o.Keep == "" {
 		return nil, nil
@@ -51,7 +49,7 @@ func (m *Models) kept(question string) (*Model, error) {
 	}
 	out := new(Model)
 	if err := json.Unmarshal(text, out); err != nil {
-		return nil, fmt.Errorf("models: %s: %w: remove it, and it is asked again", file, err)
+		return nil, fmt.Errorf("models: cached result %s is unreadable (delete it to check the model again): %w", file, err)
 	}
 	return out, nil
 }

@@ -7,8 +7,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// way is a counterexample in words: its actions with the replica and the kind of op,
-// where `last` tells them; the same ones in a row once.
+// way summarizes a counterexample as its actions, each with the replica and the kind of
+// op if the variable `last` has them. Consecutive repeats are counted.
 func way(trace []tlc.Step) string {
 	var words []string
 	for i := range trace {

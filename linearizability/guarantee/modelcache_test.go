@@ -78,7 +78,7 @@ func TestAnswersAreKept(t *testing.T) {
 		require.NoError(t, os.WriteFile(f, []byte("{"), 0o644))
 	}
 	_, err = NewModels(tool, ModelOptions{Dir: spec, Keep: keep}).level(context.Background(), l, nil)
-	require.ErrorContains(t, err, "remove it, and it is asked again")
+	require.ErrorContains(t, err, "delete it to check the model again")
 }
 
 // What was not decided is asked again.

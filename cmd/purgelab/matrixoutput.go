@@ -1,0 +1,70 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"purgelab/linearizability/guarantee"
+)
+
+// matrixOutput is where "purgelab matrix --out" writes. The zero value writes nothing.
+type matrixOutput struct {
+	page, data string
+	plans      string // directory for the fault plans that the full matrix cites
+	manual     string // text of page if it is guarantee.Document, which keeps its prose
+}
+
+// prepareMatrixOutput checks the destination before the long computation starts. It
+// recognizes the manual by its content, so no spelling of the path can overwrite it.
+func prepareMatrixOutput(page string) (matrixOutput, error) {
+	if page == "" {
+		return matrixOutput{}, nil
+	}
+	text, err := os.ReadFile(page)
+	if err != nil && !os.IsNotExist(err) {
+		return matrixOutput{}, usageError("--out: %w", err)
+	}
+	if guarantee.IsManual(string(text)) {
+		data := filepath.Join(filepath.Dir(page), "..", filepath.FromSlash(guarantee.Data))
+		if _, err := os.Stat(data); err != nil {
+			return matrixOutput{}, usageError("--out %s: this is a copy of %s outside a checkout; choose another file", page, guarantee.Document)
+		}
+		return matrixOutput{page: page, data: data, manual: string(text)}, nil
+	}
+	stem := strings.TrimSuffix(page, filepath.Ext(page))
+	out := matrixOutput{page: page, data: stem + ".json", plans: stem + "-plans"}
+	if out.data == page {
+		return matrixOutput{}, usageError("--out %s: must name the Markdown file; the JSON data is written beside it", page)
+	}
+	return out, makeFolder("out", filepath.Dir(page))
+}
+
+// write writes the page and the data. It writes nothing if the cells contradict one of
+// guarantee.Answers.
+func (o matrixOutput) write(m *guarantee.Matrix, command string) error {
+	if o.page == "" {
+		return nil
+	}
+	text, err := m.Markdown(command)
+	if err != nil {
+		return &exitError{exitViolated, err}
+	}
+	data, err := m.Encode()
+	if err != nil {
+		return err
+	}
+	if o.manual != "" {
+		text, err = m.UpdateManual(o.manual)
+	} else {
+		text = strings.ReplaceAll(text, guarantee.Folder, filepath.ToSlash(o.plans))
+		err = guarantee.WritePlans(o.plans)
+	}
+	if err != nil {
+		return usageError("--out %s: %w", o.page, err)
+	}
+	if err := os.WriteFile(o.page, []byte(text), 0o644); err != nil {
+		return err
+	}
+	return os.WriteFile(o.data, data, 0o644)
+}
