@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"purgelab/traces/tlc"
 )
 
 // config is a configuration of TLC.
@@ -20,7 +21,7 @@ type config struct {
 // properties left out that are known to be violated. A refinement counts only where
 // it has the name of a property.
 func (l *level) config(dir string, known []string) (*config, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(l.cfg)))
+	raw, err := os.ReadFile(tlc.Locate(dir, l.cfg))
 	if err != nil {
 		return nil, fmt.Errorf("models: %w", err)
 	}

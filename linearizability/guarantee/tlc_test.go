@@ -146,7 +146,7 @@ func TestLevels(t *testing.T) {
 				conf, err := l.config(specDir, nil)
 				require.NoError(t, err)
 				require.NotEmpty(t, conf.all(), "%s, %s, %s", s.Name(), c, l.name)
-				text, err := os.ReadFile(filepath.Join(specDir, l.dir, l.module+".tla"))
+				text, err := os.ReadFile(tlc.Locate(filepath.Join(specDir, l.dir), l.module+".tla"))
 				require.NoError(t, err)
 				for _, f := range quoted.FindAllStringSubmatch(l.set["Faults"], -1) {
 					require.Contains(t, string(text), f[0], "%s, %s: no such fault", l.name, c)
