@@ -31,23 +31,23 @@ func newMinimizeCmd() *cobra.Command {
 	var f minimizeFlags
 	cmd := &cobra.Command{
 		Use:   "minimize RUN-DIR|FILE",
-		Short: "Make a red run small: few operations, few faults, the same violation",
-		Long: `Leave out of a red run the faults, clients, operations and messages that are not
-needed, while the same property stays violated; with a defect switched on, only while
-the property holds without it. The result is a run folder of its own. docs/minimize.md
-says how it is done.
+		Short: "Shrink a failing run or history to a few operations and faults",
+		Long: `Remove faults, clients, operations and messages from a failing run while the same
+property is still violated. If the run has a defect enabled, the property must also
+still hold without it. The result is a new run directory.
 
-Of a history, ours or another system's (docs/foreign.md), operations are left out while
-it stays wrong for the same reason. The result is JSON lines.
+Given a history file, in any format that 'purgelab check' reads, remove operations
+while the history still fails for the same reason. The result is JSON lines.
 
-With --defects the first run that shows each defect, or each that is named, is made
-small, and the table of how small goes into a document.
+--defects FILE [NAME...] is a self-check: it shrinks the first failing run of each
+defect and writes a table of the sizes to FILE, and the runs to a directory named
+after FILE.
 
-An interrupt keeps the smallest run so far; the same command given again goes on.
+An interrupt keeps the smallest result so far; repeat the command to resume.
 
-Exit code: 0 nothing more can be left out, 1 (with --defects) fewer than nine in ten
-get small, 2 interrupted, or --scenario cannot say it, 3 bad usage, or no property is
-violated.`,
+Exit codes: 0 nothing more can be removed; 1 with --defects, fewer than 90% of the
+runs shrank to 10 operations and 2 faults; 2 interrupted, or the result cannot be
+saved as a scenario; 3 bad usage, or the input violates no property.`,
 		Example: `  purgelab minimize out/seven
   purgelab minimize out/seven --out out/small --scenario small.txt
   purgelab minimize theirs.jsonl --semantics continue --out small.jsonl
@@ -55,23 +55,23 @@ violated.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case f.jobs < 0:
-				return usageError("--jobs %d: want 0 (one per core) or more", f.jobs)
+				return usageError("--jobs %d: must not be negative", f.jobs)
 			case f.defects != "":
 				return f.table(cmd, args)
 			case len(args) != 1:
-				return usageError("purgelab minimize: want one run folder or history, got %d", len(args))
+				return usageError("purgelab minimize: requires exactly one run directory or history file, but got %d arguments", len(args))
 			case fileExists(args[0]):
 				return f.history(cmd, args[0])
 			}
 			return f.run(cmd, args[0])
 		},
 	}
-	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "runs at a time (default: one per core)")
-	cmd.Flags().StringVar(&f.out, "out", "", "folder, or file, for the result (default: that of the run or history with -min at its end)")
-	cmd.Flags().StringVar(&f.scenario, "scenario", "", "save the result as a scenario in this file, too")
-	cmd.Flags().StringVar(&f.defects, "defects", "", "instead of a run: write the table of defects into this Markdown file, between its marks if it has them; others stay")
+	cmd.Flags().IntVar(&f.jobs, "jobs", 0, "number of parallel runs (default: one per core)")
+	cmd.Flags().StringVar(&f.out, "out", "", "directory or file for the result (default: the input's name followed by -min)")
+	cmd.Flags().StringVar(&f.scenario, "scenario", "", "also save the result as a scenario in `FILE`")
+	cmd.Flags().StringVar(&f.defects, "defects", "", "shrink one run per defect and update their rows in the Markdown `FILE`")
 	f.add(cmd)
-	cmd.Flags().BoolVar(&f.force, "force", false, "let --out replace what is there, and begin anew what was interrupted")
+	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing result, and restart instead of resuming")
 	return cmd
 }
 
@@ -141,7 +141,7 @@ func recordedRun(dir string) (run.Settings, error) {
 	rec, err := run.ReadRecord(dir)
 	var unreadable *os.PathError
 	if errors.As(err, &unreadable) {
-		return run.Settings{}, usageError("%s: want the folder of a run: %w", dir, err)
+		return run.Settings{}, usageError("%s: neither a history file nor a run directory: %w", dir, err)
 	}
 	if err != nil {
 		return run.Settings{}, &exitError{exitUsage, err}
@@ -158,7 +158,7 @@ func recordedRun(dir string) (run.Settings, error) {
 // claim makes the folder of the result ready. What an interrupt left there goes on.
 func (f *minimizeFlags) claim(out, dir string) error {
 	if filepath.Clean(out) == filepath.Clean(dir) {
-		return usageError("--out %s: want another folder than that of the run", out)
+		return usageError("--out %s: must differ from the directory of the run", out)
 	}
 	if err := makeFolder("out", out); err != nil {
 		return err
@@ -171,7 +171,7 @@ func (f *minimizeFlags) claim(out, dir string) error {
 		return err
 	}
 	if len(own) > 0 && !f.force {
-		return usageError("--out %s: it holds %s: want an empty folder, or --force", out, filepath.Base(own[0]))
+		return usageError("--out %s: already contains %s; use an empty directory or --force", out, filepath.Base(own[0]))
 	}
 	for _, name := range append(own, filepath.Join(out, triedFile)) {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -214,7 +214,7 @@ func printMinimized(w io.Writer, r *minimize.Result, out string) error {
 	line("replay", "%s", r.Run.Settings.Replay())
 	line("files", "%s", out)
 	if r.Ended != nil {
-		line("verdict", "%s: more may be left out: give the same command again", verdict.Undecided)
+		line("verdict", "%s: interrupted; repeat the command to shrink it further", verdict.Undecided)
 	}
 	_, err := w.Write(b.Bytes())
 	return err

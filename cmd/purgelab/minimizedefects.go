@@ -22,6 +22,12 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	}
 	list = slices.DeleteFunc(slices.Clone(list), func(t teeth.Tooth) bool { return !t.ByRuns() })
 	dir := strings.TrimSuffix(f.defects, filepath.Ext(f.defects))
+	if dir == f.defects {
+		return usageError("--defects %s: needs an extension such as .md, because the runs are saved in a directory named without it", f.defects)
+	}
+	if err := prepareOutputFile("defects", f.defects); err != nil {
+		return err
+	}
 	state := dir + ".tried"
 	if f.force {
 		if err := os.RemoveAll(state); err != nil {
@@ -34,7 +40,7 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	}
 	left := slices.DeleteFunc(slices.Clone(list), func(t teeth.Tooth) bool { return made.Has(t.Name) })
 	if n := len(list) - len(left); n > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: going on: %d of %s were made small before\n", n, plural(len(list), "defect"))
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: resuming: %d of %s are already minimized\n", n, plural(len(list), "defect"))
 	}
 	b := newBar(cmd.ErrOrStderr(), len(list), "minimize")
 	manyRuns()
@@ -43,7 +49,7 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 		row := minimize.Defect(cmd.Context(), t, f.jobs, dir, made)
 		if row.Interrupted {
 			b.done()
-			return undecidedError("interrupted at %s: %d of %s made small; the same command goes on", t.Name, len(rows), plural(len(list), "defect"))
+			return undecidedError("interrupted at %s: %d of %s minimized; repeat the command to resume", t.Name, len(rows), plural(len(list), "defect"))
 		}
 		rows = append(rows, row)
 		if err := writeBetween(f.defects, markMinimize, func(old string) string {

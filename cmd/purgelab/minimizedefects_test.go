@@ -17,41 +17,52 @@ import (
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
 )
 
-// isRed makes the run of a command and tells whether a property is violated.
+// isRed executes a "purgelab run" command and reports whether it violates the property.
 func isRed(t *testing.T, command, property string) bool {
 	args, ok := strings.CutPrefix(command, "purgelab ")
 	require.True(t, ok, command)
-	return evidence{property, args}.red(t)
+	var out bytes.Buffer
+	execute(context.Background(), append(strings.Fields(args), "--json"), &out, io.Discard)
+	var rec run.Record
+	require.NoError(t, json.Unmarshal(out.Bytes(), &rec), command)
+	return slices.ContainsFunc(rec.Results, func(x verdict.Result) bool { return x.Property == property && x.Verdict == verdict.Fail })
 }
 
-// TestSmallRuns makes every run that docs/minimize.md names: it violates the property, does
-// not without the defect, and is as small as its row says.
+// minimizedRuns holds one minimized run per defect; minimizedRuns.md is their table.
+const minimizedRuns = "linearizability/minimize/testdata/defects"
+
+// TestSmallRuns repeats the stored minimized runs, under -short every fourth. Each violates
+// its property only with the defect enabled, and is as small as its row says.
 func TestSmallRuns(t *testing.T) {
 	t.Chdir("../..")
-	page, err := os.ReadFile("docs/minimize.md")
+	page, err := os.ReadFile(minimizedRuns + ".md")
 	require.NoError(t, err)
 	rows := minimize.Read(string(page))
 	require.Greater(t, len(rows), 50)
-	for _, r := range rows {
+	for i, r := range rows {
 		require.NotEmpty(t, r.Replay, r.Defect)
+		if testing.Short() && i%4 != 0 {
+			continue
+		}
 		t.Run(r.Defect, func(t *testing.T) {
 			t.Parallel()
-			anew := "to make it anew: purgelab minimize --defects docs/minimize.md " + r.Defect
+			anew := "to regenerate it: purgelab minimize --defects " + minimizedRuns + ".md " + r.Defect
 			require.Contains(t, r.Replay, " --defect "+r.Defect)
 			require.True(t, isRed(t, r.Replay, r.Property), "%s: %s holds: %s", r.Replay, r.Property, anew)
 			right := strings.Replace(r.Replay, " --defect "+r.Defect, "", 1)
 			require.False(t, isRed(t, right, r.Property), "%s: %s is violated without the defect: %s", right, r.Property, anew)
 
-			dir := filepath.Join("docs/minimize", r.Defect)
+			dir := filepath.Join(minimizedRuns, r.Defect)
 			script, err := os.ReadFile(filepath.Join(dir, run.ScriptFile))
 			require.NoError(t, err)
 			require.Equal(t, r.Ops, bytes.Count(script, []byte("\n")))
 			require.Equal(t, r.Faults, strike(t, filepath.Join(dir, run.PlanFile)))
 		})
 	}
-	folders, err := os.ReadDir("docs/minimize")
+	folders, err := os.ReadDir(minimizedRuns)
 	require.NoError(t, err)
 	require.Len(t, folders, len(rows), "one folder a command")
 }
@@ -78,13 +89,13 @@ func strike(t *testing.T, file string) int {
 func TestTableKeepsSmallRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var out bytes.Buffer
-	require.Equal(t, exitPass, execute(context.Background(), []string{"minimize", "--defects", "table.md", "two-outstanding", "end-from-records"}, &out, io.Discard))
-	page, err := os.ReadFile("table.md")
+	require.Equal(t, exitPass, execute(context.Background(), []string{"minimize", "--defects", "new/table.md", "two-outstanding", "end-from-records"}, &out, io.Discard))
+	page, err := os.ReadFile("new/table.md")
 	require.NoError(t, err)
 	rows := minimize.Read(string(page))
 	require.Len(t, rows, 2)
 	for _, r := range rows {
-		require.FileExists(t, filepath.Join("table", r.Defect, run.ScriptFile))
+		require.FileExists(t, filepath.Join("new", "table", r.Defect, run.ScriptFile))
 		require.True(t, isRed(t, r.Replay, r.Property), r.Replay)
 	}
 }
@@ -112,7 +123,7 @@ func TestInterruptedTable(t *testing.T) {
 	require.Equal(t, exitUndecided, execute(ctx, args, &out, &log))
 	rows := strings.SplitAfter(want.String(), "\n")
 	require.Equal(t, rows[0], out.String())
-	require.Equal(t, "purgelab: interrupted at end-from-records: 1 of 2 defects made small; the same command goes on\n", log.String())
+	require.Equal(t, "purgelab: interrupted at end-from-records: 1 of 2 defects minimized; repeat the command to resume\n", log.String())
 	before, err := os.ReadFile(tried)
 	require.NoError(t, err)
 
@@ -141,7 +152,7 @@ func TestInterruptedTable(t *testing.T) {
 	out.Reset()
 	log.Reset()
 	require.Equal(t, exitPass, execute(ctx, args, &out, &log))
-	require.Equal(t, "purgelab: going on: 1 of 2 defects were made small before\n", log.String())
+	require.Equal(t, "purgelab: resuming: 1 of 2 defects are already minimized\n", log.String())
 	require.Equal(t, want.String(), out.String())
 	require.True(t, bytes.HasPrefix(after, before))
 	require.Greater(t, len(after), len(before))

@@ -25,7 +25,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 		return err
 	}
 	if f.scenario != "" {
-		return usageError("--scenario %s: want a run folder, got the history %s", f.scenario, name)
+		return usageError("--scenario %s: requires a run directory, but %s is a history", f.scenario, name)
 	}
 	out := f.out
 	if out == "" {
@@ -34,7 +34,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	}
 	tried := out + ".tried"
 	if fileExists(out) && !fileExists(tried) && !f.force {
-		return usageError("--out %s: it is there already: want another name, or --force", out)
+		return usageError("--out %s: already exists; use another name or --force", out)
 	}
 	h, write, err := minimize.Record(&c, name, foreign.Format(f.format.value))
 	if err != nil {
@@ -103,7 +103,7 @@ func again(ctx context.Context, c *contract.Contract, name string) (check.Result
 	case err != nil:
 		return check.Result{}, err
 	case rep.Total.Verdict != verdict.Fail || len(rep.Partitions) == 0:
-		return check.Result{}, undecidedError("%s: want what is left to be wrong, got verdict %s", name, rep.Total)
+		return check.Result{}, undecidedError("%s: the minimized history should fail, but its verdict is %s", name, rep.Total)
 	}
 	return rep.Partitions[0], nil
 }
@@ -121,14 +121,14 @@ func printHistory(cmd *cobra.Command, r *minimize.HistoryResult, out string) err
 		}{r.Before, len(r.Ops), r.Runs, out, r.Ended == nil, r.Result})
 	}
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "wrong     %s\n", strings.ReplaceAll(r.Result.Reason, "\n", "\n          "))
+	fmt.Fprintf(&b, "violation %s\n", strings.ReplaceAll(r.Result.Reason, "\n", "\n          "))
 	if err := printShown(&b, strings.Repeat(" ", 10), r.Result.Shown); err != nil {
 		return err
 	}
 	fmt.Fprintf(&b, "from      %s\nto        %s, in %s\n", plural(r.Before, "operation"), plural(len(r.Ops), "operation"), plural(r.Runs, "check"))
 	fmt.Fprintf(&b, "file      %s\n", out)
 	if r.Ended != nil {
-		fmt.Fprintf(&b, "verdict   %s: more may be left out: give the same command again\n", verdict.Undecided)
+		fmt.Fprintf(&b, "verdict   %s: interrupted; repeat the command to shrink it further\n", verdict.Undecided)
 	}
 	_, err := w.Write(b.Bytes())
 	return err

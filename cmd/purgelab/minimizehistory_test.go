@@ -87,7 +87,7 @@ func TestInterruptedHistory(t *testing.T) {
 		switch {
 		case fileExists(out):
 			kept++
-			require.Contains(t, text.String(), "verdict   undecided: more may be left out: give the same command again\n")
+			require.Contains(t, text.String(), "verdict   undecided: interrupted; repeat the command to shrink it further\n")
 			require.FileExists(t, tried)
 			require.Equal(t, exitViolated, execute(context.Background(), []string{"check", out, "--semantics", "rabbitmq"}, io.Discard, io.Discard))
 			now, err := os.ReadFile(out)

@@ -2,14 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,50 +24,54 @@ func newTeethCmd() *cobra.Command {
 	o := teeth.Options{Layers: teeth.Layers}
 	cmd := &cobra.Command{
 		Use:   "teeth [NAME...]",
-		Short: "Switch known bugs on, and demand that each check made for them turns red",
-		Long: `Switch each defect on, or those named, and demand that every layer that has to
-catch it turns red by a property that the defect is known to break, and that no
-layer is red without a defect. Prints the kill matrix: defect × layer.
+		Short: "Enable each known defect and require the checks to catch it",
+		Long: `Enable each known defect in turn, or only the named ones, and require every layer
+that is expected to catch it to report a property that the defect is known to
+violate. As a control, each layer must also pass with no defect enabled.
 
-  spec     TLC finds that the model with the bug violates the property
-  history  what clients saw in a simulated run is not linearizable
-  trace    TLC finds that the specification does not allow what replicas did
-  boot     a named invariant does not hold on replicas
-  scenario a script that retells how it went wrong goes wrong that way
+  spec      TLC finds a violation in the model that has the defect
+  history   the client history of a simulated run is not linearizable
+  trace     the specification rejects the trace of a simulated run
+  boot      an invariant fails on the replicas, usually after a restart
+  scenario  the scenarios written for the defect fail in the expected way
 
-A dash stands for a layer that does not have to catch the defect.
+The output has one row per defect; a dash marks a layer that is not expected to
+catch it. 'purgelab defects' describes the defects. With --out, a run of some
+defects or layers updates only their cells, so a long run can be split up.
 
-With --reasons it is asked instead, for each defect that histories have to catch, what
-the judge names as the reason, and demanded that this is the promise that it breaks.
+--reasons performs a different check: for each defect that clients can observe,
+the history checker must classify the violation as that defect implies.
 
-With --out a run of some layers or of some defects changes their cells and no others,
-so that a long run can be made in parts.
-
-Exit code: 0 all caught, 1 one was missed or a check is red without a defect,
-2 undecided, 3 bad usage.`,
+Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided,
+3 bad usage.`,
 		Example: "  purgelab teeth\n  purgelab teeth --layer boot\n  purgelab teeth marker-no-dirsync duplicate-purge-wipes",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			root, list, err := loadModels()
-			if err != nil {
+			switch {
+			case o.Runs < 1:
+				return usageError("--runs %d: must be at least 1", o.Runs)
+			case o.Jobs < 0:
+				return usageError("--jobs %d: must not be negative", o.Jobs)
+			}
+			var err error
+			if o.Spec, o.Models, err = loadSpec(cmd); err != nil {
 				return err
 			}
-			o.Models, o.Spec = list, filepath.Join(root, "spec")
 			if o.Scenarios, err = scenario.Own(); err != nil {
 				return err
 			}
-			if o.Teeth, err = teeth.Select(teeth.WithScenarios(teeth.WithModels(teeth.Table, list), o.Scenarios), names); err != nil {
+			if o.Teeth, err = teeth.Select(teeth.WithScenarios(teeth.WithModels(teeth.Table, o.Models), o.Scenarios), names); err != nil {
 				return &exitError{exitUsage, err}
 			}
 			if layer.value != "" {
 				o.Layers = []teeth.Layer{teeth.Layer(layer.value)}
 			}
-			if o.Runs < 1 || o.Jobs < 0 {
-				return usageError("--runs %d, --jobs %d: want at least one run, and no negative number", o.Runs, o.Jobs)
-			}
 			if reasons != "" {
 				return teethReasons(cmd, o, reasons)
 			}
-			o.Tool = func(ctx context.Context) (tlc.Tool, error) { return findTLC(ctx, root, cmd.ErrOrStderr()) }
+			if err := prepareOutputFile("out", out); err != nil {
+				return err
+			}
+			o.Tool = func(context.Context) (tlc.Tool, error) { return locateTLC(cmd) }
 			b := newBar(cmd.ErrOrStderr(), 1, "teeth")
 			o.Progress = func(done, all int) { b.of(done, all) }
 			m := teeth.Make(cmd.Context(), o)
@@ -102,12 +100,13 @@ Exit code: 0 all caught, 1 one was missed or a check is red without a defect,
 		},
 	}
 	f := cmd.Flags()
-	f.Var(layer, "layer", "only this layer: "+layer.list())
+	f.Var(layer, "layer", "check only this layer: "+layer.list())
 	completeChoices(cmd, "layer", layer)
-	f.IntVar(&o.Runs, "runs", teeth.DefaultRuns, "runs at most, per defect")
-	f.IntVar(&o.Jobs, "jobs", 0, "runs and models at a time (default: one per core)")
-	f.StringVar(&reasons, "reasons", "", "write what the judge calls each defect into this Markdown file, between its marks, and nothing else")
-	f.StringVar(&out, "out", "", "write the matrix into this Markdown file, between its marks if it has them; what was not asked stays")
+	f.IntVar(&o.Runs, "runs", teeth.DefaultRuns, "maximum number of runs per defect")
+	f.IntVar(&o.Jobs, "jobs", 0, "number of parallel runs and models (default: one per core)")
+	f.StringVar(&reasons, "reasons", "", "check how violations are classified instead, and write the table to the Markdown `FILE`")
+	f.StringVar(&out, "out", "", "also write the table to the Markdown `FILE` (between its begin and end comments, if it has them)")
+	addSpecFlag(cmd)
 	return cmd
 }
 
@@ -136,7 +135,7 @@ func printTeeth(w io.Writer, m *teeth.Matrix, replays bool) error {
 	}
 	for i := range m.Controls {
 		c := &m.Controls[i]
-		fmt.Fprintf(w, "without a defect, %s\n", c)
+		fmt.Fprintf(w, "control (no defect), %s\n", c)
 		for _, line := range []string{c.Reason, c.Replay} {
 			if line != "" {
 				fmt.Fprintf(w, "  %s\n", line)
@@ -144,12 +143,12 @@ func printTeeth(w io.Writer, m *teeth.Matrix, replays bool) error {
 		}
 	}
 	must, caught, missed, undecided := m.Sum()
-	_, err := fmt.Fprintf(w, "verdict %s: %s, %d of %d caught, %d not, %d undecided\n",
+	_, err := fmt.Fprintf(w, "verdict %s: %s, %d of %d caught, %d missed, %d undecided\n",
 		m.Verdict(), plural(len(m.Rows), "defect"), caught, must, missed, undecided)
 	return err
 }
 
-// teethJSON prints each cell, what was found without a defect, and the sum.
+// teethJSON prints each cell, each control, and the totals.
 func teethJSON(w io.Writer, m *teeth.Matrix) error {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {
@@ -172,35 +171,4 @@ func teethJSON(w io.Writer, m *teeth.Matrix) error {
 		Missed    int             `json:"missed"`
 		Undecided int             `json:"undecided"`
 	}{m.Verdict(), len(m.Rows), must, caught, missed, undecided})
-}
-
-// Marks in documents, between which commands write.
-const (
-	markTeeth    = "<!-- begin: purgelab teeth --out docs/defects.md -->"
-	markReasons  = "<!-- begin: purgelab teeth --reasons docs/judging.md -->"
-	markMinimize = "<!-- begin: purgelab minimize --defects docs/minimize.md -->"
-	markEnd      = "<!-- end -->"
-)
-
-// writeBetween changes what stands between begin and the end mark of a file, or all of a file
-// without marks; one that is not there is made.
-func writeBetween(name, begin string, change func(old string) string) error {
-	old, err := os.ReadFile(name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return &exitError{exitUsage, err}
-	}
-	lines := strings.Split(string(old), "\n")
-	a := slices.Index(lines, begin)
-	text := ""
-	if a < 0 {
-		text = change(string(old))
-	} else {
-		z := slices.Index(lines[a:], markEnd)
-		if z < 0 {
-			return usageError("%s:%d: no %s after this line", name, a+1, markEnd)
-		}
-		text = change(strings.Join(lines[a:a+z], "\n"))
-		text = strings.Join(lines[:a+1], "\n") + "\n\n" + strings.TrimRight(text, "\n") + "\n\n" + strings.Join(lines[a+z:], "\n")
-	}
-	return os.WriteFile(name, []byte(text), 0o644)
 }

@@ -10,11 +10,14 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// wrongHistories is how many are looked at of each defect.
+// wrongHistories is the number of failing histories examined per defect.
 const wrongHistories = 10
 
-// teethReasons writes what the judge calls each defect.
+// teethReasons checks how the violations of each defect are classified, and writes the table.
 func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
+	if err := prepareOutputFile("reasons", file); err != nil {
+		return err
+	}
 	jobs := o.Jobs
 	if jobs == 0 {
 		jobs = runtime.GOMAXPROCS(0)
@@ -37,9 +40,9 @@ func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
 		case jsonWanted(cmd):
 			err = writeJSON(cmd.OutOrStdout(), x)
 		case x.Wrong != "":
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: want a reason of %q, got %s\n", x.Defect, x.Right, x.Wrong)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: expected one of the classes %q, but the checker reported: %s\n", x.Defect, x.Right, x.Wrong)
 		case x.Verdict() != verdict.Pass:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: no reason in %s\n", x.Defect, plural(x.Runs, "run"))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: no classified violation in %s\n", x.Defect, plural(x.Runs, "run"))
 		}
 		if err != nil {
 			return err

@@ -75,7 +75,7 @@ type HistoryResult struct {
 type NotWrongError struct{ Result verdict.Result }
 
 func (e *NotWrongError) Error() string {
-	return "want a history that is not linearizable, got verdict " + e.Result.String()
+	return "only a failing history can be minimized, but the verdict is " + e.Result.String()
 }
 
 // left are the operations that are left.
@@ -159,7 +159,7 @@ func notWrong(all []check.Result) error {
 		}
 	}
 	if len(all) == 0 {
-		total.Verdict, total.Reason = verdict.Undecided, "the history has no operation that can be judged"
+		total.Verdict, total.Reason = verdict.Undecided, "the history has no operation that can be checked"
 	}
 	return &NotWrongError{total}
 }

@@ -40,7 +40,7 @@ func remember(file, work string) (*memory, error) {
 		return nil, fmt.Errorf("minimize: %w", err)
 	default:
 		if got := m.read(string(old)); got != head {
-			return nil, fmt.Errorf("minimize: %s is of other work: want %q, got %q: remove it, or choose another folder", file, head, got)
+			return nil, fmt.Errorf("minimize: %s was left by a different minimization (expected %q, found %q); remove it or choose another output path", file, head, got)
 		}
 	}
 	m.file, err = os.OpenFile(file, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)

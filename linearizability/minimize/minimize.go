@@ -1,37 +1,33 @@
-// Package minimize makes a red run small: it leaves out faults, clients and operations,
-// and shortens what is left, while the same property stays violated. What is left is
-// what a person has to look at.
+// Package minimize shrinks a failing run or history while the same property is still
+// violated.
 //
-//	minimize.go  the order in which things are tried, until nothing more can go
-//	case.go      a run as data that can be cut: settings, faults, what clients ask
-//	job.go       which of many candidates is red, several at a time
-//	memory.go    what was tried before, in a file, so that an interrupt loses nothing
-//	leave.go     what can be left out: faults, clients, operations
-//	simplify.go  what can be made plainer: payloads, faults, settings
-//	hurry.go     times in which nothing happens
-//	words.go     what clients ask and what breaks, in words
-//	scenario.go  the result as a scenario, where its language can say it
-//	teller.go    the steps of such a scenario
-//	history.go   a recorded history instead of a run
-//	recorded.go  histories of ours and of other systems, in part
-//	table.go     how small the runs get that show the named defects
-//	rows.go      those rows in a folder, so that an interrupt loses none
-//	kept.go      what those small runs are made of, in a folder
+//	minimize.go       the order of the reductions
+//	case.go           a run as editable data: settings, faults, workload
+//	job.go            the first failing candidate of many, tried in parallel
+//	memory.go         results so far, in a file, to resume after an interrupt
+//	leave.go          removal of faults, clients and operations
+//	simplify.go       simpler payloads, faults and settings
+//	idletime.go       shorter idle periods
+//	describe.go       operations and faults as text
+//	scenario.go       the result as a scenario; scenariosteps.go, its steps
+//	history.go        minimizing a recorded history
+//	recorded.go       subsets of histories, in every supported format
+//	table.go          the table of minimized runs, one per defect
+//	rows.go           its rows on disk, to resume after an interrupt
+//	kept.go           the input files of those runs
 //
-// This is delta debugging (Zeller and Hildebrandt, 2002) over lists: chunks go first,
-// single parts last, and each change begins another round, until a round changes
-// nothing.
+// The method is delta debugging (Zeller and Hildebrandt, 2002) over lists: large chunks
+// are removed first and single items last, in rounds until a round changes nothing.
 //
-// A run is decided by a seed, and to leave anything out shifts what is drawn after it:
-// who campaigns first, which message is slow. So a candidate that is green under one
-// seed is tried under a few others; a candidate is red if any of them is. The later
-// rounds, whose runs are short, try more of them.
+// Removing anything shifts the random choices that follow it, such as which replica
+// campaigns first. A candidate that passes under one seed is therefore tried under others,
+// and fails if any of them does. Later rounds, whose runs are short, try more seeds.
 //
-// A run in which a defect is switched on must be green without it, so that what is left
-// shows the defect and nothing else.
+// A run with a defect enabled must pass without it, so that the result shows that defect
+// and nothing else.
 //
-// Nothing depends on how many candidates are tried at a time: the first red one in a
-// fixed order is taken. The same run gives the same result and the same count of runs.
+// The first failing candidate in a fixed order is taken, so neither the result nor the
+// number of runs depends on how many are tried in parallel.
 package minimize
 
 import (
@@ -82,9 +78,9 @@ type NotRedError struct {
 
 func (e *NotRedError) Error() string {
 	if e.Property == "" {
-		return "want a run in which a property is violated, got one in which " + e.Got
+		return "nothing to minimize: " + e.Got
 	}
-	return fmt.Sprintf("want a run in which %s is violated, got one in which %s", e.Property, e.Got)
+	return fmt.Sprintf("cannot minimize a violation of %s: %s", e.Property, e.Got)
 }
 
 // seeds are how many other seeds a candidate is tried under, round after round; the last
@@ -113,9 +109,9 @@ func Run(ctx context.Context, s run.Settings, o Options) (*Result, error) {
 		o.Property, _ = first.Red()
 	}
 	if _, red := first.Violates(o.Property); !red {
-		got := "all hold"
+		got := "the run violates no property"
 		if p, _ := first.Red(); p != "" {
-			got = p + " is"
+			got = "the run violates " + p + " instead"
 		}
 		return nil, &NotRedError{o.Property, got}
 	}
@@ -175,7 +171,7 @@ func (m *runs) finish(out *Result) error {
 	}
 	reason, red := r.Violates(m.property)
 	if !red {
-		return &NotRedError{m.property, "it holds the second time: the run is not deterministic"}
+		return &NotRedError{m.property, "the property holds when the run is repeated, so the run is not deterministic"}
 	}
 	out.Run, out.Reason = r, reason
 	out.Ops, out.Faults = m.best.size()
@@ -185,7 +181,7 @@ func (m *runs) finish(out *Result) error {
 // holds tells whether the first case is red as it is, and green without its defect.
 func (m *runs) holds(ctx context.Context) bool {
 	if m.take(ctx, 1, func(int) *aCase { return m.best }) < 0 && m.going(ctx) {
-		m.err = &NotRedError{m.property, "it is violated without the defect as well, or not when the run is made from its files"}
+		m.err = &NotRedError{m.property, "the property is violated without the defect as well, or holds when the run is repeated from its files"}
 	}
 	return m.going(ctx)
 }

@@ -90,7 +90,7 @@ func TestInterruptLosesNothing(t *testing.T) {
 	require.Equal(t, caseOf(whole.Run).key(), caseOf(rest.Run).key())
 
 	_, err = Run(context.Background(), run.Settings{Seed: 5, Faults: "network", Defect: "sessions-lost-at-purge"}, o)
-	require.ErrorContains(t, err, "is of other work")
+	require.ErrorContains(t, err, "left by a different minimization")
 }
 
 func TestWhatIsNotRedStaysAsItIs(t *testing.T) {

@@ -39,7 +39,7 @@ func OpenRows(dir string) (*Rows, error) {
 	}
 	lines := strings.Split(string(text), "\n")
 	if lines[0] != head {
-		return nil, fmt.Errorf("minimize: %s is of other work: want %q, got %q: begin anew with --force", name, head, lines[0])
+		return nil, fmt.Errorf("minimize: %s was left by a different build (expected %q, found %q); use --force to start over", name, head, lines[0])
 	}
 	for _, l := range lines[1:] {
 		var row Row

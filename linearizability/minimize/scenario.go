@@ -40,7 +40,7 @@ func ways(replicas int) []way {
 
 // Scenario retells a small run as a scenario with the name, which violates the property.
 func Scenario(ctx context.Context, name, property string, r *run.Result) (string, error) {
-	why := "no way to play it violates " + property
+	why := "no scenario form of the run violates " + property
 	for _, w := range ways(r.Settings.Replicas) {
 		t := teller{r: r, property: property, way: w}
 		if t.tell(); t.trouble != "" {
@@ -153,7 +153,7 @@ func (t *teller) answered(ctx context.Context, name string) (string, error) {
 			return "", err
 		}
 		if why := r.Trouble(); why != "" {
-			return "", fmt.Errorf("it plays otherwise: %s", why)
+			return "", fmt.Errorf("the scenario does not reproduce the run: %s", why)
 		}
 	}
 	return t.write(name, right, wrong), nil

@@ -54,7 +54,7 @@ func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows
 		row.Trouble = err.Error()
 		return row
 	case r == nil:
-		row.Trouble = fmt.Sprintf("no run of %d shows it", teeth.DefaultRuns)
+		row.Trouble = fmt.Sprintf("none of %d runs shows the defect", teeth.DefaultRuns)
 		return row
 	}
 	row.Property = property
@@ -102,7 +102,7 @@ const replayLine = "* %s: `%s`\n"
 
 var replayOf = regexp.MustCompile("^\\* ([a-z-]+): `(purgelab run [^`]+)`$")
 
-const head = "| defect | design | violated | operations | faults | runs made | scenario |\n|---|---|---|---:|---:|---:|---|\n"
+const head = "| defect | design | violated | operations | faults | runs tried | scenario |\n|---|---|---|---:|---:|---:|---|\n"
 
 // String is the row as a line of the table.
 func (r *Row) String() string {
@@ -163,7 +163,7 @@ func Merge(old, now []Row) []Row {
 	return out
 }
 
-// Markdown is the table as docs/minimize.md has it, how many meet the goal, and the
+// Markdown is the table of the rows, how many meet the goal, and the
 // commands that make the small runs.
 func Markdown(rows []Row) string {
 	var b strings.Builder
@@ -178,8 +178,8 @@ func Markdown(rows []Row) string {
 		}
 		b.WriteString(rows[i].String() + "\n")
 	}
-	fmt.Fprintf(&b, "\n%d of %d defects: at most %d operations and %d faults; %d can be told as a scenario.\n", small, len(rows), GoalOps, GoalFaults, told)
-	b.WriteString("\nThe small runs, each of which violates the property, and does not without the defect:\n\n")
+	fmt.Fprintf(&b, "\n%d of %d defects shrink to at most %d operations and %d faults; %d can be saved as a scenario.\n", small, len(rows), GoalOps, GoalFaults, told)
+	b.WriteString("\nEach minimized run violates the property with the defect enabled, and not without it:\n\n")
 	for i := range rows {
 		if rows[i].Replay != "" {
 			fmt.Fprintf(&b, replayLine, rows[i].Defect, rows[i].Replay)

@@ -52,7 +52,7 @@ func TestRowsOfAnotherRevision(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(name, []byte("revision 1\n"), 0o644))
 	_, err = OpenRows(dir)
-	require.ErrorContains(t, err, `got "revision 1"`)
+	require.ErrorContains(t, err, `found "revision 1"`)
 	require.NoError(t, made.Done())
 	require.NoDirExists(t, dir)
 }
@@ -75,12 +75,12 @@ func TestTableKeepsWhatWasNotAsked(t *testing.T) {
 	require.Equal(t, []Row{old[1], old[0]}, Read(text))
 	now := Row{Defect: "stale-read", Design: "ordered", Property: "NoHiddenFresh", FromOps: 300, Ops: 3, FromFaults: 22, Faults: 1, Runs: 7, Scenario: true, Replay: "purgelab run --seed 9 --defect stale-read"}
 	require.Equal(t, []Row{old[1], now, old[0]}, Merge(Read(text), []Row{now}))
-	require.Contains(t, Markdown(Merge(Read(text), []Row{now})), "2 of 3 defects: at most 10 operations and 2 faults; 1 can be told as a scenario.")
+	require.Contains(t, Markdown(Merge(Read(text), []Row{now})), "2 of 3 defects shrink to at most 10 operations and 2 faults; 1 can be saved as a scenario.")
 }
 
-// The page holds what the program found, and that is good enough.
+// The stored table is in the generated format and meets the size goal.
 func TestPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/minimize.md")
+	text, err := os.ReadFile("testdata/defects.md")
 	require.NoError(t, err)
 	rows := Read(string(text))
 	require.Greater(t, len(rows), 50)

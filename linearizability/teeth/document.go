@@ -8,9 +8,9 @@ import (
 )
 
 // notAsked is the cell of a layer that has not been asked yet.
-const notAsked = "not asked"
+const notAsked = "not run"
 
-// document is the matrix as docs/defects.md holds it.
+// document is the matrix in its Markdown form.
 type document struct {
 	rows     []docRow
 	controls []string
@@ -21,7 +21,7 @@ type docRow struct {
 	cells                  map[string]string // by layer
 }
 
-// Markdown is the matrix for docs/defects.md. What was not asked stays as old, the
+// Markdown is the matrix as a table. What was not asked stays as old, the
 // text that stood there, says: other layers, what an interrupt cut off, and with some,
 // in which only some defects were asked, the other defects and what was found without
 // any.
@@ -118,7 +118,7 @@ func (d *document) String() string {
 		}
 		line(cells)
 	}
-	b.WriteString("\nWithout a defect:\n\n")
+	b.WriteString("\nControls, with no defect enabled:\n\n")
 	for _, c := range d.controls {
 		fmt.Fprintf(&b, "- %s\n", c)
 	}

@@ -11,16 +11,16 @@ import (
 	"purgelab/linearizability/scenario"
 )
 
-// TestDocument: docs/defects.md shows a row for every defect, caught in every layer
+// TestDocument: testdata/matrix.md has a row for every defect, caught in every layer
 // that has to catch it.
 func TestDocument(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/defects.md")
+	raw, err := os.ReadFile("testdata/matrix.md")
 	require.NoError(t, err)
 	own, err := scenario.Own()
 	require.NoError(t, err)
 	for _, x := range WithScenarios(Table, own) {
 		row := regexp.MustCompile(`(?m)^\| ` + x.Name + ` \|.*$`).FindString(string(raw))
-		require.NotEmpty(t, row, "docs/defects.md lacks %s: purgelab teeth %s --out docs/defects.md", x.Name, x.Name)
+		require.NotEmpty(t, row, "%s has no row: purgelab teeth %s --out linearizability/teeth/testdata/matrix.md", x.Name, x.Name)
 		cells := strings.Split(strings.Trim(row, "| "), " | ")
 		require.Len(t, cells, 3+len(Layers), row)
 		require.Equal(t, []string{x.Design, x.Property}, cells[1:3], x.Name)
@@ -62,17 +62,17 @@ func TestDocumentKeepsWhatWasNotAsked(t *testing.T) {
 	require.Contains(t, first, "| a | ordered | P | caught: P, 1 run | - | - | caught: P, 1 run | - |\n| c |")
 	boot := matrix(2, []Layer{Boot}, "a", "c").Markdown(first, false)
 	require.Contains(t, boot, "| a | ordered | P | caught: P, 1 run | - | - | caught: P, 2 runs | - |\n| c |")
-	require.Contains(t, boot, "- boot: 2 runs, holds\n")
-	require.Contains(t, boot, "- spec: 1 model, holds\n")
+	require.Contains(t, boot, "- boot: 2 runs, passed\n")
+	require.Contains(t, boot, "- spec: 1 model, passed\n")
 	some := matrix(3, Layers, "b").Markdown(boot, true)
 	require.Contains(t, some, "caught: P, 2 runs | - |\n| b | ordered | P | caught: P, 3 runs | - | - | caught: P, 3 runs | - |\n| c |")
-	require.Contains(t, some, "- boot: 2 runs, holds\n")
+	require.Contains(t, some, "- boot: 2 runs, passed\n")
 	require.NotContains(t, matrix(4, Layers, "a", "b").Markdown(some, false), "| c |")
 	older := "| defect | design | breaks | boot |\n| --- | --- | --- | --- |\n| a | ordered | P | caught: P, 1 run |\n"
-	require.Contains(t, matrix(5, []Layer{Boot}, "b").Markdown(older, true), "| a | ordered | P | not asked | not asked | not asked | caught: P, 1 run | not asked |\n| b |")
+	require.Contains(t, matrix(5, []Layer{Boot}, "b").Markdown(older, true), "| a | ordered | P | not run | not run | not run | caught: P, 1 run | not run |\n| b |")
 	require.Equal(t, some, matrix(5, nil, "b").Markdown(some, true))
 	cut := matrix(6, []Layer{Boot}, "a")
 	cut.Rows[0].Cells[3].fail(interrupted + "enough")
 	require.Contains(t, cut.Markdown(boot, true), "| a | ordered | P | caught: P, 1 run | - | - | caught: P, 2 runs | - |")
-	require.Contains(t, matrix(5, []Layer{Boot}, "d").Markdown(some, true), "| d | ordered | P | not asked | - | - | caught: P, 5 runs | - |")
+	require.Contains(t, matrix(5, []Layer{Boot}, "d").Markdown(some, true), "| d | ordered | P | not run | - | - | caught: P, 5 runs | - |")
 }

@@ -242,7 +242,7 @@ func (m *job) quiet(ctx context.Context, hunts []*hunt) Control {
 					control.red(reason, r.Settings.Replay())
 				}
 			case verdict.Undecided:
-				control.undecided("a run was not judged to its end: " + r.Settings.Replay())
+				control.undecided("a run is undecided: " + r.Settings.Replay())
 			}
 			return nil
 		})

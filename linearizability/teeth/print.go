@@ -10,8 +10,6 @@ func (c *Cell) Short() string {
 	switch {
 	case c.Layer == Spec && c.States > 0:
 		took = fmt.Sprintf(", %d states", c.States)
-	case c.Layer == Scenario && c.Runs > 0:
-		took = ", " + count(c.Runs, "play")
 	case c.Layer == Trace && c.Runs > 0:
 		took = ", " + count(c.Runs, "trace")
 	case c.Runs > 0:
@@ -26,7 +24,7 @@ func (c *Cell) Short() string {
 		}
 		return "caught: " + c.Property + took
 	case Other:
-		return "WRONG: " + c.Property + took
+		return "UNEXPECTED VIOLATION: " + c.Property + took
 	case Missed:
 		return "MISSED" + took
 	}
@@ -60,11 +58,18 @@ func (r *Row) Text() []string {
 
 // String is what a control found, in one line.
 func (c *Control) String() string {
-	what := map[string]string{string(Spec): "model", string(Trace): "trace", string(Scenario): "play"}[c.Of]
+	what := map[string]string{string(Spec): "model", string(Trace): "trace"}[c.Of]
 	if what == "" {
 		what = "run"
 	}
-	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), c.Outcome)
+	outcome := string(c.Outcome)
+	switch c.Outcome {
+	case Holds:
+		outcome = "passed"
+	case Red:
+		outcome = "FAILED"
+	}
+	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), outcome)
 }
 
 // Sum counts what had to be caught.

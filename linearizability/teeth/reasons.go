@@ -25,39 +25,39 @@ type named struct {
 // reasons are those of every defect that a history has to catch. A class that is not here
 // is a wrong name for what happened.
 var reasons = map[string]named{
-	"apply-past-purge":               {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack}, "ops behind the purge are skipped with it: appends and deletions that were acknowledged are not there"},
-	"bookmark-generation-ignored":    {[]judge.Class{judge.OldBookmark, judge.FreshSkipped}, "a stored bookmark of the old generation is used in the new one, and may lie beyond its end"},
-	"bookmark-unbounded":             {[]judge.Class{judge.FreshSkipped}, "a bookmark beyond the end skips what comes there"},
-	"boundary-outlives":              {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack}, "the boundary of the old incarnation hides what is appended or deleted in the new one, and its place is given again"},
-	"checksum-ignored":               {[]judge.Class{judge.PositionReused}, "a message is read that nobody wrote there"},
-	"duplicate-purge-wipes":          {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StaleRead}, "the repeated purge takes what was appended after the first, and the end falls"},
-	"incarnation-ignored":            {[]judge.Class{judge.StaleRead, judge.Gap, judge.PositionReused, judge.RetriedTwice}, "what was asked of the old partition is done in the new one, of which the answers of the old say nothing"},
-	"intent-repeated":                {[]judge.Class{judge.RetriedTwice}, "a purge that was sent twice begins two generations"},
-	"local-boundary":                 {[]judge.Class{judge.LostAppend, judge.PositionReused}, "a replica discards more than the others, or less"},
-	"namesake-bookmarks":             {[]judge.Class{judge.FreshSkipped}, "bookmarks of a deleted partition are those of its namesake"},
-	"offset-at-proposal":             {[]judge.Class{judge.PositionReused, judge.LostAppend}, "two appends get one offset, or one gets an offset that is not the end"},
-	"repeat-executed":                {[]judge.Class{judge.RetriedTwice, judge.FreshSkipped, judge.BookmarkRewound}, "a repeat is executed; that of a poll moves the bookmark on, beyond what was read, that of a delete takes a later one"},
-	"replay-below-boundary":          {[]judge.Class{judge.PurgedReturned, judge.PositionReused, judge.RetriedTwice, judge.FreshSkipped, judge.LostAppend, judge.OldBookmark}, "ops of before the purge are carried out again: messages, bookmarks and deletions come back"},
-	"sessions-lost-at-purge":         {[]judge.Class{judge.RetriedTwice}, "a session is forgotten, so no repeat could be told"},
-	"stale-auto-commit":              {[]judge.Class{judge.FreshSkipped, judge.OldBookmark}, "progress that was computed before the purge is applied after it"},
-	"stale-read":                     {[]judge.Class{judge.StaleRead, judge.PurgedReturned, judge.LostAppend, judge.StartBack}, "who does not lead any more answers as of long ago"},
-	"delete-moves-bookmarks":         {[]judge.Class{judge.FreshSkipped}, "a bookmark is moved that nobody moved"},
-	"deletion-not-replayed":          {[]judge.Class{judge.BookmarkRewound}, "a bookmark that was deleted is there again"},
-	"earliest-from-records":          {[]judge.Class{judge.StartBack}, "the start is that of a record instead of the one that was asked for"},
-	"end-from-records":               {[]judge.Class{judge.LatestRegressed, judge.LostAppend}, "the end falls with the records"},
-	"read-moved":                     {[]judge.Class{judge.FreshSkipped}, "a read begins after the offset that was asked for"},
-	"start-not-replayed":             {[]judge.Class{judge.StartBack, judge.FreshSkipped}, "the start is a lower one after a restart, and polls by next begin elsewhere"},
-	"start-not-stored":               {[]judge.Class{judge.StartBack}, "the start is a lower one"},
-	"whole-batch-deleted":            {[]judge.Class{judge.LostAppend, judge.StartBack, judge.FreshSkipped}, "more goes than anybody asked for, and polls by next begin after it"},
-	"advanced-on-failure":            {[]judge.Class{judge.PurgedReturned, judge.Gap, judge.LostAppend}, "a generation begins with what the old one left"},
-	"bookmark-no-dirsync":            {[]judge.Class{judge.OldBookmark}, "an unlinked bookmark is there again after a power loss"},
-	"complete-before-cleanup":        {[]judge.Class{judge.OldBookmark, judge.PositionReused}, "a bookmark is left behind for good, or the reset is done again"},
-	"damaged-record-absent":          {[]judge.Class{judge.StaleRead, judge.LostAppend, judge.PositionReused}, "the generations begin at 0 again"},
-	"dirsync-failure-ignored":        {[]judge.Class{judge.OldBookmark, judge.BookmarkRewound}, "an unlinked bookmark is there again, in another generation or after it was answered that there is none"},
-	"floor-kept-across-incarnations": {[]judge.Class{judge.LostAppend}, "the floor of the old incarnation hides what is appended in the new one"},
-	"floor-kept-across-sequences":    {[]judge.Class{judge.StaleRead, judge.LostAppend}, "the floor of lost ops hides the new ones, purges among them"},
-	"floor-not-kept":                 {[]judge.Class{judge.PurgedReturned, judge.LostAppend, judge.PositionReused}, "ops of before the purge are carried out again, deletions among them, where others are"},
-	"retry-resets-again":             {[]judge.Class{judge.LostAppend, judge.PositionReused}, "the second reset takes what was appended after the first, whose place is given again"},
+	"apply-past-purge":               {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
+	"bookmark-generation-ignored":    {[]judge.Class{judge.OldBookmark, judge.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
+	"bookmark-unbounded":             {[]judge.Class{judge.FreshSkipped}, "a bookmark beyond the end skips the messages appended there later"},
+	"boundary-outlives":              {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack}, "the old incarnation's boundary hides appends and deletions of the new one, and their offsets are reused"},
+	"checksum-ignored":               {[]judge.Class{judge.PositionReused}, "a read returns a message that was never written at that offset"},
+	"duplicate-purge-wipes":          {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StaleRead}, "the repeated purge removes messages appended after the first, and the end offset falls"},
+	"incarnation-ignored":            {[]judge.Class{judge.StaleRead, judge.Gap, judge.PositionReused, judge.RetriedTwice}, "a request for the deleted partition takes effect in its successor"},
+	"intent-repeated":                {[]judge.Class{judge.RetriedTwice}, "a purge request that was sent twice starts two generations"},
+	"local-boundary":                 {[]judge.Class{judge.LostAppend, judge.PositionReused}, "one replica discards more or fewer messages than the others"},
+	"namesake-bookmarks":             {[]judge.Class{judge.FreshSkipped}, "a recreated partition inherits the bookmarks of the deleted one"},
+	"offset-at-proposal":             {[]judge.Class{judge.PositionReused, judge.LostAppend}, "two appends get the same offset, or an append gets an offset other than the end"},
+	"repeat-executed":                {[]judge.Class{judge.RetriedTwice, judge.FreshSkipped, judge.BookmarkRewound}, "a retry is executed again: a poll advances the bookmark past unread messages, a delete removes a newer bookmark"},
+	"replay-below-boundary":          {[]judge.Class{judge.PurgedReturned, judge.PositionReused, judge.RetriedTwice, judge.FreshSkipped, judge.LostAppend, judge.OldBookmark}, "ops from before the purge are replayed, so messages, bookmarks and deletions return"},
+	"sessions-lost-at-purge":         {[]judge.Class{judge.RetriedTwice}, "the purge drops the client's session, so its retry is not recognized"},
+	"stale-auto-commit":              {[]judge.Class{judge.FreshSkipped, judge.OldBookmark}, "a bookmark computed before the purge is stored after it"},
+	"stale-read":                     {[]judge.Class{judge.StaleRead, judge.PurgedReturned, judge.LostAppend, judge.StartBack}, "a deposed leader answers from outdated state"},
+	"delete-moves-bookmarks":         {[]judge.Class{judge.FreshSkipped}, "a bookmark moves although no client moved it"},
+	"deletion-not-replayed":          {[]judge.Class{judge.BookmarkRewound}, "a deleted bookmark returns"},
+	"earliest-from-records":          {[]judge.Class{judge.StartBack}, "the start offset is derived from the stored records instead of the requested cutoff"},
+	"end-from-records":               {[]judge.Class{judge.LatestRegressed, judge.LostAppend}, "the end offset falls when records are deleted"},
+	"read-moved":                     {[]judge.Class{judge.FreshSkipped}, "a read starts after the requested offset"},
+	"start-not-replayed":             {[]judge.Class{judge.StartBack, judge.FreshSkipped}, "the start offset is lower after a restart, so polls resume at the wrong position"},
+	"start-not-stored":               {[]judge.Class{judge.StartBack}, "the start offset falls back"},
+	"whole-batch-deleted":            {[]judge.Class{judge.LostAppend, judge.StartBack, judge.FreshSkipped}, "more records are deleted than requested, and polls resume after them"},
+	"advanced-on-failure":            {[]judge.Class{judge.PurgedReturned, judge.Gap, judge.LostAppend}, "a new generation starts with data left over from the old one"},
+	"bookmark-no-dirsync":            {[]judge.Class{judge.OldBookmark}, "an unlinked bookmark file returns after a power loss"},
+	"complete-before-cleanup":        {[]judge.Class{judge.OldBookmark, judge.PositionReused}, "an old bookmark survives permanently, or the reset is repeated"},
+	"damaged-record-absent":          {[]judge.Class{judge.StaleRead, judge.LostAppend, judge.PositionReused}, "the generation falls back to 0"},
+	"dirsync-failure-ignored":        {[]judge.Class{judge.OldBookmark, judge.BookmarkRewound}, "an unlinked bookmark returns, in a later generation or after it was reported as absent"},
+	"floor-kept-across-incarnations": {[]judge.Class{judge.LostAppend}, "the old incarnation's floor hides appends of the new one"},
+	"floor-kept-across-sequences":    {[]judge.Class{judge.StaleRead, judge.LostAppend}, "the floor of the lost op sequence hides new ops, including purges"},
+	"floor-not-kept":                 {[]judge.Class{judge.PurgedReturned, judge.LostAppend, judge.PositionReused}, "ops from before the purge, including deletions, are replayed onto newer data"},
+	"retry-resets-again":             {[]judge.Class{judge.LostAppend, judge.PositionReused}, "the second reset removes messages appended after the first, and their offsets are reused"},
 	"unlink-failure-ignored":         {[]judge.Class{judge.OldBookmark, judge.BookmarkRewound, judge.FreshSkipped}, "a bookmark that could not be unlinked is used in a later generation"},
 }
 
@@ -156,10 +156,10 @@ func (out *Reasons) Verdict() verdict.Verdict {
 	return verdict.Pass
 }
 
-// ReasonTable is what docs/judging.md has of them.
+// ReasonTable renders the classes reported for each defect as Markdown.
 func ReasonTable(list []Reasons) string {
 	var b strings.Builder
-	b.WriteString("| defect | reasons that the judge gave, of so many wrong histories | since |\n|---|---|---|\n")
+	b.WriteString("| defect | reported classes, with the number of failing histories | why these classes fit |\n|---|---|---|\n")
 	red, none := 0, 0
 	for i := range list {
 		x := &list[i]
@@ -171,10 +171,10 @@ func ReasonTable(list []Reasons) string {
 			}
 		}
 		if n := len(x.Unnamed); n > 0 {
-			said = append(said, fmt.Sprintf("none %d", n))
+			said = append(said, fmt.Sprintf("unclassified %d", n))
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", x.Defect, strings.Join(said, ", "), x.Why)
 	}
-	fmt.Fprintf(&b, "\n%d of %d wrong histories have a reason.\n", red-none, red)
+	fmt.Fprintf(&b, "\n%d of %d failing histories are classified.\n", red-none, red)
 	return b.String()
 }

@@ -40,7 +40,7 @@ func (m *job) scripted(ctx context.Context, teeth []Tooth, cells []*Cell) Contro
 		}
 		list := of(m.o.Scenarios, teeth[i].Name)
 		if len(list) == 0 {
-			c.Outcome, c.Reason = Missed, "no scenario switches it on"
+			c.Outcome, c.Reason = Missed, "no scenario enables this defect"
 		}
 		for _, s := range list {
 			m.scenario(ctx, s, c, &control)

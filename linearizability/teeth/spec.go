@@ -82,7 +82,7 @@ func (m *job) modelled(ctx context.Context, tool tlc.Tool, teeth []Tooth, cells 
 		}
 		model, ok := modelOf(teeth[i].Name, m.o.Models)
 		if !ok {
-			c.Outcome, c.Reason = Missed, "spec/manifest.json has no model of it"
+			c.Outcome, c.Reason = Missed, "the manifest has no model with this defect"
 			m.step()
 			continue
 		}

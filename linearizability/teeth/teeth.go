@@ -1,24 +1,41 @@
-// Package teeth switches known bugs on, one at a time, and demands that the
-// checks made for them turn red; and that they are not red without. A check that
-// nothing has been seen to trip is not known to check anything.
+// Package teeth tests the checks themselves. It enables known defects one at a time and
+// requires the checks to catch each of them, and to pass with none enabled.
 //
-//	table.go   the named defects, as data: the one table there is
-//	hunt.go    layers boot and history: seeds are run until one is red
-//	trace.go   layer trace: TLC judges traces of runs that met the bug, and names the
-//	           condition that it breaks, see conditions.go
-//	spec.go    layer spec: TLC on the model in which the rule is left out
-//	script.go  layer scenario: scripts that name the bug
-//	reasons.go what the judge calls the defects that clients see
-//	matrix.go  all of it, and the kill matrix: defect × layer
-//	print.go   the matrix as text, and document.go as docs/defects.md has it
+//	table.go      the defects, and which layers must catch each
+//	hunt.go       boot and history layers: run seeds until one fails
+//	trace.go      trace layer: validate the traces of such runs
+//	conditions.go the reason for which the trace of each defect must be rejected
+//	spec.go       spec layer: check the model that has the defect
+//	script.go     scenario layer: run the scenarios that name the defect
+//	reasons.go    how the history checker must classify each defect
+//	matrix.go     all layers together: the matrix of defects and layers
+//	print.go      the matrix as text; document.go, as Markdown
 //
-// A defect is caught in a layer by a red that names a property which the table
-// gives it. Any other red is as bad as none: it shows something that nobody
-// understands. What could not be decided was not caught, and is said to be
-// undecided.
+// A layer catches a defect only by reporting a property that the table lists for it. Any
+// other violation fails the check, because it is unexplained. Undecided never counts as
+// caught. The controls repeat the same seeds, traces, scenarios and modules without the
+// defect. testdata/matrix.md records a complete run.
 //
-// Without a defect each layer has to hold: the same seeds are run and judged
-// again, their traces are validated, and the models of the same modules pass.
+// A layer is exempt from a defect that it cannot enable or cannot see. Three exemptions
+// of the trace layer are not obvious:
+//
+//   - ack-carried: traces do not show which part of the journal is synced, except under
+//     reset-record. They would show a committed op being replaced, but that takes more
+//     power losses than the violation itself.
+//   - boundary-outlives: a hidden op looks like a refused or repeated one, and all
+//     replicas agree on it.
+//   - install-before-sync: a replica that lacks synced data rejoins as a new member, which
+//     traces allow because disks can be corrupted.
+//
+// chunk-of-another-offer, older-incarnation-accepted and replay-covered-ops exist only in
+// the specification: the implementation's layout has no place for them.
+// journaled-ops-dropped needs a snapshot offer for an op that the receiver's log holds in
+// the same term, which only its scenario produces.
+//
+// Three properties are not in the specification. SpaceReclaimed: a disk holds no more
+// files than the scenario allows. OnePurgeOutstanding: a leader never proposes the same
+// purge twice. SiblingsIndependent: a deleted partition does not affect the other
+// partitions of its topic.
 package teeth
 
 import (
@@ -121,16 +138,11 @@ func Select(table []Tooth, names []string) ([]Tooth, error) {
 	if len(names) == 0 {
 		return table, nil
 	}
-	var all []string
-	for _, t := range table {
-		all = append(all, t.Name)
-	}
 	var out []Tooth
 	for _, name := range names {
-		i := slices.Index(all, name)
+		i := slices.IndexFunc(table, func(t Tooth) bool { return t.Name == name })
 		if i < 0 {
-			slices.Sort(all)
-			return nil, fmt.Errorf("defect %q: want one of %s", name, strings.Join(all, ", "))
+			return nil, fmt.Errorf("unknown defect %q: 'purgelab defects' lists the names", name)
 		}
 		out = append(out, table[i])
 	}

@@ -142,7 +142,7 @@ func TestUndecided(t *testing.T) {
 
 func TestSelect(t *testing.T) {
 	_, err := Select(Table, []string{"no-such"})
-	require.ErrorContains(t, err, `defect "no-such": want one of ack-before-sync, `)
+	require.ErrorContains(t, err, `unknown defect "no-such"`)
 	extra := WithModels(Table, []models.Model{{Name: "defect-new", Module: "MCAdvance.tla", Expect: "StartMonotone", Defect: "new"}, {Defect: "local-boundary"}, {Defect: "bookmark-unbounded", Expect: "BookmarkBound"}})
 	require.Len(t, extra, len(Table)+1)
 	require.Equal(t, Tooth{Name: "new", Design: "advance", Property: "StartMonotone", Must: onlySpec}, extra[len(Table)])

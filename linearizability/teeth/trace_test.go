@@ -15,7 +15,7 @@ import (
 // corruptedRun returns a hunt whose first failing run has silent corruption, with the
 // defect and without it, and whose later failing runs include one without any.
 func corruptedRun(t *testing.T) *hunt {
-	h := newHunt(Tooth{Name: "boundary-not-rebased", Design: "ordered", Must: []Layer{Trace}, Faults: "storage"}, Layers)
+	h := newHunt(Tooth{Name: "boundary-not-rebased", Design: "ordered", Must: []Layer{Trace}, Faults: "all"}, Layers)
 	for seed := uint64(1); len(h.met) < 2; seed++ {
 		require.Less(t, seed, uint64(100), "no seeds with and without silent corruption")
 		s := h.tooth.settings(seed)

@@ -118,7 +118,7 @@ func Lines(plan *faults.Plan, script *workload.Script) []string {
 	}
 	var lines []line
 	if plan.Network != (sim.Network{}) {
-		lines = append(lines, line{0, fmt.Sprintf("the network loses %g, doubles %g and delays %g of its messages", plan.Network.Loss, plan.Network.Duplicate, plan.Network.Slow)})
+		lines = append(lines, line{0, fmt.Sprintf("the network loses %g, duplicates %g and delays %g of its messages", plan.Network.Loss, plan.Network.Duplicate, plan.Network.Slow)})
 	}
 	for i := range plan.Faults {
 		f := &plan.Faults[i]
@@ -133,7 +133,7 @@ func Lines(plan *faults.Plan, script *workload.Script) []string {
 		for _, x := range []struct {
 			is   bool
 			says string
-		}{{s.NoAck, "does not await the answer"}, {s.Accepted, "until it is accepted"}, {s.Patience > 0, fmt.Sprintf("waits %d ms", s.Patience/sim.Millisecond)}} {
+		}{{s.NoAck, "does not wait for the reply"}, {s.Accepted, "waits only until it is accepted"}, {s.Patience > 0, fmt.Sprintf("times out after %d ms", s.Patience/sim.Millisecond)}} {
 			if x.is {
 				words += ", " + x.says
 			}
@@ -181,7 +181,7 @@ func fault(f *faults.Fault) string {
 	case f.OneWay != "":
 		words += ", one way: " + f.OneWay
 	case f.Network != nil:
-		words += fmt.Sprintf(": loses %g, doubles %g and delays %g of the messages", f.Network.Loss, f.Network.Duplicate, f.Network.Slow)
+		words += fmt.Sprintf(": loses %g, duplicates %g and delays %g of the messages", f.Network.Loss, f.Network.Duplicate, f.Network.Slow)
 	}
 	return fmt.Sprintf("%s, for %d ms", words, f.For)
 }

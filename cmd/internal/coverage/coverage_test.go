@@ -1,10 +1,10 @@
-package main
+package coverage
 
 import (
 	"context"
+	"flag"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,32 +17,35 @@ import (
 	"purgelab/traces/models"
 )
 
-var fixedSet = sync.OnceValues(func() ([]*traces.Trace, error) { return coveredTraces(context.Background()) })
+var update = flag.Bool("update", false, "rewrite testdata/rows.txt; review the diff")
 
-// The fixed set of runs shows every action of every design, and every situation, that
-// a trace can show; and docs/coverage.md has a line for each. How often, and which run
-// was the first, changes with every change of the code.
+var fixedSet = sync.OnceValues(func() ([]*traces.Trace, error) { return Traces(context.Background()) })
+
+// The fixed runs cover every action and situation that a trace can contain. The golden
+// file lists the rows and their exemptions, so that neither changes unnoticed; counts and
+// seeds vary with the code and are left out.
 func TestCoverageGate(t *testing.T) {
-	root, err := models.Root()
-	require.NoError(t, err)
-	actions, err := models.Actions(filepath.Join(root, "spec"))
+	actions, err := models.Actions("../../../spec")
 	require.NoError(t, err)
 	list, err := fixedSet()
 	require.NoError(t, err)
 	rows := traces.Cover(list, actions)
 	for i := range rows {
 		if rows[i].Missed() {
-			t.Errorf("no trace of the fixed set shows %s of %s", rows[i].What, rows[i].Design)
+			t.Errorf("no trace of the fixed runs contains %s of %s", rows[i].What, rows[i].Design)
 		}
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "coverage.md"))
+	got := outline(Page(rows, nil, actions, len(list)))
+	if *update {
+		require.NoError(t, os.WriteFile("testdata/rows.txt", []byte(got), 0o644))
+	}
+	want, err := os.ReadFile("testdata/rows.txt")
 	require.NoError(t, err)
-	require.Equal(t, coverageLines(coveragePage(rows, nil, actions, len(list))), coverageLines(string(page)),
-		"docs/coverage.md is another one: make coverage")
+	require.Equal(t, string(want), got, "go test ./cmd/internal/coverage -update rewrites it")
 }
 
-// Of what makes a situation no event is superfluous: without those of one kind, the
-// trace that shows it first does not show it.
+// A situation is no longer counted when the events of any one kind that it consists of are
+// removed from the first trace that contains it.
 func TestSituationsNeedTheirEvents(t *testing.T) {
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {
@@ -105,35 +108,31 @@ func TestSituationsNeedTheirEvents(t *testing.T) {
 	require.Empty(t, left, "situations that no trace of the fixed set shows")
 }
 
-// coverageLines are the headings of a page, and of each line of its tables what it is
-// about and, if no trace can show it, why.
-func coverageLines(page string) []string {
-	var out []string
+// outline reduces a page to its headings, the subject of each row, and its exemption.
+func outline(page string) string {
+	var b strings.Builder
 	for _, line := range strings.Split(page, "\n") {
-		cells := strings.Split(line, " | ")
+		cells := strings.Split(strings.Trim(line, "| "), " | ")
 		switch {
 		case strings.HasPrefix(line, "#"):
-			out = append(out, line)
-		case len(cells) > 2 && strings.HasPrefix(cells[2], "in no trace"):
-			out = append(out, cells[0]+" | "+strings.TrimSuffix(cells[2], " |"))
-		case strings.HasPrefix(line, "|"):
-			if len(cells) > 2 {
-				_, held, _ := strings.Cut(cells[2], "; held to ")
-				cells[0] += held
-			}
-			out = append(out, cells[0])
+			b.WriteString(line + "\n")
+		case !strings.HasPrefix(line, "| "):
+		case len(cells) > 2 && strings.HasPrefix(cells[2], "not traced"):
+			b.WriteString(cells[0] + ": " + cells[2] + "\n")
+		case len(cells) > 2 && strings.Contains(cells[2], "; "):
+			_, exemption, _ := strings.Cut(cells[2], "; ")
+			b.WriteString(cells[0] + ": " + exemption + "\n")
+		default:
+			b.WriteString(cells[0] + "\n")
 		}
 	}
-	return out
+	return b.String()
 }
 
-// An action that is never seen is missed: the gate turns red.
-func TestCoverageGateIsRed(t *testing.T) {
-	root, err := models.Root()
+func TestActionThatIsNeverSeenIsReported(t *testing.T) {
+	tr, err := traces.ReadFile("../../../traces/testdata/accepted/new-incarnation.ndjson")
 	require.NoError(t, err)
-	list, err := readTraces([]string{filepath.Join(root, "traces/testdata/accepted/new-incarnation.ndjson")})
-	require.NoError(t, err)
-	rows := traces.Cover(list, map[string][]string{"Ordered": {"PurgeDuplicate"}})
+	rows := traces.Cover([]*traces.Trace{tr}, map[string][]string{"Ordered": {"PurgeDuplicate"}})
 	require.True(t, rows[0].Missed())
-	require.Contains(t, coveragePage(rows, nil, nil, 1), "| `Ordered!PurgeDuplicate` | 0 | **never seen** |  |\n")
+	require.Contains(t, Page(rows, nil, nil, 1), "| `Ordered!PurgeDuplicate` | 0 | **never seen** |  |\n")
 }

@@ -43,7 +43,7 @@ func (t *teller) tell() {
 		s := &t.r.Workload.Steps[i]
 		words, ok := asks(s)
 		if !ok {
-			t.trouble = fmt.Sprintf("it has no words for %q", words)
+			t.trouble = fmt.Sprintf("the scenario language cannot express %q", words)
 			return
 		}
 		where := ""
@@ -159,7 +159,7 @@ func (t *teller) fault(f *faults.Fault) {
 			t.restart(end, id)
 		case faults.Storm, faults.SlowDisk, faults.Isolate: // the pace of a scenario stands for them, or none of it does
 		default:
-			t.trouble = "it has no words for a fault " + string(f.Kind)
+			t.trouble = "the scenario language cannot express the fault " + string(f.Kind)
 		}
 	}
 }
