@@ -45,20 +45,20 @@ func advanceReason(s step, f facts) string {
 	case s.Ended:
 		return localReason(s, f)
 	case s.Action == Boot && down && int64(s.Offset) != f.number("lowest"):
-		return fmt.Sprintf("the first segment begins at offset %d, the disk says %d", s.Offset, f.number("lowest"))
+		return fmt.Sprintf("the boot reports a first segment at offset %d, but on disk it begins at %d", s.Offset, f.number("lowest"))
 	case s.Action == Boot && down:
 		return foundReason(s, f, int64(len(bookmarks(f, "disk"))))
 	case s.Action == Reclaim && !down:
 		end, start := f.number("batch", "base")+f.number("batch", "n"), f.number("ckpt", "start")
 		switch {
 		case int64(s.Offset) <= f.number("lowest"):
-			return fmt.Sprintf("the first segment begins at offset %d already", f.number("lowest"))
+			return fmt.Sprintf("nothing is reclaimed: the first segment already begins at offset %d", f.number("lowest"))
 		case end > start:
-			return fmt.Sprintf("offsets below %d are removed with it: the checkpointed start is %d", end, start)
+			return fmt.Sprintf("the reclaim removes offsets below %d, but the checkpointed start offset is %d", end, start)
 		case int64(s.Applied) != f.number("now", "applied") || int64(s.Start) != f.number("now", "start") || int64(s.End) != f.number("now", "end"):
 			return stateReason(s, f)
 		}
-		return fmt.Sprintf("the batch of op %d is removed: it is not known to be synced", f.number("batch", "op"))
+		return fmt.Sprintf("the reclaim removes the batch of op %d, which is not known to be synced", f.number("batch", "op"))
 	}
 	return localReason(s, f)
 }

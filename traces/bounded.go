@@ -8,7 +8,7 @@ import "purgelab/impl/observe"
 var bounded = map[string]map[observe.Action]string{
 	"TraceOrdered": {
 		StageState: allChunks,
-		CopyState:  "what the ops up to there make of an empty disk: no module of the specification has it",
+		CopyState:  "the result of applying the ops up to there to an empty disk (no such action is specified)",
 	},
 	"TraceAdvance": {
 		CommitElsewhere: uponAdvance,
@@ -17,7 +17,7 @@ var bounded = map[string]map[observe.Action]string{
 		StageState:      uponAdvance,
 		CommitInstall:   uponAdvance,
 		DropTransfer:    uponAdvance,
-		CopyState:       "what the ops up to there make of an empty disk: no module of the specification has it",
+		CopyState:       "the result of applying the ops up to there to an empty disk (no such action is specified)",
 	},
 	"TraceResetRecord": {
 		StageState: allChunks,
@@ -26,11 +26,11 @@ var bounded = map[string]map[observe.Action]string{
 		MaterializeFails: noChange,
 		Answer:           boundsOnly,
 		StageManifest:    anyOffer,
-		Propose:          "the ops that an incarnation adds, all at once",
-		NewIncarnation:   "the log that it goes on with; each replica replays it, where the action has all of them at its end",
-		ChangeMembers:    "the same number of voters everywhere: no module of the specification has it",
-		Joined:           "a new member, by a change that was told: no module of the specification has it",
-		CopyState:        "what the ops up to there lead to: no module of the specification has it",
+		Propose:          "all ops that the incarnation adds, in one step",
+		NewIncarnation:   "the inherited log, which each replica replays (the action starts all replicas at its end)",
+		ChangeMembers:    "the same number of voters on every replica (no such action is specified)",
+		Joined:           "a Rejoin and a reported membership change (no such action is specified)",
+		CopyState:        "the result of the ops up to there (no such action is specified)",
 	},
 	"TraceResetRecordGroup": {
 		MaterializeFails: noChange,
@@ -40,9 +40,9 @@ var bounded = map[string]map[observe.Action]string{
 }
 
 const (
-	boundsOnly  = "the bounds and the bookmark that its replica has then: a read has phases, and ops come between"
-	noChange    = "the next op of its replica, a committed one, and no change"
-	anyOffer    = "what anybody offered of that op"
-	allChunks   = "all chunks and their syncs at once"
-	uponAdvance = "what Transfer says, upon the disk of Advance"
+	boundsOnly  = "the replica's offsets and bookmark at that moment (ops can interleave with a read)"
+	noChange    = "the replica's next committed op, with no change of state"
+	anyOffer    = "any replica's offer for that op"
+	allChunks   = "all chunks and their fsyncs, in one step"
+	uponAdvance = "the rules of Transfer, restated for the disk of Advance"
 )

@@ -50,14 +50,3 @@ func TestTraceModulesTakeTheActions(t *testing.T) {
 var comment = regexp.MustCompile(`(?s)\(\*.*?\*\)`)
 
 var taken = regexp.MustCompile(`(?:Takes\(|E\.a = )"(\w+)"`)
-
-// docs/traces.md lists them all.
-func TestDocumentedBounds(t *testing.T) {
-	page, err := os.ReadFile("../docs/traces.md")
-	require.NoError(t, err)
-	for root, list := range bounded {
-		for a, what := range list {
-			require.Contains(t, string(page), "| `"+root+"` | `"+string(a)+"` | "+what+" |\n")
-		}
-	}
-}

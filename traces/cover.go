@@ -27,18 +27,18 @@ type Shown struct {
 func (s *Shown) Missed() bool { return s.Count == 0 && s.Never == "" }
 
 // groupReads is why an action is not in a trace of one replica.
-const groupReads = "reads are judged against the group"
+const groupReads = "reads are validated at the group level"
 
 // noPlane and noLeader are why an action is not in a trace at all.
 const (
-	noPlane  = "the metadata plane is not in a trace"
-	noLeader = "who proposes, and what is dropped, is not in a trace"
+	noPlane  = "traces do not record the metadata plane"
+	noLeader = "traces do not record proposals or dropped entries"
 )
 
 // Why steps of a transfer are not.
 const (
-	refuses = "it changes nothing: it is a situation"
-	staged  = "one with the StageState that comes after"
+	refuses = "it changes no state and is counted as a situation"
+	staged  = "included in the StageState that follows"
 )
 
 // never are the actions that no trace shows as steps of their own, and why.
@@ -47,14 +47,14 @@ var never = map[string]string{
 	"Ordered!Answer":                 groupReads,
 	"OrderedGroup!RequestPurge":      noPlane,
 	"OrderedGroup!Reconcile":         noLeader,
-	"ResetRecord!Cut":                "one with the Journal that replaces what is cut",
-	"ResetRecord!DropFloor":          "done before the first boot of a sequence",
-	"ResetRecord!Recreate":           "what is created again is another partition",
+	"ResetRecord!Cut":                "included in the Journal event that overwrites the truncated ops",
+	"ResetRecord!DropFloor":          "happens before the first boot of a sequence",
+	"ResetRecord!Recreate":           "a recreated partition has a new partition number",
 	"ResetRecordGroup!Propose":       noLeader,
 	"ResetRecordGroup!Receive":       noLeader,
-	"ResetRecordGroup!StoreProgress": "what a client knows is judged by its history",
+	"ResetRecordGroup!StoreProgress": "client state is checked in the history",
 	"Transfer!RefuseTransfer":        refuses,
-	"TransferReset!CommitElsewhere":  "ops that are not given come with the offer that has their effects",
+	"TransferReset!CommitElsewhere":  "skipped ops are included in the snapshot offer",
 	"TransferReset!RefuseTransfer":   refuses,
 	"TransferReset!StageChunk":       staged,
 	"TransferReset!SyncPiece":        staged,
@@ -62,8 +62,8 @@ var never = map[string]string{
 	"Transfer!SyncPiece":             staged,
 	"TransferGroup!RefuseTransfer":   refuses,
 	"TransferGroup!StageChunk":       staged,
-	"TransferGroup!Compact":          "a matter of one replica",
-	"TransferGroup!DropOffer":        "an offer that nobody takes leaves no event",
+	"TransferGroup!Compact":          "validated at the local level",
+	"TransferGroup!DropOffer":        "an unused offer produces no event",
 }
 
 // folded are actions of a group that have another name than the event, because they

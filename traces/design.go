@@ -152,7 +152,7 @@ func (d *design) uncovered(t *Trace) string {
 	h := t.Header
 	for _, p := range []struct{ of, policy string }{{"messages", h.Messages}, {"bookmarks", h.Bookmarks}} {
 		if p.policy != "" && p.policy != persisted && p.policy != replicated {
-			return fmt.Sprintf("there is no trace specification of %s that are %s", p.of, p.policy)
+			return fmt.Sprintf("the durability policy %q for %s is not supported; use persisted or replicated", p.policy, p.of)
 		}
 	}
 	if h.Variant == "" {
@@ -160,7 +160,7 @@ func (d *design) uncovered(t *Trace) string {
 	}
 	for _, v := range strings.Split(h.Variant, ",") {
 		if !slices.Contains(d.variants, v) {
-			return fmt.Sprintf("there is no trace specification of the variant %s of %s yet", v, d.name)
+			return fmt.Sprintf("the variant %q of %s is not supported", v, d.name)
 		}
 	}
 	return ""

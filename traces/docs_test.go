@@ -2,25 +2,49 @@ package traces
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// The tables of actions in docs/traces.md are the rules of the designs.
-func TestDocumentedActionsAreTheRules(t *testing.T) {
-	b, err := os.ReadFile("../docs/traces.md")
-	require.NoError(t, err)
+// TestSchema keeps testdata/schema.md equal to the rules. REWRITE=1 regenerates it.
+func TestSchema(t *testing.T) {
+	var b strings.Builder
+	b.WriteString("# Trace schema\n\nGenerated from the rules in package traces; [traces.md](../../docs/traces.md) explains the events. L marks events that are\n" +
+		"validated at the local level, G at the group level. Fields in parentheses may be zero or omitted.\n")
 	for _, d := range designs {
-		_, table, ok := strings.Cut(string(b), "### "+d.name+"\n")
-		require.True(t, ok, d.name)
-		_, table, ok = strings.Cut(table, "|---|---|---|---|---|\n")
-		require.True(t, ok, d.name)
-		table, _, _ = strings.Cut(table, "\n\n")
-		require.Equal(t, d.table(), table, d.name)
+		fmt.Fprintf(&b, "\n## %s\n\n| action | level | fields | specification | code |\n|---|---|---|---|---|\n%s\n", d.name, d.table())
+	}
+	b.WriteString("\n## Events with weaker or separate rules\n\n| trace module | event | checked against |\n|---|---|---|\n")
+	for _, root := range slices.Sorted(maps.Keys(bounded)) {
+		for _, a := range slices.Sorted(maps.Keys(bounded[root])) {
+			fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", root, a, bounded[root][a])
+		}
+	}
+	if rewrite {
+		require.NoError(t, os.WriteFile("testdata/schema.md", []byte(b.String()), 0o666))
+	}
+	want, err := os.ReadFile("testdata/schema.md")
+	require.NoError(t, err)
+	require.Equal(t, string(want), b.String(), "REWRITE=1 rewrites it")
+}
+
+// The manual has a table row for every action, which names its required fields.
+func TestManualDescribesEveryAction(t *testing.T) {
+	page := manualPage(t)
+	for _, d := range designs {
+		for _, r := range d.rules {
+			rows := strings.Join(regexp.MustCompile("(?m)^\\| [^|]*`"+string(r.Action)+"`.*$").FindAllString(page, -1), "\n")
+			require.NotEmpty(t, rows, "%s of %s", r.Action, d.name)
+			for _, field := range r.Needs {
+				require.Contains(t, rows, "`"+field+"`", "%s of %s", r.Action, d.name)
+			}
+		}
 	}
 }
 

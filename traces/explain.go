@@ -9,35 +9,36 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Explain says in a few lines what was rejected:
+// Explain describes the rejection in a few lines. The state is the specification's before
+// the event, and enabled lists the actions that it allows there.
 //
-//	FILE:112: no action of Ordered explains this event
+//	FILE:112: the specification (Ordered) does not allow this event
+//	  reason   the append starts at offset 4, but the end offset is 3
 //	  event    {"t":160,"replica":1,…}
-//	  nearest  Ordered!Materialize(op 12, k append, o 4, n 1, ap 12, st 0, en 5, g 2)
-//	  reason   base offset 4: the end is 3
+//	  action   Ordered!Materialize(op 12, kind append, offset 4, count 1, applied 12, …)
 //	  state    up      serve
 //	           now     applied=11 gen=2 start=0 end=3 …
 //	  enabled  Checkpoint, Materialize, PowerLoss, ProcessCrash
-//	  piece    partition 0, replica 1: 45 steps explained before it, the last one Materialize of line 110
+//	  piece    partition 0, replica 1; steps accepted: 45, ending with Materialize on line 110
 //	  replay   purgelab run --seed 7 --faults all
 func (r Rejection) Explain(file string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "  %s:%d: no action of %s explains this event\n", file, r.Line, r.Spec)
+	fmt.Fprintf(&b, "  %s:%d: the specification (%s) does not allow this event\n", file, r.Line, r.Spec)
 	line := func(name, text string) { fmt.Fprintf(&b, "    %-8s %s\n", name, text) }
 	event, err := json.Marshal(r.Event)
 	if err != nil {
 		event = []byte(err.Error())
 	}
-	line("event", string(event))
-	line("nearest", r.Nearest)
 	line("reason", r.Reason)
+	line("event", string(event))
+	line("action", r.Nearest)
 	for i, s := range stateLines(r.State) {
 		line([]string{"state", ""}[min(i, 1)], s)
 	}
 	line("enabled", strings.Join(r.Enabled, ", "))
-	piece := fmt.Sprintf("%s: %d steps explained before it", r.Piece, r.Matched)
+	piece := fmt.Sprintf("%s; steps accepted: %d", r.Piece, r.Matched)
 	if r.Matched > 0 {
-		piece += fmt.Sprintf(", the last one %s of line %d", r.Last.Action, r.Last.Number)
+		piece += fmt.Sprintf(", ending with %s on line %d", r.Last.Action, r.Last.Number)
 	}
 	line("piece", piece)
 	if r.Replay != "" {
@@ -82,8 +83,16 @@ func bookmarksText(v tlc.Value) string {
 	return "{" + strings.Join(parts, " ") + "}"
 }
 
-// nearest is the action of the specification that the step is, with what the trace
-// module reads of it: what it is called there, docs/traces.md says.
+// recordFields spells out the fields of the records that the trace modules read, by the
+// event's own field names where there is one.
+var recordFields = map[string]string{
+	"op": "op", "r": "replica", "t": "term", "o": "offset", "n": "count", "g": "gen", "f": "front", "l": "last",
+	"b": "boundary", "x": "resetting", "ap": "applied", "st": "start", "en": "end", "q": "requested-gen",
+	"u": "inferred", "ai": "common-incarnation", "ag": "common-gen", "ao": "common-offset",
+}
+
+// nearest formats the action of the specification that the step names, with the values
+// that the trace module reads.
 func (s *step) nearest(j *judge) string {
 	name, ok := s.action(j)
 	if !ok {
@@ -93,7 +102,7 @@ func (s *step) nearest(j *judge) string {
 	for _, f := range s.reads {
 		switch {
 		case f == "k":
-			parts = append(parts, "k "+s.Kind)
+			parts = append(parts, "kind "+s.Kind)
 		case f == "key":
 			if s.Key != "" {
 				parts = append(parts, "key "+s.Key)
@@ -101,7 +110,7 @@ func (s *step) nearest(j *judge) string {
 		case f == "does":
 			parts = append(parts, "does "+s.Does)
 		default:
-			parts = append(parts, fmt.Sprintf("%s %d", f, s.number(f)))
+			parts = append(parts, fmt.Sprintf("%s %d", recordFields[f], s.number(f)))
 		}
 	}
 	return name + "(" + strings.Join(parts, ", ") + ")"

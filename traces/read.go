@@ -64,7 +64,7 @@ func Read(r io.Reader, name string) (*Trace, error) {
 			return fail(err)
 		}
 		if k := len(t.Lines); k > 0 && e.Time < t.Lines[k-1].Time {
-			return fail(fmt.Errorf("time %d: the line before says %d", e.Time, t.Lines[k-1].Time))
+			return fail(fmt.Errorf("t must not decrease, but is %d after %d", e.Time, t.Lines[k-1].Time))
 		}
 		t.Lines = append(t.Lines, Line{Number: n, Event: e})
 	}
@@ -74,10 +74,10 @@ func Read(r io.Reader, name string) (*Trace, error) {
 	}
 	if n == 0 {
 		n = 1
-		return fail(errors.New("empty: want a header"))
+		return fail(errors.New("the file is empty; " + headerHelp))
 	}
 	if want := t.Header.Events; want > 0 && want != len(t.Lines) {
-		return fail(fmt.Errorf("%d events: the header says %d", len(t.Lines), want))
+		return fail(fmt.Errorf("the file has %d events, but the header declares %d", len(t.Lines), want))
 	}
 	return t, nil
 }
@@ -88,13 +88,22 @@ const behaviourFormat = "purgelab-behaviour"
 // What a header may say there is: each has a place of its own in what is judged.
 const mostReplicas, mostPartitions = 99, 9999
 
+const headerHelp = `the first line must be a header such as {"format":"purgelab-trace","version":1,"design":"ordered","replicas":1,"partitions":1}`
+
+var errNotObject = errors.New("each line must be one JSON object")
+
 func readHeader(line []byte, h *Header) error {
+	if line[0] != '{' {
+		return fmt.Errorf("%w; %s", errNotObject, headerHelp)
+	}
 	var is struct{ Format string }
 	switch err := json.Unmarshal(line, &is); {
 	case err == nil && is.Format == behaviourFormat:
-		return fmt.Errorf("format %q: behaviours of the specification are no trace: purgelab trace replay leads the implementation through them", is.Format)
+		return fmt.Errorf("format %q: this file holds behaviours of the specification, not a trace; use 'purgelab trace replay'", is.Format)
+	case err == nil && is.Format == "":
+		return errors.New("no header; " + headerHelp)
 	case err == nil && is.Format != Format:
-		return fmt.Errorf("format %q: want %q", is.Format, Format)
+		return fmt.Errorf("format %q: must be %q", is.Format, Format)
 	}
 	dec := json.NewDecoder(bytes.NewReader(line))
 	dec.DisallowUnknownFields()
@@ -103,15 +112,15 @@ func readHeader(line []byte, h *Header) error {
 	}
 	switch {
 	case dec.More():
-		return errors.New("header: more than one JSON object: want one per line, ending in LF or CRLF")
+		return errors.New("header: more than one JSON object on the line; lines must end in LF or CRLF")
 	case h.Version != Version:
-		return fmt.Errorf("version %d: want %d", h.Version, Version)
+		return fmt.Errorf("header: version %d: must be %d", h.Version, Version)
 	case findDesign(h.Design) == nil:
-		return fmt.Errorf("design %q: want one of %s", h.Design, strings.Join(designNames(), ", "))
+		return fmt.Errorf("header: design %q: must be one of %s", h.Design, strings.Join(designNames(), ", "))
 	case h.Replicas < 1 || h.Replicas > mostReplicas:
-		return fmt.Errorf("%d replicas: want 1 to %d", h.Replicas, mostReplicas)
+		return fmt.Errorf("header: replicas %d: must be between 1 and %d", h.Replicas, mostReplicas)
 	case h.Partitions < 1 || h.Partitions > mostPartitions:
-		return fmt.Errorf("%d partitions: want 1 to %d", h.Partitions, mostPartitions)
+		return fmt.Errorf("header: partitions %d: must be between 1 and %d", h.Partitions, mostPartitions)
 	}
 	return nil
 }
@@ -137,6 +146,9 @@ var eventFields, always = func() (map[string]bool, []string) {
 
 // strict decodes one event, and says which field is wrong and why.
 func strict(line []byte, e *observe.Event) error {
+	if line[0] != '{' {
+		return errNotObject
+	}
 	dec := json.NewDecoder(bytes.NewReader(line))
 	dec.UseNumber()
 	var fields map[string]any
@@ -144,44 +156,54 @@ func strict(line []byte, e *observe.Event) error {
 		return err
 	}
 	if dec.More() {
-		return errors.New("more than one JSON object")
-	}
-	for _, name := range always {
-		if _, ok := fields[name]; !ok {
-			return fmt.Errorf("no field %q", name)
-		}
+		return errors.New("more than one JSON object, or other text after the object")
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		isText, known := eventFields[name]
 		if !known {
-			return fmt.Errorf("unknown field %q", name)
+			return fmt.Errorf("unknown field %q; the fields are %s", name, strings.Join(slices.Sorted(maps.Keys(eventFields)), ", "))
 		}
 		if err := checkValue(name, isText, fields[name]); err != nil {
 			return err
+		}
+	}
+	for _, name := range always {
+		if _, ok := fields[name]; !ok {
+			return fmt.Errorf("missing field %q; every event has %s, even where they are 0", name, strings.Join(always, ", "))
 		}
 	}
 	return json.Unmarshal(line, e)
 }
 
 func checkValue(name string, isText bool, v any) error {
+	wrongType := func() error {
+		want := "an integer"
+		if isText {
+			want = "a string"
+		}
+		return fmt.Errorf("field %q must be %s, not %s", name, want, jsonWord(v))
+	}
 	switch v := v.(type) {
 	case string:
 		if !isText {
-			return fmt.Errorf("field %q is the text %q: want an integer", name, v)
+			return wrongType()
 		}
 		if strings.ContainsAny(v, "\"\\\n") {
-			return fmt.Errorf("field %q is %q: quotes and backslashes are not allowed", name, v)
+			return fmt.Errorf("field %q is %q: quotes, backslashes and newlines are not allowed", name, v)
 		}
 	case json.Number:
 		n, err := v.Int64()
 		if isText || err != nil {
-			return fmt.Errorf("field %q is %s: want %s", name, v, map[bool]string{true: "text", false: "an integer"}[isText])
+			return wrongType()
 		}
-		if n > maxInt || n < -1 {
-			return fmt.Errorf("field %q is %d: want -1 to %d", name, n, maxInt)
+		switch {
+		case n > maxInt && name == "t":
+			return fmt.Errorf("field %q must be at most %d, not %d: count milliseconds from the start of the trace", name, maxInt, n)
+		case n > maxInt || n < -1:
+			return fmt.Errorf("field %q must be between -1 and %d, not %d", name, maxInt, n)
 		}
 	default:
-		return fmt.Errorf("field %q is %v: want %s", name, jsonWord(v), map[bool]string{true: "text", false: "an integer"}[isText])
+		return wrongType()
 	}
 	return nil
 }

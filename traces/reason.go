@@ -2,9 +2,11 @@ package traces
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"purgelab/impl/observe"
 	"purgelab/traces/tlc"
 )
 
@@ -34,16 +36,18 @@ func opText(kind, key string, count, offset, gen int64) string {
 	switch kind {
 	case "none":
 		return "nothing"
+	case "other":
+		return "an op without effect"
 	case "append":
-		return fmt.Sprintf("append of %d", count)
+		return fmt.Sprintf("an append of %d", count)
 	case "store":
-		return fmt.Sprintf("store of %s at offset %d", key, offset)
+		return fmt.Sprintf("a store of %s at offset %d", key, offset)
 	case "delete":
-		return "delete of " + key
+		return "a delete of " + key
 	case "advance":
-		return fmt.Sprintf("advance to offset %d", offset)
+		return fmt.Sprintf("an advance to offset %d", offset)
 	case "purge", "settle":
-		return fmt.Sprintf("%s of generation %d", kind, gen)
+		return fmt.Sprintf("a %s of generation %d", kind, gen)
 	}
 	return kind
 }
@@ -62,12 +66,30 @@ func (f facts) number(path ...string) int64 {
 func (j *judge) explain(s step, state tlc.Value) string {
 	why := j.reason(s, facts{state})
 	if s.Unseen && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
-		return fmt.Sprintf("incarnation %d begins: %s", s.Incarnation, why)
+		return fmt.Sprintf("at the start of incarnation %d: %s", s.Incarnation, why)
 	}
 	if s.Unseen {
-		return fmt.Sprintf("the boot after this crash shows the effect of %s, which was not reported before: %s", s.Action, why)
+		return fmt.Sprintf("the boot after this crash implies an unreported %s, which is not allowed: %s", s.Action, why)
+	}
+	if s.Action == Boot && s.Applied < firstOp || s.Op == firstOp && takesNextOp(s.Action) {
+		return why + " (" + opNumbering + ")"
 	}
 	return why
+}
+
+// opNumbering is added to the errors that a wrong first op number causes.
+const opNumbering = "op numbers start at 1, and op 1 creates the partition: the first Boot has applied 1 and front 1, and the first Commit has op 2"
+
+// Reasons that several levels and designs share.
+const (
+	notRunning     = "the replica is not running: it needs a Boot event first"
+	alreadyRunning = "the replica is already running: a second Boot needs a ProcessCrash or PowerLoss before it"
+	notVoting      = "the replica has rejoined and is not a voter yet"
+)
+
+// takesNextOp reports whether the op of an action must be the next one of the log.
+func takesNextOp(a observe.Action) bool {
+	return slices.Contains([]observe.Action{Commit, Journal, Materialize, Filtered, PurgeBegin, PurgeDuplicate}, a)
 }
 
 func localReason(s step, f facts) string {
@@ -75,34 +97,34 @@ func localReason(s step, f facts) string {
 	next := f.number("now", "applied") + 1
 	switch {
 	case s.Ended:
-		return "the replica had gone on in a later incarnation: this one has ended"
+		return "the event belongs to an incarnation that the replica has already left"
 	case s.Action == Boot && !down:
-		return "the replica is running already"
+		return alreadyRunning
 	case s.Action == Boot:
 		return bootReason(s, f)
 	case down && s.Action != CopyState:
-		return "the replica is down"
+		return notRunning
 	case isMove(s):
 		return moveReason(s, f)
 	case s.Action == Serve && f.text("up") == "serve":
-		return "the replica serves already"
+		return "the replica is already serving"
 	case s.Action == Serve && f.number("front") > f.number("now", "applied"):
-		return fmt.Sprintf("applied op %d is below op %d, of which the disk gives evidence", f.number("now", "applied"), f.number("front"))
+		return fmt.Sprintf("the replica serves before replay is complete: it has applied op %d, but its disk has evidence of op %d", f.number("now", "applied"), f.number("front"))
 	case s.Action == Checkpoint && int64(s.Op) <= f.number("disk", "applied"):
-		return fmt.Sprintf("op %d is checkpointed already", f.number("disk", "applied"))
+		return fmt.Sprintf("the checkpoint already covers op %d", f.number("disk", "applied"))
 	case s.Action == Checkpoint && int64(s.Op) >= next:
-		return fmt.Sprintf("op %d is not applied, the last one is %d", s.Op, next-1)
+		return fmt.Sprintf("cannot checkpoint op %d: the last applied op is %d", s.Op, next-1)
 	case s.Action == PurgeSwitch, s.Action == PurgeComplete:
 		return purgeReason(s, f)
 	case s.Op == 0:
 	case int64(s.Op) != next:
-		return fmt.Sprintf("op %d: the next op to apply is %d", s.Op, next)
+		return fmt.Sprintf("op %d is out of order: the next op to apply is %d", s.Op, next)
 	case s.Action == Materialize && f.text("next", "k") == "purge" && f.text("marker", "st") == "begun":
-		return fmt.Sprintf("the purge of op %d to generation %d is begun and not complete", f.number("marker", "p"), f.number("marker", "g"))
+		return fmt.Sprintf("the purge at op %d to generation %d has begun and must complete first", f.number("marker", "p"), f.number("marker", "g"))
 	case s.Action == PurgeBegin && int64(s.Generation) <= f.number("now", "settled"):
-		return fmt.Sprintf("generation %d: %d is settled already", s.Generation, f.number("now", "settled"))
+		return fmt.Sprintf("the purge to generation %d is a duplicate: generation %d is already settled", s.Generation, f.number("now", "settled"))
 	case f.text("next", "k") != "any" && f.text("next", "k") != kindOf(s):
-		return fmt.Sprintf("op %d was materialized before as %s", s.Op, f.op("next"))
+		return fmt.Sprintf("op %d differs from its earlier application, which was %s", s.Op, f.op("next"))
 	}
 	if s.Action == Materialize {
 		if why := effectReason(s, f); why != "" {
@@ -122,7 +144,7 @@ func kindOf(s step) string {
 
 func bootReason(s step, f facts) string {
 	if f.text("marker", "st") != s.Kind || s.Kind != "none" && f.number("marker", "p") != int64(s.Op) {
-		return fmt.Sprintf("the marker on the disk is %s of op %d, the event says %s of op %d", f.text("marker", "st"), f.number("marker", "p"), s.Kind, s.Op)
+		return fmt.Sprintf("the purge marker on disk is %q at op %d, but the event reports %q at op %d", f.text("marker", "st"), f.number("marker", "p"), s.Kind, s.Op)
 	}
 	return foundReason(s, f, int64(len(bookmarks(f, "disk"))))
 }
@@ -139,16 +161,16 @@ func foundReason(s step, f facts, marks int64) string {
 		{"end", int64(s.End), f.number("disk", "end")},
 	} {
 		if c.want != c.have {
-			return fmt.Sprintf("%s is %d, what the disk holds says %d", c.name, c.have, c.want)
+			return fmt.Sprintf("the boot reports %s %d, but recovery from the disk yields %d", c.name, c.have, c.want)
 		}
 	}
 	switch front := f.number("front"); {
 	case int64(s.Count) != marks:
-		return fmt.Sprintf("%d bookmarks are loaded, the disk holds %d", s.Count, marks)
+		return fmt.Sprintf("the boot loaded %d bookmarks, but the disk holds %d", s.Count, marks)
 	case s.Front != 0 && int64(s.Front) != front:
-		return fmt.Sprintf("the disk gives evidence of op %d, it should of op %d", s.Front, front)
+		return fmt.Sprintf("the boot reports front %d, but the highest op on disk is %d", s.Front, front)
 	}
-	return "the disk says otherwise"
+	return "the boot does not match the contents of the disk"
 }
 
 // bookmarks are the owners of those that are set in a part of the state.
@@ -166,26 +188,32 @@ func bookmarks(f facts, part string) []string {
 
 func purgeReason(s step, f facts) string {
 	st, p, g := f.text("marker", "st"), f.number("marker", "p"), f.number("marker", "g")
-	if st != "begun" || p != int64(s.Op) || g != int64(s.Generation) {
-		return fmt.Sprintf("the marker is %s of op %d and generation %d, the event says op %d and generation %d", st, p, g, s.Op, s.Generation)
+	if st != "begun" {
+		return fmt.Sprintf("%s needs a PurgeBegin first: the purge marker is %q", s.Action, st)
+	}
+	if p != int64(s.Op) || g != int64(s.Generation) {
+		return fmt.Sprintf("the purge in progress has op %d and generation %d, but the event has op %d and generation %d", p, g, s.Op, s.Generation)
 	}
 	if s.Action == PurgeComplete && (s.Applied != s.Op || s.Start != 0 || s.End != 0) {
-		return stateText(s) + fmt.Sprintf(", a fresh generation has applied=%d start=0 end=0", s.Op)
+		return fmt.Sprintf("the event reports %s, but a completed purge leaves applied=%d start=0 end=0", stateText(s), s.Op)
 	}
-	return "the new generation's folder is not there"
+	if s.Action == PurgeComplete {
+		return "the new generation's directory does not exist: PurgeComplete needs a PurgeSwitch first"
+	}
+	return stateReason(s, f)
 }
 
 func effectReason(s step, f facts) string {
 	start, end, offset := f.number("now", "start"), f.number("now", "end"), int64(s.Offset)
 	switch {
 	case s.Kind == "append" && offset != end:
-		return fmt.Sprintf("base offset %d: the end is %d", offset, end)
+		return fmt.Sprintf("the append starts at offset %d, but the end offset is %d", offset, end)
 	case s.Kind == "store" && offset >= end:
-		return fmt.Sprintf("bookmark at offset %d: the end is %d", offset, end)
+		return fmt.Sprintf("the bookmark at offset %d is not below the end offset %d", offset, end)
 	case s.Kind == "delete" && bookmark(s, f) < 0:
 		return fmt.Sprintf("%s has no bookmark to delete", s.Key)
 	case s.Kind == "advance" && (offset <= start || offset > end):
-		return fmt.Sprintf("start moves to %d: it is %d and the end %d", offset, start, end)
+		return fmt.Sprintf("the start offset cannot advance to %d: the start is %d and the end is %d", offset, start, end)
 	}
 	return ""
 }
@@ -196,19 +224,19 @@ func answerReason(s step, f facts) string {
 	if int64(s.Applied) == f.number("now", "applied") && int64(s.Start) == start && int64(s.End) == end {
 		switch s.Kind {
 		case "poll":
-			return fmt.Sprintf("%d records from offset %d answered: the start is %d and the end %d", s.Count, s.Offset, start, end)
+			return fmt.Sprintf("the poll returns %d records from offset %d, but the start is %d and the end is %d", s.Count, s.Offset, start, end)
 		case "get-bookmark":
-			holds := "none, which is told as 0"
+			holds := "none (reported as 0)"
 			if o := bookmark(s, f); o >= 0 {
 				holds = fmt.Sprint(o)
 			}
-			return fmt.Sprintf("bookmark of %s answered as %d, the replica holds %s", s.Key, s.Offset, holds)
+			return fmt.Sprintf("the reply gives the bookmark of %s as %d, but the replica holds %s", s.Key, s.Offset, holds)
 		case "list-offsets":
-			return fmt.Sprintf("offset %d listed: the start is %d and the end %d", s.Offset, start, end)
+			return fmt.Sprintf("list-offsets returns %d, but the start is %d and the end is %d", s.Offset, start, end)
 		case "gone":
-			return fmt.Sprintf("%d records from offset %d are gone: they were planned, so there were some", s.Count, s.Offset)
+			return fmt.Sprintf("a gone reply must name the records that were removed during the read, but has count %d and offset %d", s.Count, s.Offset)
 		}
-		return fmt.Sprintf("refused (%s) with offset %d: a refusal has none, -1", s.Kind, s.Offset)
+		return fmt.Sprintf("a refusal (%s) must have offset -1, not %d", s.Kind, s.Offset)
 	}
 	return stateReason(s, f)
 }
@@ -239,11 +267,15 @@ func stateReason(s step, f facts) string {
 		{"end", int64(s.End), want.end},
 	} {
 		if c.want != c.have && s.shows(c.name) {
-			return fmt.Sprintf("%s is %d after it, %s leads to %d", c.name, c.have, s.Action, c.want)
+			return wrongValue(s, c.name, c.have, c.want)
 		}
 	}
-	return fmt.Sprintf("the event shows %s, before it were applied=%d gen=%d start=%d end=%d",
+	return fmt.Sprintf("the event reports %s, which does not follow from applied=%d gen=%d start=%d end=%d",
 		stateText(s), f.number("now", "applied"), f.number("now", "gen"), f.number("now", "start"), f.number("now", "end"))
+}
+
+func wrongValue(s step, field string, have, want int64) string {
+	return fmt.Sprintf("the event reports %s %d, but the value after %s must be %d", field, have, s.Action, want)
 }
 
 func stateText(s step) string {
@@ -253,72 +285,75 @@ func stateText(s step) string {
 func groupReason(s step, f facts) string {
 	next := f.number("now", "applied") + 1
 	up := f.text("up") == "TRUE"
-	if why := toldReason(s, f); why != "" {
+	if why := leaderReason(s, f); why != "" {
 		return why
 	}
 	switch {
 	case s.Ended:
-		return "its incarnation has ended"
+		return "the event belongs to an incarnation that has ended"
 	case s.Action == NewIncarnation && s.Unseen:
 		return beginReason(s, f)
 	case (s.Action == ChangeMembers || s.Action == Joined) && int64(s.Op) < next && up && int64(s.Applied) == next-1:
-		return fmt.Sprintf("op %d changes the membership: the replica has applied op %d", s.Op, next-1)
+		return fmt.Sprintf("op %d cannot change the membership: the replica has already applied op %d", s.Op, next-1)
 	case s.Action == ChangeMembers && f.text("op", "k") != "other" && f.text("op", "k") != "none":
-		return fmt.Sprintf("op %d changes the membership: it is %s", s.Op, f.op("op"))
+		return fmt.Sprintf("op %d cannot change the membership: it is %s", s.Op, f.op("op"))
 	case s.Action == ChangeMembers && int64(s.Applied) != next-1:
 		return stateReason(s, f)
 	case s.Action == ChangeMembers:
-		return fmt.Sprintf("op %d makes %d voters: to another replica it made another number", s.Op, s.Count)
+		return fmt.Sprintf("op %d leaves %d voters, but another replica reported a different number", s.Op, s.Count)
 	case s.Action == Commit && !s.Old && int64(s.Op) != f.number("commit")+1:
-		return fmt.Sprintf("op %d: the next op to commit is %d", s.Op, f.number("commit")+1)
+		return fmt.Sprintf("op %d is out of order: the next op to commit is %d", s.Op, f.number("commit")+1)
 	case s.Action == Commit && (int64(s.Applied) != next-1 || int64(s.Start) != f.number("now", "start") || int64(s.End) != f.number("now", "end")):
 		return stateReason(s, f)
+	case s.Action == Commit && s.Kind != "purge" && int64(s.Generation) != f.number("now", "gen"):
+		return wrongValue(s, "gen", int64(s.Generation), f.number("now", "gen"))
 	case s.Action == Commit:
-		return fmt.Sprintf("committed as %s, materialized as %s", opText(s.Kind, s.Key, int64(s.Count), int64(s.Offset), int64(s.Generation)), f.op("op"))
+		return fmt.Sprintf("the op is committed as %s, but applied as %s", opText(s.Kind, s.Key, int64(s.Count), int64(s.Offset), int64(s.Generation)), f.op("op"))
 	case (s.Action == Boot || s.Action == Rejoin) && up:
-		return "the replica is running already"
+		return alreadyRunning
 	case s.Action == Rejoin:
 		return stateReason(s, f)
 	case s.Action == Boot && f.text("suspect") == "TRUE":
-		return "it lost power and may have forgotten what it acknowledged: it comes back as a new member only"
+		return "the replica lost power and may have lost acknowledged writes: it must Rejoin as a new member"
 	case s.Action == Boot && int64(s.Applied) < f.number("now", "boundary"):
-		return fmt.Sprintf("boots at op %d: its era began with op %d", s.Applied, f.number("now", "boundary"))
+		return fmt.Sprintf("the replica boots at op %d, but its generation begins at op %d", s.Applied, f.number("now", "boundary"))
 	case s.Action == Boot && int64(s.Applied) >= next:
-		return fmt.Sprintf("boots at op %d: it had applied %d", s.Applied, next-1)
+		return fmt.Sprintf("the replica boots at op %d, but had only applied op %d", s.Applied, next-1)
 	case s.Action == Boot:
 		return stateReason(s, f)
 	case !up && s.Action != CopyState:
-		return "the replica is down"
+		return notRunning
 	case isMove(s):
 		return moveReason(s, f)
 	case s.Action == Answer:
 		return answerReason(s, f)
 	case s.Action == NewIncarnation && int64(s.Agreed.Incarnation) != int64(s.Last):
-		return fmt.Sprintf("incarnation %d goes on from incarnation %d: the one before it is %d", s.Count, s.Agreed.Incarnation, s.Last)
+		return fmt.Sprintf("incarnation %d claims to continue incarnation %d, but its predecessor is %d", s.Count, s.Agreed.Incarnation, s.Last)
 	case s.Action == NewIncarnation && int64(s.Op) != next-1:
-		return fmt.Sprintf("incarnation %d goes on from op %d: the last one applied is %d", s.Count, s.Op, next-1)
+		return fmt.Sprintf("incarnation %d continues from op %d, but the last applied op is %d", s.Count, s.Op, next-1)
 	case s.Action == NewIncarnation && (int64(s.Applied) == next-1 && int64(s.Start) == f.number("now", "start") && int64(s.End) == f.number("now", "end")):
-		return fmt.Sprintf("incarnation %d goes on from op %d and agrees with the one before up to %s: another replica told otherwise", s.Count, s.Op, s.Key)
+		return fmt.Sprintf("incarnation %d continues from op %d and matches its predecessor up to %s, but another replica reported a different starting point", s.Count, s.Op, s.Key)
 	case s.Action == Joined:
 		if f.text("joining") != "TRUE" {
-			return fmt.Sprintf("op %d lets the replica vote: it is no new member", s.Op)
+			return fmt.Sprintf("op %d makes the replica a voter, but the replica has not rejoined", s.Op)
 		}
-		return fmt.Sprintf("op %d lets the replica vote: it changed no membership", s.Op)
+		return fmt.Sprintf("op %d makes the replica a voter, but is not a membership change", s.Op)
 	case s.Action == BecomeLeader && f.text("joining") == "TRUE":
-		return "the replica has not joined yet"
+		return notVoting
 	case s.Action == BecomeLeader && f.holds("led", int64(s.Term)):
-		return fmt.Sprintf("term %d has a leader already", s.Term)
+		return fmt.Sprintf("term %d already has a leader", s.Term)
 	case s.Action == BecomeLeader:
 		return stateReason(s, f)
 	case s.Op == 0:
 	case int64(s.Op) != next:
-		return fmt.Sprintf("op %d: the next op to apply is %d", s.Op, next)
+		return fmt.Sprintf("op %d is out of order: the next op to apply is %d", s.Op, next)
 	case int64(s.Op) > f.number("commit"):
-		return fmt.Sprintf("op %d is not committed, the last one is %d", s.Op, f.number("commit"))
+		return fmt.Sprintf("op %d is not committed: it needs a Commit event first (the last committed op is %d)", s.Op, f.number("commit"))
 	case s.Action == PurgeComplete && int64(s.Generation) <= f.number("now", "settled"):
-		return fmt.Sprintf("generation %d: %d is settled already", s.Generation, f.number("now", "settled"))
-	case f.text("next", "k") != kindOf(s) && !(s.Action == PurgeDuplicate && f.text("next", "k") == "settle"):
-		return fmt.Sprintf("op %d was told before as %s", s.Op, f.op("next"))
+		return fmt.Sprintf("the purge to generation %d is a duplicate: generation %d is already settled", s.Generation, f.number("now", "settled"))
+	case f.text("next", "k") != kindOf(s) && !(s.Action == PurgeDuplicate && f.text("next", "k") == "settle"),
+		s.Action == PurgeComplete && int64(s.Generation) != f.number("next", "g"):
+		return fmt.Sprintf("op %d does not match the agreed log, which has %s", s.Op, f.op("next"))
 	}
 	if s.Action == Materialize {
 		if why := effectReason(s, f); why != "" {
@@ -331,7 +366,7 @@ func groupReason(s step, f facts) string {
 // beginReason: an incarnation that cannot go on as it does.
 func beginReason(s step, f facts) string {
 	if floor := f.number("floor"); s.Kind != "forced" && int64(s.Last) < floor {
-		return fmt.Sprintf("it goes on with ops up to %d of the one before: what is persisted came up to op %d", s.Last, floor)
+		return fmt.Sprintf("it keeps its predecessor's ops up to %d, but ops up to %d were persisted", s.Last, floor)
 	}
-	return fmt.Sprintf("it agrees with the one before up to %s: that is not in what it goes on with, ops up to %d", s.Agreed, s.Last)
+	return fmt.Sprintf("it claims to match its predecessor up to %s, which lies beyond the ops that it keeps (up to %d)", s.Agreed, s.Last)
 }

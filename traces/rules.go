@@ -66,50 +66,68 @@ func fieldsOf(e observe.Event) []field {
 // check holds an event to the header and to the rule of its action.
 func (h Header) check(e observe.Event) error {
 	if e.Replica < 1 || e.Replica > h.Replicas {
-		return fmt.Errorf("replica %d: the header says 1 to %d", e.Replica, h.Replicas)
+		return fmt.Errorf("replica %d is out of range: replicas are numbered from 1, and the header declares %d", e.Replica, h.Replicas)
 	}
 	if int(e.Partition) >= h.Partitions {
-		return fmt.Errorf("partition %d: the header says 0 to %d", e.Partition, h.Partitions-1)
+		return fmt.Errorf("partition %d is out of range: partitions are numbered from 0, and the header declares %d", e.Partition, h.Partitions)
 	}
 	d := findDesign(h.Design)
 	r, ok := d.rule(e.Action)
 	if !ok {
-		return fmt.Errorf("action %q: want one of %s", e.Action, d.actionNames())
+		return fmt.Errorf("unknown action %q; the design %s has %s", e.Action, d.name, d.actionNames())
 	}
 	for _, f := range fieldsOf(e) {
 		switch {
 		case f.zero && slices.Contains(r.Needs, f.name):
-			return fmt.Errorf("%s without %s", e.Action, f.name)
+			return missingField(string(e.Action), f.name)
 		case !f.zero && !slices.Contains(r.Needs, f.name) && !slices.Contains(r.May, f.name):
-			return fmt.Errorf("%s with %s %s: it has none", e.Action, f.name, f.text)
+			return unusedField(string(e.Action), f.name, f.text)
 		}
 	}
 	if r.down() && (e.Generation != 0 || e.Applied != 0 || e.Start != 0 || e.End != 0) {
-		return fmt.Errorf("%s shows gen=%d applied=%d start=%d end=%d: a machine that is down shows nothing", e.Action, e.Generation, e.Applied, e.Start, e.End)
+		return fmt.Errorf("%s has gen=%d applied=%d start=%d end=%d, but all must be 0 because the replica is down", e.Action, e.Generation, e.Applied, e.Start, e.End)
 	}
 	if slices.Contains(r.Needs, "gen") && e.Generation == 0 {
-		return fmt.Errorf("%s without gen", e.Action)
+		return missingField(string(e.Action), "gen")
 	}
 	if r.Kinds != nil && !slices.Contains(r.Kinds, e.Kind) {
-		return fmt.Errorf("%s of kind %q: want one of %s", e.Action, e.Kind, strings.Join(r.Kinds, ", "))
+		return fmt.Errorf("%s: kind %q: must be one of %s", e.Action, e.Kind, strings.Join(quoted(r.Kinds), ", "))
 	}
 	if e.Action == NewIncarnation {
 		if _, err := op.ParsePosition(e.Key); err != nil {
 			return fmt.Errorf("%s: %w", e.Action, err)
 		}
 		if e.Count > int(e.Incarnation) {
-			return fmt.Errorf("%s: incarnation %d begins in incarnation %d", e.Action, e.Count, e.Incarnation)
+			return fmt.Errorf("%s: count %d names an incarnation later than the event's own, %d", e.Action, e.Count, e.Incarnation)
 		}
 	}
 	switch {
 	case r.asks() && e.Kind == "append" && e.Offset != 0:
-		return fmt.Errorf("%s of kind %s with offset %d: it has none before it takes effect", e.Action, e.Kind, e.Offset)
+		return fmt.Errorf("%s of kind %s must have offset 0, not %d: Materialize assigns the offset", e.Action, e.Kind, e.Offset)
 	case r.takesEffect():
 		return checkEffect(e)
 	case e.Action == Answer:
 		return checkAnswer(e)
 	}
 	return nil
+}
+
+func withKind(e observe.Event) string { return fmt.Sprintf("%s of kind %s", e.Action, e.Kind) }
+
+// missingField is the error for a required field that is absent or zero.
+func missingField(event, name string) error {
+	switch name {
+	case "kind", "key":
+		return fmt.Errorf("%s requires the field %q", event, name)
+	case "op", "front", "last":
+		return fmt.Errorf("%s requires a nonzero %q (%s)", event, name, opNumbering)
+	}
+	return fmt.Errorf("%s requires a nonzero %q", event, name)
+}
+
+// unusedField is the error for a value in a field that the event does not have.
+func unusedField(event, name, value string) error {
+	return fmt.Errorf("%s does not use the field %q, but it is set to %s", event, name, value)
 }
 
 // refusals are the kinds of an Answer that refuses: the codes of replies.
@@ -125,13 +143,13 @@ func checkAnswer(e observe.Event) error {
 	switch {
 	case e.Kind == "poll":
 	case e.Kind == "get-bookmark" && e.Key == "":
-		return fmt.Errorf("%s of kind %s without key", e.Action, e.Kind)
+		return missingField(withKind(e), "key")
 	case e.Kind == "list-offsets" && e.Key != "":
-		return fmt.Errorf("%s of kind %s with key %s: it has none", e.Action, e.Kind, e.Key)
+		return unusedField(withKind(e), "key", e.Key)
 	case e.Kind != "get-bookmark" && e.Kind != "list-offsets" && !slices.Contains(refusals, e.Kind):
-		return fmt.Errorf("%s of kind %q: want poll, get-bookmark, list-offsets, or the code of a refusal", e.Action, e.Kind)
+		return fmt.Errorf("%s: kind %q: must be poll, get-bookmark, list-offsets, or one of the error codes %s", e.Action, e.Kind, strings.Join(refusals, ", "))
 	case e.Count != 0 && e.Kind != "gone":
-		return fmt.Errorf("%s of kind %s with count %d: it has none", e.Action, e.Kind, e.Count)
+		return unusedField(withKind(e), "count", fmt.Sprint(e.Count))
 	}
 	return nil
 }
@@ -160,10 +178,10 @@ func checkEffect(e observe.Event) error {
 		}
 		allowed := slices.Contains(takes, f.name)
 		if !allowed && !f.zero {
-			return fmt.Errorf("%s of kind %s with %s %s: it has none", e.Action, e.Kind, f.name, f.text)
+			return unusedField(withKind(e), f.name, f.text)
 		}
 		if allowed && f.zero && f.name != "offset" {
-			return fmt.Errorf("%s of kind %s without %s", e.Action, e.Kind, f.name)
+			return missingField(withKind(e), f.name)
 		}
 	}
 	return nil

@@ -187,9 +187,9 @@ func TestUncoveredSettingsAreUndecided(t *testing.T) {
 		return &out
 	}
 	for want, tr := range map[string]*Trace{
-		"not validated: there is no trace specification of messages that are eventual":                 with(ordered, func(h *Header) { h.Messages = "eventual" }),
-		"not validated: there is no trace specification of bookmarks that are eventual":                with(ordered, func(h *Header) { h.Bookmarks = "eventual" }),
-		"not validated: there is no trace specification of the variant half-floor of reset-record yet": with(readSample(t, "testdata/accepted/reset-record-one-replica.ndjson"), func(h *Header) { h.Variant = "keep-floor,half-floor" }),
+		`not validated: the durability policy "eventual" for messages is not supported; use persisted or replicated`:  with(ordered, func(h *Header) { h.Messages = "eventual" }),
+		`not validated: the durability policy "eventual" for bookmarks is not supported; use persisted or replicated`: with(ordered, func(h *Header) { h.Bookmarks = "eventual" }),
+		`not validated: the variant "half-floor" of reset-record is not supported`:                                    with(readSample(t, "testdata/accepted/reset-record-one-replica.ndjson"), func(h *Header) { h.Variant = "keep-floor,half-floor" }),
 	} {
 		r := validate(t, tr)[0]
 		require.Equal(t, tlc.Undecided, r.Verdict)

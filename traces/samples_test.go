@@ -215,12 +215,19 @@ func (tr *Trace) write(t *testing.T) {
 	require.NoError(t, os.WriteFile(tr.Name, b.Bytes(), 0o666))
 }
 
-var allCorruptions = slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, moveCorruptions, toldCorruptions)
+// testedCorruptions returns all corruptions, or under -short every fourth.
+func testedCorruptions() (out []corruption) {
+	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, moveCorruptions, toldCorruptions) {
+		if i%4 == 0 || !testing.Short() {
+			out = append(out, c)
+		}
+	}
+	return out
+}
 
 var rewrite = os.Getenv("REWRITE") != ""
 
-// samples are the accepted samples, followed by the rejected ones: under -short, every
-// fourth of those.
+// samples are the accepted samples, followed by the rejected ones.
 var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	accepted, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
@@ -228,10 +235,8 @@ var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	for _, path := range accepted {
 		list = append(list, readSample(t, path))
 	}
-	for i, c := range allCorruptions {
-		if i%4 == 0 || !testing.Short() {
-			list = append(list, readSample(t, filepath.Join("testdata", "rejected", c.name+".ndjson")))
-		}
+	for _, c := range testedCorruptions() {
+		list = append(list, readSample(t, filepath.Join("testdata", "rejected", c.name+".ndjson")))
 	}
 	return list
 })
@@ -239,7 +244,7 @@ var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 func TestSamples(t *testing.T) {
 	require.False(t, rewrite && testing.Short(), "REWRITE=1 needs all samples: drop -short")
 	lines := map[string]int{}
-	for _, c := range allCorruptions {
+	for _, c := range testedCorruptions() {
 		tr, line := spoiled(t, c)
 		if rewrite {
 			require.NoError(t, os.MkdirAll("testdata/rejected", 0o777))

@@ -87,7 +87,7 @@ func (s *situation) in(d *design) (never string, ok bool) {
 		return "", false
 	}
 	if s.needs != "" && !d.speaksOf(s.needs) {
-		never = "transfers are not in a trace of this design"
+		never = "traces of this design do not record state transfer"
 	}
 	return never, true
 }

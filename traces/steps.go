@@ -28,6 +28,9 @@ type step struct {
 	Keys []string
 	// Does, of an op that comes into a journal, is the op as a TLA+ record.
 	Does string
+	// elects tells the wording of a rejection that the piece has BecomeLeader events.
+	// Without any, the rules about leaders do not apply.
+	elects bool
 	// reads are the fields of the record that the trace module reads.
 	reads []string
 }

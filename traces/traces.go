@@ -1,24 +1,3 @@
-// Package traces records what replicas did and asks the specification whether
-// it could have happened.
-//
-// A trace is a file of lines, each one JSON object: a header, then one event
-// per step of a replica, in the order of the steps. The names of events are
-// those of the specification's actions. docs/traces.md holds the schema; Rules
-// is the same table as data, and the reader refuses whatever is not in it.
-//
-// A trace is judged on two levels, as the specification is written on two:
-//
-//	local  the events of one replica of one partition against the module of
-//	       its design: every durable step and every crash point
-//	group  the events of all replicas of one partition against the module of
-//	       the group: one agreed log, the durable steps of a purge folded into
-//	       one, and what clients were answered
-//
-// What is particular to a purge design is in a value of type design, one file
-// each: the schema of its events and the modules that judge them. Split cuts a
-// trace into pieces, module.go writes them down as a constant TLA+ module, and
-// Validate lets TLC search for an explanation of each. A piece that has none is rejected with the first line that no action
-// explains.
 package traces
 
 import (

@@ -24,26 +24,26 @@ var unnoticed = []struct {
 	of, actions, fields, why string
 	holds                    func(*mutant) bool
 }{
-	{"field", "*", "t", "time is not judged, only its order", nil},
-	{"field", "Commit", "term kind key offset count", "of an op without effect only its number counts, and of terms that they do not fall", nil},
-	{"field", "Answer", "count", "a poll may have fewer records than there are, and starts anywhere within the bounds", nil},
-	{"field", "Answer", "key offset kind partition", "another read with this answer: it is held to the bounds and the bookmark of its replica", nil},
-	{"field", "Checkpoint Compact", "op replica", "any op that is applied may be saved, and any that is saved may be dropped from the journal", nil},
-	{"field", "Reclaim", "gen offset replica", "whoever has files that nobody needs may remove them", nil},
-	{"field", "OfferTransfer StageManifest CommitInstall", "term count kind key", "terms, folders and bytes of a transfer are not in the specification", nil},
-	{"field", "ReclaimOld RefuseTransfer", "*", "it is judged on no level", nil},
-	{"field", "Boot Serve StageManifest", "start end gen op incarnation", "of a replica that has applied nothing since", nil},
-	{"event lost" + corrected, "Answer", "", "an answer changes nothing", nil},
-	{"event lost" + corrected, "Checkpoint Compact Reclaim ReclaimOld RefuseTransfer", "", "nobody has to save, drop or remove anything, unless a boot shows it", nil},
-	{"event lost" + corrected, "Serve", "", "a replica need not serve; that it leads or answers is judged in the group", nil},
-	{"event lost" + corrected, "BecomeLeader", "", "who leads first may lead from the beginning", (*mutant).first},
-	{"event lost" + corrected, "ChangeMembers", "", "another replica tells of the same change", (*mutant).toldTwice},
-	{"event lost" + corrected, "PowerLoss", "", "that a sequence of ops begins says that power was lost", next("BeginSequence")},
-	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the boot that comes next shows it", next("Boot")},
+	{"field", "*", "t", "only the order of times is checked", nil},
+	{"field", "Commit", "term kind key offset count", "for an op without effect only the number matters, and terms only must not decrease", nil},
+	{"field", "Answer", "count", "a poll may return fewer records than exist, from anywhere in range", nil},
+	{"field", "Answer", "key offset kind partition", "the result is another valid reply for the replica's offsets and bookmarks", nil},
+	{"field", "Checkpoint Compact", "op replica", "any applied op may be checkpointed, and any checkpointed op compacted", nil},
+	{"field", "Reclaim", "gen offset replica", "any replica may remove obsolete files", nil},
+	{"field", "OfferTransfer StageManifest CommitInstall", "term count kind key", "the specification omits the terms, directories and sizes of a transfer", nil},
+	{"field", "ReclaimOld RefuseTransfer", "*", "the event is informational and not validated", nil},
+	{"field", "Boot Serve StageManifest", "start end gen op incarnation", "the replica applies nothing afterwards", nil},
+	{"event lost" + corrected, "Answer", "", "a reply changes no state", nil},
+	{"event lost" + corrected, "Checkpoint Compact Reclaim ReclaimOld RefuseTransfer", "", "checkpoints, compaction and reclaiming are optional unless a boot shows them", nil},
+	{"event lost" + corrected, "Serve", "", "serving is optional; leading and answering are validated at the group level", nil},
+	{"event lost" + corrected, "BecomeLeader", "", "the first leader may lead from the start", (*mutant).first},
+	{"event lost" + corrected, "ChangeMembers", "", "another replica reports the same change", (*mutant).toldTwice},
+	{"event lost" + corrected, "PowerLoss", "", "BeginSequence implies the power loss", next("BeginSequence")},
+	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the next boot implies the step", next("Boot")},
 	{"event lost" + corrected, "Materialize Commit Journal PurgeBegin PurgeSwitch PurgeComplete Boot Joined ChangeMembers NewIncarnation StageManifest", "",
-		"the replica crashes right after it, or the run ends: a crash may come before a step is told", next("", "ProcessCrash", "PowerLoss")},
-	{prefix, "trace", "", "what was done up to there was done", nil},
-	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither changes what a replica shows, and both show the same", nil},
+		"a crash, or the end of the run, may come before a step is reported", next("", "ProcessCrash", "PowerLoss")},
+	{prefix, "trace", "", "a prefix of a valid trace is valid", nil},
+	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
 
 // next tells that the action that comes next of the replica is one of some; "" is none.
@@ -126,18 +126,17 @@ func (o *outcomes) total(of string) (n int) {
 	return n
 }
 
-// page is docs/mutations.md.
+// page renders the outcomes as Markdown.
 func (o *outcomes) page() string {
 	var b strings.Builder
-	b.WriteString(`# Traces that were changed
+	b.WriteString(`# Trace mutations
 
-Good traces of every design, with transfers and new incarnations among them, each changed in one place: a field of one
-event gets the value that it has in another event; an event is left out; the end is left out; two events of a replica
-change places. The reader refuses what the schema does not have, or what lacks events that the header counts; so events
-are left out with a header that counts the others, too. TLC rejects what no behaviour of the specification explains.
-` + "`make mutations`" + ` writes this page.
+Generated by make mutations. Valid traces of every design, including state transfers and new incarnations, are each
+changed in one place: a field takes its value from another event, an event is dropped, the end is cut off, or two events
+of a replica are swapped. The reader refuses a trace that breaks the schema or the header's event count, so events are
+also dropped with the count corrected. TLC validates the rest.
 
-| change | traces | refused | reach TLC | rejected | accepted | noticed | noticed by TLC |
+| mutation | traces | malformed | reach TLC | rejected | accepted | detected | detected by TLC |
 |---|---|---|---|---|---|---|---|
 `)
 	for _, of := range slices.Sorted(maps.Keys(o.counts)) {
@@ -147,7 +146,7 @@ are left out with a header that counts the others, too. TLC rejects what no beha
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %s | %s |\n", of, all, c["refused"], reach, c["rejected"], c["accepted"],
 			share(o.caught(of), all), share(c["rejected"], reach))
 	}
-	b.WriteString("\nA beginning of a behaviour is a behaviour: that the end is lost only a count can tell, and none of those that are\nleft may be rejected. Those that are accepted:\n\n| change | why it may be | traces |\n|---|---|---|\n")
+	b.WriteString("\nOnly the header's event count can reveal a lost end, because a prefix of a valid trace is valid.\nThe accepted mutations:\n\n| mutation | why the trace is still valid | traces |\n|---|---|---|\n")
 	for _, why := range slices.Sorted(maps.Keys(o.kept)) {
 		fmt.Fprintf(&b, "| %s | %d |\n", why, o.kept[why])
 	}

@@ -40,7 +40,9 @@ type Options struct {
 // that its start, which takes as long as some thousand steps, counts for little.
 const defaultBatch = 100000
 
-// defaultPart is how many steps of one piece are judged at once: see docs/traces.md.
+// defaultPart is the number of steps of one piece that TLC validates at once. The next part
+// resumes from the state that TLC printed, so a long trace cannot overflow TLC's stack, and
+// the report is the same as for the whole.
 const defaultPart = 16384
 
 // Limit is how long one TLC process may take where nobody says otherwise.
@@ -115,7 +117,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 		case !j.done && r.Reason == "":
 			r.Reason = j.piece.String() + ": " + j.reason
 			if j.from > 0 {
-				r.Reason += fmt.Sprintf(" (%d of its %d steps are explained)", j.from, len(j.steps))
+				r.Reason += fmt.Sprintf(" (%d of its %d steps were accepted)", j.from, len(j.steps))
 			}
 		}
 	}
@@ -136,7 +138,7 @@ func (r *Report) conclude(silent []string) {
 	blamed := slices.ContainsFunc(r.Rejections, func(x Rejection) bool { return x.Event.Action != Boot })
 	switch {
 	case len(r.Rejections) > 0 && len(silent) > 0 && !blamed:
-		r.Verdict, r.Reason = tlc.Undecided, fmt.Sprintf("a disk wrote or read wrongly and said nothing (%s), and line %d is not explained: %s",
+		r.Verdict, r.Reason = tlc.Undecided, fmt.Sprintf("the specification does not model silent disk corruption (%s), which may be why it rejects the boot on line %d: %s",
 			strings.Join(silent, ", "), r.Rejections[0].Line, r.Rejections[0].Reason)
 		r.Rejections = nil
 	case len(r.Rejections) > 0:
@@ -144,7 +146,7 @@ func (r *Report) conclude(silent []string) {
 	case r.Reason != "":
 		r.Verdict = tlc.Undecided
 	case r.Pieces == 0:
-		r.Verdict, r.Reason = tlc.Undecided, "no replica materialized an op: there is nothing to judge"
+		r.Verdict, r.Reason = tlc.Undecided, "nothing to validate: no replica applied an op (Materialize, PurgeComplete)"
 	default:
 		r.Verdict = tlc.Pass
 	}
@@ -219,7 +221,7 @@ func (v *validator) batch(ctx context.Context, batch []*job) error {
 		switch word {
 		case "DONE":
 			if err := j.ended(p.Items[2]); err != nil {
-				return fmt.Errorf("traces: the state after a part: %w", err)
+				return fmt.Errorf("traces: parse the state at the end of a part: %w", err)
 			}
 		case "STEP":
 			j.reached = max(j.reached, j.from+cursor)
@@ -228,7 +230,7 @@ func (v *validator) batch(ctx context.Context, batch []*job) error {
 	var rejected []*job
 	for _, j := range batch {
 		if !j.accepted {
-			j.reject = &Rejection{Piece: j.piece, Spec: j.judge.spec, Reason: "no behaviour explains it, and TLC could not say where it stops"}
+			j.reject = &Rejection{Piece: j.piece, Spec: j.judge.spec, Reason: "the specification rejects the trace, but TLC could not locate the event"}
 			j.stopsAt(max(j.reached, j.from+1))
 			rejected = append(rejected, j)
 		}
@@ -303,7 +305,9 @@ func (v *validator) explain(ctx context.Context, rejected []*job) error {
 		furthest[j] = cursor
 		j.stopsAt(j.from + cursor)
 		j.reject.State, j.reject.Enabled = p.Items[3].Sorted(), enabledIn(p)
-		j.reject.Reason = j.judge.explain(j.steps[j.from+cursor-1], j.reject.State)
+		s := j.steps[j.from+cursor-1]
+		s.elects = j.elects()
+		j.reject.Reason = j.judge.explain(s, j.reject.State)
 	}
 	return nil
 }
@@ -323,7 +327,7 @@ func enabledIn(at tlc.Value) []string {
 func printedValues(lines []string) ([]tlc.Value, error) {
 	out, err := tlc.ParseValues(strings.Join(lines, "\n"))
 	if err != nil {
-		return nil, fmt.Errorf("traces: what the specification printed: %w", err)
+		return nil, fmt.Errorf("traces: parse the output of TLC: %w", err)
 	}
 	return out, nil
 }

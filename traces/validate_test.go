@@ -51,7 +51,7 @@ func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
 	require.Equal(t, tlc.Fail, out[2].Verdict)
 	require.Equal(t, tlc.Pass, out[0].Verdict, out[0].Reason)
 	require.Equal(t, tlc.Undecided, out[1].Verdict)
-	require.Contains(t, out[1].Reason, "a disk wrote or read wrongly and said nothing (drop-write), and line")
+	require.Contains(t, out[1].Reason, "silent disk corruption (drop-write), which may be why it rejects the boot on line")
 	require.Less(t, out[1].Judged, out[1].Steps) // those behind that line are not
 }
 
@@ -107,7 +107,7 @@ func TestInterruptedBetweenParts(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, told[:len(want)])
 	require.Equal(t, tlc.Undecided, out[0].Verdict)
-	require.Regexp(t, `partition 0, all replicas: .*context canceled.* \(\d+ of its \d+ steps are explained\)`, out[0].Reason)
+	require.Regexp(t, `partition 0, all replicas: .*context canceled.* \(\d+ of its \d+ steps were accepted\)`, out[0].Reason)
 	require.Equal(t, out[0].Steps, told[len(told)-1]) // of which nobody has to judge any more
 	require.Equal(t, want[len(want)-1], out[0].Judged)
 }

@@ -60,7 +60,7 @@ func TestUndecidedTraces(t *testing.T) {
 	require.Equal(t, []*Result{r, &none}, decided)
 	require.Equal(t, verdict.Pass, r.Verdict)
 	require.Equal(t, verdict.Undecided, none.Verdict)
-	require.Equal(t, verdict.Result{Property: TraceAccepted, Verdict: verdict.Undecided, Reason: "no replica materialized an op: there is nothing to judge"}, none.Results[len(none.Results)-1])
+	require.Equal(t, verdict.Result{Property: TraceAccepted, Verdict: verdict.Undecided, Reason: "nothing to validate: no replica applied an op (Materialize, PurgeComplete)"}, none.Results[len(none.Results)-1])
 
 	judge.Tool.Java = "/nowhere/java"
 	sum, err := (&Sweep{Settings: Settings{Ops: 20}, From: 1, To: 2, Traces: judge}).Run(context.Background())

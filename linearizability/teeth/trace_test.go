@@ -41,7 +41,7 @@ func corruptedRun(t *testing.T) *hunt {
 func scripted(others tlc.Verdict) validateFunc {
 	return func(list []*traces.Trace) (out []traces.Report, _ error) {
 		for _, t := range list {
-			r := traces.Report{Trace: t.Name, Verdict: others, Rejections: []traces.Rejection{{Reason: "the marker on the disk is begun"}}}
+			r := traces.Report{Trace: t.Name, Verdict: others, Rejections: []traces.Rejection{{Reason: "the purge marker on disk is begun"}}}
 			if corrupted(t) {
 				r.Verdict, r.Reason = tlc.Undecided, "silent corruption"
 			}

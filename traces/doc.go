@@ -1,0 +1,65 @@
+// Package traces records what replicas did and asks TLC whether the specification allows
+// it. docs/traces.md describes the file format; each design's rules are the same schema as
+// data, and the reader refuses anything outside it.
+//
+// A trace is validated on two levels, like the specification:
+//
+//	local  one replica and disk against the module of its design: every durable step
+//	       and every crash
+//	group  all replicas of a partition against the group module: one agreed log, a
+//	       purge as one step, and the replies to clients
+//
+// Split cuts a trace into these pieces. module.go writes them as the constant module
+// TraceData, with the steps encoded as digits in strings, because TLC parses a record more
+// slowly than it validates one. The modules in tla/ move a cursor over the steps. Validate
+// batches many pieces per TLC process, and runs the rejected ones again to find the state
+// in which they stop. The *reason.go files put that state into words; they never decide.
+//
+// # Fields and variables
+//
+//	applied, start, end, gen  mem.* locally, rep[r].* in the group
+//	op of a purge step        disk.marker.p (ordered), work.floor (reset-record)
+//	op of a Boot              disk.marker.p (ordered), mem.boundary (reset-record)
+//	kind of a Boot            disk.marker.st (ordered), disk.reset and disk.done (reset-record)
+//	count of a Boot           the bookmarks set in mem.bm
+//	front                     Front(disk)
+//	last, resetting           Len(log), disk.ckpt.resetting (reset-record)
+//	offset of Boot, Reclaim   There (advance)
+//	term                      none: see TraceTold.tla
+//
+// # Inferred steps
+//
+// Some steps have no event of their own and are inserted before TLC sees the piece:
+//
+//   - A durable step, op or snapshot install that a crash kept from being reported is
+//     inferred from the next Boot and placed before the crash.
+//   - A power loss keeps everything up to the next Boot's front. Unsynced entries below it
+//     may be lost, but replay rewrites them, so they count as present.
+//   - One event may stand for several steps: a journal write for its ops, an unlink for
+//     each file, the removal of a segment for its batches, StageState for all chunks and
+//     their fsyncs.
+//   - A new incarnation starts before its first event. It inherits a prefix of the previous
+//     log that must include everything persisted under the header's policies, followed by
+//     the rest of the log of the machine that it continues from. Each replica replays that
+//     log and must reach the same effects.
+//   - A replica that installs a snapshot never saw the ops in it. CommitElsewhere steps
+//     supply them as other replicas reported them, and the snapshot must equal their result.
+//     Advance has no transfer module, so TraceAdvance restates Transfer for its disk.
+//
+// # Rules of the group level
+//
+// Membership belongs to AgreedLog, so traces are held only to what a purge needs: a replica
+// that lost power under a replicated policy returns by Rejoin or in a new incarnation; a
+// new member leads only after it has Joined through a reported change; a change leaves the
+// same number of voters everywhere; and no replica of an ended incarnation leads, commits
+// or answers. TraceTold.tla adds the rules for terms, leaders and replies.
+//
+// A staged snapshot may be any replica's offer for that op, because all such offers are
+// equal. The sender has applied exactly what it knows to be committed. Compaction is not
+// tracked in the group.
+//
+// Under reset-record, a snapshot also depends on the sender's generation and floor: it must
+// be the result of the ops above that floor, as reported in that generation. The journal is
+// overwritten only after a leader change. The group omits replay after a boot, and treats
+// purge intents as committed from the start, because traces omit the metadata plane.
+package traces
