@@ -103,6 +103,9 @@ func TestTableKeepsSmallRuns(t *testing.T) {
 // TestInterruptedTable: rows that were made stay, what was tried for the next one, too,
 // and the same command goes on to the table that it would have made at once.
 func TestInterruptedTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the table four times; TestRowOfADefect and TestInterruptLosesNothing cover resuming")
+	}
 	t.Chdir(t.TempDir())
 	args := []string{"minimize", "--jobs", "1", "--defects", "table.md", "two-outstanding", "end-from-records"}
 	var want, log bytes.Buffer
