@@ -163,7 +163,7 @@ func TestModelIsSpec(t *testing.T) {
 		require.GreaterOrEqual(t, len(distinct), 40000)
 		page, err := os.ReadFile("../docs/spec.md")
 		require.NoError(t, err)
-		require.Contains(t, string(page), fmt.Sprintf("each of the %d,%03d is made again", len(distinct)/1000, len(distinct)%1000))
+		require.Contains(t, string(page), fmt.Sprintf("%d,%03d transitions", len(distinct)/1000, len(distinct)%1000))
 	})
 }
 

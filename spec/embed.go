@@ -6,5 +6,5 @@ import "embed"
 
 // Files holds the modules, the TLC configurations and manifest.json.
 //
-//go:embed *.tla *.cfg manifest.json */*.tla */*.cfg
+//go:embed README.md manifest.json *.tla */*.tla */*.cfg
 var Files embed.FS

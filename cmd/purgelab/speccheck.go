@@ -37,7 +37,7 @@ states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
 
 A counterexample is printed as a table of steps when a model is named or fails.
-Progress goes to standard error every ten seconds.
+Progress (states, depth, queue) goes to standard error once a minute.
 
 Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab spec check --tier demo

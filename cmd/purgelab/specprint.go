@@ -22,15 +22,16 @@ type specPrinter struct {
 	// Column widths.
 	nameWidth, resultWidth int
 
-	mu      sync.Mutex // progress reports arrive from several goroutines
-	started bool
-	err     error
+	mu       sync.Mutex // progress reports arrive from several goroutines
+	reported map[string]bool
+	started  bool
+	err      error
 }
 
 func newSpecPrinter(cmd *cobra.Command, tool tlc.Tool, list []models.Model, named bool) *specPrinter {
 	p := &specPrinter{
 		out: cmd.OutOrStdout(), log: cmd.ErrOrStderr(), json: jsonWanted(cmd), named: named,
-		nameWidth: len("model"), resultWidth: len("expected"),
+		nameWidth: len("model"), resultWidth: len("expected"), reported: map[string]bool{},
 	}
 	for _, m := range list {
 		p.nameWidth = max(p.nameWidth, len(m.Name))
@@ -46,6 +47,11 @@ func newSpecPrinter(cmd *cobra.Command, tool tlc.Tool, list []models.Model, name
 func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// TLC first reports after three seconds, which in a whole tier would only add noise.
+	if !p.named && !p.reported[m.Name] {
+		p.reported[m.Name] = true
+		return
+	}
 	if m.Mode == "simulate" {
 		fmt.Fprintf(p.log, "%s: %d states generated\n", m.Name, at.Generated)
 		return

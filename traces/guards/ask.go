@@ -39,7 +39,7 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	if a.texts, a.paths, err = modulesOf(root); err != nil {
 		return nil, fmt.Errorf("guards: %w", err)
 	}
-	if page, err := os.ReadFile(filepath.Join(root, "docs", "spec-mutations.md")); err == nil {
+	if page, err := os.ReadFile(filepath.Join(root, "traces", "guards", "testdata", "mutations.md")); err == nil {
 		a.page = string(page)
 	}
 	checks, err := a.all(list)
@@ -150,7 +150,7 @@ func (a *Asker) says(ctx context.Context, w *workspace, c *check, g *Guard) (str
 	switch {
 	case err != nil || says == "":
 	case g == nil:
-		err = fmt.Errorf("is red without a change: %s", says)
+		err = fmt.Errorf("fails without a mutation: %s", says)
 	case says != senseless:
 		_, err, _ = a.green.Do(c.name, func() (any, error) { return a.says(ctx, w, c, nil) })
 	}

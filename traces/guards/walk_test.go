@@ -143,7 +143,7 @@ func TestModelsComeLast(t *testing.T) {
 func TestRedWithoutAChange(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, says{Model, "six"})
 	err := a.Walk(context.Background(), [][]Guard{list}, false, 1, func(*Guard, Answer) {})
-	require.ErrorContains(t, err, "check of six: is red without a change: six is not there")
+	require.ErrorContains(t, err, "check of six: fails without a mutation: six is not there")
 	require.Zero(t, a.Answer(&list[0]).Asked, "once it is mended it is asked again")
 }
 

@@ -3,9 +3,7 @@ package models
 import (
 	"context"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -147,24 +145,16 @@ func TestMalformedManifests(t *testing.T) {
 	require.ErrorContains(t, err, "lists no model")
 }
 
-// TestModulesAreDocumented: the table of docs/spec.md has a row for each module.
+// spec/README.md names every design module and every subdirectory.
 func TestModulesAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/spec.md")
+	text := readFile(t, filepath.Join(specDir, "README.md"))
+	entries, err := os.ReadDir(specDir)
 	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(text), "| module | holds |\n")
-	require.True(t, ok)
-	table, _, _ = strings.Cut(table, "\n\n")
-	var names []string
-	for _, row := range strings.Split(table, "\n") {
-		names = append(names, strings.Split(strings.Split(row, "|")[1], ",")...)
-	}
-	files, err := filepath.Glob("../../spec/*.tla")
-	require.NoError(t, err)
-	for _, f := range files {
-		module := strings.TrimSuffix(filepath.Base(f), ".tla")
-		require.True(t, slices.ContainsFunc(names, func(n string) bool {
-			ok, err := path.Match(strings.TrimSpace(n), module)
-			return err == nil && ok
-		}), "%s has no row", module)
+	for _, e := range entries {
+		if module, ok := strings.CutSuffix(e.Name(), ".tla"); ok {
+			require.Contains(t, text, "`"+module+"`")
+		} else if e.IsDir() {
+			require.Contains(t, text, "`"+e.Name()+"/`")
+		}
 	}
 }

@@ -36,7 +36,8 @@ type Options struct {
 	// Result.Output.
 	Line func(string)
 
-	// Progress, if set, is called about every ten seconds while TLC explores states.
+	// Progress, if set, is called whenever TLC reports progress: after three seconds and
+	// then once a minute, an interval that the supported builds do not let us change.
 	Progress func(Progress)
 
 	// Keep, if set, is a directory that receives TLC's output as <Name>.txt.
@@ -155,9 +156,6 @@ func (o Options) arguments(tool Tool, meta string) []string {
 	if o.Short {
 		// Halves the work of a run of a few seconds, most of which is start-up.
 		args = append(args, "-XX:TieredStopAtLevel=1")
-	}
-	if o.Progress != nil {
-		args = append(args, "-Dtlc2.TLC.progressInterval=10") // seconds
 	}
 	if len(o.Library) > 0 {
 		args = append(args, "-DTLA-Library="+strings.Join(o.Library, string(os.PathListSeparator)))
