@@ -24,6 +24,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -36,6 +37,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/gatherfs"
@@ -184,16 +186,13 @@ func boot(o Options, real vfs.FS) (*replica.Replica, error) {
 	return replica.Open(c)
 }
 
-// fill sets what is 0: half a second until an election, at the default tick.
+// fill replaces unset values with defaults that suit a broker. At the default tick an
+// election begins after about half a second.
 func fill(c *replica.Config) {
-	for _, d := range []struct {
-		v  *int
-		to int
-	}{{&c.HeartbeatTicks, 5}, {&c.ElectionTicks, 30}, {&c.CheckpointOps, 10_000}, {&c.Sessions, 1024}, {&c.Transfer.Budget, tickBudget}} {
-		if *d.v == 0 {
-			*d.v = d.to
-		}
-	}
+	host.SetTimeouts(c)
+	c.CheckpointOps = cmp.Or(c.CheckpointOps, 10_000)
+	c.Sessions = cmp.Or(c.Sessions, 1024)
+	c.Transfer.Budget = cmp.Or(c.Transfer.Budget, tickBudget)
 }
 
 // tickBudget is how many bytes of transfers leave in a tick, so that a replica that

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/impl/consensus"
+	"purgelab/impl/host"
+	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/osfs"
 	"purgelab/model/op"
@@ -31,10 +32,7 @@ type Partition struct {
 // Members are filled in.
 func OpenPartition(o Options, replicas int) (*Partition, error) {
 	p := &Partition{o: o, nodes: make([]*Node, replicas), guess: 1}
-	p.o.Replica.Members = nil
-	for id := 1; id <= replicas; id++ {
-		p.o.Replica.Members = append(p.o.Replica.Members, id)
-	}
+	p.o.Replica.Members = host.Members(replicas)
 	if err := makeFolder(o.Root); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
@@ -172,13 +170,10 @@ func (p *Partition) Do(ctx context.Context, req *op.Request) (op.Reply, error) {
 
 // Leader is the replica that leads with the highest term, 0 if none does.
 func (p *Partition) Leader() int {
-	leader, term := 0, uint64(0)
-	for i := range p.nodes {
-		if n := p.Replica(i + 1); n != nil {
-			if v, err := n.View(); err == nil && v.Role == consensus.Leader && v.Term > term {
-				leader, term = v.ID, v.Term
-			}
+	return host.Leader(len(p.nodes), func(id int) (v replica.View) {
+		if n := p.Replica(id); n != nil {
+			n.look(func(r *replica.Replica) { v = r.View() })
 		}
-	}
-	return leader
+		return v
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"purgelab/impl/host"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
@@ -21,8 +22,8 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	}
 	// Its own handles: those of the machine may be dead. The clone shows what is in
 	// the cache, and so does the medium once it is changed there.
-	fs, at := m.disk.Clone().FS(), c.ran(m, p)
-	who := record.Identity{Cluster: 1, Partition: at.partition, Replica: uint32(id), Incarnation: at.incarnation}
+	fs, at := m.Disk.Clone().FS(), c.ran(m, p)
+	who := host.Identity(id, at.partition, at.incarnation)
 	var files []string
 	var list func(dir string)
 	list = func(dir string) {
@@ -52,9 +53,9 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 		return ""
 	}
 	if r.IntN(3) == 0 {
-		err = m.disk.Tear(file, size/2)
+		err = m.Disk.Tear(file, size/2)
 	} else {
-		err = m.disk.Rot(file, r.Int64N(size), 1<<r.IntN(8))
+		err = m.Disk.Rot(file, r.Int64N(size), 1<<r.IntN(8))
 	}
 	if err != nil {
 		return ""

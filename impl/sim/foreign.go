@@ -48,13 +48,13 @@ func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 		return nil
 	}
 	c.down(m, true)
-	m.foreign = m.disk.Clone()
+	m.foreign = m.Disk.Clone()
 	c.emptyDisk(m, ofPartitions)
 	for _, h := range used {
 		dir := c.ran(m, h).dir()
 		d, err := c.usedBy(m, h, whose, dir)
 		if err == nil {
-			err = copyTree(d.FS(), m.disk.FS(), dir)
+			err = copyTree(d.FS(), m.Disk.FS(), dir)
 		}
 		if err != nil {
 			panic(fmt.Sprintf("sim: foreign disk: %v", err)) // nothing breaks it
@@ -70,14 +70,14 @@ func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 func (c *Cluster) ownDisk(m *machine, down int64) {
 	if m.up {
 		c.down(m, true)
-		c.schedule(down, event{kind: evRestart, who: uint16(m.id), epoch: m.epoch})
+		c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	}
 	c.emptyDisk(m, ofPartitions)
 	own := m.foreign.FS()
 	names, err := own.List(".")
 	for _, name := range names {
 		if err == nil && ofPartitions(name) {
-			err = copyTree(own, m.disk.FS(), strings.TrimSuffix(name, "/"))
+			err = copyTree(own, m.Disk.FS(), strings.TrimSuffix(name, "/"))
 		}
 	}
 	if err != nil {
@@ -89,12 +89,8 @@ func (c *Cluster) ownDisk(m *machine, down int64) {
 
 // usedBy makes a disk on which another replica ran, alone, until it led.
 func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.Disk, error) {
-	at := c.ran(m, h)
-	cfg := replica.Config{
-		ID: m.id, Partition: at.partition, Incarnation: at.incarnation, Cluster: 1, Design: c.o.Design, Policy: c.o.Policy,
-		Dir: dir, BootID: 1, HeartbeatTicks: 1, ElectionTicks: 2, CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions,
-		SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes, Rand: Split(c.o.Seed, "foreign"),
-	}
+	cfg := c.config(m, c.ran(m, h))
+	cfg.Variants, cfg.BootID, cfg.HeartbeatTicks, cfg.ElectionTicks, cfg.Rand = replica.Variants{}, 1, 1, 2, Split(c.o.Seed, "foreign")
 	switch whose {
 	case OfCluster:
 		cfg.Cluster++
@@ -192,6 +188,6 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].member = nil
 	c.Refusals = append(c.Refusals, Refusal{
-		At: c.now / Millisecond, Replica: m.id, Partition: op.Partition(h), Err: errors.New("it runs on the disk of another replica, which it should refuse"),
+		At: c.now / Millisecond, Replica: m.ID, Partition: op.Partition(h), Err: errors.New("it runs on the disk of another replica, which it should refuse"),
 	})
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
@@ -47,35 +48,13 @@ func (c *Cluster) ran(m *machine, h int) shard {
 	return at
 }
 
-// base says what a shard goes on from; nil if it is the first of its line.
-func (c *Cluster) base(p *meta.Partition) *replica.Base {
-	if p.Incarnation == p.First {
-		return nil
-	}
-	b := &replica.Base{From: p.Source.From, Machine: p.Source.Machine, Term: p.Source.Term, Last: p.Source.Last, Forced: p.Source.Forced}
-	for i := p.Incarnation - 1; i >= p.First; i-- {
-		b.Past = append(b.Past, replica.Past{Incarnation: i, Dir: shard{p.ID, i}.dir()})
-	}
-	return b
-}
-
 // noteLine follows what a machine's replica of the plane says of a shard.
 func (c *Cluster) noteLine(h int, p *meta.Partition) {
 	l := &c.lines[h]
 	l.first = p.First
-	ending := p.Incarnation - 1
-	if p.Sealed {
-		ending = p.Incarnation
-	}
-	for l.ending = max(l.ending, p.First-1); l.ending < ending; {
+	for l.ending = max(l.ending, p.First-1); l.ending < host.Ending(p); {
 		l.ending++
-		var lose op.Losses
-		if c.o.Policy.Messages == replica.Replicated {
-			lose |= op.LosesMessages
-		}
-		if c.o.Policy.Bookmarks == replica.Replicated {
-			lose |= op.LosesBookmarks
-		}
+		lose := host.MayLose(c.o.Policy)
 		if p.Source.Forced && l.ending < p.Incarnation {
 			lose |= op.LosesSynced
 		}
@@ -101,14 +80,8 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 	c.Effects.LostAcked += len(l.acked) - len(kept)
 	l.acked = kept
-	agreed, err := op.ParsePosition(e.Key)
-	if err != nil {
-		panic(err)
-	}
 	if s, ok := c.script.(Incarnations); ok {
-		s.Began(c.now, op.Partition(h), op.Reply{
-			Position: op.Position{Incarnation: i, Generation: e.Generation, Offset: -1}, Start: e.Start, End: e.End, Agreed: agreed,
-		})
+		s.Began(c.now, op.Partition(h), host.IncarnationReply(e))
 	}
 }
 
@@ -119,25 +92,19 @@ func (c *Cluster) standing(m *machine, h int) {
 	if !ok || m.meta.member == nil {
 		return
 	}
-	now := member.Standing()
-	if !now.Suspect && !now.Sealed {
-		now.Evidence = replica.Evidence{} // it goes on; nobody asks
-	}
+	now := host.Standing(member.Standing())
 	if s.stands != nil && *s.stands == now {
 		return
 	}
 	s.stands = &now
-	m.meta.member.Stands(meta.Local{Partition: c.shards[h].partition, Incarnation: s.incarnation, Standing: meta.Standing{
-		Suspect: now.Suspect, Sealed: now.Sealed, Copied: now.Copied, Of: now.Of, Baseless: now.Baseless,
-		Evidence: meta.Evidence{Intact: now.Evidence.Intact, Term: now.Evidence.Term, Last: now.Evidence.Last},
-	}})
+	m.meta.member.Stands(meta.Local{Partition: c.shards[h].partition, Incarnation: s.incarnation, Standing: now})
 }
 
 // seal stops a machine's member of a shard that is to end.
 func (c *Cluster) seal(m *machine, h int, p *meta.Partition) {
 	if s := &m.members[h]; p.Sealed && !s.sealed && s.member != nil && s.incarnation == p.Incarnation {
 		s.sealed = true
-		c.step(m.id, h, replica.Input{Seal: true})
+		c.step(m.ID, h, replica.Input{Seal: true})
 	}
 }
 
@@ -149,9 +116,9 @@ func (c *Cluster) opened(m *machine, h int) {
 		return
 	}
 	s.shift = max(v.Base, 1) - 1
-	c.comesToLife(m.id, h)
+	c.comesToLife(m.ID, h)
 	if c.o.Watch != nil {
-		c.o.Watch.Booted(c.now/Millisecond, m.id, op.Partition(h), s.member)
+		c.o.Watch.Booted(c.now/Millisecond, m.ID, op.Partition(h), s.member)
 	}
 	for at := c.shards[h].partition; s.incarnation > c.lines[h].first && m.tombs[at] < s.incarnation-1; {
 		if err := c.retire(m, shard{at, m.tombs[at] + 1}); err != nil {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -66,7 +67,7 @@ func (c *Cluster) baseHolder() *machine {
 func (c *Cluster) alone(m *machine, h int, p *meta.Partition) bool {
 	for id := 1; id <= c.o.Replicas; id++ {
 		s := &c.machines[id].members[h]
-		if s.member == nil || s.incarnation != p.Incarnation || id != m.id && !s.member.View().Copying {
+		if s.member == nil || s.incarnation != p.Incarnation || id != m.ID && !s.member.View().Copying {
 			return false
 		}
 	}
@@ -78,7 +79,7 @@ func (c *Cluster) alone(m *machine, h int, p *meta.Partition) bool {
 func (c *Cluster) othersShow(m *machine, plane *meta.State) bool {
 	for id := 1; id <= c.o.Replicas; id++ {
 		x := &c.machines[id]
-		if id == m.id {
+		if id == m.ID {
 			continue
 		}
 		if !x.up || !x.meta.knows() {
@@ -100,11 +101,9 @@ func (c *Cluster) othersShow(m *machine, plane *meta.State) bool {
 
 // shows tells whether a machine that copies a base has a memory of its own from before.
 func (c *Cluster) shows(m *machine, h int, p *meta.Partition) bool {
-	at, d := c.ran(m, h), m.disk.Clone()
-	s, err := replica.LastWord(replica.Config{
-		ID: m.id, Partition: at.partition, Incarnation: at.incarnation, Cluster: 1, Design: c.o.Design, Policy: c.o.Policy,
-		FS: d.FS(), Dir: at.dir(), Base: c.base(p), SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes,
-	})
+	cfg := c.config(m, c.ran(m, h))
+	cfg.FS, cfg.Base = m.Disk.Clone().FS(), host.Base(p)
+	s, err := replica.LastWord(cfg)
 	return err == nil && s.Evidence.Intact && !s.Copied
 }
 
@@ -112,7 +111,7 @@ func (c *Cluster) shows(m *machine, h int, p *meta.Partition) bool {
 func (c *Cluster) mayLoseDisk(m *machine) bool {
 	others := 0
 	for i := range c.machines {
-		if c.machines[i].doubtful() && i != m.id {
+		if c.machines[i].doubtful() && i != m.ID {
 			others++
 		}
 	}
@@ -126,5 +125,5 @@ func (c *Cluster) loseDisk(m *machine, down int64) {
 	c.syncRoot(m)
 	m.rotten, m.of = true, op.Partition(0)
 	c.Effects.Replaced++
-	c.schedule(down, event{kind: evRestart, who: uint16(m.id), epoch: m.epoch})
+	c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 }

@@ -6,12 +6,11 @@ import (
 	"runtime"
 	"strings"
 
-	"purgelab/impl/consensus"
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
@@ -42,13 +41,10 @@ func (d *DiskSpeed) defaults() {
 // machine is one computer: a disk, and while it is up one replica of each
 // partition.
 type machine struct {
-	id      int
-	disk    *crashfs.Disk
+	host.Machine
 	up      bool
 	epoch   uint32 // of the boot; raised when the machine goes down
-	dark    bool   // without power
 	left    bool   // it is down, and nobody brings it back
-	losses  uint64 // of power: what the operating system counts its boots by
 	members []slot // by shard
 	meta    metaSlot
 	current []int            // per partition: the shard that runs, or nobody
@@ -75,8 +71,8 @@ type slot struct {
 	formatted       op.Incarnation // the latest one for which its disk was formatted
 	shift           op.Number
 	copying, sealed bool
-	damaged         error             // why it stopped
-	stands          *replica.Standing // as told to the plane's replica in this boot
+	damaged         error          // why it stopped
+	stands          *meta.Standing // as told to the plane's replica in this boot
 }
 
 // metaSlotNumber stands for the replica of the metadata plane where partitions
@@ -96,22 +92,20 @@ type Aim struct {
 	Hit func()
 }
 
-func dirOf(p int) string { return fmt.Sprintf("p%d", p) }
-
 func (c *Cluster) initMachines() error {
 	c.machines = make([]machine, c.o.Replicas+1)
 	phase := Split(c.o.Seed, "clocks")
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
-		m.id, m.disk = id, crashfs.New()
+		m.Machine = host.NewMachine(id, nil)
 		c.initStorage(m)
 		m.members = make([]slot, len(c.shards))
-		fs := m.disk.FS()
+		fs := m.Disk.FS()
 		if err := fs.Mkdir("sim.mkdir", metaDir); err != nil {
 			return err
 		}
 		for p := range c.o.Partitions {
-			if err := fs.Mkdir("sim.mkdir", dirOf(p)); err != nil {
+			if err := fs.Mkdir("sim.mkdir", host.Dir(op.Partition(p), 1)); err != nil {
 				return err
 			}
 		}
@@ -137,7 +131,7 @@ func (c *Cluster) boot(m *machine) {
 		c.arm(m, m.recovery)
 		m.recovery = nil
 	}
-	m.up, m.booting, m.dark = true, true, false
+	m.up, m.booting, m.Off = true, true, false
 	defer func() { m.booting = false }()
 	if !c.bootMeta(m) {
 		return
@@ -154,7 +148,7 @@ func (c *Cluster) boot(m *machine) {
 // stopped handles an error of a replica: its machine crashed under it, as was
 // aimed, or it refuses to go on.
 func (c *Cluster) stopped(m *machine, p int, err error) {
-	if (errors.Is(err, vfs.ErrCrashed) || m.disk.Crashed()) && m.aim != nil {
+	if (errors.Is(err, vfs.ErrCrashed) || m.Disk.Crashed()) && m.aim != nil {
 		a := m.aim
 		c.Effects.AtCall++
 		if m.booting {
@@ -165,7 +159,7 @@ func (c *Cluster) stopped(m *machine, p int, err error) {
 		}
 		c.down(m, a.Power)
 		m.recovery = a.Again
-		c.schedule(a.Down, event{kind: evRestart, who: uint16(m.id), epoch: m.epoch})
+		c.schedule(a.Down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 		return
 	}
 	if c.restartForDisk(m, err) {
@@ -182,7 +176,7 @@ func (c *Cluster) stopped(m *machine, p int, err error) {
 		of = op.Partition(p)
 		m.members[p].member = nil
 	}
-	r := Refusal{At: c.now / Millisecond, Replica: m.id, Partition: of, Err: err}
+	r := Refusal{At: c.now / Millisecond, Replica: m.ID, Partition: of, Err: err}
 	if m.explains(of, err) {
 		if !m.gone {
 			m.gone = true
@@ -192,7 +186,7 @@ func (c *Cluster) stopped(m *machine, p int, err error) {
 		if p == metaSlotNumber {
 			c.reopenMeta(m, err)
 		} else if ran { // its program ends, and what it wrote stays
-			c.trace.of[m.id][p].Observe(observe.Event{Action: "ProcessCrash"})
+			c.trace.of[m.ID][p].Observe(observe.Event{Action: "ProcessCrash"})
 			c.reopen(m, p, err)
 		}
 		return
@@ -208,22 +202,19 @@ func (c *Cluster) down(m *machine, power bool) {
 	m.up = false
 	m.epoch++
 	m.aim, m.recovery, m.amid = nil, nil, nil
-	m.disk.Arm(nil)
-	action := observe.Action("ProcessCrash")
+	m.Disk.Arm(nil)
+	var action observe.Action
 	if power {
-		action = "PowerLoss"
-		m.losses++
-		m.dark = true
 		c.Effects.PowerLosses++
 		// The digest counts unsynced changes, and a power loss leaves none.
-		before := m.disk.Digest()
-		m.disk.PowerLoss(c.powerRand)
-		if m.disk.Digest() != before {
+		before := m.Disk.Digest()
+		action = m.Crash(host.RandomPowerLoss(c.powerRand))
+		if m.Disk.Digest() != before {
 			c.Effects.PowerUnsynced++
 		}
 	} else {
 		c.Effects.ProcessCrashes++
-		m.disk.ProcessCrash()
+		action = m.Crash(host.ProcessCrash())
 	}
 	m.meta.member, m.meta.working = nil, false
 	c.crashed(m, action)
@@ -404,40 +395,25 @@ func (c *Cluster) AimAt(id int, a Aim) (drop func()) {
 	return func() {
 		if m.aim == &a {
 			m.aim = nil
-			m.disk.Arm(nil)
+			m.Disk.Arm(nil)
 		}
 	}
 }
 
 func (c *Cluster) arm(m *machine, a *Aim) {
 	m.aim = a
-	left := a.Nth
-	m.disk.Arm(func(label vfs.Label, _ string) crashfs.Action {
-		if !strings.HasPrefix(string(label), a.Label) {
-			return crashfs.Continue
-		}
-		if left--; left != 0 {
-			return crashfs.Continue
-		}
-		if a.After {
-			return crashfs.CrashAfter
-		}
-		return crashfs.CrashBefore
-	})
+	host.Trigger{Label: a.Label, Nth: a.Nth, After: a.After}.Arm(m.Disk)
 }
 
 // Leader is the machine whose replica of a partition leads with the highest
 // term, 0 if none does.
 func (c *Cluster) Leader(p int) int {
-	leader, incarnation, term := 0, op.Incarnation(0), uint64(0)
-	for id := 1; id <= c.o.Replicas; id++ {
-		if m := c.machines[id].members[p].member; m != nil {
-			if v := m.View(); v.Role == consensus.Leader && (v.Incarnation > incarnation || v.Incarnation == incarnation && v.Term > term) {
-				leader, incarnation, term = id, v.Incarnation, v.Term
-			}
+	return host.Leader(c.o.Replicas, func(id int) replica.View {
+		if m := c.Member(id, p); m != nil {
+			return m.View()
 		}
-	}
-	return leader
+		return replica.View{}
+	})
 }
 
 // Heal ends every fault: links are whole and lose nothing, aims are dropped,
@@ -455,7 +431,7 @@ func (c *Cluster) Heal() {
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		m.aim, m.recovery = nil, nil
-		m.disk.Arm(nil)
+		m.Disk.Arm(nil)
 		c.MendDisk(id)
 		if !m.up {
 			c.schedule(0, event{kind: evRestart, who: uint16(id), epoch: m.epoch})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -46,9 +47,9 @@ type grantParcel struct {
 // metaConfig is that of the plane's replica of a machine.
 func (c *Cluster) metaConfig(m *machine) meta.Config {
 	cfg := meta.Config{
-		ID: m.id, Members: c.everybody(), Cluster: 1, FS: m.fs(), Dir: metaDir, Damaged: m.meta.damaged,
+		ID: m.ID, Members: host.Members(c.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
 		Sessions: c.o.Sessions, GapEvery: gapEvery, HeartbeatTicks: 10, ElectionTicks: 40, JournalBytes: c.o.JournalBytes,
-		Rand: Split(c.o.Seed, fmt.Sprintf("meta-%d-%d", m.id, m.meta.boots)), Defects: c.o.Defects,
+		Rand: Split(c.o.Seed, fmt.Sprintf("meta-%d-%d", m.ID, m.meta.boots)), Defects: c.o.Defects,
 	}
 	for p := 0; p < c.o.Partitions; p++ {
 		cfg.Initial = append(cfg.Initial, meta.Placement{Topic: topic, Partition: op.Partition(p)})
@@ -170,7 +171,7 @@ func (c *Cluster) tell(m *machine) {
 			list = append(list, replica.Intent{Generation: in.Generation, Previous: in.Previous, Expected: in.Expected})
 		}
 		s.told = len(known.Intents)
-		if c.step(m.id, h, replica.Input{Intents: list}); !m.up {
+		if c.step(m.ID, h, replica.Input{Intents: list}); !m.up {
 			return
 		}
 	}

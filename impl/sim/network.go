@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -99,11 +100,10 @@ type parcel struct {
 // send takes a message from a replica. Messages are never changed after they
 // were sent, by raft neither, so copies share one.
 func (c *Cluster) send(h int, m replica.Message) {
-	if c.o.Watch != nil && m.Raft != nil && !m.Raft.GetReject() {
-		switch m.Raft.GetType() {
-		case raftpb.MsgAppResp:
-			c.o.Watch.Acknowledged(m.From, op.Partition(h), op.Number(m.Raft.GetIndex())+c.machines[m.From].members[h].shift)
-		case raftpb.MsgVoteResp:
+	if c.o.Watch != nil {
+		if index, ok := host.Acknowledges(m.Raft); ok {
+			c.o.Watch.Acknowledged(m.From, op.Partition(h), index+c.machines[m.From].members[h].shift)
+		} else if m.Raft.GetType() == raftpb.MsgVoteResp && !m.Raft.GetReject() {
 			c.o.Watch.Voted(m.From, m.Partition, m.Raft.GetTerm())
 		}
 	}

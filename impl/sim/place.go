@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
@@ -39,14 +39,12 @@ type shard struct {
 	incarnation op.Incarnation
 }
 
-func (s shard) dir() string {
-	if s.incarnation == 1 {
-		return dirOf(int(s.partition))
-	}
-	return fmt.Sprintf("%s-i%d", dirOf(int(s.partition)), s.incarnation)
-}
+func (s shard) dir() string { return host.Dir(s.partition, s.incarnation) }
 
-const tombstone = ".deleted"
+const (
+	tombstone   = ".deleted"
+	removeLabel = "sim.retire.remove"
+)
 
 func (c *Cluster) initShards() {
 	c.shards = make([]shard, c.o.Partitions+c.o.Recreations+c.o.Partitions*c.o.Losses)
@@ -107,7 +105,7 @@ func (c *Cluster) findTombs(m *machine) error {
 	for p := range m.current {
 		m.current[p] = nobody
 	}
-	names, err := m.fs().List(".")
+	names, err := m.FS().List(".")
 	if err != nil {
 		return err
 	}
@@ -125,7 +123,7 @@ func (c *Cluster) findTombs(m *machine) error {
 			if at == c.shards[h] {
 				m.members[h].exists = false
 			}
-			if err := removeAll(m.fs(), dir); errors.Is(err, vfs.ErrCrashed) {
+			if err := host.RemoveAll(m.FS(), removeLabel, dir); errors.Is(err, vfs.ErrCrashed) {
 				return err
 			}
 		}
@@ -183,7 +181,7 @@ func (c *Cluster) place(m *machine) {
 // retire stops the replica of a shard for good and removes its files. An error
 // means that the tombstone is not durable.
 func (c *Cluster) retire(m *machine, s shard) error {
-	fs := m.fs()
+	fs := m.FS()
 	f, err := fs.Create("sim.retire.create", s.dir()+tombstone)
 	if err != nil {
 		return err
@@ -200,82 +198,52 @@ func (c *Cluster) retire(m *machine, s shard) error {
 		m.members[h].member, m.members[h].exists = nil, false
 		m.current[s.partition] = nobody
 	}
-	if c.o.Defects.Has(defect.NamesakeBookmarks, defect.FloorKeptAcrossIncarnations) {
+	if c.defectKeepsDeletedFiles() {
 		return nil
 	}
-	if err := removeAll(fs, s.dir()); errors.Is(err, vfs.ErrCrashed) {
+	if err := host.RemoveAll(fs, removeLabel, s.dir()); errors.Is(err, vfs.ErrCrashed) {
 		return err
 	}
 	return nil
 }
 
-// removeAll removes a directory with everything in it, if it is there.
-func removeAll(fs vfs.FS, dir string) error {
-	names, err := fs.List(dir)
-	if errors.Is(err, vfs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		path := dir + "/" + name
-		if sub, ok := strings.CutSuffix(path, "/"); ok {
-			err = removeAll(fs, sub)
-		} else {
-			err = fs.Remove("sim.retire.remove", path)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return fs.Remove("sim.retire.remove", dir)
+// config locates a machine's replica of a shard and describes its storage.
+func (c *Cluster) config(m *machine, at shard) replica.Config {
+	return m.Config(at.partition, at.incarnation, replica.Config{
+		Members: host.Members(c.o.Replicas), Design: c.o.Design, Variants: c.o.Variants, Policy: c.o.Policy,
+		CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions, SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes,
+	})
 }
 
 // openShard opens a machine's replica of a shard, whose directory it makes if
 // that is not there yet.
 func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	s, at := &m.members[h], shard{p.ID, p.Incarnation}
-	fs := m.fs()
-	if _, err := fs.List(at.dir()); errors.Is(err, vfs.ErrNotExist) {
-		if m.foreign != nil {
-			m.current[at.partition] = nobody // nothing is made on a disk of another one
-			return
-		}
-		err = fs.Mkdir("sim.mkdir", at.dir())
-		if err == nil {
-			err = fs.SyncDir("sim.mkdir.dirsync", ".")
-		}
-		if err != nil {
-			m.current[at.partition] = nobody
-			c.stopped(m, metaSlotNumber, err)
-			return
-		}
+	var err error
+	if m.foreign == nil {
+		err = host.MakeDir(m.FS(), "sim.mkdir", at.dir())
+	} else if _, err := m.FS().List(at.dir()); errors.Is(err, vfs.ErrNotExist) {
+		m.current[at.partition] = nobody // never create anything on a foreign disk
+		return
 	}
-	if at.incarnation > s.formatted {
-		// Of this one nothing was there. Only a crash breaks it; then it is formatted at
-		// the next boot: nobody has opened it.
-		if err := replica.Format(replica.Config{ID: m.id, Partition: at.partition, Incarnation: at.incarnation, Cluster: 1, FS: m.disk.FS(), Dir: at.dir()}); err != nil {
-			m.current[at.partition] = nobody
-			c.stopped(m, metaSlotNumber, err)
-			return
-		}
+	if err == nil && at.incarnation > s.formatted {
+		// Only a crash can interrupt this, and then the next boot formats again.
+		err = m.Format("sim.mkdir", at.partition, at.incarnation)
+	}
+	if err != nil {
+		m.current[at.partition] = nobody
+		c.stopped(m, metaSlotNumber, err)
+		return
 	}
 	s.boots++
 	s.formatted = max(s.formatted, at.incarnation)
 	s.told, s.exists, s.incarnation = 0, true, at.incarnation
 	s.sealed, s.stands, s.member = false, nil, nil
-	member, err := c.open(replica.Config{
-		ID: m.id, Members: c.everybody(), Partition: at.partition, Incarnation: at.incarnation, Cluster: 1, Design: c.o.Design, Variants: c.o.Variants, Policy: c.o.Policy,
-		FS: fs, Dir: at.dir(), BootID: 1 + m.losses, Base: c.base(p), Damaged: s.damaged,
-		HeartbeatTicks: 5, ElectionTicks: 30,
-		CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions,
-		SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes, Compact: c.o.Compact, Transfer: c.o.Transfer,
-		Rand:    Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.id, h, s.boots)),
-		Sink:    &c.trace.of[m.id][h],
-		Defects: c.o.Defects,
-		Plane:   true, Hold: c.o.Hold,
-	})
+	cfg := c.config(m, at)
+	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(p), s.damaged, &c.trace.of[m.ID][h]
+	cfg.Rand = Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.ID, h, s.boots))
+	cfg.Defects, cfg.Plane, cfg.Hold, cfg.Compact, cfg.Transfer = c.o.Defects, true, c.o.Hold, c.o.Compact, c.o.Transfer
+	member, err := c.open(cfg)
 	s.damaged = nil
 	if err != nil {
 		c.stopped(m, h, err)
@@ -291,19 +259,10 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	}
 	if !s.working {
 		s.working = true
-		c.schedule(c.diskRand.Int64N(c.o.Disk.Work), event{kind: evWork, who: uint16(m.id), partition: uint16(h), epoch: m.epoch})
+		c.schedule(c.diskRand.Int64N(c.o.Disk.Work), event{kind: evWork, who: uint16(m.ID), partition: uint16(h), epoch: m.epoch})
 	}
 	c.opened(m, h)
 	c.loseBase()
-}
-
-// everybody lists the machines: each has a replica of everything.
-func (c *Cluster) everybody() []int {
-	out := make([]int, c.o.Replicas)
-	for i := range out {
-		out[i] = i + 1
-	}
-	return out
 }
 
 // crashed tells the trace that the replicas of a machine went down.
@@ -312,7 +271,7 @@ func (c *Cluster) crashed(m *machine, action observe.Action) {
 		s := &m.members[h]
 		s.member, s.working = nil, false
 		if s.exists {
-			c.trace.of[m.id][h].Observe(observe.Event{Action: action})
+			c.trace.of[m.ID][h].Observe(observe.Event{Action: action})
 		}
 	}
 }
@@ -329,14 +288,14 @@ func (c *Cluster) serves(m *machine, q requestParcel) {
 			asked.incarnation = q.req.Incarnation
 		}
 		c.inRequest = replica.Request{Token: q.token, Incarnation: asked.incarnation, Op: q.req}
-		c.step(m.id, h, replica.Input{Request: &c.inRequest})
+		c.step(m.ID, h, replica.Input{Request: &c.inRequest})
 		return
 	}
 	code := op.NotReady
 	if m.tombs[asked.partition] >= asked.incarnation {
 		code = op.UnknownPartition
 	}
-	if d, _ := c.net.route(m.id, 0, false, &c.Effects); d != lostInTransit {
+	if d, _ := c.net.route(m.ID, 0, false, &c.Effects); d != lostInTransit {
 		id := uint16(q.token % uint64(c.o.Clients))
 		c.schedule(d, event{kind: evAnswer, who: id, slot: c.answers.put(answerParcel{q.token, op.Reply{Code: code}, 0})})
 	}

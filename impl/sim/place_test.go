@@ -103,7 +103,7 @@ func TestBookmarksOfANamesake(t *testing.T) {
 		for id := 1; id <= 3; id++ {
 			require.Empty(t, c.Member(id, 1).Bookmarks())
 			require.Nil(t, c.Member(id, 0))
-			names, err := c.machines[id].disk.FS().List(".")
+			names, err := c.machines[id].Disk.FS().List(".")
 			require.NoError(t, err)
 			require.Equal(t, []string{"meta/", "p0-i2/", "p0.deleted"}, names)
 		}

@@ -104,7 +104,7 @@ func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	}
 	c.down(m, true)
 	c.emptyDisk(m, func(name string) bool { return name == metaDir+"/" || strings.HasSuffix(name, tombstone) })
-	if err := m.disk.FS().Mkdir("sim.replace.mkdir", metaDir); err != nil {
+	if err := m.Disk.FS().Mkdir("sim.replace.mkdir", metaDir); err != nil {
 		panic(err) // a disk in memory
 	}
 	c.syncRoot(m)
@@ -123,7 +123,7 @@ func (c *Cluster) RotPlane(id int, r *rand.Rand) string {
 		return ""
 	}
 	cfg := c.metaConfig(m)
-	d := m.disk.Clone()
+	d := m.Disk.Clone()
 	d.PowerLossAs(nil)
 	cfg.FS = d.FS()
 	spans, err := meta.Proved(cfg)
@@ -131,7 +131,7 @@ func (c *Cluster) RotPlane(id int, r *rand.Rand) string {
 		return "" // it is damaged already, or gone
 	}
 	x, ok := drawPlace(spans, r)
-	if !ok || m.disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
+	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
 	m.rotten, m.of = true, meta.OwnPartition

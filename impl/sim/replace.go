@@ -1,6 +1,10 @@
 package sim
 
-import "strings"
+import (
+	"strings"
+
+	"purgelab/impl/host"
+)
 
 // ReplaceDisk takes a machine down and gives it an empty disk for its partitions;
 // that of its system, with the plane's replica and the tombstones, is another one.
@@ -38,12 +42,12 @@ func ofPartitions(name string) bool { return strings.HasSuffix(name, "/") && nam
 // emptyDisk removes what is chosen from the root of the disk of a machine that is
 // down. The names are synced by syncRoot.
 func (c *Cluster) emptyDisk(m *machine, choose func(name string) bool) {
-	fs := m.disk.FS()
+	fs := m.Disk.FS()
 	names, err := fs.List(".")
 	for _, name := range names {
 		if err == nil && choose(name) {
 			if dir, ok := strings.CutSuffix(name, "/"); ok {
-				err = removeAll(fs, dir)
+				err = host.RemoveAll(fs, removeLabel, dir)
 			} else {
 				err = fs.Remove("sim.replace.remove", name)
 			}
@@ -55,7 +59,7 @@ func (c *Cluster) emptyDisk(m *machine, choose func(name string) bool) {
 }
 
 func (c *Cluster) syncRoot(m *machine) {
-	if err := m.disk.FS().SyncDir("sim.replace.dirsync", "."); err != nil {
+	if err := m.Disk.FS().SyncDir("sim.replace.dirsync", "."); err != nil {
 		panic(err)
 	}
 }

@@ -28,13 +28,10 @@ import (
 
 // proved lists the bytes of a machine's replica of a shard that may be damaged.
 func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
-	at := c.ran(m, h)
-	d := m.disk.Clone()
+	cfg, d := c.config(m, c.ran(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)
-	spans, err := replica.Proved(&replica.Config{
-		ID: m.id, Partition: at.partition, Incarnation: at.incarnation, Cluster: 1,
-		Design: c.o.Design, Variants: c.o.Variants, FS: d.FS(), Dir: at.dir(),
-	})
+	cfg.FS = d.FS()
+	spans, err := replica.Proved(&cfg)
 	if err != nil {
 		return nil // it is damaged already, or gone
 	}
@@ -84,7 +81,7 @@ func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
 		return ""
 	}
 	x, ok := drawPlace(c.proved(m, h), r)
-	if !ok || m.disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
+	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
 	m.rotten, m.of = true, op.Partition(h)
@@ -120,7 +117,7 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	if from.file == to.file && from.at < to.at+n && to.at < from.at+n {
 		return ""
 	}
-	f, err := m.disk.Clone().FS().Open(from.file)
+	f, err := m.Disk.Clone().FS().Open(from.file)
 	if err != nil {
 		return ""
 	}
@@ -128,7 +125,7 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	if _, err := f.ReadAt(p, from.at); err != nil {
 		return ""
 	}
-	if m.disk.Put(to.file, to.at, p) != nil || m.disk.Put(from.file, from.at, make([]byte, n)) != nil {
+	if m.Disk.Put(to.file, to.at, p) != nil || m.Disk.Put(from.file, from.at, make([]byte, n)) != nil {
 		return ""
 	}
 	m.rotten, m.of = true, op.Partition(h)

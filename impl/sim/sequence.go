@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
 
@@ -26,18 +26,14 @@ type Sequences interface {
 }
 
 // volatile tells whether op numbers begin anew when all machines lose power.
-func (c *Cluster) volatile() bool {
-	return (&replica.Config{Design: c.o.Design, Policy: c.o.Policy}).Volatile()
-}
+func (c *Cluster) volatile() bool { return host.Volatile(c.o.Design, c.o.Policy) }
 
 // darken takes the power from a machine that is down already, if it has any.
 func (c *Cluster) darken(m *machine) bool {
-	if m.up || m.dark {
+	if m.up || m.Off {
 		return false
 	}
-	m.losses++
-	m.disk.PowerLoss(c.powerRand)
-	m.dark = true
+	m.Crash(host.RandomPowerLoss(c.powerRand))
 	return true
 }
 
@@ -47,7 +43,7 @@ func (c *Cluster) allDark() {
 		return
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
-		if !c.machines[id].dark {
+		if !c.machines[id].Off {
 			return
 		}
 	}
@@ -71,9 +67,7 @@ func (c *Cluster) beginSequence(h int) {
 		c.trace.of[id][h].Observe(observe.Event{Action: "BeginSequence"})
 		m.members[h].exists = false
 		at := c.shards[h]
-		n, err := replica.PurgedTo(&replica.Config{
-			ID: id, Partition: at.partition, Incarnation: at.incarnation, Cluster: 1, FS: m.disk.FS(), Dir: at.dir(),
-		})
+		n, err := m.PurgedTo(at.partition, at.incarnation)
 		if err == nil { // else it will refuse to boot
 			g = max(g, n)
 		}

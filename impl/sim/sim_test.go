@@ -76,7 +76,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	run := func(seed uint64) ([]string, Effects, uint64) {
 		s := &appender{left: 200}
 		c := ordeal(t, seed, false, s)
-		return s.log, c.Effects, c.machines[1].disk.Digest()
+		return s.log, c.Effects, c.machines[1].Disk.Digest()
 	}
 	logA, effectsA, diskA := run(7)
 	logB, effectsB, diskB := run(7)

@@ -14,7 +14,6 @@ import (
 
 // storage is what is wrong with the disk of a machine.
 type storage struct {
-	rules  *faultfs.Set // nil: disks do not fail in this run
 	armed  []armedRule
 	rotten bool         // bytes were damaged, or read wrongly
 	doubts int          // rules that may do so
@@ -33,17 +32,9 @@ type armedRule struct {
 
 func (c *Cluster) initStorage(m *machine) {
 	if c.o.DiskFaults {
-		m.rules = faultfs.NewSet()
-		m.rules.Hit = func(e *faultfs.Error) { c.brokeCall(m, e) }
+		m.Faults = faultfs.NewSet()
+		m.Faults.Hit = func(e *faultfs.Error) { c.brokeCall(m, e) }
 	}
-}
-
-// fs is the disk as the programs of the machine see it.
-func (m *machine) fs() vfs.FS {
-	if m.rules == nil {
-		return m.disk.FS()
-	}
-	return m.rules.Wrap(m.disk.FS())
 }
 
 // BreakDisk makes calls of a machine's disk break by a rule until mend is called,
@@ -51,10 +42,10 @@ func (m *machine) fs() vfs.FS {
 // must be set.
 func (c *Cluster) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
 	m := &c.machines[id]
-	m.rules.Add(r)
+	m.Faults.Add(r)
 	m.armed = append(m.armed, armedRule{r, hit})
 	return func() {
-		m.rules.Drop(r)
+		m.Faults.Drop(r)
 		for i := range m.armed {
 			if m.armed[i].rule == r {
 				m.armed = slices.Delete(m.armed, i, i+1)
@@ -89,7 +80,7 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 
 // MendDisk ends all rules of a machine's disk.
 func (c *Cluster) MendDisk(id int) {
-	if s := c.machines[id].rules; s != nil {
+	if s := c.machines[id].Faults; s != nil {
 		s.Clear()
 		c.machines[id].armed = nil
 	}
@@ -102,12 +93,12 @@ const diskRestart = 200 * Millisecond
 // not know what is durable: the power is taken from it, so that no cache shows
 // what the disk has not.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
-	if m.rules == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) {
+	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) {
 		return false
 	}
 	c.Effects.DiskRestarts++
 	c.down(m, true)
-	c.schedule(diskRestart/4+c.diskRand.Int64N(diskRestart), event{kind: evRestart, who: uint16(m.id), epoch: m.epoch})
+	c.schedule(diskRestart/4+c.diskRand.Int64N(diskRestart), event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	return true
 }
 
@@ -155,7 +146,7 @@ func (m *machine) doubtful() bool { return m.rotten || m.doubts > 0 }
 func (c *Cluster) mayRot(m *machine, p int) bool {
 	others := 0
 	for i := range c.machines {
-		if c.machines[i].doubtful() && i != m.id {
+		if c.machines[i].doubtful() && i != m.ID {
 			others++
 		}
 	}

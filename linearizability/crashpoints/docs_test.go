@@ -16,7 +16,7 @@ import (
 func steps(d replica.Design) (out []string) {
 	m := play(Options{Design: d}, nil)
 	seen := map[string]bool{}
-	for _, c := range m.disk.Calls()[:m.ended] {
+	for _, c := range m.Disk.Calls()[:m.ended] {
 		name := string(c.Label)
 		for _, part := range []string{".create", ".write", ".sync", ".rename", ".dirsync"} {
 			if whole := strings.TrimSuffix(name, part); seen[whole] || part == ".create" {

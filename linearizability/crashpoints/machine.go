@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
@@ -21,9 +22,8 @@ import (
 
 // machine is one replica on one disk, its one client, and the judges of one case.
 type machine struct {
+	host.Machine
 	o      Options
-	disk   *crashfs.Disk
-	set    *faultfs.Set
 	member *replica.Replica // nil: down
 	boots  uint64
 	now    int64
@@ -53,41 +53,28 @@ type imageList struct {
 const stepLimit = 20_000
 
 func newMachine(o Options, points []*Point) *machine {
-	m := &machine{o: o, disk: crashfs.New(), set: faultfs.NewSet(), points: points, watch: invariant.New(1, 1, 1), calls: make([][]crashfs.Call, 1)}
+	m := &machine{Machine: host.NewMachine(1, faultfs.NewSet()), o: o, points: points, watch: invariant.New(1, 1, 1), calls: make([][]crashfs.Call, 1)}
 	m.watch.Design(o.Design)
-	m.set.Hit = func(*faultfs.Error) { m.strike() }
-	fs := m.disk.FS()
-	m.broken = errors.Join(fs.Mkdir("machine", dir), fs.SyncDir("machine", "."), replica.Format(replica.Config{ID: 1, Cluster: 1, FS: fs, Dir: dir}))
-	m.disk.LogCalls(true)
+	m.Faults.Hit = func(*faultfs.Error) { m.strike() }
+	m.broken = m.Format("machine", 0, 1)
+	m.Disk.LogCalls(true)
 	m.arm(0)
 	return m
 }
 
-const dir = "p0"
-
 // arm makes the next point strike; skip are calls already on the log.
 func (m *machine) arm(skip int) {
-	m.disk.Arm(nil)
-	m.set.Clear()
+	m.Disk.Arm(nil)
+	m.Faults.Clear()
 	if len(m.points) == 0 {
 		return
 	}
 	p := m.points[0]
 	if r, ok := p.rule(); ok {
-		m.set.Add(r)
+		m.Faults.Add(r)
 		return
 	}
-	left := p.Call + 1 + skip
-	action := crashfs.CrashBefore
-	if p.Kind.after() {
-		action = crashfs.CrashAfter
-	}
-	m.disk.Arm(func(vfs.Label, string) crashfs.Action {
-		if left--; left == 0 {
-			return action
-		}
-		return crashfs.Continue
-	})
+	host.Trigger{Nth: p.Call + 1 + skip, After: p.Kind.after()}.Arm(m.Disk)
 }
 
 // strike notes that the armed point broke a call, and arms the next.
@@ -105,9 +92,9 @@ func (m *machine) strike() {
 
 // keepCalls closes the list of calls up to the strike and begins the next.
 func (m *machine) keepCalls() {
-	m.calls[m.struck] = m.disk.Calls()
+	m.calls[m.struck] = m.Disk.Calls()
 	m.calls = append(m.calls, nil)
-	m.disk.LogCalls(true)
+	m.Disk.LogCalls(true)
 }
 
 // Observe implements observe.Sink.
@@ -120,42 +107,32 @@ func (m *machine) Observe(e observe.Event) {
 // whose replica stopped because its disk failed is restarted.
 func (m *machine) down(err error) {
 	m.member = nil
-	power := true
+	failure := host.ProcessCrash()
 	var disk *replica.DiskError
 	switch {
-	case (errors.Is(err, vfs.ErrCrashed) || m.disk.Crashed()) && len(m.points) > 0:
-		p := m.points[0]
-		if power = p.Kind.power(); power {
-			i := m.struck
+	case (errors.Is(err, vfs.ErrCrashed) || m.Disk.Crashed()) && len(m.points) > 0:
+		if p := m.points[0]; p.Kind.power() {
 			if p.Image == nil {
-				l := &m.images[i]
-				l.list, l.all = m.disk.Images(m.o.Images, rand.New(rand.NewPCG(uint64(p.Call), 1)))
+				l := &m.images[m.struck]
+				l.list, l.all = m.Disk.Images(m.o.Images, rand.New(rand.NewPCG(uint64(p.Call), 1)))
 				p.Image = l.list[0]
 			}
-			m.strike()
-			m.disk.PowerLossAs(p.Image)
-		} else {
-			m.strike()
-			m.disk.ProcessCrash()
+			failure = host.PowerLoss(p.Image)
 		}
+		m.strike()
 	case errors.As(err, &disk):
-		m.disk.PowerLoss(rand.New(rand.NewPCG(m.boots, 2)))
+		failure = host.RandomPowerLoss(rand.New(rand.NewPCG(m.boots, 2)))
 	default:
 		m.broken = fmt.Errorf("refuses: %w", err)
 		return
 	}
-	action := observe.Action("ProcessCrash")
-	if power {
-		action = "PowerLoss"
-	}
-	m.Observe(observe.Event{Action: action})
+	m.crash(failure)
 }
 
-// lose is a power loss that keeps nothing.
-func (m *machine) lose() {
+// crash takes the replica down and reports that to the invariant checker.
+func (m *machine) crash(f host.Failure) {
 	m.member = nil
-	m.disk.PowerLossAs(nil)
-	m.Observe(observe.Event{Action: "PowerLoss"})
+	m.Observe(observe.Event{Action: m.Crash(f)})
 }
 
 // boot opens the replica until it stays up.
@@ -166,11 +143,10 @@ func (m *machine) boot() {
 			m.broken = errors.New("stuck: it does not stay up")
 			return
 		}
-		r, err := replica.Open(replica.Config{
-			ID: 1, Members: []int{1}, Cluster: 1, FS: m.set.Wrap(m.disk.FS()), Dir: dir,
-			HeartbeatTicks: 1, ElectionTicks: 2, CheckpointOps: 5, Sessions: 16, SegmentBytes: 260, JournalBytes: 900,
+		r, err := replica.Open(m.Config(0, 1, replica.Config{
+			Members: host.Members(1), HeartbeatTicks: 1, ElectionTicks: 2, CheckpointOps: 5, Sessions: 16, SegmentBytes: 260, JournalBytes: 900,
 			Rand: rand.New(rand.NewPCG(m.boots, 3)), Sink: m, Defects: m.o.Defects, Design: m.o.Design, Variants: m.o.Variants,
-		})
+		}))
 		if err != nil {
 			m.down(err)
 			continue
@@ -274,7 +250,7 @@ func (m *machine) rest() {
 	}
 	if m.struck == 1 && !m.settled {
 		m.settled = true
-		m.calls[1] = m.disk.Calls()
+		m.calls[1] = m.Disk.Calls()
 	}
 }
 

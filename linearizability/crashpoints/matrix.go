@@ -84,7 +84,7 @@ func Run(o Options) (*Report, error) {
 	if red := base.judge(); red != "" {
 		return nil, fmt.Errorf("crashpoints: the workload alone: %s", red)
 	}
-	total := &Report{Calls: base.disk.Calls()}
+	total := &Report{Calls: base.Disk.Calls()}
 	// The last power loss and what follows are the judge's, not the workload's.
 	total.Calls = total.Calls[:base.ended]
 	units := make(chan *Point)

@@ -18,6 +18,9 @@ func TestMatrix(t *testing.T) {
 	for _, design := range []replica.Design{replica.Ordered, replica.ResetRecord, replica.Advance} {
 		t.Run(design.String(), func(t *testing.T) {
 			o := Options{Design: design, Images: 8, Again: 4, Every: 9, Second: 37}
+			if testing.Short() {
+				o.Images, o.Every, o.Second = 4, 13, 149
+			}
 			if *full {
 				o = Options{Design: design, Images: 16, Again: 4, Every: 1, Second: 41}
 				if design == replica.Advance {
@@ -87,7 +90,7 @@ func TestTeethOfResetRecord(t *testing.T) {
 func TestTriedSyncOfADirectory(t *testing.T) {
 	for _, d := range []defect.Set{0, defect.SyncRetried} {
 		o := Options{Images: 4, Again: 1, Second: 1 << 30, Stop: 1, Defects: d}
-		calls := play(o, nil).disk.Calls()
+		calls := play(o, nil).Disk.Calls()
 		total := &Report{}
 		for i, c := range calls {
 			if c.Op == "syncdir" {
@@ -107,7 +110,7 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 func TestTriedSyncOfAFolder(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}
-		calls := play(o, nil).disk.Calls()
+		calls := play(o, nil).Disk.Calls()
 		total := &Report{}
 		for i, c := range calls {
 			if c.Label == "purge.bookmark.dirsync" {

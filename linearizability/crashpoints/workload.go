@@ -1,6 +1,9 @@
 package crashpoints
 
-import "purgelab/model/op"
+import (
+	"purgelab/impl/host"
+	"purgelab/model/op"
+)
 
 // workload is what the client does, one request after another. It meets every
 // labelled disk call of a replica: files of the journal, of messages and of
@@ -73,11 +76,11 @@ func play(o Options, points []*Point) *machine {
 	m.boot()
 	m.rest()
 	m.workload()
-	m.ended = len(m.disk.Calls())
+	m.ended = len(m.Disk.Calls())
 	m.points = nil
 	m.arm(0)
 	if m.broken == nil {
-		m.lose()
+		m.crash(host.PowerLoss(nil))
 		m.readAll()
 	}
 	return m

@@ -175,7 +175,7 @@ func (w *world) answered(n *node, a *replica.Answer) {
 		reply := a.Reply
 		k.reply = &reply
 		if k.incarnation == n.incarnation { // another one answers only that it is not it
-			w.watch.Answered(w.now, n.id, k.req, &reply, n.member.View().Facts.Applied, k.asked)
+			w.watch.Answered(w.now, n.ID, k.req, &reply, n.member.View().Facts.Applied, k.asked)
 		}
 		w.calls = append(w.calls[:i], w.calls[i+1:]...)
 		return

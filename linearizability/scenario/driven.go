@@ -81,11 +81,7 @@ func (r *Result) drive(on defect.Set) {
 	if leader {
 		r.seen = 2
 	}
-	d := &driven{r: r, watch: invariant.New(r.seen, r.sequences(), 1)}
-	d.watch.Design(r.Design)
-	d.watch.Promises(r.Policy.Messages == replica.Persisted, r.Policy.Bookmarks == replica.Persisted)
-	d.watch.Sound()
-	d.watch.Policy(r.Policy)
+	d := &driven{r: r, watch: r.checker(r.seen, r.sequences(), 1, true)}
 	var err error
 	if d.Drive, err = replay.NewDrive(r.Design, r.Scenario.Variants, r.Policy, on, d); err != nil {
 		r.Undecided = err.Error()

@@ -9,6 +9,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/history"
@@ -142,13 +143,7 @@ func (d *drivenGroup) Ending(i op.Incarnation) {
 		return
 	}
 	d.ending = i + 1
-	q := &op.Request{Kind: op.NewIncarnation}
-	if d.r.Policy.Messages == replica.Replicated {
-		q.MayLose |= op.LosesMessages
-	}
-	if d.r.Policy.Bookmarks == replica.Replicated {
-		q.MayLose |= op.LosesBookmarks
-	}
+	q := &op.Request{Kind: op.NewIncarnation, MayLose: host.MayLose(d.r.Policy)}
 	if d.begins = append(d.begins, q); len(d.begins) == 1 {
 		d.rec.Invoke(worldProcess, d.now, q)
 	}
@@ -163,13 +158,8 @@ func (d *drivenGroup) Forced() {
 // began: a replica is where an incarnation begins.
 func (d *drivenGroup) began(e *observe.Event) {
 	d.in, d.committed = op.Incarnation(e.Count), e.Op
-	agreed, err := op.ParsePosition(e.Key)
-	if err != nil {
-		panic(err) // it was printed by the same package
-	}
-	d.rec.Answer(worldProcess, d.now, &op.Reply{
-		Position: op.Position{Incarnation: d.in, Generation: e.Generation, Offset: -1}, Start: e.Start, End: e.End, Agreed: agreed,
-	})
+	reply := host.IncarnationReply(e)
+	d.rec.Answer(worldProcess, d.now, &reply)
 	if d.begins = d.begins[1:]; len(d.begins) > 0 {
 		d.rec.Invoke(worldProcess, d.now, d.begins[0])
 	}
@@ -179,13 +169,9 @@ func (d *drivenGroup) began(e *observe.Event) {
 func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.seen = r.Scenario.Replicas
 	const more = 8 // clients, beside one for each step: that which registers, and those of the end
-	d := &drivenGroup{r: r, watch: invariant.New(r.seen, 1, len(r.Scenario.Steps)+more), asked: map[uint64]*driveCall{}, sessions: map[op.Session]*driveCall{}, in: 1, looked: make([]replica.View, r.seen+1)}
-	d.watch.Design(r.Design)
-	d.watch.Promises(r.Policy.Messages == replica.Persisted, r.Policy.Bookmarks == replica.Persisted)
-	if !slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return s.act.Action == "Rejoin" }) {
-		d.watch.Sound()
-	}
-	d.watch.Policy(r.Policy)
+	d := &drivenGroup{r: r, asked: map[uint64]*driveCall{}, sessions: map[op.Session]*driveCall{}, in: 1, looked: make([]replica.View, r.seen+1)}
+	rejoins := slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return s.act.Action == "Rejoin" })
+	d.watch = r.checker(r.seen, 1, len(r.Scenario.Steps)+more, !rejoins)
 	moving := slices.ContainsFunc(r.Scenario.Steps, func(s Step) bool { return replay.Moves(s.act) })
 	var err error
 	if d.GroupDrive, err = replay.NewGroupDrive(r.seen, r.Design, r.Policy, on, moving, d); err != nil {

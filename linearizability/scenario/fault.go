@@ -4,14 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
-	"purgelab/impl/vfs/crashfs"
 )
 
 // stopped takes a replica down that cannot go on. If its machine crashed under it,
@@ -21,16 +20,16 @@ import (
 func (w *world) stopped(n *node, err error) {
 	var disk *replica.DiskError
 	switch {
-	case errors.Is(err, vfs.ErrCrashed) && n.disk.Crashed():
-		w.down(n, n.power, nil)
+	case errors.Is(err, vfs.ErrCrashed) && n.Disk.Crashed():
+		w.down(n, n.armed)
 	case errors.As(err, &disk):
-		w.down(n, true, nil)
+		w.down(n, host.PowerLoss(nil))
 		n.ended = err
 	case len(w.all) > 1: // the others go on
 		w.ends(n, "ProcessCrash")
 		n.ended = err
 	default:
-		w.down(n, false, nil)
+		w.down(n, host.ProcessCrash())
 		n.ended = err
 	}
 }
@@ -47,60 +46,26 @@ func (n *node) refusesTyped() bool {
 	return n.refuses() && (errors.Is(n.ended, corrupt.ErrCorrupt) || errors.As(n.ended, &forgot))
 }
 
-// down ends the replicas of a machine. Of what a power loss finds unsynced nothing
-// stays but what keep says.
-func (w *cluster) down(n *node, power bool, keep crashfs.Image) {
-	n.disk.Arm(nil)
+// down crashes a machine and with it the replicas of all partitions.
+func (w *cluster) down(n *node, f host.Failure) {
+	n.Disk.Arm(nil)
 	n.up = false
 	n.downs++
-	action := observe.Action("ProcessCrash")
-	if power {
-		action = "PowerLoss"
-		n.disk.PowerLossAs(keep)
-	} else {
-		n.disk.ProcessCrash()
-	}
+	action := n.Crash(f)
 	for _, x := range w.all {
-		x.ends(x.nodes[n.id], action)
+		x.ends(x.nodes[n.ID], action)
 	}
-	if !power {
-		return
-	}
-	n.losses++
-	n.dark = true
-	for _, x := range w.all {
-		x.lostPower(x.nodes[n.id])
+	if action == "PowerLoss" {
+		for _, x := range w.all {
+			x.lostPower()
+		}
 	}
 }
 
 // ends takes the replica of one partition down.
 func (w *world) ends(n *node, action observe.Action) {
 	n.member, n.work = nil, false
-	sink{w, n.id, w.shard}.Observe(observe.Event{Action: action})
-}
-
-// arm crashes a machine at the nth disk call from now on whose label begins so.
-// line identifies the step that armed it.
-func (w *world) arm(n *node, power, after bool, label string, nth, line int) {
-	n.power, n.left = power, nth
-	n.disk.Arm(func(l vfs.Label, _ string) crashfs.Action {
-		if !strings.HasPrefix(string(l), label) {
-			return crashfs.Continue
-		}
-		if n.left--; n.left != 0 {
-			return crashfs.Continue
-		}
-		w.fired[line] = true
-		if after {
-			return crashfs.CrashAfter
-		}
-		return crashfs.CrashBefore
-	})
-}
-
-// keepAll are more decisions than a disk of a scenario ever has open.
-func keepAll(d *crashfs.Disk) crashfs.Image {
-	return slices.Repeat(crashfs.Image{true}, d.Decisions())
+	sink{w, n.ID, w.shard}.Observe(observe.Event{Action: action})
 }
 
 // isolate cuts a replica off from all others.
@@ -185,7 +150,7 @@ func contents(m *replica.Replica, v *replica.View) string {
 // count is how many files a pattern matches on a disk, a torn one not more than a
 // whole one. The machine may be down.
 func (w *world) count(n *node, pattern string) string {
-	fs, total := n.disk.FS(), 0
+	fs, total := n.Disk.FS(), 0
 	var walk func(folder string)
 	walk = func(folder string) {
 		names, err := fs.List(folder)

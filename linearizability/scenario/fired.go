@@ -12,9 +12,9 @@ type armedRule struct {
 
 // addRule arms a disk fault and records when it fires.
 func (w *world) addRule(n *node, rule faultfs.Rule, line int) {
-	n.faults.Add(rule)
+	n.Faults.Add(rule)
 	n.rules = append(n.rules, armedRule{rule, line})
-	n.faults.Hit = func(hit *faultfs.Error) {
+	n.Faults.Hit = func(hit *faultfs.Error) {
 		// A hit identifies its rule by value. Of equal rules the oldest is due first.
 		for _, armed := range n.rules {
 			if armed.rule == hit.Rule && !w.fired[armed.line] {
@@ -27,7 +27,7 @@ func (w *world) addRule(n *node, rule faultfs.Rule, line int) {
 
 // mend removes the disk faults of a machine.
 func (w *world) mend(n *node) string {
-	n.faults.Clear()
+	n.Faults.Clear()
 	n.rules = nil
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
@@ -155,7 +156,7 @@ func (w *world) finish() (stuck string) {
 	}
 	w.heal()
 	for _, n := range w.nodes[1:] {
-		n.disk.Arm(nil)
+		n.Disk.Arm(nil)
 		w.mend(n)
 		w.restart(n)
 	}
@@ -207,9 +208,9 @@ func (w *world) atRest() string {
 	for _, n := range w.nodes[1:] {
 		switch {
 		case w.mayRefuse(n) && !n.refusesTyped():
-			return fmt.Sprintf("replica %d does not refuse by a typed error: %v", n.id, n.ended)
+			return fmt.Sprintf("replica %d does not refuse by a typed error: %v", n.ID, n.ended)
 		case !w.mayRefuse(n) && n.member == nil:
-			return fmt.Sprintf("replica %d is down: %v", n.id, n.ended)
+			return fmt.Sprintf("replica %d is down: %v", n.ID, n.ended)
 		}
 	}
 	if w.lost() {
@@ -225,14 +226,14 @@ func (w *world) atRest() string {
 		}
 		v := n.member.View()
 		f := v.Facts
-		if v.Joining || v.Sealed || v.Copying || n.incarnation != w.latest {
-			return fmt.Sprintf("replica %d has not joined its group in incarnation %d", n.id, w.latest)
+		if n.incarnation != w.latest {
+			return fmt.Sprintf("replica %d has not joined incarnation %d", n.ID, w.latest)
 		}
-		if !v.Serving || v.Purging || f.Applied != v.Committed || v.Committed != lead.Committed || v.Last != lead.Last {
-			return fmt.Sprintf("replica %d applied op %d of %d committed, journal ends at op %d; the leader has committed %d", n.id, f.Applied, v.Committed, v.Last, lead.Committed)
+		if err := host.CaughtUp(v, lead); err != nil {
+			return err.Error()
 		}
 		if k := len(w.intents); k > 0 && f.Settled < w.intents[k-1].Generation {
-			return fmt.Sprintf("replica %d settled purge %d of %d", n.id, f.Settled, w.intents[k-1].Generation)
+			return fmt.Sprintf("replica %d settled purge %d of %d", n.ID, f.Settled, w.intents[k-1].Generation)
 		}
 	}
 	return ""
@@ -241,7 +242,7 @@ func (w *world) atRest() string {
 // mayRefuse: the file says that the replica refuses in the end. A defect may make
 // that another one, or none.
 func (w *world) mayRefuse(n *node) bool {
-	return w.defects == 0 && w.id == 0 && slices.Contains(w.s.Refuses, n.id)
+	return w.defects == 0 && w.id == 0 && slices.Contains(w.s.Refuses, n.ID)
 }
 
 // lost: so many refuse that the others cannot go on.

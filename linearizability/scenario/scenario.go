@@ -37,6 +37,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/invariant"
 	"purgelab/traces/behaviours"
 )
 
@@ -94,6 +95,19 @@ func (w Way) String() string {
 		return w.Design.String() + ", " + m
 	}
 	return fmt.Sprintf("%s, messages %s, bookmarks %s", w.Design, m, b)
+}
+
+// checker returns an invariant checker for the design and policy. sound tells it that
+// no disk loses synced data.
+func (w Way) checker(replicas, partitions, clients int, sound bool) *invariant.Checker {
+	c := invariant.New(replicas, partitions, clients)
+	c.Design(w.Design)
+	c.Promises(w.Policy.Messages == replica.Persisted, w.Policy.Bookmarks == replica.Persisted)
+	c.Policy(w.Policy)
+	if sound {
+		c.Sound()
+	}
+	return c
 }
 
 // Ways lists them.

@@ -1,9 +1,8 @@
 package scenario
 
 import (
-	"purgelab/impl/consensus"
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
-	"purgelab/model/op"
 )
 
 // This file lets things happen, and time pass.
@@ -89,16 +88,7 @@ func (w *cluster) settle() { w.until(restTicks, never) }
 // leader is who leads in the latest incarnation and the highest term, 0 if nobody
 // does.
 func (w *world) leader() int {
-	leader, term, incarnation := 0, uint64(0), op.Incarnation(0)
-	for _, n := range w.nodes[1:] {
-		if n.member == nil {
-			continue
-		}
-		if v := n.member.View(); v.Role == consensus.Leader && (v.Incarnation > incarnation || v.Incarnation == incarnation && v.Term > term) {
-			leader, term, incarnation = n.id, v.Term, v.Incarnation
-		}
-	}
-	return leader
+	return host.Leader(w.s.Replicas, func(id int) replica.View { return host.ViewOf(w.nodes[id].member) })
 }
 
 // elect makes a replica the leader: time passes for all but the one that leads
@@ -109,14 +99,14 @@ func (w *world) elect(id int) string {
 		return "r" + string(rune('0'+id))
 	}
 	won := func() bool { return w.leader() == id }
-	for tick := range 4 * electionTicks {
+	for tick := range 4 * host.ElectionTicks {
 		w.now += tickMillis
 		w.step(w.nodes[id], replica.Input{Tick: true})
 		if w.drain(won) {
 			break
 		}
 		for _, n := range w.nodes[1:] {
-			if n.id == id || n.id == old || tick >= electionTicks {
+			if n.ID == id || n.ID == old || tick >= host.ElectionTicks {
 				continue
 			}
 			w.step(n, replica.Input{Tick: true})

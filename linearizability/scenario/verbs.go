@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/impl/host"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
@@ -85,9 +87,9 @@ func init() {
 		"arm":        onNode(false, readArm),
 		"fault":      onNode(false, readFault),
 		"mend":       onNode(false, fixedNode((*world).mend)),
-		"isolate":    onNode(false, fixedNode(func(w *world, n *node) string { w.isolate(n.id); return "" })),
+		"isolate":    onNode(false, fixedNode(func(w *world, n *node) string { w.isolate(n.ID); return "" })),
 		"heal":       plain(false, func(w *world, _ *client) string { w.heal(); return "" }),
-		"leader":     onNode(true, fixedNode(func(w *world, n *node) string { return w.elect(n.id) })),
+		"leader":     onNode(true, fixedNode(func(w *world, n *node) string { return w.elect(n.ID) })),
 		"look":       onNode(true, fixedNode((*world).look)),
 		"files":      onNode(true, readFiles),
 		"rot":        onNode(true, readRot),
@@ -139,21 +141,29 @@ func readCrash(power bool) func(*reader) (func(*world, *node) string, error) {
 			}
 		}
 		return func(w *world, n *node) string {
+			var kept crashfs.Image
 			if all {
-				w.down(n, power, keepAll(n.disk))
-			} else {
-				w.down(n, power, nil)
+				kept = slices.Repeat(crashfs.Image{true}, n.Disk.Decisions())
 			}
+			w.down(n, failure(power, kept))
 			return ""
 		}, nil
 	}
+}
+
+// failure is a power loss that keeps the given changes, or else a process crash.
+func failure(power bool, kept crashfs.Image) host.Failure {
+	if power {
+		return host.PowerLoss(kept)
+	}
+	return host.ProcessCrash()
 }
 
 // restart starts what a machine runs, until it goes down again.
 func (w *world) restart(n *node) string {
 	downs := n.downs
 	for _, x := range w.all {
-		if m := x.nodes[n.id]; m.member == nil && !m.refuses() && !x.deleted && n.downs == downs {
+		if m := x.nodes[n.ID]; m.member == nil && !m.refuses() && !x.deleted && n.downs == downs {
 			x.boot(m)
 		}
 	}
@@ -189,7 +199,11 @@ func readArm(r *reader) (func(*world, *node) string, error) {
 			return nil, err
 		}
 	}
-	return func(w *world, n *node) string { w.arm(n, power, after, label.text, nth, r.line); return "" }, nil
+	return func(w *world, n *node) string {
+		n.armed = failure(power, nil)
+		host.Trigger{Label: label.text, Nth: nth, After: after, Fired: func() { w.fired[r.line] = true }}.Arm(n.Disk)
+		return ""
+	}, nil
 }
 
 // readFault reads a rule of package faultfs.
@@ -237,7 +251,7 @@ func readRot(r *reader) (func(*world, *node) string, error) {
 	}
 	at, err := r.number(w, 0)
 	return func(_ *world, n *node) string {
-		if n.disk.Rot(file.text, int64(at), 1) != nil {
+		if n.Disk.Rot(file.text, int64(at), 1) != nil {
 			return "no such byte"
 		}
 		return "rotten"

@@ -1,16 +1,13 @@
 package scenario
 
 import (
-	"errors"
-	"fmt"
 	"math/rand/v2"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
+	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/invariant"
@@ -18,12 +15,10 @@ import (
 )
 
 const (
-	tickMillis     = 10
-	heartbeatTicks = 5
-	electionTicks  = 30 // not a power of two: see timers
-	restTicks      = 15 // in which everybody hears of what was committed
-	patienceTicks  = 600
-	drainLimit     = 2000 // more work than that at one instant has no end
+	tickMillis    = 10
+	restTicks     = 15 // in which everybody hears of what was committed
+	patienceTicks = 600
+	drainLimit    = 2000 // more work than that at one instant has no end
 )
 
 // world is one partition of a cluster, with its replicas and what is asked of it.
@@ -50,7 +45,7 @@ type cluster struct {
 	design  replica.Design
 	policy  replica.Policy
 	defects defect.Set
-	plane   *plane // nil: no replica loses its memory
+	plane   *host.Plane // nil: no replica loses its memory
 
 	all       []*world
 	cut       [][]bool // from, to
@@ -69,18 +64,13 @@ type cluster struct {
 	fired map[int]bool // by line: the fault armed there hit a disk call
 }
 
-// machine has a disk that outlives its replicas.
+// machine is shared by the replicas of all partitions on it.
 type machine struct {
-	id     int
-	disk   *crashfs.Disk
-	faults *faultfs.Set
-	rules  []armedRule
-	power  bool // what the armed crash is
-	left   int  // calls until then
-	up     bool
-	downs  int
-	dark   bool // without power
-	losses uint64
+	host.Machine
+	rules []armedRule
+	armed host.Failure // happens when the disk's trigger fires
+	up    bool
+	downs int
 }
 
 // node is the replica of a partition on a machine.
@@ -95,23 +85,19 @@ type node struct {
 	incarnation     op.Incarnation
 	shift           op.Number
 	sealed, copying bool
-	stood           *replica.Standing // as the plane was told
-	members         int               // how many members it has been, after the first one
+	stood           *meta.Standing // as the plane was told
+	members         int            // how many members it has been, after the first one
 }
 
 // newWorld gives the first partition of a new cluster.
 func newWorld(s *Scenario, way Way, defects defect.Set) *world {
 	d := way.Design
-	c := &cluster{s: s, design: d, policy: way.Policy, defects: defects, watch: invariant.New(s.Replicas, s.Partitions+len(s.Steps), len(s.clients)+1)}
-	c.fired = map[int]bool{}
-	c.watch.Design(d)
-	c.watch.Promises(c.policy.Messages == replica.Persisted, c.policy.Bookmarks == replica.Persisted)
-	c.watch.Policy(c.policy)
-	if !s.damages && !s.replaces {
-		c.watch.Sound()
-	}
+	c := &cluster{s: s, design: d, policy: way.Policy, defects: defects, fired: map[int]bool{}}
+	c.watch = way.checker(s.Replicas, s.Partitions+len(s.Steps), len(s.clients)+1, !s.damages && !s.replaces)
 	if s.forgetful(way) {
-		c.plane = newPlane(c)
+		var err error
+		c.plane, err = host.NewPlane(s.Replicas, s.Partitions, host.HeartbeatTicks, defects, func(id int) *rand.Rand { return longestTimer(uint64(id)) })
+		must(err)
 	}
 	c.cut = make([][]bool, s.Replicas+1)
 	for i := range c.cut {
@@ -119,7 +105,7 @@ func newWorld(s *Scenario, way Way, defects defect.Set) *world {
 	}
 	machines := make([]*machine, s.Replicas+1)
 	for id := 1; id <= s.Replicas; id++ {
-		machines[id] = &machine{id: id, disk: crashfs.New(), faults: faultfs.NewSet()}
+		machines[id] = &machine{Machine: host.NewMachine(id, faultfs.NewSet())}
 	}
 	for p := range s.Partitions {
 		w := &world{cluster: c, id: op.Partition(p), nodes: make([]*node, s.Replicas+1)}
@@ -143,22 +129,10 @@ func (c *cluster) newShard() op.Partition {
 	return c.shards - 1
 }
 
-// dirOf is where a replica of an incarnation lives on its disk.
-func (w *world) dirOf(i op.Incarnation) string {
-	if i == 1 {
-		return fmt.Sprintf("p%d", w.id)
-	}
-	return fmt.Sprintf("p%d-i%d", w.id, i)
-}
-
-// mkdir makes that folder, if it is not there.
-func (w *world) mkdir(n *node) {
-	fs := n.disk.FS()
-	if _, err := fs.List(w.dirOf(n.incarnation)); err == nil {
-		return
-	}
-	if err := errors.Join(fs.Mkdir("scenario", w.dirOf(n.incarnation)), fs.SyncDir("scenario", ".")); err != nil {
-		panic(err) // nothing breaks a disk in memory but what was armed
+// must panics on an error from a step in which no fault is injected.
+func must(err error) {
+	if err != nil {
+		panic(err)
 	}
 }
 
@@ -173,7 +147,7 @@ func (w *world) recreate() {
 	}
 	for _, n := range w.nodes[1:] {
 		n.member, n.work = nil, false
-		n.disk.Arm(nil)
+		n.Disk.Arm(nil)
 		if n.up {
 			w.boot(n)
 		}
@@ -189,33 +163,27 @@ func (w *world) remove() {
 	}
 }
 
-// timers makes every election timer the longest, so that ticks alone decide who
-// campaigns; the rest of its numbers name a boot and count.
-type timers struct{ boot, count uint64 }
-
-func (t *timers) Uint64() uint64 {
-	t.count++
-	return 0xfff<<52 | t.boot&0xfff<<40 | t.count
-}
+// longestTimer makes every election timeout the longest one.
+func longestTimer(boot uint64) *rand.Rand { return host.FixedTimer(0xfff, boot) }
 
 func (w *world) boot(n *node) {
 	w.boots++
-	n.up, n.dark = true, false
+	n.up, n.Off = true, false
 	was := n.incarnation
 	n.incarnation = w.present(n)
 	n.member, n.stood, n.sealed = nil, nil, false
-	w.mkdir(n)
-	c := w.config(n)
-	if n.incarnation != was { // of this one nothing was there
-		fresh := c
-		if fresh.FS = n.disk.FS(); replica.Format(fresh) != nil {
-			panic("scenario: a disk in memory failed")
-		}
+	if n.incarnation != was {
+		must(n.Format("scenario", w.id, n.incarnation))
 	}
-	c.HeartbeatTicks, c.ElectionTicks, c.Sessions = heartbeatTicks, electionTicks, 64
-	c.CheckpointOps, c.SegmentBytes, c.JournalBytes = w.s.Checkpoint, w.s.Segment, w.s.Journal
-	c.Compact.Ops = w.s.Compact
-	c.Rand, c.Sink, c.Defects = rand.New(&timers{boot: w.boots}), sink{w, n.id, w.shard}, w.defects
+	c := n.Config(w.id, n.incarnation, replica.Config{
+		Members: host.Members(w.s.Replicas), Design: w.design, Variants: w.s.Variants, Policy: w.policy, Defects: w.defects,
+		Sessions: 64, CheckpointOps: w.s.Checkpoint, SegmentBytes: w.s.Segment, JournalBytes: w.s.Journal, Compact: replica.Compaction{Ops: w.s.Compact},
+		Rand: longestTimer(w.boots), Sink: sink{w, n.ID, w.shard},
+	})
+	must(host.MakeDir(n.Disk.FS(), "scenario", c.Dir)) // a replaced disk has none
+	if w.plane != nil {
+		c.Base = host.Base(w.decided(n))
+	}
 	r, err := replica.Open(c)
 	if err != nil {
 		w.stopped(n, err)
@@ -268,8 +236,8 @@ func (w *world) step(n *node, in replica.Input) {
 		return
 	}
 	for _, m := range out.Messages {
-		if m.Raft.GetType() == raftpb.MsgAppResp && !m.Raft.GetReject() {
-			w.watch.Acknowledged(n.id, w.shard, op.Number(m.Raft.GetIndex())+n.shift)
+		if index, ok := host.Acknowledges(m.Raft); ok {
+			w.watch.Acknowledged(n.ID, w.shard, index+n.shift)
 		}
 		w.queue = append(w.queue, m)
 	}
@@ -284,6 +252,6 @@ func (w *world) step(n *node, in replica.Input) {
 		w.answered(n, &out.Answers[i])
 	}
 	if n.member != nil {
-		w.watch.Stepped(w.now, n.id, w.shard, n.member)
+		w.watch.Stepped(w.now, n.ID, w.shard, n.member)
 	}
 }

@@ -6,9 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
 )
@@ -83,11 +83,12 @@ func (a *agreed) admitting(n op.Number) (count int) {
 // acknowledged notes up to where a replica tells the leader that it holds the log.
 func (a *agreed) acknowledged(g *group, x *replica.Message) {
 	m := x.Raft
-	if a == nil || m.GetType() != raftpb.MsgAppResp || m.GetReject() {
+	index, ok := host.Acknowledges(m)
+	if a == nil || !ok {
 		return
 	}
 	if g.watch != nil {
-		g.watch.Promised(x.From, g.basis+op.Number(m.GetIndex())-1)
+		g.watch.Promised(x.From, g.basis+index-1)
 	}
 	if x.To == g.lead && m.GetTerm() == g.members[g.lead].r.View().Term {
 		a.acks[x.From] = ack{m.GetFrom(), max(a.acks[x.From].op, m.GetIndex())}
@@ -109,14 +110,10 @@ func (g *group) write(m *member) error {
 	return nil
 }
 
-// ends ends the program of a replica. What it said may still be under way.
-func (g *group) ends(m *member, by observe.Action) {
-	if g.watch != nil && m.r != nil {
-		g.watch.Observe(observe.Event{Action: by, Replica: m.id})
-	}
-	m.r = nil
-	if g.lead == m.id {
-		g.lead = 0
+// report tells the watcher about a crash of a replica that was running.
+func (g *group) report(m *member, wasUp bool, crash observe.Action) {
+	if g.watch != nil && wasUp {
+		g.watch.Observe(observe.Event{Action: crash, Replica: m.ID})
 	}
 }
 
@@ -139,7 +136,7 @@ func (g *group) leading(a *behaviours.Act) (*member, error) {
 
 func takeProposeAt(g *group, a *behaviours.Act) error {
 	l, err := g.leading(a)
-	if err != nil || l.id != a.Replica {
+	if err != nil || l.ID != a.Replica {
 		return &missing{a.Action}
 	}
 	n := integer(a.With["n"])
@@ -170,7 +167,7 @@ func (g *group) bringOne(a *behaviours.Act, to, n int) error {
 		return err
 	}
 	m := g.members[to]
-	if m.r == nil || to == l.id || m.r.View().Syncing {
+	if m.r == nil || to == l.ID || m.r.View().Syncing {
 		return &missing{a.Action}
 	}
 	if err := g.hears(m); err != nil { // of the term, so that the op is all that it writes next
@@ -185,15 +182,15 @@ func (g *group) bringOne(a *behaviours.Act, to, n int) error {
 			return err
 		}
 		for range 3 { // as bring does
-			if err := g.pass(l.id, to, func(m *raftpb.Message) bool { return cut(m, own) }); err != nil {
+			if err := g.pass(l.ID, to, func(m *raftpb.Message) bool { return cut(m, own) }); err != nil {
 				return err
 			}
 			if m.r.View().Syncing || g.agreed.acks[to].op >= own {
 				g.queue = nil
 				return nil
 			}
-			err := g.pass(to, l.id, func(m *raftpb.Message) bool {
-				if m.GetType() == raftpb.MsgAppResp && !m.GetReject() {
+			err := g.pass(to, l.ID, func(m *raftpb.Message) bool {
+				if _, ok := host.Acknowledges(m); ok {
 					m.Index = ptr(min(m.GetIndex(), uint64(max(l.r.View().Committed, g.basis)-g.basis+1)))
 				}
 				return true
@@ -236,7 +233,7 @@ func takeCommitBy(g *group, a *behaviours.Act) error {
 	n := integer(a.With["n"])
 	by := max(n, g.agreed.floor)
 	for _, id := range g.replicasOf(a.With["by"]) {
-		if id == l.id || l.r.View().Committed >= g.line(n) {
+		if id == l.ID || l.r.View().Committed >= g.line(n) {
 			continue
 		}
 		m := g.members[id]
@@ -253,7 +250,7 @@ func takeCommitBy(g *group, a *behaviours.Act) error {
 			return &missing{a.Action}
 		}
 		yes := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: ptr(said.member), To: ptr(l.r.View().Member), Term: ptr(l.r.View().Term), Index: ptr(g.own(by))}
-		if err := g.step(l, replica.Input{Message: &replica.Message{From: id, To: l.id, Incarnation: g.incarnation, Raft: yes}}); err != nil {
+		if err := g.step(l, replica.Input{Message: &replica.Message{From: id, To: l.ID, Incarnation: g.incarnation, Raft: yes}}); err != nil {
 			return err
 		}
 	}
@@ -288,8 +285,8 @@ func takeLosePower(g *group, a *behaviours.Act) error {
 	if err := m.losePower(integer(a.With["n"])); err != nil {
 		return err
 	}
-	g.ends(m, "PowerLoss")
-	g.agreed.forgets(m.id)
+	g.report(m, ran, "PowerLoss")
+	g.agreed.forgets(m.ID)
 	if !ran {
 		return nil
 	}
@@ -298,18 +295,17 @@ func takeLosePower(g *group, a *behaviours.Act) error {
 
 func takeReplaceDisk(g *group, a *behaviours.Act) error {
 	m, ran := g.of(a), g.of(a).r != nil
-	g.ends(m, "PowerLoss")
-	g.agreed.forgets(m.id)
-	m.disk, m.formatted = crashfs.New(), true
-	if err := m.makeDir(); err != nil || !ran {
+	g.report(m, ran, m.crash(host.PowerLoss(nil)))
+	g.agreed.forgets(m.ID)
+	if err := m.replaceDisk(); err != nil || !ran {
 		return err
 	}
 	return m.reboot()
 }
 
 func takeStop(g *group, a *behaviours.Act) error {
-	g.ends(g.of(a), "ProcessCrash")
-	g.of(a).disk.ProcessCrash()
+	m, ran := g.of(a), g.of(a).r != nil
+	g.report(m, ran, m.crash(host.ProcessCrash()))
 	return nil
 }
 
@@ -365,10 +361,8 @@ func (g *group) talk() error {
 		}
 		g.queue, g.aside = nil, nil
 		for _, x := range list {
-			if to := g.members[x.To]; to.r != nil {
-				if err := g.step(to, replica.Input{Message: &x}); err != nil {
-					return err
-				}
+			if err := g.deliver(x); err != nil {
+				return err
 			}
 		}
 	}
@@ -398,7 +392,7 @@ func (g *group) replicasOf(v any) (ids []int) {
 	}
 	for _, m := range g.members[1:] {
 		if slices.Contains(strings.Split(text, ","), m.name()) {
-			ids = append(ids, m.id)
+			ids = append(ids, m.ID)
 		}
 	}
 	return ids

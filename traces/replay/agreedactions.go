@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/impl/journal"
-	"purgelab/impl/record"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -34,12 +32,7 @@ func valueOf(data []byte) string {
 
 // entries are those of the specification's in a journal, above the base.
 func (m *member) entries(d *crashfs.Disk) ([]any, error) {
-	id := record.Identity{Cluster: identity.Cluster, Replica: uint32(m.id), Incarnation: m.g.incarnation}
-	folder := m.dir()
-	if m.home != "." {
-		folder += "/" + m.home
-	}
-	jr, _, err := journal.Open(journal.Options{FS: d.FS(), Dir: folder + "/journal", Identity: id, FileBytes: journalBytes})
+	jr, err := m.openJournal(d)
 	if err != nil {
 		return nil, err
 	}
@@ -61,12 +54,12 @@ func (m *member) entries(d *crashfs.Disk) ([]any, error) {
 
 // written is what a journal holds, and how much of that would outlive a loss of power.
 func (m *member) written() (all []any, stable int, err error) {
-	d := m.disk.Clone()
+	d := m.Disk.Clone()
 	d.ProcessCrash()
 	if all, err = m.entries(d); err != nil {
 		return nil, 0, err
 	}
-	d = m.disk.Clone()
+	d = m.Disk.Clone()
 	d.PowerLossKeeping(func(crashfs.Change) bool { return false })
 	left, err := m.entries(d)
 	if err != nil {
@@ -139,7 +132,7 @@ func (g *group) agreedState(s map[string]any) map[string]any {
 		}
 		if w["stable"] != nil {
 			f["stable"] = float64(stable)
-			acked := g.number(g.basis + op.Number(g.agreed.acks[m.id].op) - 1)
+			acked := g.number(g.basis + op.Number(g.agreed.acks[m.ID].op) - 1)
 			f["acked"] = w["acked"]
 			if acked > float64(integer(w["acked"])) {
 				f["acked"] = acked

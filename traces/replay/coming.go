@@ -171,7 +171,7 @@ func takeCompact(d *driver, a *behaviours.Act) error {
 			return err
 		}
 	}
-	fs := d.disk.FS()
+	fs := d.Disk.FS()
 	home, err := d.homeOn(fs)
 	if err != nil {
 		return err
@@ -198,17 +198,17 @@ func takeRefuseTransfer(d *driver, a *behaviours.Act) error {
 func (d *driver) imaged(after, label vfs.Label, take func() error) error {
 	passed := after == ""
 	var image *crashfs.Disk
-	d.disk.Arm(func(l vfs.Label, _ string) crashfs.Action {
+	d.Disk.Arm(func(l vfs.Label, _ string) crashfs.Action {
 		if passed && image == nil && (label == "" || l == label) {
-			image = d.disk.Clone()
+			image = d.Disk.Clone()
 		}
 		passed = passed || l == after
 		return crashfs.Continue
 	})
 	err := take()
-	d.disk.Arm(nil)
+	d.Disk.Arm(nil)
 	if image == nil {
-		image = d.disk.Clone()
+		image = d.Disk.Clone()
 	}
 	image.Arm(nil)
 	d.image = image
@@ -296,9 +296,9 @@ func (d *driver) dropped() error {
 		if err != nil {
 			return err
 		}
-		d.faults.Add(rule)
+		d.Faults.Add(rule)
 	}
-	defer d.faults.Clear()
+	defer d.Faults.Clear()
 	if d.coming.asked != nil && d.coming.asked.Offer != 0 {
 		return d.shows("DropTransfer", d.bringChunk)
 	}

@@ -186,7 +186,7 @@ func kept(text string) func(crashfs.Change) bool {
 func (v *Drive) Up() error {
 	d := v.d
 	if d.opening != nil {
-		d.disk, d.opening = d.opening.before, nil
+		d.Disk, d.opening = d.opening.before, nil
 	}
 	if d.r != nil {
 		return nil

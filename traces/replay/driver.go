@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,22 +8,19 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/record"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
 
 const (
-	dir    = "p0" // of the partition
-	self   = 1    // the replica that is driven
-	leader = 2    // the one that the driver speaks for
+	self   = 1 // the replica that is driven
+	leader = 2 // the one that the driver speaks for
 )
-
-var identity = record.Identity{Cluster: 1, Partition: 0, Replica: self, Incarnation: 1}
 
 // place is where the files of a partition lie on a disk, and whose they say that they are.
 // One that is created again under the same name has another.
@@ -33,35 +29,20 @@ type place struct {
 	identity record.Identity
 }
 
-var firstPlace = place{dir, identity}
+var firstPlace = placeOf(1)
 
-// next is that of who comes after it.
-func (p place) next() place {
-	p.identity.Incarnation++
-	p.dir = fmt.Sprintf("%s-i%d", dir, p.identity.Incarnation)
-	return p
-}
-
-// make makes the folder.
-func (p place) make(fs vfs.FS) error {
-	format := replica.Config{ID: self, Cluster: p.identity.Cluster, Incarnation: p.identity.Incarnation, FS: fs, Dir: p.dir}
-	if err := errors.Join(fs.Mkdir("replay.mkdir", p.dir), fs.SyncDir("replay.mkdir", "."), replica.Format(format)); err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	return nil
-}
+func placeOf(i op.Incarnation) place { return place{host.Dir(0, i), host.Identity(self, 0, i)} }
 
 // driver leads one replica through a behaviour: it is its machine, which it stops and
 // boots, its disk, of which it chooses what outlives a loss of power, and the leader
 // from which it gets ops.
 type driver struct {
+	host.Machine
 	place
 	design    replica.Design
 	defects   defect.Set
 	policy    replica.Policy
 	variants  replica.Variants
-	losses    uint64 // of power
-	disk      *crashfs.Disk
 	r         *replica.Replica // nil: down
 	boots     uint64
 	log       []proposal // of who leads, as the specification has it: op n is log[n-1], and op n+1 here
@@ -75,7 +56,6 @@ type driver struct {
 	purged    progress
 	was       map[string]any    // the specification's state before the action
 	opening   *opening          // nil: no boot is under way
-	faults    *faultfs.Set      // of the disk
 	intent    op.Generation     // the highest one that the replica was told
 	left      []string          // what the last loss of power left of what was not synced
 	lost      int               // and how much it took
@@ -90,8 +70,8 @@ type driver struct {
 }
 
 func newDriver(design replica.Design, defects defect.Set) (*driver, error) {
-	d := &driver{place: firstPlace, design: design, defects: defects, disk: crashfs.New(), faults: faultfs.NewSet(), parted: unparted, term: firstTerm}
-	return d, d.make(d.disk.FS())
+	d := &driver{Machine: host.NewMachine(self, faultfs.NewSet()), place: firstPlace, design: design, defects: defects, parted: unparted, term: firstTerm}
+	return d, d.Format("replay.mkdir", 0, 1)
 }
 
 // Observe keeps what the replica tells.
@@ -106,7 +86,7 @@ func (d *driver) Observe(e observe.Event) {
 func (d *driver) boot() error {
 	d.boots++
 	d.events = d.events[:0]
-	r, err := d.open(d.disk)
+	r, err := d.open(d.Disk)
 	if err != nil {
 		return &stopped{self, err}
 	}
@@ -116,12 +96,12 @@ func (d *driver) boot() error {
 
 // open opens the replica on a disk, the same way each time in one boot.
 func (d *driver) open(disk *crashfs.Disk) (*replica.Replica, error) {
-	cfg := replica.Config{
-		ID: self, Members: []int{self, leader}, Cluster: d.identity.Cluster, Incarnation: d.identity.Incarnation, Design: d.design, FS: d.faults.Wrap(disk.FS()), Dir: d.dir,
-		HeartbeatTicks: 5, ElectionTicks: 30, CheckpointOps: 1 << 20, Sessions: 1, Policy: d.policy, Variants: d.variants, BootID: 1 + d.losses,
+	cfg := d.Config(0, d.identity.Incarnation, replica.Config{
+		Members: []int{self, leader}, Design: d.design, Policy: d.policy, Variants: d.variants, CheckpointOps: 1 << 20, Sessions: 1,
 		JournalBytes: 1, Compact: replica.Compaction{Bytes: 1}, // every op is in a file of its own: any number can be dropped
 		Rand: rand.New(rand.NewPCG(1, d.boots)), Sink: d, Defects: d.defects,
-	}
+	})
+	cfg.FS = d.Faults.Wrap(disk.FS())
 	cfg.Transfer = replica.TransferOptions{ChunkBytes: 1, Window: 1} // a chunk for each batch
 	if d.design == replica.Advance {
 		cfg.SegmentBytes = 1 // a file for each batch
@@ -132,14 +112,14 @@ func (d *driver) open(disk *crashfs.Disk) (*replica.Replica, error) {
 // processCrash ends the program.
 func (d *driver) processCrash() {
 	d.end()
-	d.disk.ProcessCrash()
+	d.Crash(host.ProcessCrash())
 }
 
 // end ends the program where the last action had come to.
 func (d *driver) end() {
 	d.r = nil
 	if d.image != nil {
-		d.disk = d.image
+		d.Disk = d.image
 	}
 	d.leads, d.sent = false, nil
 	d.coming.interrupted()
@@ -148,9 +128,8 @@ func (d *driver) end() {
 // powerLoss ends it, and leaves of the disk what is stable and what keep wants.
 func (d *driver) powerLoss(keep func(crashfs.Change) bool) {
 	d.end()
-	d.losses++
 	d.left, d.lost = nil, 0
-	d.disk.PowerLossKeeping(func(c crashfs.Change) bool {
+	d.Crash(host.SelectivePowerLoss(func(c crashfs.Change) bool {
 		kept := keep(c)
 		if name := nameOf(c); !kept {
 			d.lost++
@@ -158,7 +137,7 @@ func (d *driver) powerLoss(keep func(crashfs.Change) bool) {
 			d.left = append(d.left, name)
 		}
 		return kept
-	})
+	}))
 }
 
 // nameOf names a change that is not synced: of names path+name, path-name or

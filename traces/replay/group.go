@@ -9,9 +9,9 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
 )
@@ -24,7 +24,7 @@ type group struct {
 	policy  replica.Policy
 	defects defect.Set
 	members []*member // by id, from 1
-	plane   *plane
+	plane   *host.Plane
 	queue   []replica.Message
 	aside   []replica.Message // of other things than raft's
 	answers []replica.Answer
@@ -46,9 +46,8 @@ type group struct {
 
 // member is one of them with its machine.
 type member struct {
+	host.Machine
 	g     *group
-	id    int
-	disk  *crashfs.Disk
 	r     *replica.Replica // nil: down
 	boots uint64
 	seen  []observe.Event
@@ -58,18 +57,15 @@ type member struct {
 	goesOn  *replica.Base   // what its incarnation goes on from, nil in the first one
 	unheard *replica.Config // of the incarnation that ended while it was down, nil: none did
 
-	home      string // of its files
-	losses    uint64 // of power
-	formatted bool   // the folder of its present incarnation
-	apart     bool   // it is no member: it is brought nothing
-	dark      bool   // it lost power since it was booted
+	home  string // of its files
+	apart bool   // it is no member: it is brought nothing
 }
 
 // base is how many ops of the implementation come before the specification's first: the
 // bootstrap, the empty one of the first leader, and the registration of the session.
 const base = 3
 
-const electionTicks, heartbeatTicks = 30, 1
+const heartbeatTicks = 1
 
 const journalBytes = 1 << 16 // more than a journal comes to
 
@@ -90,14 +86,17 @@ func newGroup(n int, design replica.Design, policy replica.Policy, defects defec
 func (g *group) begin(n int) error {
 	g.members, g.incarnation, g.basis = make([]*member, n+1), 1, 1
 	var err error
-	if g.plane, err = newPlane(n, g.defects); err != nil {
+	if g.plane, err = host.NewPlane(n, 1, heartbeatTicks, g.defects, func(id int) *rand.Rand { return electionTimer(id, 0) }); err != nil {
 		return err
 	}
-	for _, id := range machines(n) {
-		g.members[id] = &member{g: g, id: id, disk: crashfs.New()}
+	for _, id := range host.Members(n) {
+		g.members[id] = &member{Machine: host.NewMachine(id, nil), g: g}
+		if g.moves != nil {
+			g.members[id].Faults = g.moves.faults
+		}
 	}
 	for _, m := range g.members[1:] {
-		if err := m.makeDir(); err != nil {
+		if err := m.format(); err != nil {
 			return err
 		}
 		if err := m.boot(); err != nil {
@@ -138,26 +137,37 @@ func (m *member) Observe(e observe.Event) {
 }
 
 func (m *member) config() replica.Config {
-	cfg := replica.Config{
-		ID: m.id, Members: machines(len(m.g.members) - 1), Cluster: identity.Cluster, Design: m.g.design, Policy: m.g.policy, FS: m.disk.FS(), Dir: m.dir(),
-		Incarnation: m.g.incarnation, Base: m.goesOn, BootID: 1 + m.losses,
-		HeartbeatTicks: heartbeatTicks, ElectionTicks: electionTicks, CheckpointOps: 1 << 20, Sessions: 1, JournalBytes: journalBytes,
-		Rand: rand.New(&alike{boot: m.boots, id: uint64(m.id)}), Sink: m, Defects: m.g.defects,
-	}
+	cfg := m.Config(0, m.g.incarnation, replica.Config{
+		Members: host.Members(len(m.g.members) - 1), Design: m.g.design, Policy: m.g.policy, Base: m.goesOn,
+		HeartbeatTicks: heartbeatTicks, CheckpointOps: 1 << 20, Sessions: 1, JournalBytes: journalBytes,
+		Rand: electionTimer(m.ID, m.boots), Sink: m, Defects: m.g.defects,
+	})
 	if m.g.moves != nil {
 		m.g.moves.configure(&cfg)
 	}
 	return cfg
 }
 
-// alike makes every election timer a little longer than the shortest, so that ticks alone
-// decide who campaigns: who gets as many as make a follower forget its leader does not.
-// The rest of its numbers name a boot and count.
-type alike struct{ id, boot, count uint64 }
+// electionTimer makes every election timeout a little longer than the shortest, so that
+// a follower can be ticked until it forgets its leader without starting a campaign.
+func electionTimer(id int, boot uint64) *rand.Rand {
+	return host.FixedTimer(0x155, uint64(id)<<8|boot&0xff)
+}
 
-func (l *alike) Uint64() uint64 {
-	l.count++
-	return 0x155<<52 | l.id<<48 | l.boot&0xff<<40 | l.count
+// crash takes the replica down and returns the action for the trace.
+func (m *member) crash(f host.Failure) observe.Action {
+	if m.r = nil; m.g.lead == m.ID {
+		m.g.lead = 0
+	}
+	return m.Crash(f)
+}
+
+// deliver hands a message to its recipient, or drops it if the recipient is down.
+func (g *group) deliver(x replica.Message) error {
+	if to := g.members[x.To]; to.r != nil {
+		return g.step(to, replica.Input{Message: &x})
+	}
+	return nil
 }
 
 // open opens the replica, which may have no base yet.
@@ -171,11 +181,11 @@ func (m *member) open() error {
 	m.pull.interrupted()
 	r, err := replica.Open(m.config())
 	if err != nil {
-		return &stopped{m.id, err}
+		return &stopped{m.ID, err}
 	}
-	m.r, m.dark = r, false
+	m.r, m.Off = r, false
 	if m.g.watch != nil {
-		m.g.watch.Booted(m.id, m.r)
+		m.g.watch.Booted(m.ID, m.r)
 	}
 	return nil
 }
@@ -200,10 +210,10 @@ func (g *group) step(m *member, in replica.Input) error {
 	out, err := m.r.Step(in)
 	g.answers = append(g.answers, out.Answers...)
 	if g.watch != nil {
-		g.watch.Stepped(m.id, m.r, out.Answers)
+		g.watch.Stepped(m.ID, m.r, out.Answers)
 	}
 	if err != nil {
-		err = &stopped{m.id, err}
+		err = &stopped{m.ID, err}
 	}
 	for _, x := range out.Messages {
 		switch {
@@ -212,7 +222,7 @@ func (g *group) step(m *member, in replica.Input) error {
 			g.agreed.acknowledged(g, &x)
 		case x.Transfer != nil && g.moves != nil:
 			if c := x.Transfer.Chunk; c != nil && g.watch != nil {
-				g.watch.Served(m.id, c.Data)
+				g.watch.Served(m.ID, c.Data)
 			}
 			if g.moves.sent(m, x); g.moves.freely {
 				g.queue = append(g.queue, x)
@@ -281,7 +291,7 @@ func (g *group) bring(to, n, heard int) error {
 				return err
 			}
 			err = g.pass(to, g.lead, func(m *raftpb.Message) bool {
-				if m.GetType() == raftpb.MsgAppResp && !m.GetReject() {
+				if _, ok := host.Acknowledges(m); ok {
 					g.has[to] = max(g.has[to], m.GetIndex())
 					m.Index = ptr(min(m.GetIndex(), hears))
 				}
@@ -317,11 +327,11 @@ func (g *group) followers() []int {
 	var voters, others []int
 	for _, m := range g.members[1:] {
 		switch {
-		case m.r == nil || m.id == g.lead || m.apart:
+		case m.r == nil || m.ID == g.lead || m.apart:
 		case m.r.View().Joining:
-			others = append(others, m.id)
+			others = append(others, m.ID)
 		default:
-			voters = append(voters, m.id)
+			voters = append(voters, m.ID)
 		}
 	}
 	return append(voters, others...)
@@ -368,9 +378,9 @@ func (g *group) electBy(id int, voters []int) error {
 	was := g.lead
 	m := g.members[id]
 	g.queue = nil
-	for tick := range 4 * electionTicks {
+	for tick := range 4 * host.ElectionTicks {
 		for _, x := range append([]int{id}, voters...) {
-			if x != id && tick >= electionTicks {
+			if x != id && tick >= host.ElectionTicks {
 				continue
 			}
 			if err := g.step(g.members[x], replica.Input{Tick: true}); err != nil {

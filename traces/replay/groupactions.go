@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -113,25 +114,21 @@ func takeGroupAnswer(g *group, a *behaviours.Act) error {
 	return nil
 }
 
-func (g *group) down(a *behaviours.Act) {
-	if g.of(a).r = nil; g.lead == a.Replica {
-		g.lead = 0
-	}
-}
-
 func takeGroupCrash(g *group, a *behaviours.Act) error {
-	g.down(a)
-	g.of(a).disk.ProcessCrash()
+	g.of(a).crash(host.ProcessCrash())
 	return nil
 }
 
 func takeGroupPowerLoss(g *group, a *behaviours.Act) error {
-	g.down(a)
 	m := g.of(a)
 	if kept := a.With["kept"]; kept != nil {
-		return m.losePower(integer(kept))
+		err := m.losePower(integer(kept))
+		if err != nil { // no prefix of the journal has that length; the replica is down all the same
+			m.crash(host.ProcessCrash())
+		}
+		return err
 	}
-	m.disk.PowerLossKeeping(m.pull.kept)
+	m.crash(host.SelectivePowerLoss(m.pull.kept))
 	return nil
 }
 

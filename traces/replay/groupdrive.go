@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -131,18 +132,11 @@ func (v *GroupDrive) Take(a *behaviours.Act) error {
 func (v *GroupDrive) trouble(err error) error {
 	var end *stopped
 	if errors.As(err, &end) {
-		m := v.g.members[end.id]
-		m.r = nil
-		if v.g.lead == end.id {
-			v.g.lead = 0
+		failure := host.PowerLoss(nil)
+		if endOf(err) == "ProcessCrash" {
+			failure = host.ProcessCrash()
 		}
-		how := endOf(err)
-		if how == "ProcessCrash" {
-			m.disk.ProcessCrash()
-		} else {
-			m.disk.PowerLossAs(nil)
-		}
-		v.g.watch.Observe(observe.Event{Action: how, Replica: end.id})
+		v.g.watch.Observe(observe.Event{Action: v.g.members[end.id].crash(failure), Replica: end.id})
 		return fmt.Errorf("replica %d: %w", end.id, end)
 	}
 	return outcome(err)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/record"
 	"purgelab/impl/replica"
@@ -57,7 +58,6 @@ func moving(b *behaviours.Behaviour) bool { return len(b.Acts) > 0 && b.Acts[0].
 // any number can be dropped, or brought. Where ops need not be synced they are in one file, of
 // which a loss of power takes any part, and none is dropped.
 func (s *moves) configure(cfg *replica.Config) {
-	cfg.FS = s.faults.Wrap(cfg.FS)
 	if cfg.Compact = (replica.Compaction{Bytes: 1}); cfg.Policy == (replica.Policy{}) {
 		cfg.JournalBytes = 1
 	}
@@ -88,7 +88,7 @@ func (s *moves) sent(m *member, x replica.Message) {
 	switch t := x.Transfer; {
 	case t.Request != nil:
 		m.pull.asked = &x
-	case t.Drop != nil && m.id != m.g.lead:
+	case t.Drop != nil && m.ID != m.g.lead:
 		m.pull.done = &x
 	default:
 		if s.reply = &x; t.Offer != nil {
@@ -122,9 +122,7 @@ func (p *pulling) kept(c crashfs.Change) bool {
 // batches of messages there are.
 type onDisk struct{ op, batches int }
 
-func (m *member) identity() record.Identity {
-	return record.Identity{Cluster: identity.Cluster, Replica: uint32(m.id), Incarnation: m.g.incarnation}
-}
+func (m *member) identity() record.Identity { return host.Identity(m.ID, 0, m.g.incarnation) }
 
 // staged reads it.
 func (m *member) staged() (onDisk, error) {
@@ -132,7 +130,7 @@ func (m *member) staged() (onDisk, error) {
 	if err != nil || x == nil {
 		return onDisk{}, err
 	}
-	fs, in := m.disk.FS(), fmt.Sprintf("%s/gen-%d", home, x.Point.Generation)
+	fs, in := m.Disk.FS(), fmt.Sprintf("%s/gen-%d", home, x.Point.Generation)
 	files, err := fs.List(in)
 	if err != nil {
 		return onDisk{}, err
@@ -151,7 +149,7 @@ func (m *member) staged() (onDisk, error) {
 // manifest is that of a state on its way, with the home that it goes into; nil if there is
 // none.
 func (m *member) manifest() (*transfer.Manifest, string, error) {
-	fs := m.disk.FS()
+	fs := m.Disk.FS()
 	number := func(home string) int {
 		n, _ := strconv.Atoi(strings.TrimPrefix(home, "h")) // 0 is the first
 		return n

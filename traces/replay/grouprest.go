@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/consensus"
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -24,10 +24,8 @@ func (v *GroupDrive) free() error {
 		if len(g.queue) > 0 {
 			x := g.queue[0]
 			g.queue = g.queue[1:]
-			if m := g.members[x.To]; m.r != nil {
-				if err := g.step(m, replica.Input{Message: &x}); err != nil {
-					return err
-				}
+			if err := g.deliver(x); err != nil {
+				return err
 			}
 			continue
 		}
@@ -63,18 +61,12 @@ func (v *GroupDrive) tick() error {
 			return err
 		}
 	}
-	v.g.lead = 0
-	term := uint64(0)
-	for _, m := range v.g.members[1:] {
-		if m.r != nil && m.r.View().Role == consensus.Leader && m.r.View().Term > term {
-			v.g.lead, term = m.id, m.r.View().Term
-		}
-	}
+	v.g.lead = host.Leader(len(v.g.members)-1, func(id int) replica.View { return host.ViewOf(v.Member(id)) })
 	return nil
 }
 
 // restTicks is longer than an election takes, and what a disk refused is tried again.
-const restTicks = 20 * electionTicks
+const restTicks = 20 * host.ElectionTicks
 
 // Rest boots all replicas that are down, tells all of the last purge that was asked for,
 // and lets time pass until they have nothing left to do: those whose member is lost join
@@ -103,7 +95,7 @@ func (v *GroupDrive) Rest() error {
 		if g.design == replica.ResetRecord {
 			continue // no plane watches over it
 		}
-		ends, err := g.plane.ends(g)
+		ends, err := g.incarnationEnds()
 		if err == nil && ends {
 			if err = g.begins(true); err == nil {
 				err = v.intend()
@@ -146,14 +138,11 @@ func (v *GroupDrive) atRest() error {
 	lead := v.g.members[v.g.lead].r.View()
 	for _, m := range v.g.members[1:] {
 		w := m.r.View()
-		if w.Joining || w.Sealed || w.Copying {
-			return fmt.Errorf("replica %d has not joined its group", m.id)
-		}
-		if !w.Serving || w.Purging || w.Facts.Applied != w.Committed || w.Committed != lead.Committed || w.Last != lead.Last {
-			return fmt.Errorf("replica %d applied op %d of %d committed, its journal ends at op %d; the leader has committed %d", m.id, w.Facts.Applied, w.Committed, w.Last, lead.Committed)
+		if err := host.CaughtUp(w, lead); err != nil {
+			return err
 		}
 		if w.Facts.Settled < v.intent {
-			return &UnsettledError{m.id, w.Facts.Settled, v.intent}
+			return &UnsettledError{m.ID, w.Facts.Settled, v.intent}
 		}
 	}
 	return nil
@@ -167,7 +156,7 @@ func (v *GroupDrive) Ask(r *op.Request) error {
 	if err := v.g.step(v.g.members[v.g.lead], replica.Input{Request: &replica.Request{Token: v.tokens, Op: r}}); err != nil {
 		return v.trouble(err)
 	}
-	for range electionTicks {
+	for range host.ElectionTicks {
 		if err := v.tick(); err != nil {
 			return v.trouble(err)
 		}

@@ -3,6 +3,7 @@ package replay
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/host"
 	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
@@ -22,11 +23,11 @@ func takeOfferTransfer(g *group, a *behaviours.Act) error {
 		}
 	}
 	for id := 1; id < len(g.members); id++ {
-		if id == m.id {
+		if id == m.ID {
 			continue
 		}
 		m.seen = m.seen[:0]
-		if err := g.hand(&replica.Message{From: id, To: m.id, Incarnation: g.incarnation, Member: uint64(id), Transfer: &transfer.Message{Request: &transfer.Request{}}}); err != nil {
+		if err := g.hand(&replica.Message{From: id, To: m.ID, Incarnation: g.incarnation, Member: uint64(id), Transfer: &transfer.Message{Request: &transfer.Request{}}}); err != nil {
 			return err
 		}
 		if !m.took(a.Action, integer(a.With["n"])) {
@@ -51,7 +52,7 @@ func takeGroupCompact(g *group, a *behaviours.Act) error {
 	if h := m.r.View().Home; h != "." {
 		home += "/" + h
 	}
-	above, err := journal.Begins(m.disk.FS(), home+"/journal", m.identity())
+	above, err := journal.Begins(m.Disk.FS(), home+"/journal", m.identity())
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (g *group) overtaken(m *member) error {
 	const most = 240 // ticks: nobody asks for as long
 	for tick := range most {
 		waits := m.pull.from != 0
-		if tick%(electionTicks/2) == 0 {
+		if tick%(host.ElectionTicks/2) == 0 {
 			if err := g.hears(m); err != nil {
 				return err
 			}
@@ -234,7 +235,7 @@ func (g *group) hears(m *member) error {
 	if g.lead == 0 {
 		return &missing{"BecomeLeader"}
 	}
-	return g.says(m.id, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
+	return g.says(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
 }
 
 // offer has a member hear of what the leader offers, and ask for it; the leader answers.
@@ -245,11 +246,11 @@ func (g *group) offer(m *member) error {
 	// That the member has it already is for the manifest to tell.
 	all := []uint64{}
 	for _, x := range g.members[1:] {
-		all = append(all, uint64(x.id))
+		all = append(all, uint64(x.ID))
 	}
 	above := m.r.View().Last + g.members[g.lead].r.View().Last
 	snapshot := &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: ptr(uint64(above)), Term: ptr(m.r.View().Term), ConfState: &raftpb.ConfState{Voters: all}}}
-	if err := g.says(m.id, &raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: snapshot}); err != nil {
+	if err := g.says(m.ID, &raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: snapshot}); err != nil {
 		return err
 	}
 	return g.answered(m, func(t *transfer.Message) bool { return t.Offer != nil })
@@ -271,7 +272,7 @@ func (g *group) answered(m *member, wanted func(*transfer.Message) bool) error {
 			return err
 		}
 	}
-	if y := g.moves.reply; y != nil && y.To == m.id && wanted(y.Transfer) {
+	if y := g.moves.reply; y != nil && y.To == m.ID && wanted(y.Transfer) {
 		return g.hand(y)
 	}
 	return &missing{"an answer"}

@@ -12,7 +12,7 @@ import (
 // driver has to know of the state in their parameters.
 
 // name is what the specification calls a member.
-func (m *member) name() string { return fmt.Sprintf("r%d", m.id) }
+func (m *member) name() string { return fmt.Sprintf("r%d", m.ID) }
 
 // settled is an action with these parameters, and without those that nobody needs.
 func settled(a *behaviours.Act) *behaviours.Act {

@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"purgelab/impl/engine"
+	"purgelab/impl/host"
 	"purgelab/impl/journal"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -180,36 +180,39 @@ func (g *group) taken(n int) error {
 	return g.bring(c.id, n, n)
 }
 
-// losePower leaves of the journal the first n ops, and nothing else that is not synced.
+// journalDir is where the member's journal is.
+func (m *member) journalDir() string { return path.Join(m.dir(), m.home, "journal") }
+
+// openJournal opens the member's journal on a copy of its disk.
+func (m *member) openJournal(d *crashfs.Disk) (*journal.Journal, error) {
+	jr, _, err := journal.Open(journal.Options{FS: d.FS(), Dir: m.journalDir(), Identity: m.identity(), FileBytes: journalBytes})
+	return jr, err
+}
+
+// losePower keeps the first n ops of the journal and no other unsynced change. It tries
+// ever shorter prefixes of the unsynced journal writes on copies of the disk.
 func (m *member) losePower(n int) error {
-	folder := m.dir()
-	if m.home != "." {
-		folder += "/" + m.home
-	}
-	folder += "/journal"
-	keeping := func(d *crashfs.Disk, count int) (writes int) {
-		d.PowerLossKeeping(func(c crashfs.Change) bool {
-			of := !c.Names() && strings.HasPrefix(c.Path, folder+"/")
+	writes, dir := 0, m.journalDir()+"/"
+	prefix := func(count int) func(crashfs.Change) bool {
+		return func(c crashfs.Change) bool {
+			of := !c.Names() && strings.HasPrefix(c.Path, dir)
 			if of {
 				writes = max(writes, c.Nth+1)
 			}
 			return of && c.Nth < count
-		})
-		return writes
+		}
 	}
-	for count := keeping(m.disk.Clone(), 0); count >= 0; count-- {
-		d := m.disk.Clone()
-		keeping(d, count)
-		id := record.Identity{Cluster: identity.Cluster, Replica: uint32(m.id), Incarnation: m.g.incarnation}
-		jr, _, err := journal.Open(journal.Options{FS: d.FS(), Dir: folder, Identity: id, FileBytes: journalBytes})
+	m.Disk.Clone().PowerLossKeeping(prefix(0)) // counts the writes
+	for count := writes; count >= 0; count-- {
+		d := m.Disk.Clone()
+		d.PowerLossKeeping(prefix(count))
+		jr, err := m.openJournal(d)
 		if err != nil {
 			return err
 		}
-		admitted := m.g.agreed != nil && m.g.number(m.g.basis+jr.Last()-1) == float64(n) // with what took members in
+		admitted := m.g.agreed != nil && m.g.number(m.g.basis+jr.Last()-1) == float64(n) // with membership changes
 		if admitted || uint64(jr.Last()) == m.g.own(n) {
-			keeping(m.disk, count)
-			m.losses++
-			m.dark = true
+			m.crash(host.SelectivePowerLoss(prefix(count)))
 			return jr.Close()
 		}
 	}
@@ -220,15 +223,14 @@ func (m *member) losePower(n int) error {
 // out by itself.
 func takeRejoin(g *group, a *behaviours.Act) error {
 	m := g.of(a)
-	if !m.dark || g.policy == (replica.Policy{}) {
-		m.disk, m.formatted = crashfs.New(), true
-		if err := m.makeDir(); err != nil {
+	if !m.Off || g.policy == (replica.Policy{}) {
+		if err := m.replaceDisk(); err != nil {
 			return err
 		}
 	}
 	m.apart = true
 	if len(g.has) > 0 {
-		g.has[m.id] = 0
+		g.has[m.ID] = 0
 	}
 	return nil
 }
@@ -239,7 +241,7 @@ func takeNewIncarnation(g *group, a *behaviours.Act) error {
 	}
 	again := false
 	for _, m := range g.members[1:] {
-		if m.r != nil || slices.Contains(g.named(a, "without"), m.id) {
+		if m.r != nil || slices.Contains(g.named(a, "without"), m.ID) {
 			continue
 		}
 		again = again || m.unheard != nil
@@ -259,18 +261,18 @@ func (g *group) begins(operator bool) error {
 	if g.watch != nil {
 		g.watch.Ending(g.incarnation)
 	}
-	if err := g.plane.decide(g, operator); err != nil {
+	if err := g.decideIncarnation(operator); err != nil {
 		return err
 	}
 	old, was := g.members[1].dir(), make([]replica.Config, len(g.members))
 	for _, m := range g.members[1:] {
-		was[m.id] = m.config()
+		was[m.ID] = m.config()
 	}
-	g.incarnation = g.plane.decided(1).Incarnation
+	g.incarnation = g.plane.Partition(1, 0).Incarnation
 	for _, m := range g.members[1:] {
 		if m.r == nil {
-			m.unheard = cmp.Or(m.unheard, &was[m.id])
-		} else if err := errors.Join(m.follows(was[m.id]), m.open()); err != nil {
+			m.unheard = cmp.Or(m.unheard, &was[m.ID])
+		} else if err := errors.Join(m.follows(was[m.ID]), m.open()); err != nil {
 			return err
 		}
 	}
@@ -286,7 +288,7 @@ func (g *group) begins(operator bool) error {
 	}
 	for _, m := range g.up() {
 		m.home = m.r.View().Home
-		if err := errors.Join(m.replayBase(), removeAll(m.disk.FS(), old)); err != nil {
+		if err := errors.Join(m.replayBase(), host.RemoveAll(m.Disk.FS(), "replay.remove", old)); err != nil {
 			return err
 		}
 	}
@@ -300,10 +302,10 @@ func (m *member) follows(was replica.Config) error {
 	if was.Base != nil {
 		past = append(past, was.Base.Past...)
 	}
-	s := m.g.plane.decided(m.id).Source
-	m.goesOn = &replica.Base{From: s.From, Machine: s.Machine, Term: s.Term, Last: s.Last, Forced: s.Forced, Past: past}
-	m.formatted, m.apart, m.pull, m.saved = false, false, pulling{}, 0
-	return m.makeDir()
+	m.goesOn = host.Base(m.g.plane.Partition(m.ID, 0))
+	m.goesOn.Past = past // only the incarnations that this member ran
+	m.apart, m.pull, m.saved = false, pulling{}, 0
+	return m.format()
 }
 
 // claims looks at up to where a replica says that an incarnation agrees with the one before.
@@ -341,8 +343,8 @@ func (g *group) copyBases() error {
 		list := g.aside
 		g.aside = nil
 		for _, x := range list {
-			if to := g.members[x.To]; to.r != nil && x.Base != nil {
-				if err := g.step(to, replica.Input{Message: &x}); err != nil {
+			if x.Base != nil {
+				if err := g.deliver(x); err != nil {
 					return err
 				}
 			}
@@ -369,37 +371,13 @@ func (m *member) replayBase() error {
 	return &missing{"NewIncarnation"}
 }
 
-// dir is the folder of the partition in the present incarnation.
-func (m *member) dir() string {
-	if m.g.incarnation == 1 {
-		return dir
-	}
-	return fmt.Sprintf("%s-i%d", dir, m.g.incarnation)
-}
+// dir is the data directory of the current incarnation.
+func (m *member) dir() string { return host.Dir(0, m.g.incarnation) }
 
-// makeDir makes it, formatted unless that was done before.
-func (m *member) makeDir() error {
-	fs := m.disk.FS()
-	err := errors.Join(fs.Mkdir("replay.mkdir", m.dir()), fs.SyncDir("replay.mkdir", "."))
-	if err == nil && !m.formatted {
-		m.formatted = true
-		err = replica.Format(m.config())
-	}
-	return err
-}
+func (m *member) format() error { return m.Format("replay.mkdir", 0, m.g.incarnation) }
 
-// removeAll removes a folder with everything in it.
-func removeAll(fs vfs.FS, path string) error {
-	names, err := fs.List(path)
-	if errors.Is(err, vfs.ErrNotExist) {
-		return nil
-	}
-	for _, name := range names {
-		if sub, ok := strings.CutSuffix(name, "/"); ok {
-			err = errors.Join(err, removeAll(fs, path+"/"+sub))
-		} else {
-			err = errors.Join(err, fs.Remove("replay.remove", path+"/"+name))
-		}
-	}
-	return errors.Join(err, fs.Remove("replay.remove", path))
+// replaceDisk installs an empty, unformatted disk.
+func (m *member) replaceDisk() error {
+	m.Disk = crashfs.New()
+	return host.MakeDir(m.Disk.FS(), "replay.mkdir", m.dir())
 }

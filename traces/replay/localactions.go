@@ -33,7 +33,7 @@ func (d *driver) stopped() *crashfs.Disk {
 	if d.image != nil {
 		return d.image
 	}
-	return d.disk
+	return d.Disk
 }
 
 func takeNothing(*driver, *behaviours.Act) error { return nil }

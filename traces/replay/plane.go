@@ -3,129 +3,55 @@ package replay
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
-// plane is the metadata plane of a group whose replicas may lose their memory: it decides
-// when the partition goes on in a new incarnation, and from what. Each machine has a
-// replica of it on a disk of its own, which never fails.
-type plane struct {
-	of    []*meta.Machine // by machine, from 1
-	queue []meta.Message
-	reply meta.Reply // what an operator was answered last
+// This file connects a group to its metadata plane, which decides when the partition
+// continues in a new incarnation, and from which log.
+
+// up returns the members that are running.
+func (g *group) up() []*member {
+	return slices.DeleteFunc(slices.Clone(g.members[1:]), func(m *member) bool { return m.r == nil })
 }
 
-func newPlane(n int, defects defect.Set) (*plane, error) {
-	p := &plane{of: make([]*meta.Machine, n+1)}
-	for id := 1; id <= n; id++ {
-		fs := crashfs.New().FS()
-		cfg := meta.Config{
-			ID: id, Members: machines(n), Cluster: identity.Cluster, FS: fs, Dir: "meta", Initial: []meta.Placement{{}}, Sessions: 1, JournalBytes: 1 << 20,
-			HeartbeatTicks: heartbeatTicks, ElectionTicks: electionTicks, Rand: rand.New(&alike{id: uint64(id)}), Defects: defects,
-		}
-		err := errors.Join(fs.Mkdir("replay.mkdir", "meta"), fs.SyncDir("replay.mkdir", "."), meta.Format(cfg))
-		if err == nil {
-			p.of[id], err = meta.Open(cfg)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return p, nil
+func (m *member) reportStanding() {
+	m.g.plane.Report(m.ID, 0, m.g.incarnation, host.Standing(m.r.Standing()))
 }
 
-// machines are all, by their numbers.
-func machines(n int) (all []int) {
-	for id := 1; id <= n; id++ {
-		all = append(all, id)
-	}
-	return all
-}
-
-func (p *plane) step(id int, in meta.Input) error {
-	for {
-		out, err := p.of[id].Step(in)
-		if err != nil {
-			return err
-		}
-		p.queue = append(p.queue, out.Messages...)
-		for _, a := range out.Answers {
-			p.reply = a.Reply
-		}
-		if in = (meta.Input{Work: true}); !out.Work {
-			return nil
-		}
-	}
-}
-
-// tick lets time pass, and whatever is said arrive.
-func (p *plane) tick() error {
-	for id := 1; id < len(p.of); id++ {
-		if err := p.step(id, meta.Input{Tick: true}); err != nil {
-			return err
-		}
-		if err := p.drain(); err != nil {
+func (g *group) tickPlane() error {
+	for _, m := range g.members[1:] {
+		if err := g.plane.Tick(m.ID); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// drain lets whatever is said arrive.
-func (p *plane) drain() error {
-	for len(p.queue) > 0 {
-		m := p.queue[0]
-		p.queue = p.queue[1:]
-		if err := p.step(m.To, meta.Input{Message: &m}); err != nil {
-			return err
-		}
+// incarnationEnds reports all standings, ticks the plane, and returns whether it has
+// decided to end the current incarnation.
+func (g *group) incarnationEnds() (bool, error) {
+	for _, m := range g.members[1:] {
+		m.reportStanding()
 	}
-	return nil
+	err := g.tickPlane()
+	return slices.ContainsFunc(g.members[1:], func(m *member) bool {
+		return host.Ending(g.plane.Partition(m.ID, 0)) >= g.incarnation
+	}), err
 }
 
-// hears of how a replica stands that is in an incarnation.
-func (p *plane) hears(id int, in op.Incarnation, s replica.Standing) {
-	p.of[id].Stands(meta.Local{Incarnation: in, Standing: standing(s)})
-}
-
-// standing is what a machine reports of its replica.
-func standing(s replica.Standing) meta.Standing {
-	if !s.Suspect && !s.Sealed {
-		s.Evidence = replica.Evidence{} // it goes on
-	}
-	return meta.Standing{
-		Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless,
-		Evidence: meta.Evidence{Intact: s.Evidence.Intact, Term: s.Evidence.Term, Last: s.Evidence.Last},
-	}
-}
-
-// ask puts a request to who leads, and lets all that comes of it arrive.
-func (p *plane) ask(r *meta.Request) error {
-	p.reply = meta.Reply{}
-	if err := p.step(p.leads(), meta.Input{Call: &meta.Call{Request: r}}); err != nil {
-		return err
-	}
-	return p.drain()
-}
-
-// decided is what the replica of a machine knows of the partition.
-func (p *plane) decided(id int) *meta.Partition { return p.of[id].State().Partition(0) }
-
-// decide has the plane begin the next incarnation of a group. It hears those that run. An operator,
-// if there is one, goes on with what is left where the plane must not.
-func (p *plane) decide(g *group, operator bool) error {
-	const most = 1000 // ticks: it waits for none as long
-	for range most {
+// decideIncarnation runs the plane until all its replicas know the next incarnation. If
+// operator is set, an operator forces the decision when the plane cannot make it.
+func (g *group) decideIncarnation(operator bool) error {
+	const maxTicks = 1000
+	for range maxTicks {
 		later := 0
 		for _, m := range g.members[1:] {
-			switch is := p.decided(m.id); {
+			switch is := g.plane.Partition(m.ID, 0); {
 			case is.Incarnation > g.incarnation:
 				later++
 				continue
@@ -136,32 +62,74 @@ func (p *plane) decide(g *group, operator bool) error {
 					return err
 				}
 			}
-			p.hears(m.id, g.incarnation, m.r.Standing())
+			m.reportStanding()
 		}
 		if later == len(g.members)-1 {
 			return nil
 		}
-		if err := p.tick(); err != nil {
+		if err := g.tickPlane(); err != nil {
 			return err
 		}
-		if operator && p.fewShown(g) {
-			if err := p.force(g); err != nil {
+		if operator && g.needsOperator() {
+			if err := g.force(); err != nil {
 				return err
 			}
 		}
 	}
-	return fmt.Errorf("%w: the plane begins none after incarnation %d", &missing{"NewIncarnation"}, g.incarnation)
+	return fmt.Errorf("%w: the metadata plane did not end incarnation %d", &missing{"NewIncarnation"}, g.incarnation)
 }
 
-// ends lets the plane hear how all stand, and time pass for it; it tells whether the
-// incarnation is to end.
-func (p *plane) ends(g *group) (bool, error) {
-	for _, m := range g.members[1:] {
-		p.hears(m.id, g.incarnation, m.r.Standing())
+// needsOperator reports whether all members have answered and no majority is intact.
+func (g *group) needsOperator() bool {
+	id := g.plane.Leader()
+	if id == 0 {
+		return false
 	}
-	err := p.tick()
-	return slices.ContainsFunc(machines(len(g.members)-1), func(id int) bool {
-		is := p.decided(id)
-		return is.Sealed || is.Incarnation > g.incarnation
-	}), err
+	is := g.plane.Partition(id, 0)
+	if !is.Sealed || is.Incarnation != g.incarnation || len(is.Standings) < len(g.members)-1 {
+		return false
+	}
+	intact := 0
+	for _, x := range is.Standings {
+		if x.Evidence.Intact && !x.Copied {
+			intact++
+		}
+	}
+	return 2*intact < len(g.members)
+}
+
+// force makes the plane continue with the logs that are left.
+func (g *group) force() error {
+	reply, err := g.plane.Force(0, g.incarnation)
+	if err != nil {
+		return err
+	}
+	if len(reply.Results) != 1 || reply.Results[0].Code != op.OK {
+		return fmt.Errorf("replay: the metadata plane refused to force a new incarnation: %+v", reply)
+	}
+	if g.watch != nil {
+		g.watch.Forced()
+	}
+	return nil
+}
+
+// reportsLate handles a member that was down when an incarnation began, which only a
+// defective plane allows. The member reports its old log, then follows the plane.
+func (m *member) reportsLate() error {
+	old := *m.unheard
+	old.Sink, m.unheard = nil, nil
+	r, err := replica.Open(m.Config(0, old.Incarnation, old))
+	if err == nil {
+		_, err = r.Step(replica.Input{Seal: true})
+	}
+	if err != nil {
+		return &stopped{m.ID, err}
+	}
+	is := host.Standing(r.Standing())
+	is.Machine = m.ID
+	_, err = m.g.plane.Call(meta.Request{Kind: meta.ReportStanding, Incarnation: old.Incarnation, Standing: &is})
+	if err := errors.Join(err, r.Release()); err != nil {
+		return err
+	}
+	return m.follows(old)
 }

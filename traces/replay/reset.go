@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
@@ -30,19 +31,11 @@ const (
 // image is the disk in the middle of the boot, and whether the boot came there.
 func (o *opening) image(d *driver) (disk *crashfs.Disk, there bool) {
 	disk = o.before.Clone()
-	made := 0
-	disk.Arm(func(label vfs.Label, _ string) crashfs.Action {
-		cleanup := label == unlinkBookmark || label == syncBookmarks
-		if o.last == "" && cleanup {
-			return crashfs.CrashBefore
-		}
-		if label == o.last {
-			if made++; made == o.times {
-				return crashfs.CrashAfter
-			}
-		}
-		return crashfs.Continue
-	})
+	stop := host.Trigger{Label: string(o.last), Nth: o.times, After: true}
+	if o.last == "" {
+		stop = host.Trigger{Label: "purge.bookmark.", Nth: 1}
+	}
+	stop.Arm(disk)
 	_, _ = d.open(disk) // it is stopped
 	disk.Arm(nil)
 	there = disk.Crashed()
@@ -54,7 +47,7 @@ func takeBootReset(d *driver, a *behaviours.Act) error {
 	if d.coming.installed != nil {
 		return takeBoot(d, a)
 	}
-	disk, err := d.readFlat(d.disk)
+	disk, err := d.readFlat(d.Disk)
 	if err != nil {
 		return err
 	}
@@ -62,8 +55,8 @@ func takeBootReset(d *driver, a *behaviours.Act) error {
 		return d.boot()
 	}
 	d.boots++
-	d.opening = &opening{before: d.disk.Clone()}
-	d.disk, _ = d.opening.image(d)
+	d.opening = &opening{before: d.Disk.Clone()}
+	d.Disk, _ = d.opening.image(d)
 	return nil
 }
 
@@ -74,7 +67,7 @@ func (d *driver) opened(last vfs.Label, times int, action observe.Action) error 
 	if !there {
 		return &missing{action}
 	}
-	*d.opening, d.disk = next, disk
+	*d.opening, d.Disk = next, disk
 	return nil
 }
 
@@ -137,7 +130,7 @@ func takePurgeCompleteReset(d *driver, a *behaviours.Act) error {
 	if d.opening == nil {
 		return takePurgeStep(d, a)
 	}
-	d.disk, d.opening = d.opening.before, nil
+	d.Disk, d.opening = d.opening.before, nil
 	d.boots--
 	return d.boot()
 }
@@ -224,11 +217,11 @@ func takeStepFails(d *driver, a *behaviours.Act) error {
 	if !ok {
 		return &unfit{fmt.Sprintf("step %q: want one of a purge under way", step)}
 	}
-	home, err := d.homeOn(d.disk.FS())
+	home, err := d.homeOn(d.Disk.FS())
 	if err != nil {
 		return err
 	}
-	if len(list(d.disk.FS(), bookmarksIn(home))) == 0 && step == "clean" {
+	if len(list(d.Disk.FS(), bookmarksIn(home))) == 0 && step == "clean" {
 		label = syncBookmarks
 	}
 	return d.failing(faultfs.FailBefore, label, a.Action)
@@ -254,11 +247,11 @@ func (d *driver) failing(how faultfs.Action, label string, action observe.Action
 	if err != nil {
 		return err
 	}
-	hits := d.faults.Hits()
-	d.faults.Add(rule)
-	defer d.faults.Clear()
+	hits := d.Faults.Hits()
+	d.Faults.Add(rule)
+	defer d.Faults.Clear()
 	for range 4 { // the step before it may have to find out that nothing is left to do
-		if _, err := d.work(replica.PurgeOn, ""); err != nil || d.faults.Hits() > hits {
+		if _, err := d.work(replica.PurgeOn, ""); err != nil || d.Faults.Hits() > hits {
 			return err
 		}
 	}

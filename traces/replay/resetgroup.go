@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -104,24 +105,19 @@ func takeResetAnswer(g *group, a *behaviours.Act) error {
 	return nil
 }
 
-// each calls do with every replica that a crash is of.
-func (g *group) each(a *behaviours.Act, do func(*member)) error {
+func takeResetCrash(g *group, a *behaviours.Act) error {
 	for _, id := range g.named(a, "s") {
-		g.members[id].r = nil
-		if g.lead == id {
-			g.lead = 0
-		}
-		do(g.members[id])
+		g.members[id].crash(host.ProcessCrash())
 	}
 	return nil
 }
 
-func takeResetCrash(g *group, a *behaviours.Act) error {
-	return g.each(a, func(m *member) { m.disk.ProcessCrash() })
-}
-
 func takeResetPowerLoss(g *group, a *behaviours.Act) error {
-	return g.each(a, func(m *member) { m.disk.PowerLossKeeping(m.pull.kept) })
+	for _, id := range g.named(a, "s") {
+		m := g.members[id]
+		m.crash(host.SelectivePowerLoss(m.pull.kept))
+	}
+	return nil
 }
 
 func takeResetBoot(g *group, a *behaviours.Act) error {

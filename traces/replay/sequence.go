@@ -3,8 +3,7 @@ package replay
 import (
 	"fmt"
 
-	"purgelab/impl/replica"
-	"purgelab/impl/vfs"
+	"purgelab/impl/host"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
@@ -14,12 +13,10 @@ import (
 // under a policy that syncs no journal, or the partition is created again.
 
 // begun is the call with which a boot has begun them, the second one of this name.
-const begun vfs.Label = "replica.sequence.dirsync"
+const begun = "replica.sequence.dirsync"
 
 // volatile tells whether a loss of power is one of all machines, and begins them anew.
-func (d *driver) volatile() bool {
-	return (&replica.Config{Design: d.design, Policy: d.policy}).Volatile()
-}
+func (d *driver) volatile() bool { return host.Volatile(d.design, d.policy) }
 
 // takeBeginSequence takes the power, and has a boot begin op numbers anew, which is stopped
 // when it has.
@@ -29,21 +26,13 @@ func takeBeginSequence(d *driver, a *behaviours.Act) error {
 	}
 	d.opening, d.image = nil, nil
 	d.powerLoss(func(crashfs.Change) bool { return false })
-	made := 0
-	d.disk.Arm(func(label vfs.Label, _ string) crashfs.Action {
-		if label == begun {
-			if made++; made == 2 {
-				return crashfs.CrashAfter
-			}
-		}
-		return crashfs.Continue
-	})
-	_, err := d.open(d.disk) // it is stopped
-	d.disk.Arm(nil)
-	if !d.disk.Crashed() {
+	host.Trigger{Label: begun, Nth: 2, After: true}.Arm(d.Disk)
+	_, err := d.open(d.Disk) // it is stopped
+	d.Disk.Arm(nil)
+	if !d.Disk.Crashed() {
 		return fmt.Errorf("%w: %w", &missing{a.Action}, err)
 	}
-	d.disk.ProcessCrash()
+	d.Disk.ProcessCrash()
 	d.beginAnew()
 	return nil
 }
@@ -58,11 +47,11 @@ func takeRecreate(d *driver, _ *behaviours.Act) error {
 	d.processCrash()
 	d.beginAnew()
 	d.intent = 0 // that was to purge the other one
-	d.place = d.next()
-	return d.make(d.disk.FS())
+	d.place = placeOf(d.identity.Incarnation + 1)
+	return d.Format("replay.mkdir", 0, d.identity.Incarnation)
 }
 
 // PurgedTo is the generation that the records of the replica show, which is down.
 func (v *Drive) PurgedTo() (op.Generation, error) {
-	return replica.PurgedTo(&replica.Config{ID: self, Cluster: v.d.identity.Cluster, FS: v.d.disk.FS(), Dir: v.d.dir})
+	return v.d.PurgedTo(0, v.d.identity.Incarnation)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/traces/behaviours"
@@ -31,7 +32,7 @@ func TestStopsInBoot(t *testing.T) {
 		return &behaviours.Act{Event: observe.Event{Action: a, Replica: 2}, With: map[string]any{"r": "r2"}}
 	}
 	require.NoError(t, v.Take(of("ProcessCrash")))
-	require.NoError(t, removeAll(g.members[2].disk.FS(), dir))
+	require.NoError(t, host.RemoveAll(g.members[2].Disk.FS(), "test", firstPlace.dir))
 	events = nil
 	err := v.Take(of("Boot"))
 	require.True(t, Stopped(err), "%v", err)
@@ -41,7 +42,7 @@ func TestStopsInBoot(t *testing.T) {
 
 	alone, err := NewDrive(replica.Ordered, replica.Variants{}, replica.Policy{}, 0, told{events: &events})
 	require.NoError(t, err)
-	require.NoError(t, removeAll(alone.d.disk.FS(), dir))
+	require.NoError(t, host.RemoveAll(alone.d.Disk.FS(), "test", firstPlace.dir))
 	events = nil
 	err = alone.Take(&behaviours.Act{Event: observe.Event{Action: "Boot"}})
 	require.True(t, Stopped(err), "%v", err)

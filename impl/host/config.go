@@ -1,0 +1,105 @@
+// Package host holds what every driver of replicas needs: the simulator, scenarios,
+// replay, crash points and impl/node.
+//
+//	config.go   the identity, directory and default timeouts of a replica
+//	machine.go  a simulated machine: format, crash, power loss
+//	status.go   what a driver reads from running replicas and their messages
+//	plane.go    a fault-free metadata plane with in-order message delivery
+//
+// The package schedules nothing. Each driver decides when a replica boots, ticks,
+// receives a message or does disk work.
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+
+	"purgelab/impl/meta"
+	"purgelab/impl/record"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// ClusterID identifies every simulated cluster.
+const ClusterID = 1
+
+// Default raft timeouts, in ticks.
+const (
+	HeartbeatTicks = 5
+	ElectionTicks  = 30
+)
+
+// SetTimeouts replaces unset raft timeouts with the defaults.
+func SetTimeouts(c *replica.Config) {
+	c.HeartbeatTicks = cmp.Or(c.HeartbeatTicks, HeartbeatTicks)
+	c.ElectionTicks = cmp.Or(c.ElectionTicks, ElectionTicks)
+}
+
+// Members returns the replica IDs 1 to n.
+func Members(n int) []int {
+	ids := make([]int, n)
+	for i := range ids {
+		ids[i] = i + 1
+	}
+	return ids
+}
+
+// Dir names the data directory of one incarnation of a partition: p0, p0-i2, p0-i3.
+// Incarnations never share a directory, so one cannot read another's files.
+func Dir(p op.Partition, i op.Incarnation) string {
+	if i == 1 {
+		return fmt.Sprintf("p%d", p)
+	}
+	return fmt.Sprintf("p%d-i%d", p, i)
+}
+
+// Identity returns the identity that replica id stamps on its files.
+func Identity(id int, p op.Partition, i op.Incarnation) record.Identity {
+	return record.Identity{Cluster: ClusterID, Partition: p, Replica: uint32(id), Incarnation: i}
+}
+
+// Base returns the log that the partition's current incarnation continues from, as
+// the metadata plane chose it. It is nil for a first incarnation.
+func Base(p *meta.Partition) *replica.Base {
+	if p.Incarnation == p.First {
+		return nil
+	}
+	s := p.Source
+	b := &replica.Base{From: s.From, Machine: s.Machine, Term: s.Term, Last: s.Last, Forced: s.Forced}
+	for i := p.Incarnation - 1; i >= p.First; i-- {
+		b.Past = append(b.Past, replica.Past{Incarnation: i, Dir: Dir(p.ID, i)})
+	}
+	return b
+}
+
+// Volatile reports whether op numbers restart after all machines lose power.
+func Volatile(d replica.Design, p replica.Policy) bool {
+	return (&replica.Config{Design: d, Policy: p}).Volatile()
+}
+
+// MayLose returns the acknowledged writes that a new incarnation may lack under p.
+func MayLose(p replica.Policy) (losses op.Losses) {
+	if p.Messages == replica.Replicated {
+		losses |= op.LosesMessages
+	}
+	if p.Bookmarks == replica.Replicated {
+		losses |= op.LosesBookmarks
+	}
+	return losses
+}
+
+// FixedTimer returns a generator under which every election timeout is the same, so
+// that the driver's ticks alone decide which replica campaigns. The 12-bit fraction
+// places the timeout between the shortest (0) and the longest (0xfff). The 12-bit
+// boot keeps the proposal IDs of different boots distinct.
+func FixedTimer(fraction, boot uint64) *rand.Rand {
+	return rand.New(&counter{fraction<<52 | boot&0xfff<<40})
+}
+
+type counter struct{ last uint64 }
+
+func (c *counter) Uint64() uint64 {
+	c.last++
+	return c.last
+}

@@ -1,0 +1,168 @@
+package host
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/faultfs"
+	"purgelab/model/op"
+)
+
+// Machine is the part of a simulated computer that outlives its replicas.
+type Machine struct {
+	ID     int
+	Disk   *crashfs.Disk
+	Faults *faultfs.Set // injected I/O errors; nil if the disk never fails
+	// Off is set by a power loss. The driver clears it when it boots the machine.
+	Off bool
+
+	powerLosses uint64
+}
+
+// NewMachine returns a machine with an empty disk. faults may be nil.
+func NewMachine(id int, faults *faultfs.Set) Machine {
+	return Machine{ID: id, Disk: crashfs.New(), Faults: faults}
+}
+
+// FS returns the disk as replicas see it, with injected faults. The result is valid
+// until the next crash.
+func (m *Machine) FS() vfs.FS {
+	if m.Faults == nil {
+		return m.Disk.FS()
+	}
+	return m.Faults.Wrap(m.Disk.FS())
+}
+
+// Config completes the driver's settings c for this machine's replica of a partition:
+// identity, file system, data directory, boot ID and default timeouts.
+func (m *Machine) Config(p op.Partition, i op.Incarnation, c replica.Config) replica.Config {
+	c.ID, c.Cluster, c.Partition, c.Incarnation = m.ID, ClusterID, p, i
+	c.FS, c.Dir, c.BootID = m.FS(), Dir(p, i), 1+m.powerLosses
+	SetTimeouts(&c)
+	return c
+}
+
+// direct is a configuration that bypasses injected faults.
+func (m *Machine) direct(p op.Partition, i op.Incarnation) replica.Config {
+	c := m.Config(p, i, replica.Config{})
+	c.FS = m.Disk.FS()
+	return c
+}
+
+// Format creates the data directory of a new replica, bypassing injected faults. Call
+// it once per incarnation: a replica that later finds its directory unformatted
+// concludes that the disk was replaced.
+func (m *Machine) Format(label vfs.Label, p op.Partition, i op.Incarnation) error {
+	c := m.direct(p, i)
+	if err := MakeDir(c.FS, label, c.Dir); err != nil {
+		return err
+	}
+	return replica.Format(c)
+}
+
+// PurgedTo reads the generation that a stopped reset-record replica has on its disk.
+func (m *Machine) PurgedTo(p op.Partition, i op.Incarnation) (op.Generation, error) {
+	c := m.direct(p, i)
+	return replica.PurgedTo(&c)
+}
+
+// Failure is a process crash, or a power loss together with the unsynced changes that
+// survive it.
+type Failure struct{ losePower func(*crashfs.Disk) }
+
+// ProcessCrash keeps the page cache, so every completed write survives.
+func ProcessCrash() Failure { return Failure{} }
+
+// PowerLoss keeps the unsynced changes that the image selects; nil keeps none.
+func PowerLoss(kept crashfs.Image) Failure {
+	return Failure{func(d *crashfs.Disk) { d.PowerLossAs(kept) }}
+}
+
+// RandomPowerLoss keeps a random subset of the unsynced changes.
+func RandomPowerLoss(r *rand.Rand) Failure {
+	return Failure{func(d *crashfs.Disk) { d.PowerLoss(r) }}
+}
+
+// SelectivePowerLoss keeps the unsynced changes for which keep returns true.
+func SelectivePowerLoss(keep func(crashfs.Change) bool) Failure {
+	return Failure{func(d *crashfs.Disk) { d.PowerLossKeeping(keep) }}
+}
+
+// Crash applies f to the disk, invalidates all open files, and returns the action to
+// record in the trace. The driver must drop the machine's replicas.
+func (m *Machine) Crash(f Failure) observe.Action {
+	if f.losePower == nil {
+		m.Disk.ProcessCrash()
+		return "ProcessCrash"
+	}
+	f.losePower(m.Disk)
+	m.powerLosses++
+	m.Off = true
+	return "PowerLoss"
+}
+
+// Trigger selects the disk call at which a machine crashes.
+type Trigger struct {
+	Label string // prefix of the call's label; empty matches every call
+	Nth   int    // 1 is the next matching call
+	After bool   // crash after the call takes effect, not before
+	Fired func() // optional
+}
+
+// Arm replaces the disk's trigger. Once it fires, every call returns vfs.ErrCrashed
+// until the driver calls Crash.
+func (t Trigger) Arm(d *crashfs.Disk) {
+	d.Arm(func(label vfs.Label, _ string) crashfs.Action {
+		if !strings.HasPrefix(string(label), t.Label) {
+			return crashfs.Continue
+		}
+		if t.Nth--; t.Nth != 0 {
+			return crashfs.Continue
+		}
+		if t.Fired != nil {
+			t.Fired()
+		}
+		if t.After {
+			return crashfs.CrashAfter
+		}
+		return crashfs.CrashBefore
+	})
+}
+
+// MakeDir durably creates a top-level directory if it does not exist.
+func MakeDir(fs vfs.FS, label vfs.Label, dir string) error {
+	if _, err := fs.List(dir); !errors.Is(err, vfs.ErrNotExist) {
+		return nil
+	}
+	if err := fs.Mkdir(label, dir); err != nil {
+		return err
+	}
+	return fs.SyncDir(label+".dirsync", ".")
+}
+
+// RemoveAll removes a directory tree if it exists. It does not fsync.
+func RemoveAll(fs vfs.FS, label vfs.Label, dir string) error {
+	names, err := fs.List(dir)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if sub, ok := strings.CutSuffix(name, "/"); ok {
+			err = RemoveAll(fs, label, dir+"/"+sub)
+		} else {
+			err = fs.Remove(label, dir+"/"+name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return fs.Remove(label, dir)
+}
