@@ -110,6 +110,9 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 func TestTriedSyncOfAFolder(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}
+		if testing.Short() && !retry {
+			o.Second = 5 // sample the recovery where no violation is expected
+		}
 		calls := play(o, nil).Disk.Calls()
 		total := &Report{}
 		for i, c := range calls {

@@ -56,7 +56,11 @@ func toured(t *testing.T, numbering string, steps ...string) *behaviours.Behavio
 // TestContractIsAsked: replicas answer and hold what the contract does, for each kind of
 // request; where a defect makes them differ, the first place is named.
 func TestContractIsAsked(t *testing.T) {
-	for _, numbering := range []string{"restart", "continue"} {
+	numberings := []string{"restart", "continue"}
+	if testing.Short() {
+		numberings = numberings[:1] // each is a TLC run
+	}
+	for _, numbering := range numberings {
 		b := toured(t, numbering,
 			`Register(s1)`, `AppendMessages(s1, Put(<<1, 2>>))`, `Repeat(s1)`, `Lose(NoSession, Put(<<1>>))`, `LateLoose`,
 			`Read("next", Bare(0), "yes")`, `Mark(g1, Tagged(0, 2))`, `Mark(k1, Bare(7))`, `GetBookmark([f |-> "get", key |-> g1])`,

@@ -16,6 +16,9 @@ import (
 // TestDrawnAreCalm: whatever way of the specification a group is led, nobody who watches it
 // finds anything, and the specification accepts what it did.
 func TestDrawnAreCalm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("random behaviours from several TLC runs; TestRoundTrips takes the same path under -short")
+	}
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)

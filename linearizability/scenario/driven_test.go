@@ -20,19 +20,19 @@ import (
 	"purgelab/traces/tlc"
 )
 
-var update = flag.Bool("update", false, "write the table of counterexamples into docs/replay.md")
+var update = flag.Bool("update", false, "rewrite testdata/roundtrips.md")
 
 const (
 	specDir = "../../spec"
-	page    = "../../docs/replay.md"
+	golden = "testdata/roundtrips.md"
 )
 
 // noSuchDefect are models whose defect the implementation cannot have by a rule left out,
 // since its layout has no place for it. They are followed as far as that goes.
 var noSuchDefect = map[string]string{
-	"defect-chunk-of-another-offer":     "bookmarks and sessions come with the manifest and in no chunk, and messages are held to the checksums of that manifest",
-	"defect-older-incarnation-accepted": "what was staged lies in the folder of its incarnation, and the replica that was taking it ends with that",
-	"defect-replay-covered-ops":         "a home that is installed has a journal of its own, which holds no op that the state covers",
+	"defect-chunk-of-another-offer":     "bookmarks and sessions travel in the manifest, and chunks are verified against its checksums",
+	"defect-older-incarnation-accepted": "a staged snapshot lives in the directory of its incarnation and is discarded with it",
+	"defect-replay-covered-ops":         "an installed data directory has its own journal, which holds no op that the snapshot covers",
 }
 
 // ofItself tells whether a model shows something without any defect: what can happen, or
@@ -55,9 +55,14 @@ func led(t *testing.T) map[string]*Scenario {
 	return out
 }
 
+// shortRoundTrips are the models whose traces TLC validates under -short: a single replica,
+// a group and a state transfer.
+var shortRoundTrips = []string{"defect-marker-no-dirsync", "defect-local-boundary", "defect-install-before-sync"}
+
 // TestRoundTrips: what TLC finds in a specification with a defect is found in the
 // implementation with the defect of that name, and not without it; and what the
-// implementation did without it the specification accepts. docs/replay.md has it all.
+// implementation did without it the specification accepts. testdata/roundtrips.md
+// lists the outcomes.
 func TestRoundTrips(t *testing.T) {
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
@@ -82,6 +87,9 @@ func TestRoundTrips(t *testing.T) {
 		if strings.HasPrefix(m.Name, "limit-") {
 			require.Equal(t, m.Expect, s.Listed[0], m.Name)
 		}
+		if testing.Short() && !slices.Contains(shortRoundTrips, m.Name) {
+			continue
+		}
 		for _, defective := range []bool{false, true} {
 			if defective && s.Defect == "" {
 				continue
@@ -101,9 +109,9 @@ func TestRoundTrips(t *testing.T) {
 			rows = append(rows, fmt.Sprintf("| `%s` | %d | %s |", r.Scenario.Name, len(r.Answers), strings.TrimSuffix(strings.TrimPrefix(r.Scenario.Origin, "TLC, "), " violated")))
 			switch {
 			case strings.HasPrefix(r.Scenario.Name, "tlc-witness-"):
-				rows[len(rows)-1] += " shows what can happen | |\n"
+				rows[len(rows)-1] += " reachability witness | |\n"
 			case strings.HasPrefix(r.Scenario.Name, "tlc-limit-"):
-				rows[len(rows)-1] += " what the design cannot give | |\n"
+				rows[len(rows)-1] += " expected violation | |\n"
 			case r.Scenario.Defect == "":
 				why := noSuchDefect["defect-"+strings.TrimPrefix(r.Scenario.Name, "tlc-")]
 				require.NotEmpty(t, why, r.Scenario.Name)
@@ -120,19 +128,18 @@ func TestRoundTrips(t *testing.T) {
 		rows[len(rows)-1] += fmt.Sprintf(" %s | %s |\n", strings.Join(red, ", "), map[bool]string{true: "accepted", false: "rejected"}[reports[i].Verdict == tlc.Pass])
 	}
 	slices.Sort(rows)
-	table := "| scenario | steps | violated in the model | violated with the defect | trace with it |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
-	b, err := os.ReadFile(page)
+	table := "| scenario | steps | violated in the model | violated with the defect | trace with the defect |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
+	if *update && !testing.Short() {
+		require.NoError(t, os.WriteFile(golden, []byte(table), 0o666))
+	}
+	want, err := os.ReadFile(golden)
 	require.NoError(t, err)
-	before, rest, ok := strings.Cut(string(b), "| scenario | steps |")
-	require.True(t, ok)
-	_, after, ok := strings.Cut(rest, "\n\n")
-	require.True(t, ok)
-	text := before + table + "\n" + after
-	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(text), 0o666))
+	if testing.Short() {
+		require.Len(t, rows, len(shortRoundTrips))
+		require.Subset(t, slices.Collect(strings.Lines(string(want))), rows)
 		return
 	}
-	require.Equal(t, text, string(b), "go test ./linearizability/scenario -run TestRoundTrips -update")
+	require.Equal(t, string(want), table, "go test ./linearizability/scenario -run TestRoundTrips -update")
 }
 
 // TestFoundAgain: the file is what TLC finds, or it finds another one that is as good.
@@ -146,6 +153,9 @@ func TestFoundAgain(t *testing.T) {
 	}
 	for _, name := range []string{"limit-reset-record-boundary", "defect-marker-no-dirsync", "defect-two-incarnations", "defect-settled-at-proposal", "defect-stale-pull-kept", "defect-suspects-unheard"} {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && name != "defect-marker-no-dirsync" {
+				t.Skip("one TLC run per model; -short takes one model")
+			}
 			m := model(name)
 			b, property, err := behaviours.Counterexample(context.Background(), tool, specDir, m)
 			require.NoError(t, err)
@@ -163,12 +173,16 @@ func TestFoundAgain(t *testing.T) {
 		})
 	}
 
-	// A model that holds has none, and not every module is one of a model.
 	holds := model("defect-marker-no-dirsync")
-	holds.Cfg = "MCOrderedLocalFew.cfg"
-	_, _, err = behaviours.Counterexample(context.Background(), tool, specDir, holds)
-	var none *behaviours.HoldsError
-	require.ErrorAs(t, err, &none)
+	t.Run("a model that holds has no counterexample", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("exhaustive: TLC explores the whole model")
+		}
+		holds.Cfg = "MCOrderedLocalFew.cfg"
+		_, _, err := behaviours.Counterexample(context.Background(), tool, specDir, holds)
+		var none *behaviours.HoldsError
+		require.ErrorAs(t, err, &none)
+	})
 	holds.Module = "Disk.tla"
 	var other *behaviours.NotDrivableError
 	require.ErrorAs(t, behaviours.Drivable(holds), &other)

@@ -23,11 +23,14 @@ var states = flag.Int("states", 5000, "take models of at most that many states")
 // Every transition of each model of one replica is taken by behaviours that are short
 // together: such models are small, and of a shape that lets it be so.
 func TestCoversAreShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("exhaustive: one TLC run per model; traces/replay covers one model under -short")
+	}
 	list, err := models.Load("../../spec")
 	require.NoError(t, err)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/replay.md")
+	page, err := os.ReadFile("testdata/covers.md")
 	require.NoError(t, err)
 	covered := map[string]bool{}
 	for _, m := range list {
@@ -59,7 +62,7 @@ func TestCoversAreShort(t *testing.T) {
 	require.Len(t, covered, 3, "designs")
 }
 
-// thousands is n as pages write it.
+// thousands is n with thousands separators.
 func thousands(n int) string {
 	if n < 1000 {
 		return fmt.Sprint(n)

@@ -13,6 +13,7 @@ import (
 // Three replicas come to have one log as AgreedLog says, under either policy, and with a
 // defect of syncs, of memory or of new incarnations they do not.
 func TestAgreedLog(t *testing.T) {
+	skipIfShort(t)
 	for _, c := range []struct {
 		model    string
 		count    int

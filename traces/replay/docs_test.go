@@ -13,29 +13,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write the tables into docs/replay.md")
+var update = flag.Bool("update", false, "rewrite testdata/actions.md")
 
-// The tables in docs/replay.md are those by which actions are taken.
+// testdata/actions.md lists the tables that the drivers execute.
 func TestDocumentedTables(t *testing.T) {
-	const file = "../../docs/replay.md"
-	b, err := os.ReadFile(file)
-	require.NoError(t, err)
-	text := string(b)
-	put := func(title, table string) {
-		before, rest, ok := strings.Cut(text, "### "+title+"\n\n")
-		require.True(t, ok, title)
-		end := strings.Index(rest, "#")
-		require.Positive(t, end+1, title)
-		text = before + "### " + title + "\n\n" + table + "\n" + rest[end:]
-	}
+	const file = "testdata/actions.md"
+	text := "# How each action is replayed\n\nGenerated from table.go by `go test ./traces/replay -run TestDocumentedTables -update`.\n"
+	put := func(title, table string) { text += "\n## " + title + "\n\n" + table }
 	for _, d := range Table {
 		put(d.Name, markdown(d.Rows))
 	}
 	for _, d := range Groups {
-		put(d.Name+", a group", markdown(plain(d.Rows)))
+		put(d.Name+", replica group", markdown(plain(d.Rows)))
 	}
 	var out strings.Builder
-	out.WriteString("| module | action | why it is not taken |\n|---|---|---|\n")
+	out.WriteString("| module | action | reason |\n|---|---|---|\n")
 	for _, x := range untakenActions {
 		action := "all"
 		if x.action != "" {
@@ -43,16 +35,18 @@ func TestDocumentedTables(t *testing.T) {
 		}
 		fmt.Fprintf(&out, "| %s | %s | %s |\n", x.module, action, x.why)
 	}
-	put("Actions that are not taken", out.String())
+	put("Actions that are not replayed", out.String())
 	if *update {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o666))
 		return
 	}
+	b, err := os.ReadFile(file)
+	require.NoError(t, err)
 	require.Equal(t, text, string(b), "go test ./traces/replay -run TestDocumentedTables -update")
 }
 
 func markdown(rows []Row) string {
-	out := "| action | the driver | code | note |\n|---|---|---|---|\n"
+	out := "| action | driver | code | note |\n|---|---|---|---|\n"
 	for _, r := range rows {
 		out += fmt.Sprintf("| `%s` | %s | `%s` | %s |\n", r.Action, r.Call, r.Code, r.Note)
 	}
@@ -76,11 +70,11 @@ func plain(rows []GroupRow) (out []Row) {
 // untakenActions are those through which no replica is led; without an action all of a
 // module.
 var untakenActions = []struct{ module, action, why string }{
-	{"Partition", "", "a contract, not a replica: `model` is compared with it, transition by transition"},
-	{"ResetRecord", "DropFloor", "in a Boot that follows a BeginSequence, before anything is read"},
-	{"ResetRecord", "RecordNotSynced", "it stops a replica, but one of the variant retry-sync, and no counterexample of that has it"},
-	{"ResetRecord", "Refuse", "who has come to lead leads on"},
-	{"ResetRecordGroup", "BeginSequence", "all replicas lose their journals"},
+	{"Partition", "", "The contract has no replicas. Package `model` is compared with it on every transition."},
+	{"ResetRecord", "DropFloor", "It happens inside the Boot that follows BeginSequence, before any read."},
+	{"ResetRecord", "RecordNotSynced", "It stops the replica, except in the retry-sync variant, whose counterexamples do not contain it."},
+	{"ResetRecord", "Refuse", "The driver cannot make a replica step down once it is the leader."},
+	{"ResetRecordGroup", "BeginSequence", "All replicas lose their journals."},
 }
 
 var header = regexp.MustCompile(`(?m)^\(\* ACTION (\w+)`)

@@ -57,6 +57,9 @@ func TestGroups(t *testing.T) {
 		{"sim-advance-group-succession", 15, 2, []string{"two-incarnations", "suspect-votes", "stale-auto-commit"}},
 	} {
 		t.Run(c.model, func(t *testing.T) {
+			if c.model != "sim-ordered-group-rejoin" {
+				skipIfShort(t)
+			}
 			list := drawn(t, c.model, c.count)
 			follows(t, list)
 			t.Run("shows", func(t *testing.T) {

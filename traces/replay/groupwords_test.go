@@ -29,6 +29,7 @@ func (unwatched) Promised(int, op.Number)                         {}
 // alone comes from state to state of the behaviour, and in the end to rest by itself. If it
 // is let alone where a new incarnation is to begin, that begins by itself.
 func TestLedByWords(t *testing.T) {
+	skipIfShort(t)
 	for _, c := range []struct {
 		model string
 		count int

@@ -81,12 +81,18 @@ func explored(t *testing.T, module string, limits []string) *behaviours.Graph {
 func TestEveryTransition(t *testing.T) {
 	for _, d := range Table {
 		t.Run(d.Name, func(t *testing.T) {
+			if d.Name != "ordered" {
+				skipIfShort(t)
+			}
 			taken := map[string]bool{}
 			for _, m := range small {
 				if m.design != d.Name {
 					continue
 				}
 				t.Run(m.name, func(t *testing.T) {
+					if m.name != "transfers" {
+						skipIfShort(t)
+					}
 					var list []*behaviours.Behaviour
 					acts := 0
 					g := explored(t, m.module, m.limits)
@@ -112,6 +118,7 @@ func TestEveryTransition(t *testing.T) {
 				})
 			}
 			t.Run("every row", func(t *testing.T) {
+				skipIfShort(t)
 				for _, r := range d.Rows {
 					if strings.Contains(r.Note, "In counterexamples only.") {
 						continue // scenarios take them
