@@ -15,7 +15,7 @@ const bootFile = "/proc/sys/kernel/random/boot_id"
 func thisBoot() (uint64, error) {
 	b, err := os.ReadFile(bootFile)
 	if err != nil {
-		return 0, fmt.Errorf("the boot of this machine is not known: %w", err)
+		return 0, fmt.Errorf("cannot read the machine's boot ID: %w", err)
 	}
 	return xxhash.Sum64(b) | 1, nil
 }

@@ -18,7 +18,7 @@ func lockFolder(root string) (*os.File, error) {
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
-		return nil, fmt.Errorf("in use by another replica: lock %s: %w", f.Name(), err)
+		return nil, fmt.Errorf("the data directory is in use by another replica: lock %s: %w", f.Name(), err)
 	}
 	return f, nil
 }

@@ -188,6 +188,6 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].member = nil
 	c.Refusals = append(c.Refusals, Refusal{
-		At: c.now / Millisecond, Replica: m.ID, Partition: op.Partition(h), Err: errors.New("it runs on the disk of another replica, which it should refuse"),
+		At: c.now / Millisecond, Replica: m.ID, Partition: op.Partition(h), Err: errors.New("the replica started on another replica's disk instead of rejecting it"),
 	})
 }

@@ -409,7 +409,7 @@ func (c *Cluster) Granted(call *Call) op.Generation {
 // command is on its way.
 func (c *Cluster) metaAtRest() (bool, string) {
 	if c.asking > 0 {
-		return false, "a command for the metadata plane is on its way"
+		return false, "a metadata plane command is still in flight"
 	}
 	leader := c.MetaLeader()
 	if leader == 0 {
@@ -421,10 +421,10 @@ func (c *Cluster) metaAtRest() (bool, string) {
 			continue
 		}
 		if !c.machines[id].meta.knows() {
-			return false, fmt.Sprintf("replica %d of the metadata plane has not joined again", id)
+			return false, fmt.Sprintf("replica %d of the metadata plane has not rejoined its group", id)
 		}
 		if v := c.machines[id].meta.member.View(); v.Applied != v.Last || v.Last != lead.Last || v.Pending {
-			return false, fmt.Sprintf("replica %d of the metadata plane: applied %d, journal ends at %d, leader %d ends at %d", id, v.Applied, v.Last, leader, lead.Last)
+			return false, fmt.Sprintf("replica %d of the metadata plane has not caught up: applied op %d, last journaled op %d; leader %d has journaled op %d", id, v.Applied, v.Last, leader, lead.Last)
 		}
 	}
 	return true, ""

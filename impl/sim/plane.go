@@ -24,7 +24,7 @@ func (c *Cluster) Unsettled() string {
 		v, at := c.machines[id].members[h].member.View(), c.shards[h]
 		intended := plane.Partition(at.partition).Highest()
 		if v.Idle && v.Facts.Applied == v.Committed && v.Facts.Settled < intended {
-			return fmt.Sprintf("partition %d: leader %d has nothing to do and settled intent %d, not %d", at.partition, id, v.Facts.Settled, intended)
+			return fmt.Sprintf("partition %d: leader %d is idle but has completed purge intents only up to generation %d of %d", at.partition, id, v.Facts.Settled, intended)
 		}
 	}
 	return ""

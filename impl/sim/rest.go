@@ -42,17 +42,17 @@ func (c *Cluster) AtRest() (bool, string) {
 			f := v.Facts
 			switch {
 			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != plane.Partition(c.shards[p].partition).Incarnation:
-				return false, fmt.Sprintf("replica %d of partition %d is not in incarnation %d yet", id, p, plane.Partition(c.shards[p].partition).Incarnation)
+				return false, fmt.Sprintf("replica %d of partition %d has not reached incarnation %d", id, p, plane.Partition(c.shards[p].partition).Incarnation)
 			case v.Joining:
-				return false, fmt.Sprintf("replica %d of partition %d has not joined again", id, p)
+				return false, fmt.Sprintf("replica %d of partition %d has not rejoined its group", id, p)
 			case !v.Serving:
-				return false, fmt.Sprintf("replica %d of partition %d does not serve: applied %d, front %d", id, p, f.Applied, f.Front)
+				return false, fmt.Sprintf("replica %d of partition %d is still recovering: applied op %d, but its disk reflects op %d", id, p, f.Applied, f.Front)
 			case f.Applied != v.Committed || v.Committed != lead.Committed || v.Committed != v.Last:
-				return false, fmt.Sprintf("replica %d of partition %d: applied %d, committed %d, journal ends at %d, leader %d committed %d", id, p, f.Applied, v.Committed, v.Last, leader, lead.Committed)
+				return false, fmt.Sprintf("replica %d of partition %d has not caught up: applied op %d, committed op %d, last journaled op %d; leader %d has committed op %d", id, p, f.Applied, v.Committed, v.Last, leader, lead.Committed)
 			case c.o.Design.Agrees() && (f.Generation != lead.Facts.Generation || f.Start != lead.Facts.Start || f.End != lead.Facts.End):
-				return false, fmt.Sprintf("replica %d of partition %d is at g%d %d..%d, leader %d at g%d %d..%d", id, p, f.Generation, f.Start, f.End, leader, lead.Facts.Generation, lead.Facts.Start, lead.Facts.End)
+				return false, fmt.Sprintf("replica %d of partition %d has generation %d, offsets %d..%d, but leader %d has generation %d, offsets %d..%d", id, p, f.Generation, f.Start, f.End, leader, lead.Facts.Generation, lead.Facts.Start, lead.Facts.End)
 			case f.Settled < intended:
-				return false, fmt.Sprintf("replica %d of partition %d settled intent %d, not %d", id, p, f.Settled, intended)
+				return false, fmt.Sprintf("replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
 			}
 		}
 	}

@@ -130,7 +130,7 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	}
 	m.rotten, m.of = true, op.Partition(h)
 	c.Effects.Misdirected++
-	return fmt.Sprintf("%s byte %d landed in %s byte %d", from.file, from.at, to.file, to.at)
+	return fmt.Sprintf("the write to %s byte %d landed at %s byte %d", from.file, from.at, to.file, to.at)
 }
 
 // FlipRead makes the next read of the file of a proved byte return it with a wrong

@@ -55,7 +55,7 @@ func (c *Cluster) allDark() {
 func (c *Cluster) beginSequence(h int) {
 	to := c.o.Partitions + c.o.Recreations + c.sequences
 	if to >= len(c.shards) {
-		panic(fmt.Sprintf("sim: more losses of all power than the %d that were announced", c.o.Losses))
+		panic(fmt.Sprintf("sim: more cluster-wide power losses than Options.Losses allows (%d)", c.o.Losses))
 	}
 	c.sequences++
 	c.Effects.Sequences++

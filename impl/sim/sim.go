@@ -207,9 +207,9 @@ type Refusal struct {
 
 func (r Refusal) String() string {
 	if r.Partition == meta.OwnPartition {
-		return fmt.Sprintf("replica %d of the metadata plane refuses at %d ms: %v", r.Replica, r.At, r.Err)
+		return fmt.Sprintf("replica %d of the metadata plane stopped at %d ms: %v", r.Replica, r.At, r.Err)
 	}
-	return fmt.Sprintf("replica %d of partition %d refuses at %d ms: %v", r.Replica, r.Partition, r.At, r.Err)
+	return fmt.Sprintf("replica %d of partition %d stopped at %d ms: %v", r.Replica, r.Partition, r.At, r.Err)
 }
 
 // Split gives the generator of one purpose.
@@ -283,7 +283,7 @@ func (c *Cluster) schedule(d int64, e event) {
 }
 
 // ErrTimeLimit means that simulated time ran out before the condition held.
-var ErrTimeLimit = errors.New("sim: time limit")
+var ErrTimeLimit = errors.New("sim: simulated time limit reached")
 
 // RunUntil runs events until done returns true, which is asked every few
 // simulated milliseconds, or until limit microseconds have passed from now on

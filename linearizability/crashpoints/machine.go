@@ -123,7 +123,7 @@ func (m *machine) down(err error) {
 	case errors.As(err, &disk):
 		failure = host.RandomPowerLoss(rand.New(rand.NewPCG(m.boots, 2)))
 	default:
-		m.broken = fmt.Errorf("refuses: %w", err)
+		m.broken = fmt.Errorf("the replica stopped: %w", err)
 		return
 	}
 	m.crash(failure)
@@ -140,7 +140,7 @@ func (m *machine) boot() {
 	for m.member == nil && m.broken == nil {
 		m.boots++
 		if m.steps++; m.steps > stepLimit {
-			m.broken = errors.New("stuck: it does not stay up")
+			m.broken = errors.New("stuck: the replica keeps failing at startup")
 			return
 		}
 		r, err := replica.Open(m.Config(0, 1, replica.Config{
@@ -159,7 +159,7 @@ func (m *machine) boot() {
 // step gives one input; the replica may be down afterwards.
 func (m *machine) step(in replica.Input) (work bool) {
 	if m.steps++; m.steps > stepLimit && m.broken == nil {
-		m.broken = errors.New("stuck: no end after many steps")
+		m.broken = errors.New("stuck: the workload did not finish within the step limit")
 	}
 	in.Now = m.now
 	out, err := m.member.Step(in)
@@ -215,7 +215,7 @@ func (m *machine) do(req *op.Request) op.Reply {
 		}
 		if m.reply == nil {
 			if req.Kind == op.Register && m.broken == nil {
-				m.rec.Unknown(m.process, m.now, 0, "it stopped")
+				m.rec.Unknown(m.process, m.now, 0, "the replica stopped")
 				m.process++
 				m.rec.Invoke(m.process, m.now, req)
 			}

@@ -82,7 +82,7 @@ func Run(o Options) (*Report, error) {
 	}
 	base := play(o, nil)
 	if red := base.judge(); red != "" {
-		return nil, fmt.Errorf("crashpoints: the workload alone: %s", red)
+		return nil, fmt.Errorf("crashpoints: the workload fails without any fault: %s", red)
 	}
 	total := &Report{Calls: base.Disk.Calls()}
 	// The last power loss and what follows are the judge's, not the workload's.
@@ -172,7 +172,7 @@ func (r *Report) again(o *Options, first, second *Point) {
 		two.Image = images[i]
 		m := play(Options{Images: o.Again, Design: o.Design, Variants: o.Variants, Defects: o.Defects}, []*Point{&one, &two})
 		if m.struck < 2 && m.broken == nil {
-			m.broken = fmt.Errorf("the second fault did not strike")
+			m.broken = fmt.Errorf("the second fault never fired")
 		}
 		if i == 0 && second.Kind.power() && len(m.images[1].list) > 0 {
 			images = m.images[1].list
@@ -229,8 +229,8 @@ func (r *Report) Print(w io.Writer) {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "power losses: %d points, %d with every legal image, at most %d images\n", r.Losses, r.Whole, r.Most)
-	fmt.Fprintf(w, "cases: %d, red: %d\n", r.Cases, len(r.Reds))
+	fmt.Fprintf(w, "power losses: %d crash points, %d tried with every possible disk image, at most %d images each\n", r.Losses, r.Whole, r.Most)
+	fmt.Fprintf(w, "cases: %d, failed: %d\n", r.Cases, len(r.Reds))
 	slices.SortStableFunc(r.Reds, func(a, b Red) int { return len(a.Points) - len(b.Points) })
 	for _, red := range r.Reds {
 		fmt.Fprintln(w, red)

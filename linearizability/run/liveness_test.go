@@ -33,7 +33,7 @@ func TestBoundedLiveness(t *testing.T) {
 	s.Defect = "join-once"
 	reason, red := mustRun(t, s).Violates("NoStuckReplica")
 	require.True(t, red)
-	require.Contains(t, reason, "replica 2 of partition 0 has not joined again")
+	require.Contains(t, reason, "replica 2 of partition 0 has not rejoined its group")
 }
 
 // stale is a replica that is as good as any until all is at rest, and then answers no

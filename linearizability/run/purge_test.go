@@ -143,7 +143,7 @@ func TestForgottenIntentsAreCaught(t *testing.T) {
 	require.Equal(t, verdict.Fail, r.Verdict)
 	property, reason := r.Red()
 	require.Equal(t, "PurgeEventuallyApplied", property)
-	require.Contains(t, reason, "settled intent 0")
+	require.Contains(t, reason, "purge intents only up to generation 0")
 }
 
 type deafReplica struct{ *replica.Replica }

@@ -69,11 +69,11 @@ func (s *Scenario) checkAnswer(r *reader, column int, step *Step, text string) e
 	}
 	fits := func(request string) bool { return answerForms[request].pattern.MatchString(text) }
 	if !slices.ContainsFunc(requests, fits) {
-		return r.bad(column, "%q is not an answer to %s: want one like %q, a refusal, or unknown",
+		return r.bad(column, "%q is not an answer to %s: expected an answer like %q, an error code, or unknown",
 			text, requests[0], answerForms[requests[0]].example)
 	}
 	if !validRange(text) {
-		return r.bad(column, "answer %q: want an ascending range with one offset per message", text)
+		return r.bad(column, "answer %q: the range must ascend and have one offset per message", text)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ type NoStepError struct {
 }
 
 func (e *NoStepError) Error() string {
-	return fmt.Sprintf("action %d of the counterexample: no step of a scenario is %s", e.Act, e.What)
+	return fmt.Sprintf("action %d of the counterexample: scenarios cannot express %s", e.Act, e.What)
 }
 
 // Values of spec/Contract.tla, by the names that they have there.
@@ -157,7 +157,7 @@ func (k *asking) take(action string, a *specAct, was *specState) error {
 	if who == "NoSession" {
 		who = string(rune('A' + a.after.Inc - 1))
 	} else if a.after.Inc > 1 {
-		return &NoStepError{k.act, "a request of a session in a later incarnation"}
+		return &NoStepError{k.act, "a session request in a later incarnation"}
 	}
 	switch action {
 	case "Init":
@@ -169,7 +169,7 @@ func (k *asking) take(action string, a *specAct, was *specState) error {
 		k.ask(who+": repeat", k.reply(k.last[who], a.R))
 	case "NewIncarnation":
 		if a.Q.Kept.Settled != was.Settled || a.after.Settled != was.Settled {
-			return &NoStepError{k.act, "a purge that only some have: its intent brings it to all"}
+			return &NoStepError{k.act, "a purge that only some replicas apply, because its intent reaches all of them"}
 		}
 		k.begin(who, a, was)
 	default:
@@ -252,7 +252,7 @@ func (k *asking) request(q specRequest, was *specState, names map[message]string
 	case q.F == "purge" && q.G == was.Gen && q.G == was.Settled && !expects:
 		return "purge again", nil
 	}
-	return "", &NoStepError{k.act, fmt.Sprintf("such a %s (docs/replay.md says which are)", q.F)}
+	return "", &NoStepError{k.act, fmt.Sprintf("this form of %s (see the limits in docs/replay.md)", q.F)}
 }
 
 var (

@@ -31,7 +31,7 @@ func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {
 		r.at++
 	}
 	if len(words) == 0 {
-		return nil, r.bad(r.peek().column, "want an action of the specification, got the end")
+		return nil, r.bad(r.peek().column, "expected a specification action, found the end of the line")
 	}
 	n := s.Replicas
 	if n == 1 {
@@ -206,11 +206,11 @@ func (d *driven) rest() string {
 		d.look()
 	}
 	if err != nil {
-		return "the replica stops: " + cause(err)
+		return "the replica stopped: " + cause(err)
 	}
 	m := d.Member()
 	if v := m.View(); !v.Serving || v.Facts.Applied != v.Committed || v.Purging {
-		return fmt.Sprintf("the replica applied op %d of %d committed, serving: %v, purging: %v", v.Facts.Applied, v.Committed, v.Serving, v.Purging)
+		return fmt.Sprintf("the replica has not caught up: applied op %d, committed op %d, serving: %v, purging: %v", v.Facts.Applied, v.Committed, v.Serving, v.Purging)
 	}
 	d.watch.Rest(d.now, d.part, []invariant.Subject{m})
 	return ""

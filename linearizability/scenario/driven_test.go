@@ -24,7 +24,7 @@ var update = flag.Bool("update", false, "rewrite testdata/roundtrips.md")
 
 const (
 	specDir = "../../spec"
-	golden = "testdata/roundtrips.md"
+	golden  = "testdata/roundtrips.md"
 )
 
 // noSuchDefect are models whose defect the implementation cannot have by a rule left out,
@@ -244,36 +244,52 @@ func TestNotTaken(t *testing.T) {
 	}
 }
 
+// A power loss changes the boot ID even if the step does not say how much of the journal
+// survives, and a recreated partition is read under its own incarnation.
+func TestTakeUnderReplicatedPolicies(t *testing.T) {
+	const policy = "messages: replicated\nbookmarks: replicated\n\n"
+	for _, text := range []string{
+		"design: ordered\nreplicas: 3\n" + policy +
+			"take PowerLoss r=r2 -> down\ntake Boot r=r2 -> joins, op 0, start 0, end 0: nothing\n",
+		"design: reset-record\nreplicas: 1\n" + policy +
+			"take Recreate -> down\ntake Boot -> serves, op 0, start 0, end 0: nothing\ntake BeginSequence -> down\n",
+	} {
+		s, err := Parse("f.txt", "scenario: x\nsays: y\n"+text)
+		require.NoError(t, err)
+		require.Empty(t, Play(t.Context(), s, s.Ways()[0], false).Trouble())
+	}
+}
+
 // TestLedMistakes: what is wrong with a step that leads a replica is named with its place.
 func TestLedMistakes(t *testing.T) {
 	group := strings.Replace(head, "replicas: 1", "replicas: 3", 1)
 	for _, c := range []struct{ text, want string }{
-		{head + "take -> down\n", "f.txt:6:6: want an action of the specification"},
+		{head + "take -> down\n", "f.txt:6:6: expected a specification action"},
 		{head + "take Jump -> down\n", `f.txt:6:6: action "Jump"`},
-		{head + "take Materialize n=x append 1 -> down\n", `f.txt:6:18: n "x": want a number`},
-		{head + "take Materialize n=1 append -> down\n", `f.txt:6:22: op "append": want one of`},
-		{head + "take Materialize n=1 store k1 y 0 -> down\n", `f.txt:6:31: o "y": want a number`},
-		{group + "take Boot r=r4 -> down\n", `f.txt:6:11: r "r4": want r1 to r3`},
-		{group + "take Boot r=2 -> down\n", `f.txt:6:11: r "2": want r1 to r3`},
-		{group + "take Propose n=1 append 1 me -> down\n", `f.txt:6:18: op "append 1 me": want one of`},
-		{group + "take Answer r=r1 poll k1 first x earliest -> down\n", `f.txt:6:32: max "x": want a number`},
-		{group + "take Propose n=1 store k1 0 0 bear -> down\n", `f.txt:6:18: op "store k1 0 0 bear": want one of`},
-		{strings.Replace(group, "ordered", "reset-record\nvariant: retry-sync", 1) + "take Boot r=r1 -> down\n", "f.txt:7:1: take: want nothing but actions"},
-		{head + "take Materialize n=1 -> down\n", "f.txt:6:6: Materialize: want an op, one of"},
-		{head + "take Materialize n=-1 append 1 -> down\n", `f.txt:6:18: n "-1": want a number`},
-		{head + "take Materialize n=1 store me 0 0 -> down\n", `f.txt:6:28: key "me": want k1`},
-		{head + "take Materialize n=1 other -> down\n", "f.txt:6:22: op [k |-> other] of the specification: no request is like it"},
-		{head + "take PowerLoss -> down\n", "f.txt:6:6: PowerLoss: want keep="},
-		{head + "take Boot r=r1 -> down\n", `f.txt:6:11: r "r1": there is one replica`},
-		{group + "take Propose n=1 -> down\n", "f.txt:6:6: Propose: want an op, one of"},
-		{group + "take Materialize n=1 -> down\n", "f.txt:6:6: Materialize: want r="},
-		{group + "take Answer r=r1 -> down\n", "f.txt:6:6: Answer: want a read, one of [get list poll]"},
+		{head + "take Materialize n=x append 1 -> down\n", `f.txt:6:18: n "x": must be an integer`},
+		{head + "take Materialize n=1 append -> down\n", `f.txt:6:22: op "append": must be one of`},
+		{head + "take Materialize n=1 store k1 y 0 -> down\n", `f.txt:6:31: o "y": must be an integer`},
+		{group + "take Boot r=r4 -> down\n", `f.txt:6:11: r "r4": must be r1 to r3`},
+		{group + "take Boot r=2 -> down\n", `f.txt:6:11: r "2": must be r1 to r3`},
+		{group + "take Propose n=1 append 1 me -> down\n", `f.txt:6:18: op "append 1 me": must be one of`},
+		{group + "take Answer r=r1 poll k1 first x earliest -> down\n", `f.txt:6:32: max "x": must be an integer`},
+		{group + "take Propose n=1 store k1 0 0 bear -> down\n", `f.txt:6:18: op "store k1 0 0 bear": must be one of`},
+		{strings.Replace(group, "ordered", "reset-record\nvariant: retry-sync", 1) + "take Boot r=r1 -> down\n", "f.txt:7:1: take cannot be mixed with other steps"},
+		{head + "take Materialize n=1 -> down\n", "f.txt:6:6: Materialize requires an op, one of"},
+		{head + "take Materialize n=-1 append 1 -> down\n", `f.txt:6:18: n "-1": must be an integer`},
+		{head + "take Materialize n=1 store me 0 0 -> down\n", `f.txt:6:28: key "me": must be k followed by a number`},
+		{head + "take Materialize n=1 other -> down\n", "f.txt:6:22: op [k |-> other] has no corresponding client request"},
+		{head + "take PowerLoss -> down\n", "f.txt:6:6: PowerLoss requires keep="},
+		{head + "take Boot r=r1 -> down\n", `f.txt:6:11: r "r1": a single-replica scenario`},
+		{group + "take Propose n=1 -> down\n", "f.txt:6:6: Propose requires an op, one of"},
+		{group + "take Materialize n=1 -> down\n", "f.txt:6:6: Materialize requires r="},
+		{group + "take Answer r=r1 -> down\n", "f.txt:6:6: Answer requires a read, one of [get list poll]"},
 		{group + "take Answer r=r1 poll k1 soon 3 earliest -> down\n", "f.txt:6:18: read "},
-		{group + "take Propose n=1 of=r4 step=learner other -> down\n", `f.txt:6:18: of "r4": want r1 to r3`},
-		{strings.Replace(group, "ordered", "reset-record", 1) + "take ProcessCrash r=r1 -> down\n", "f.txt:6:6: ProcessCrash: want s="},
+		{group + "take Propose n=1 of=r4 step=learner other -> down\n", `f.txt:6:18: of "r4": must be r1 to r3`},
+		{strings.Replace(group, "ordered", "reset-record", 1) + "take ProcessCrash r=r1 -> down\n", "f.txt:6:6: ProcessCrash requires s="},
 		{strings.Replace(group, "ordered", "reset-record", 1) + "take DropOffer r=r1 -> down\n", `f.txt:6:6: action "DropOffer"`},
 		{group + "take Serve -> down\n", `f.txt:6:6: action "Serve"`},
-		{head + "take Boot -> down\nlatest -> 0\n", "f.txt:7:1: take: want nothing but actions"},
+		{head + "take Boot -> down\nlatest -> 0\n", "f.txt:7:1: take cannot be mixed with other steps"},
 	} {
 		_, err := Parse("f.txt", c.text)
 		require.ErrorContains(t, err, c.want)

@@ -55,7 +55,7 @@ func Find(name string) (*Scenario, error) {
 		for _, s := range own {
 			names += "\n  " + s.Name
 		}
-		return nil, fmt.Errorf("scenario %q: no such one: want a file, or one of%s", name, names)
+		return nil, fmt.Errorf("unknown scenario %q: give a file or one of these names:%s", name, names)
 	}
 	if err != nil {
 		return nil, err

@@ -8,15 +8,15 @@ import (
 
 func TestMeaninglessLinesAreRefused(t *testing.T) {
 	for steps, want := range map[string]string{
-		"arm r1 crash before jornal\n":           `6:21: unknown fault label "jornal": want one of bookmark,`,
-		"fault r1 no-space label=purge.begun\n":  `6:25: unknown fault label "purge.begun": want one of purge.begin,`,
-		"arm r1 crash after journal.sync.x\n":    `want one of journal.append,`,
+		"arm r1 crash before jornal\n":           `6:21: unknown fault label "jornal": must be one of bookmark,`,
+		"fault r1 no-space label=purge.begun\n":  `6:25: unknown fault label "purge.begun": must be one of purge.begin,`,
+		"arm r1 crash after journal.sync.x\n":    `must be one of journal.append,`,
 		"latest -> 0\n~~ banana\n":               `7:4: "banana" is not an answer to latest`,
 		"latest -> 0\n~~ 1 or 2\n":               `"1 or 2" is not an answer to latest`,
 		"begin purge\nend -> start 0\n~~ 0: a\n": `"0: a" is not an answer to purge`,
 		"end -> 0\n~~ 1\n":                       "the client has sent no request",
 		"poll first -> 0: a\n~~ 0..2: a b\n":     "one offset per message",
-		"append a b -> 0..1\n~~ 2..1\n":          "want an ascending range",
+		"append a b -> 0..1\n~~ 2..1\n":          "the range must ascend",
 		"append a b -> 0..":                      "the file may be cut off",
 		"appe":                                   "the file may be cut off",
 	} {

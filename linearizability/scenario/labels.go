@@ -97,6 +97,6 @@ func (r *reader) checkLabel(label word) error {
 		}
 		known += component
 	}
-	return r.bad(label.column, "unknown fault label %q: want one of %s",
+	return r.bad(label.column, "unknown fault label %q: must be one of %s",
 		label.text, strings.Join(completions(known), ", "))
 }

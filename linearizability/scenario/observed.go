@@ -68,7 +68,7 @@ func parseReply(text string, q *op.Request, came *op.Reply, stamps map[op.Payloa
 	if came != nil {
 		a.Position = came.Position
 	}
-	bad := func() (*op.Reply, error) { return nil, fmt.Errorf("answer %q: not one to %s", text, q.Kind) }
+	bad := func() (*op.Reply, error) { return nil, fmt.Errorf("%q is not an answer to %s", text, q.Kind) }
 	name, rest, bounded := strings.Cut(text, ", start ")
 	if code, err := op.ParseCode(name); err == nil && code != op.OK {
 		if a.Code = code; bounded {

@@ -66,28 +66,28 @@ func Parse(file, text string) (*Scenario, error) {
 	end := &reader{file: file, line: len(lines), text: lines[len(lines)-1]}
 	for _, name := range requiredFields {
 		if !seen[name] {
-			return nil, end.bad(1, "the header lacks %q", name+":")
+			return nil, end.bad(1, "the header is missing %q", name+":")
 		}
 	}
 	switch {
 	case s.powers && len(s.Designs) > 1 && slices.Contains(s.Designs, replica.ResetRecord) && slices.ContainsFunc(s.Policies, func(p replica.Policy) bool { return p != replica.Policy{} }):
-		return nil, end.bad(1, "replicated: after a loss of power reset-record begins op numbers anew, the others a new incarnation; want a file for each")
+		return nil, end.bad(1, "a replicated policy with power-loss needs a separate file for reset-record, which restarts op numbers where the other designs start a new incarnation")
 	case s.recreate > 0 && slices.ContainsFunc(s.Ways(), s.forgetful):
-		return nil, end.bad(1, "recreate: want messages and bookmarks persisted, and no disk replaced")
+		return nil, end.bad(1, "recreate requires persisted messages and bookmarks, and no replace-disk step")
 	case s.replaces && slices.Contains(s.Designs, replica.ResetRecord):
-		return nil, end.bad(1, "replace-disk: reset-record has no answer to it; want another design")
+		return nil, end.bad(1, "replace-disk is not supported by design reset-record")
 	case s.Variants != (replica.Variants{}) && (len(s.Designs) != 1 || s.Designs[0] != replica.ResetRecord):
-		return nil, end.bad(1, "variant %s: want design reset-record alone", s.Variants)
+		return nil, end.bad(1, "variant %s requires reset-record as the only design", s.Variants)
 	case slices.ContainsFunc(s.Refuses, func(id int) bool { return id > s.Replicas }):
-		return nil, end.bad(1, "refuses: want replicas up to r%d", s.Replicas)
+		return nil, end.bad(1, "refuses: replicas must be r1 to r%d", s.Replicas)
 	case s.driven && (slices.ContainsFunc(s.Steps, func(x Step) bool { return x.act == nil }) || s.Replicas == 5 || s.Partitions != 1 || len(s.Ways()) != 1 || s.Replicas == 1 && s.Policies[0] != replica.Policy{} && s.Designs[0] != replica.ResetRecord || s.Variants != replica.Variants{} && s.Replicas > 1):
-		return nil, end.bad(1, "take: want nothing but actions, by one replica or three of one partition under one design, by one under the policies persisted, but of reset-record, of which one alone may be a variant")
+		return nil, end.bad(1, "take cannot be mixed with other steps, and requires one partition, one design, one policy and 1 or 3 replicas; a variant requires 1 replica, and 1 replica requires persisted policies unless the design is reset-record")
 	case len(s.Steps) == 0:
-		return nil, end.bad(1, "there is no step")
+		return nil, end.bad(1, "the scenario has no steps")
 	case (s.Defect == "") != (s.Red == ""):
-		return nil, end.bad(1, "want both \"defect:\" and \"red:\" in the header, or neither")
+		return nil, end.bad(1, "the header must have both \"defect:\" and \"red:\", or neither")
 	case s.Defect != "" && !s.driven && !slices.ContainsFunc(s.Steps, func(x Step) bool { return x.Want != x.Wrong }):
-		return nil, end.bad(1, "no line with !! says what the defect %s changes", s.Defect)
+		return nil, end.bad(1, "defect %s requires a !! line with the answer that it changes", s.Defect)
 	}
 	return s, nil
 }
@@ -137,10 +137,10 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 	}
 	value = strings.TrimSpace(value)
 	if !ok || value == "" {
-		return r.bad(1, "want name: value, got %q", r.text)
+		return r.bad(1, "expected a header line (name: value), found %q", r.text)
 	}
 	if seen[name] {
-		return r.bad(1, "%q is there twice", name)
+		return r.bad(1, "duplicate header field %q", name)
 	}
 	seen[name] = true
 	switch name {
@@ -152,19 +152,19 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		s.Origin = value
 	case "replicas":
 		if !slices.Contains([]string{"1", "3", "5"}, value) {
-			return r.bad(at, "replicas %q: want 1, 3 or 5", value)
+			return r.bad(at, "replicas %q: must be 1, 3 or 5", value)
 		}
 		s.Replicas = int(value[0] - '0')
 	case "partitions":
 		if !slices.Contains([]string{"1", "2", "3", "4"}, value) {
-			return r.bad(at, "partitions %q: want 1 to 4", value)
+			return r.bad(at, "partitions %q: must be 1 to 4", value)
 		}
 		s.Partitions = int(value[0] - '0')
 	case "design":
 		for _, w := range strings.Fields(value) {
 			d, err := replica.ParseDesign(w)
 			if err != nil || !slices.Contains(playable, d) {
-				return r.bad(strings.Index(r.text, w)+1, "design %q: want any of %v", w, playable)
+				return r.bad(strings.Index(r.text, w)+1, "design %q: must be one of %v", w, playable)
 			}
 			s.Designs = append(s.Designs, d)
 		}
@@ -181,13 +181,13 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		s.Defect = value
 	case "red":
 		if !known(value) {
-			return r.bad(at, "property %q: want %s or one of %v", value, check.Property, properties)
+			return r.bad(at, "property %q: must be %s or one of %v", value, check.Property, properties)
 		}
 		s.Red = value
 	case "listed":
 		for _, w := range strings.Fields(value) {
 			if !known(w) {
-				return r.bad(strings.Index(r.text, w)+1, "property %q: want %s or one of %v", w, check.Property, properties)
+				return r.bad(strings.Index(r.text, w)+1, "property %q: must be %s or one of %v", w, check.Property, properties)
 			}
 			s.Listed = append(s.Listed, w)
 		}
@@ -211,11 +211,11 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 	case "checkpoint", "segment", "journal", "compact":
 		n, err := strconv.Atoi(value)
 		if err != nil || n < 1 {
-			return r.bad(at, "%s %q: want a number from 1", name, value)
+			return r.bad(at, "%s %q: must be a positive integer", name, value)
 		}
 		*map[string]*int{"checkpoint": &s.Checkpoint, "segment": &s.Segment, "journal": &s.Journal, "compact": &s.Compact}[name] = n
 	default:
-		return r.bad(1, "%q: want one of %s", name, strings.Join(headerFields, ", "))
+		return r.bad(1, "unknown header field %q: must be one of %s", name, strings.Join(headerFields, ", "))
 	}
 	return nil
 }
@@ -259,7 +259,7 @@ func (s *Scenario) step(r *reader) error {
 	}
 	v, ok := verbs[verb.text]
 	if !ok {
-		return r.bad(verb.column, "step %q: want one of %v", verb.text, verbNames())
+		return r.bad(verb.column, "unknown step %q: must be one of %v", verb.text, verbNames())
 	}
 	if !slices.Contains(s.clients, client) {
 		s.clients = append(s.clients, client)
@@ -289,7 +289,7 @@ func (s *Scenario) step(r *reader) error {
 	want = strings.TrimSpace(want)
 	switch {
 	case v.answers && want == "":
-		return r.bad(len(r.text)+1, "%s: want %s and the answer that must come", verb.text, arrow)
+		return r.bad(len(r.text)+1, "%s requires %s followed by the expected answer", verb.text, arrow)
 	case !v.answers && asks:
 		return r.bad(len(what)+1, "%s has no answer", verb.text)
 	}
@@ -313,13 +313,13 @@ func (s *Scenario) wrong(r *reader, text string) error {
 	at := strings.Index(r.text, "!!") + 1
 	switch {
 	case s.Defect == "":
-		return r.bad(at, "a line with !! wants \"defect:\" in the header")
+		return r.bad(at, "a !! line requires \"defect:\" in the header")
 	case len(s.Steps) == 0 || s.Steps[len(s.Steps)-1].Want == "":
-		return r.bad(at, "a line with !! wants a step with an answer above it")
+		return r.bad(at, "a !! line must follow a step that has an answer")
 	case s.Steps[len(s.Steps)-1].Seen != "":
-		return r.bad(at, "the step has another answer already")
+		return r.bad(at, "the step already has a !! or ~~ line")
 	case text == "" || text == s.Steps[len(s.Steps)-1].Want:
-		return r.bad(at+2, "want another answer than the line above")
+		return r.bad(at+2, "the answer must differ from the expected one above")
 	}
 	s.Steps[len(s.Steps)-1].Wrong = text
 	return nil
@@ -329,16 +329,16 @@ func (s *Scenario) wrong(r *reader, text string) error {
 func (s *Scenario) seen(r *reader, text string) error {
 	at := strings.Index(r.text, "~~") + 1
 	if len(s.Steps) == 0 || s.Steps[len(s.Steps)-1].Want == "" {
-		return r.bad(at, "a line with ~~ wants a step with an answer above it")
+		return r.bad(at, "a ~~ line must follow a step that has an answer")
 	}
 	step := &s.Steps[len(s.Steps)-1]
 	switch {
 	case !step.asks:
-		return r.bad(at, "a line with ~~ wants an answer to a client above it")
+		return r.bad(at, "a ~~ line must follow a client request")
 	case step.Wrong != step.Want || step.Seen != "":
-		return r.bad(at, "the step has another answer already")
+		return r.bad(at, "the step already has a !! or ~~ line")
 	case text == "" || text == step.Want:
-		return r.bad(at+2, "want another answer than the line above")
+		return r.bad(at+2, "the answer must differ from the expected one above")
 	}
 	step.Seen = text
 	return s.checkAnswer(r, strings.LastIndex(r.text, text)+1, step, text)

@@ -49,7 +49,7 @@ func (r *Result) Trouble() string {
 	s := r.Scenario
 	if len(r.Differ) > 0 {
 		i := r.Differ[0]
-		return fmt.Sprintf("%s:%d: %s: want %q, got %q", s.File, s.Steps[i].Line, s.Steps[i].Text, r.want(i), r.Answers[i])
+		return fmt.Sprintf("%s:%d: %s: expected %q, got %q", s.File, s.Steps[i].Line, s.Steps[i].Text, r.want(i), r.Answers[i])
 	}
 	if len(r.Unfired) > 0 {
 		step := s.Steps[r.Unfired[0]]
@@ -60,7 +60,7 @@ func (r *Result) Trouble() string {
 			return fmt.Sprintf("%s: violated: %s: %s", s.File, x.Property, x.Reason)
 		}
 		if len(s.Listed) > 0 && !r.violates(s.Listed[0]) {
-			return fmt.Sprintf("%s: want %s to be violated, as listed", s.File, s.Listed[0])
+			return fmt.Sprintf("%s: %s is listed as an expected violation but was not violated", s.File, s.Listed[0])
 		}
 		if r.Undecided != "" {
 			return fmt.Sprintf("%s: undecided: %s", s.File, r.Undecided)
@@ -74,7 +74,7 @@ func (r *Result) Trouble() string {
 	if len(r.Red) > 0 {
 		got = r.Red[0].Property
 	}
-	return fmt.Sprintf("%s: with the defect %s: want %s to be violated, got %s", s.File, s.Defect, s.Red, got)
+	return fmt.Sprintf("%s: defect %s should violate %s but violated %s", s.File, s.Defect, s.Red, got)
 }
 
 // unlisted is what is violated and not by nature of the design.
@@ -202,13 +202,13 @@ func (w *world) rest() (stuck string) {
 // atRest says what is not at rest, empty if all is.
 func (w *world) atRest() string {
 	if w.restless {
-		return "the replicas keep each other busy without end"
+		return "livelock: the replicas never become idle"
 	}
 	leader := w.leader()
 	for _, n := range w.nodes[1:] {
 		switch {
 		case w.mayRefuse(n) && !n.refusesTyped():
-			return fmt.Sprintf("replica %d does not refuse by a typed error: %v", n.ID, n.ended)
+			return fmt.Sprintf("replica %d should have stopped with a corruption or lost-write error, but its error is %v", n.ID, n.ended)
 		case !w.mayRefuse(n) && n.member == nil:
 			return fmt.Sprintf("replica %d is down: %v", n.ID, n.ended)
 		}
@@ -217,7 +217,7 @@ func (w *world) atRest() string {
 		return ""
 	}
 	if leader == 0 {
-		return "nobody leads"
+		return "the partition has no leader"
 	}
 	lead := w.nodes[leader].member.View()
 	for _, n := range w.nodes[1:] {
@@ -233,7 +233,7 @@ func (w *world) atRest() string {
 			return err.Error()
 		}
 		if k := len(w.intents); k > 0 && f.Settled < w.intents[k-1].Generation {
-			return fmt.Sprintf("replica %d settled purge %d of %d", n.ID, f.Settled, w.intents[k-1].Generation)
+			return fmt.Sprintf("replica %d has completed purge intents only up to generation %d of %d", n.ID, f.Settled, w.intents[k-1].Generation)
 		}
 	}
 	return ""
@@ -269,7 +269,7 @@ func (r *Result) judge(ctx context.Context, w *world, stuck string) {
 	for i, step := range r.Scenario.Steps {
 		got, _ := strconv.Atoi(r.Answers[i])
 		if want, err := strconv.Atoi(step.Want); step.counts && err == nil && got > want {
-			r.red(Reclaimed, fmt.Sprintf("%s: %d are there, want %d", step.Text, got, want))
+			r.red(Reclaimed, fmt.Sprintf("%s: found %d files, expected %d", step.Text, got, want))
 		}
 	}
 	r.judgeHistory(ctx, &w.rec)

@@ -54,7 +54,7 @@ func (r *reader) peek() word {
 func (r *reader) next(what string) (word, error) {
 	w := r.peek()
 	if w.text == "" {
-		return w, r.bad(w.column, "want %s, got the end", what)
+		return w, r.bad(w.column, "expected %s, found the end of the line", what)
 	}
 	r.at++
 	return w, nil
@@ -81,7 +81,7 @@ func (r *reader) partition(s *Scenario) (int, error) {
 	w := r.list[last-1]
 	p, err := strconv.Atoi(strings.TrimPrefix(w.text, "p"))
 	if err != nil || !strings.HasPrefix(w.text, "p") || p < 0 || p >= s.Partitions {
-		return 0, r.bad(w.column, "partition %q: want p0 to p%d", w.text, s.Partitions-1)
+		return 0, r.bad(w.column, "partition %q: must be p0 to p%d", w.text, s.Partitions-1)
 	}
 	r.list = slices.Delete(r.list, last-2, last)
 	return p, nil
@@ -100,14 +100,14 @@ func (r *reader) option(name string) (value word, ok bool) {
 func (r *reader) number(w word, least int) (int, error) {
 	n, err := strconv.Atoi(w.text)
 	if err != nil || n < least {
-		return 0, r.bad(w.column, "%q: want a number from %d", w.text, least)
+		return 0, r.bad(w.column, "%q: must be an integer of at least %d", w.text, least)
 	}
 	return n, nil
 }
 
 func (r *reader) end() error {
 	if w := r.peek(); w.text != "" {
-		return r.bad(w.column, "%q is one word too many", w.text)
+		return r.bad(w.column, "unexpected %q after the end of the step", w.text)
 	}
 	return nil
 }

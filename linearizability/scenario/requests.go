@@ -10,7 +10,7 @@ import (
 // This file reads what clients ask.
 
 func (r *reader) key() (op.Key, error) {
-	w, err := r.next("the owner of a bookmark")
+	w, err := r.next("a bookmark key")
 	if err != nil {
 		return op.Key{}, err
 	}
@@ -18,7 +18,7 @@ func (r *reader) key() (op.Key, error) {
 	k := op.Key{ID: uint32(id)}
 	switch {
 	case e != nil || w.text[0] != 'c' && w.text[0] != 'g':
-		return k, r.bad(w.column, "owner %q: want c and a number for a consumer, g and a number for a group", w.text)
+		return k, r.bad(w.column, "bookmark key %q: must be a consumer such as c1 or a group such as g1", w.text)
 	case w.text[0] == 'g':
 		k.Kind = op.Group
 	}
@@ -33,7 +33,7 @@ func (r *reader) position(w word) (at op.Position, bare bool, err error) {
 	if inc, rest, named := strings.Cut(text, ":g"); named && strings.HasPrefix(inc, "i") {
 		i, e := strconv.ParseUint(inc[1:], 10, 31)
 		if e != nil || i == 0 {
-			return at, false, r.bad(w.column, "incarnation %q: want i and a number from 1", inc)
+			return at, false, r.bad(w.column, "incarnation %q: must be i followed by a positive integer", inc)
 		}
 		at.Incarnation, text = op.Incarnation(i), "g"+rest
 	}
@@ -43,13 +43,13 @@ func (r *reader) position(w word) (at op.Position, bare bool, err error) {
 	} else {
 		g, e := strconv.ParseUint(strings.TrimPrefix(gen, "g"), 10, 31)
 		if e != nil || !strings.HasPrefix(gen, "g") {
-			return at, false, r.bad(w.column, "generation %q: want g and a number", gen)
+			return at, false, r.bad(w.column, "generation %q: must be g followed by an integer", gen)
 		}
 		at.Generation = op.Generation(g)
 	}
 	o, e := strconv.ParseInt(offset, 10, 64)
 	if e != nil {
-		return at, false, r.bad(w.column, "position %q: want an offset, or one with its generation such as g1:4 or i2:g1:4", w.text)
+		return at, false, r.bad(w.column, "position %q: must be an offset such as 4, g1:4 or i2:g1:4", w.text)
 	}
 	at.Offset = op.Offset(o)
 	return at, !tagged, nil
@@ -79,13 +79,13 @@ func readBegin(delayed bool) func(*reader, *Scenario, int) (func(*world) string,
 }
 
 func readSent(r *reader, s *Scenario, client int, delayed bool) (func(*world) string, error) {
-	w, err := r.next("what to begin")
+	w, err := r.next("a request")
 	if err != nil {
 		return nil, err
 	}
 	of, ok := requests[w.text]
 	if !ok {
-		return nil, r.bad(w.column, "begin %q: want append, poll, store, delete-records or purge", w.text)
+		return nil, r.bad(w.column, "begin %q: must be append, poll, store, delete-records or purge", w.text)
 	}
 	req, via, err := readVia(r, s, of)
 	if err != nil {
@@ -126,7 +126,7 @@ func readAppend(r *reader) (func(*world, *client) *op.Request, error) {
 		list = append(list, op.Payload(w.text))
 	}
 	if len(list) == 0 {
-		return nil, r.bad(r.peek().column, "want at least one message")
+		return nil, r.bad(r.peek().column, "append requires at least one message")
 	}
 	return fixed(op.Request{Kind: op.Append, Payloads: list})(r)
 }
@@ -156,7 +156,7 @@ func readPoll(r *reader) (func(*world, *client) *op.Request, error) {
 			return nil, err
 		}
 	default:
-		return nil, r.bad(w.column, "poll %q: want next, first, last or at", w.text)
+		return nil, r.bad(w.column, "poll %q: must be next, first, last or at", w.text)
 	}
 	if v, ok := r.option("max"); ok {
 		n, err := r.number(v, 1)
@@ -216,7 +216,7 @@ func readPurge(r *reader) (func(*world, *client) *op.Request, error) {
 		}
 		at, bare, err := r.position(w)
 		if err != nil || bare {
-			return nil, r.bad(w.column, "position %q: want one with its generation such as g1:4", w.text)
+			return nil, r.bad(w.column, "position %q: must include a generation, such as g1:4", w.text)
 		}
 		q.Expected = &at
 	}

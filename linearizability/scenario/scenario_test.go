@@ -62,7 +62,10 @@ func TestDefect(t *testing.T) {
 
 // TestSameAgain: nothing is drawn.
 func TestSameAgain(t *testing.T) {
-	for _, s := range own(t) {
+	for i, s := range own(t) {
+		if testing.Short() && i%8 != 0 {
+			continue
+		}
 		way := s.Ways()[0]
 		a, b := Play(context.Background(), s, way, false), Play(context.Background(), s, way, false)
 		require.Equal(t, a.Answers, b.Answers)
@@ -84,12 +87,12 @@ func TestDifference(t *testing.T) {
 		require.NoError(t, err)
 		return Play(context.Background(), s, s.Ways()[0], defective).Trouble()
 	}
-	require.Equal(t, `f.txt:7: latest: want "2", got "1"`, play(head+"append a -> 0\nlatest -> 2\nearliest -> 7\n", false))
+	require.Equal(t, `f.txt:7: latest: expected "2", got "1"`, play(head+"append a -> 0\nlatest -> 2\nearliest -> 7\n", false))
 	broken := strings.Replace(head, "\n\n", "\ndefect: start-not-stored\nred: Linearizable\n\n", 1)
-	require.Equal(t, `f.txt:10: earliest: want "5", got "0"`, play(broken+"append a -> 0\ndelete-records end -> start 1\nearliest -> 1\n!! 5\n", true))
+	require.Equal(t, `f.txt:10: earliest: expected "5", got "0"`, play(broken+"append a -> 0\ndelete-records end -> start 1\nearliest -> 1\n!! 5\n", true))
 	other := strings.Replace(broken, "Linearizable", "OffsetUnique", 1)
 	require.Contains(t, play(other+"append a -> 0\ndelete-records end -> start 1\nearliest -> 1\n!! 0\n", true),
-		"f.txt: with the defect start-not-stored: want OffsetUnique to be violated, got ")
+		"f.txt: defect start-not-stored should violate OffsetUnique but violated ")
 }
 
 // TestRefusal: a refusal that the file expects is no trouble, one that does not come
@@ -104,48 +107,48 @@ func TestRefusal(t *testing.T) {
 	refuses := strings.Replace(head, "\n\n", "\nrefuses: r1\n\n", 1)
 	require.Empty(t, play(refuses+steps))
 	require.Contains(t, play(head+steps), "violated: NoStuckReplica: replica 1 is down")
-	require.Contains(t, play(refuses+"purge -> generation 1\n"), "violated: NoStuckReplica: replica 1 does not refuse by a typed error: <nil>")
+	require.Contains(t, play(refuses+"purge -> generation 1\n"), "violated: NoStuckReplica: replica 1 should have stopped with a corruption or lost-write error, but its error is <nil>")
 }
 
 // TestMistakes: a mistake in a file is named with its line and column.
 func TestMistakes(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
-		{"scenario x\n", `f.txt:1:1: want name: value, got "scenario x"`},
-		{"scenario: x\nwhat: y\n", `f.txt:2:1: "what": want one of scenario`},
-		{"scenario: x\nsays: y\nreplicas: 4\n", `f.txt:3:11: replicas "4": want 1, 3 or 5`},
+		{"scenario x\n", `f.txt:1:1: expected a header line (name: value), found "scenario x"`},
+		{"scenario: x\nwhat: y\n", `f.txt:2:1: unknown header field "what": must be one of scenario`},
+		{"scenario: x\nsays: y\nreplicas: 4\n", `f.txt:3:11: replicas "4": must be 1, 3 or 5`},
 		{"scenario: x\nsays: y\ndesign: ordered sideways\n", `f.txt:3:17: design "sideways"`},
 		{"scenario: x\nsays: y\ndefect: none\n", `f.txt:3:9: defect "none"`},
 		{"scenario: x\nsays: y\nred: Nothing\n", `f.txt:3:6: property "Nothing"`},
-		{"scenario: x\nsays: y\n\nlatest -> 0\n", `f.txt:4:1: the header lacks "design:"`},
-		{strings.Replace(head, "\n\n", "\nrefuses: r2\n\n", 1) + "heal\n", "f.txt:7:1: refuses: want replicas up to r1"},
+		{"scenario: x\nsays: y\n\nlatest -> 0\n", `f.txt:4:1: the header is missing "design:"`},
+		{strings.Replace(head, "\n\n", "\nrefuses: r2\n\n", 1) + "heal\n", "f.txt:7:1: refuses: replicas must be r1 to r1"},
 		{"scenario: x\nsays: y\nrefuses: r1 me\n", `f.txt:3:13: replica "me"`},
-		{"scenario: x\nsays: y\npartitions: 9\n", `f.txt:3:13: partitions "9": want 1 to 4`},
+		{"scenario: x\nsays: y\npartitions: 9\n", `f.txt:3:13: partitions "9": must be 1 to 4`},
 		{"scenario: x\nsays: y\nmessages: persisted lazy\n", `f.txt:3:21: durability "lazy"`},
-		{"scenario: x\nsays: y\ndesign: ordered reset-record\nmessages: replicated\n\npower-loss r1\n", "f.txt:6:1: replicated: after a loss of power"},
-		{"scenario: x\nsays: y\ndesign: ordered\nmessages: replicated\n\nrecreate\n", "f.txt:6:1: recreate: want messages and bookmarks persisted"},
-		{"scenario: x\nsays: y\ndesign: reset-record\n\nreplace-disk r1\n", "f.txt:5:1: replace-disk: reset-record has no answer to it"},
-		{head + "poll at i0:g0:2 -> 0\n", `f.txt:6:9: incarnation "i0": want i and a number from 1`},
-		{head + "latest on p1 -> 0\n", `f.txt:6:11: partition "p1": want p0 to p0`},
-		{head + "rot r1 p0/marker -1 -> rotten\n", `f.txt:6:18: "-1": want a number from 0`},
-		{head + "append a -> 0\n~~ 0\n", "f.txt:7:3: want another answer than the line above"},
-		{head + "look r1 -> 0\n~~ 1\n", "f.txt:7:1: a line with ~~ wants an answer to a client above it"},
-		{head + "~~ 1\n", "f.txt:6:1: a line with ~~ wants a step with an answer above it"},
-		{head + "append a -> 0\n~~ 1\n~~ 2\n", "f.txt:8:1: the step has another answer already"},
-		{head + "# nothing\n", "f.txt:6:1: there is no step"},
-		{head + "jump r1\n", `f.txt:6:1: step "jump": want one of`},
-		{head + "append -> 0\n", "f.txt:6:8: want at least one message"},
-		{head + "latest\n", "f.txt:6:7: latest: want -> and the answer that must come"},
+		{"scenario: x\nsays: y\ndesign: ordered reset-record\nmessages: replicated\n\npower-loss r1\n", "f.txt:6:1: a replicated policy with power-loss needs a separate file"},
+		{"scenario: x\nsays: y\ndesign: ordered\nmessages: replicated\n\nrecreate\n", "f.txt:6:1: recreate requires persisted messages and bookmarks"},
+		{"scenario: x\nsays: y\ndesign: reset-record\n\nreplace-disk r1\n", "f.txt:5:1: replace-disk is not supported by design reset-record"},
+		{head + "poll at i0:g0:2 -> 0\n", `f.txt:6:9: incarnation "i0": must be i followed by a positive integer`},
+		{head + "latest on p1 -> 0\n", `f.txt:6:11: partition "p1": must be p0 to p0`},
+		{head + "rot r1 p0/marker -1 -> rotten\n", `f.txt:6:18: "-1": must be an integer of at least 0`},
+		{head + "append a -> 0\n~~ 0\n", "f.txt:7:3: the answer must differ from the expected one above"},
+		{head + "look r1 -> 0\n~~ 1\n", "f.txt:7:1: a ~~ line must follow a client request"},
+		{head + "~~ 1\n", "f.txt:6:1: a ~~ line must follow a step that has an answer"},
+		{head + "append a -> 0\n~~ 1\n~~ 2\n", "f.txt:8:1: the step already has a !! or ~~ line"},
+		{head + "# nothing\n", "f.txt:6:1: the scenario has no steps"},
+		{head + "jump r1\n", `f.txt:6:1: unknown step "jump": must be one of`},
+		{head + "append -> 0\n", "f.txt:6:8: append requires at least one message"},
+		{head + "latest\n", "f.txt:6:7: latest requires -> followed by the expected answer"},
 		{head + "heal -> ok\n", "f.txt:6:6: heal has no answer"},
-		{head + "latest please -> 0\n", `f.txt:6:8: "please" is one word too many`},
-		{head + "poll next x1 -> 0\n", `f.txt:6:11: owner "x1"`},
-		{head + "poll first max=0 -> 0\n", `f.txt:6:16: "0": want a number from 1`},
+		{head + "latest please -> 0\n", `f.txt:6:8: unexpected "please" after the end of the step`},
+		{head + "poll next x1 -> 0\n", `f.txt:6:11: bookmark key "x1"`},
+		{head + "poll first max=0 -> 0\n", `f.txt:6:16: "0": must be an integer of at least 1`},
 		{head + "store c1 g:2 -> ok\n", `f.txt:6:10: generation "g"`},
-		{head + "crash r2\n", `f.txt:6:7: replica "r2": want r1 to r1`},
+		{head + "crash r2\n", `f.txt:6:7: replica "r2": must be r1 to r1`},
 		{head + "power-loss r1 keep=some\n", `f.txt:6:20: keep "some"`},
-		{head + "arm r1 crash beside journal\n", `f.txt:6:14: "beside": want before or after`},
+		{head + "arm r1 crash beside journal\n", `f.txt:6:14: "beside": must be before or after`},
 		{head + "fault r1 fail-before op=jump\n", `f.txt:6:22: op "jump"`},
 		{head + "begin latest\n", `f.txt:6:7: begin "latest"`},
-		{head + "latest -> 0\n!! 1\n", `f.txt:7:1: a line with !! wants "defect:" in the header`},
+		{head + "latest -> 0\n!! 1\n", `f.txt:7:1: a !! line requires "defect:" in the header`},
 	} {
 		_, err := Parse("f.txt", c.text)
 		require.Error(t, err, c.text)

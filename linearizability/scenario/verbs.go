@@ -123,7 +123,7 @@ func (r *reader) replica(s *Scenario) (int, error) {
 	}
 	id, e := strconv.Atoi(strings.TrimPrefix(w.text, "r"))
 	if !strings.HasPrefix(w.text, "r") || e != nil || id < 1 || id > s.Replicas {
-		return 0, r.bad(w.column, "replica %q: want r1 to r%d", w.text, s.Replicas)
+		return 0, r.bad(w.column, "replica %q: must be r1 to r%d", w.text, s.Replicas)
 	}
 	return id, nil
 }
@@ -137,7 +137,7 @@ func readCrash(power bool) func(*reader) (func(*world, *node) string, error) {
 		all := false
 		if v, ok := r.option("keep"); ok {
 			if all = v.text == "all"; !power || !all && v.text != "none" {
-				return nil, r.bad(v.column, "keep %q: want none or all, and only of a power loss", v.text)
+				return nil, r.bad(v.column, "keep %q: must be none or all, and applies only to power-loss", v.text)
 			}
 		}
 		return func(w *world, n *node) string {
@@ -178,13 +178,13 @@ func readArm(r *reader) (func(*world, *node) string, error) {
 		return nil, err
 	}
 	if power = w.text == "power-loss"; !power && w.text != "crash" {
-		return nil, r.bad(w.column, "%q: want crash or power-loss", w.text)
+		return nil, r.bad(w.column, "%q: must be crash or power-loss", w.text)
 	}
 	if w, err = r.next("before or after"); err != nil {
 		return nil, err
 	}
 	if after = w.text == "after"; !after && w.text != "before" {
-		return nil, r.bad(w.column, "%q: want before or after", w.text)
+		return nil, r.bad(w.column, "%q: must be before or after", w.text)
 	}
 	label, err := r.next("the label of a disk call")
 	if err != nil {
@@ -235,7 +235,7 @@ func readFault(r *reader) (func(*world, *node) string, error) {
 }
 
 func readFiles(r *reader) (func(*world, *node) string, error) {
-	p, err := r.next("a pattern of files")
+	p, err := r.next("a file pattern")
 	return func(w *world, n *node) string { return w.count(n, p.text) }, err
 }
 
@@ -245,7 +245,7 @@ func readRot(r *reader) (func(*world, *node) string, error) {
 	if err != nil {
 		return nil, err
 	}
-	w, err := r.next("the number of a byte")
+	w, err := r.next("a byte offset")
 	if err != nil {
 		return nil, err
 	}

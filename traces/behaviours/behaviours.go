@@ -122,7 +122,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 	}
 	finish := func() error {
 		if n := len(b.Acts) - 1; n != b.Actions || n < 1 {
-			return fmt.Errorf("%s:%d: %d acts after Init: the header says %d, want at least 1", name, b.Line, n, b.Actions)
+			return fmt.Errorf("%s:%d: the behaviour has %d actions after Init and its header declares %d; they must be equal and at least 1", name, b.Line, n, b.Actions)
 		}
 		return use(b)
 	}
@@ -143,17 +143,17 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 			b = &Behaviour{Header: l.Header, Line: in.Number()}
 			switch {
 			case l.Format == Format && l.Version == 1:
-				return bad("version 1 does not count its actions: want version %d, as trace behaviours writes it", Version)
+				return bad("version 1 is not supported because it has no action count; regenerate the file with `purgelab trace behaviours` to get version %d", Version)
 			case l.Format != Format || l.Version != Version:
-				return bad("format %q, version %d: want %q, version %d", l.Format, l.Version, Format, Version)
+				return bad("unsupported format %q, version %d: expected %q, version %d", l.Format, l.Version, Format, Version)
 			}
 			continue
 		}
 		if b == nil {
-			return bad("want the header of a behaviour, have %q", clipped(string(in.Bytes())))
+			return bad("expected a behaviour header, found %q", clipped(string(in.Bytes())))
 		}
 		if l.Action == "" || len(b.Acts) == 0 && l.Action != "Init" {
-			return bad("action %q: want an action, of the first line Init", l.Action)
+			return bad("invalid action %q: every line needs an action, and the first must be Init", l.Action)
 		}
 		state := map[string]any{}
 		if n := len(b.Acts); n > 0 {
@@ -172,7 +172,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 		return bad("%w", err)
 	}
 	if b == nil {
-		return fmt.Errorf("%s: %w", name, errors.New("holds no behaviour"))
+		return fmt.Errorf("%s: %w", name, errors.New("the file contains no behaviours"))
 	}
 	return finish()
 }

@@ -110,7 +110,7 @@ CountedSpec == %[2]sInit /\ shown = SimShown /\ [][%[2]sNext /\ %[3]s /\ shown' 
 type HoldsError struct{ Model string }
 
 func (e *HoldsError) Error() string {
-	return fmt.Sprintf("model %s: what it is asked holds wherever replicas can be led: want a model that violates a property there", e.Model)
+	return fmt.Sprintf("model %s has no counterexample that replicas can replay; choose a model that violates a property", e.Model)
 }
 
 // Drivable tells whether Counterexample can be asked for a model.
@@ -211,7 +211,7 @@ func (d *driven) config(text string, group bool) (string, error) {
 	for _, name := range slices.Sorted(maps.Keys(other)) {
 		line := regexp.MustCompile(`(?m)^\s*` + name + ` .*$`)
 		if n := len(line.FindAllString(text, -1)); n != 1 {
-			return "", fmt.Errorf("%s is there %d times: want it once", name, n)
+			return "", fmt.Errorf("%s appears %d times, expected once", name, n)
 		}
 		with := ""
 		if other[name] != "" {

@@ -32,7 +32,7 @@ const shortSeconds = 10
 type NotDrivableError struct{ Model, Module, Want string }
 
 func (e *NotDrivableError) Error() string {
-	return fmt.Sprintf("model %s: its module is %s: want %s", e.Model, e.Module, e.Want)
+	return fmt.Sprintf("model %s cannot be replayed: its module is %s, not %s", e.Model, e.Module, e.Want)
 }
 
 // modules of the specification from which behaviours can be read off, with the design and

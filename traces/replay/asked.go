@@ -17,21 +17,21 @@ type unfit struct{ text string }
 func (u *unfit) Error() string { return u.text }
 
 var (
-	errDown  = &unfit{"it is of a replica that is down"}
-	errUp    = &unfit{"it is of a replica that runs"}
-	errLeads = &unfit{"the replica leads, and has ops that nobody else knows"}
-	errAll   = &unfit{"all machines lose power together: that is a BeginSequence"}
-	errBoot  = &unfit{"it is of a replica whose boot is under way"}
+	errDown  = &unfit{"the action requires a running replica, but the replica is down"}
+	errUp    = &unfit{"the action requires a stopped replica, but the replica is running"}
+	errLeads = &unfit{"the replica is the leader and has ops that no other replica has"}
+	errAll   = &unfit{"under this policy a power loss hits all machines; use BeginSequence"}
+	errBoot  = &unfit{"the replica is still booting"}
 
-	errNamesake = &unfit{"who offers states is of the partition before this one was created again"}
+	errNamesake = &unfit{"the snapshot sender belongs to an incarnation from before the partition was recreated"}
 
-	errCommitted = &unfit{"it is committed, and another op is to take its place"}
+	errCommitted = &unfit{"the action would replace a committed op"}
 )
 
 // has is an error if the log does not have op n, nor may more be added to it.
 func (d *driver) has(n, more int) error {
 	if n < 1 || n > len(d.log)+more {
-		return &unfit{fmt.Sprintf("it is of op %d, the log has %d", n, len(d.log))}
+		return &unfit{fmt.Sprintf("the action refers to op %d, but the log has %d ops", n, len(d.log))}
 	}
 	return nil
 }

@@ -231,7 +231,7 @@ func (d *driver) bringChunk() error {
 	q := c.asked
 	c.asked = nil
 	if m := c.sender.Request(leader, q); m != nil {
-		return fmt.Errorf("offer %x is not held", q.Offer)
+		return fmt.Errorf("the sender no longer has snapshot offer %x", q.Offer)
 	}
 	_, m, err := c.sender.Next()
 	if err != nil {

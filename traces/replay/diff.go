@@ -22,7 +22,7 @@ type Difference struct {
 }
 
 func (d *Difference) Error() string {
-	return fmt.Sprintf("behaviour %d, act %d, %s: %s: the specification has %s, the implementation has %s",
+	return fmt.Sprintf("behaviour %d, action %d (%s): %s: the specification has %s, the implementation has %s",
 		d.Behaviour, d.Act, d.Action, oneLine(d.Field), shortly(d.Want), shortly(d.Got))
 }
 

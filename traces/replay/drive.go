@@ -69,7 +69,7 @@ func (v *Drive) Take(a *behaviours.Act) error {
 	d.told = nil
 	i := slices.IndexFunc(v.table.Rows, func(r Row) bool { return r.Action == a.Action })
 	if i < 0 {
-		return fmt.Errorf("%w: %s is no action of %s", ErrNotTaken, a.Action, v.table.Name)
+		return fmt.Errorf("%w: design %s has no action %s", ErrNotTaken, v.table.Name, a.Action)
 	}
 	if d.able(a) != nil {
 		return ErrNotTaken
@@ -230,7 +230,7 @@ func (v *Drive) Rest() error {
 				break
 			}
 			if n == most {
-				return fmt.Errorf("replay: %d pieces of work and no end", most)
+				return fmt.Errorf("replay: the replica is still busy after %d work steps", most)
 			}
 		}
 	}

@@ -202,7 +202,7 @@ func (d *driver) until(j replica.Job, action observe.Action) error {
 // missing: the implementation did not take an action.
 type missing struct{ action observe.Action }
 
-func (m *missing) Error() string { return fmt.Sprintf("%s is not taken", m.action) }
+func (m *missing) Error() string { return fmt.Sprintf("no %s step", m.action) }
 
 // agree does the work of consensus that there is.
 func (d *driver) agree() error {

@@ -305,7 +305,7 @@ func (g *group) bring(to, n, heard int) error {
 			return nil
 		}
 	}
-	return &missing{observe.Action(fmt.Sprintf("bringing op %d to replica %d", n, to))}
+	return &missing{observe.Action(fmt.Sprintf("replication (op %d to replica %d)", n, to))}
 }
 
 // cut leaves of a message the ops up to n. One that is left with none is refused by who

@@ -267,7 +267,7 @@ func (g *group) act(t *Group, a *behaviours.Act) (*Difference, error) {
 	if a.Action != "Init" {
 		i := slices.IndexFunc(t.Rows, func(r GroupRow) bool { return r.Action == a.Action })
 		if i < 0 {
-			return nil, fmt.Errorf("action %s: not in the table of a group of %s", a.Action, t.Name)
+			return nil, fmt.Errorf("unknown action %s for a replica group of %s", a.Action, t.Name)
 		}
 		if err := g.able(a); err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 // This file asks the replicas of a group what clients ask.
 
 // errRefused is a request that a leader does not take.
-var errRefused = errors.New("refused")
+var errRefused = errors.New("the leader rejected the request")
 
 // ask puts a request in to the leader, as the one for op n, and lets it journal what it
 // proposes. Nobody waits for the answer.

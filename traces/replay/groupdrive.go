@@ -103,7 +103,7 @@ func (v *GroupDrive) Take(a *behaviours.Act) error {
 	g := v.g
 	i := slices.IndexFunc(v.table.Rows, func(r GroupRow) bool { return r.Action == a.Action })
 	if i < 0 {
-		return fmt.Errorf("%w: %s is no action of a group of %s", ErrNotTaken, a.Action, v.table.Name)
+		return fmt.Errorf("%w: unknown action %s for a replica group of %s", ErrNotTaken, a.Action, v.table.Name)
 	}
 	if g.able(a) != nil || g.lead == 0 && g.agreed == nil && !slices.Contains(withoutLeader, a.Action) {
 		return ErrNotTaken

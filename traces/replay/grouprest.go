@@ -13,7 +13,7 @@ import (
 // message arrives, and time passes.
 
 // errNoRest is a group that does not come to rest.
-var errNoRest = errors.New("the replicas keep each other busy without end")
+var errNoRest = errors.New("livelock: the replicas never become idle")
 
 // free lets everything happen that needs no time.
 func (v *GroupDrive) free() error {
@@ -127,13 +127,13 @@ type UnsettledError struct {
 }
 
 func (e *UnsettledError) Error() string {
-	return fmt.Sprintf("replica %d settled purge %d of %d", e.Replica, e.Settled, e.Intent)
+	return fmt.Sprintf("replica %d has completed purge intents only up to generation %d of %d", e.Replica, e.Settled, e.Intent)
 }
 
 // atRest says what is not.
 func (v *GroupDrive) atRest() error {
 	if v.g.lead == 0 {
-		return errors.New("nobody leads")
+		return errors.New("the group has no leader")
 	}
 	lead := v.g.members[v.g.lead].r.View()
 	for _, m := range v.g.members[1:] {

@@ -261,7 +261,7 @@ func (g *group) offer(m *member) error {
 func (g *group) answered(m *member, wanted func(*transfer.Message) bool) error {
 	x := m.pull.asked
 	if x == nil || x.To != g.lead {
-		return &missing{"a request"}
+		return &missing{"snapshot request"}
 	}
 	m.pull.asked, g.moves.reply = nil, nil
 	if err := g.hand(x); err != nil {
@@ -275,7 +275,7 @@ func (g *group) answered(m *member, wanted func(*transfer.Message) bool) error {
 	if y := g.moves.reply; y != nil && y.To == m.ID && wanted(y.Transfer) {
 		return g.hand(y)
 	}
-	return &missing{"an answer"}
+	return &missing{"snapshot response"}
 }
 
 // resume makes the offer once more if the member does not work on one of who leads.

@@ -350,7 +350,7 @@ func (g *group) copyBases() error {
 			}
 		}
 	}
-	return errors.New("nobody has the base")
+	return errors.New("no replica has the log that the new incarnation continues from")
 }
 
 // replayBase materializes all that the incarnation goes on from.

@@ -19,7 +19,7 @@ type MisreadError struct {
 }
 
 func (e *MisreadError) Error() string {
-	return oneLine(fmt.Sprintf("behaviour %d, act %d, %s: %v", e.Behaviour, e.Act, e.Action, e.Err))
+	return oneLine(fmt.Sprintf("behaviour %d, action %d (%s): %v", e.Behaviour, e.Act, e.Action, e.Err))
 }
 
 func (e *MisreadError) Unwrap() error { return e.Err }
@@ -48,9 +48,9 @@ func caught(a *behaviours.Act, act func() (*Difference, error)) (diff *Differenc
 		if p := recover(); p != nil {
 			text := strings.TrimPrefix(fmt.Sprint(p), "runtime error: ")
 			if _, ok := p.(*runtime.TypeAssertionError); ok {
-				text = "a field is missing, or is of another kind"
+				text = "a field is missing or has the wrong type"
 			}
-			if diff, err = nil, fmt.Errorf("it does not hold what the table reads: %s", text); !raisedHere() {
+			if diff, err = nil, fmt.Errorf("malformed action: %s", text); !raisedHere() {
 				diff, err = &Difference{Field: "action", Want: string(a.Action), Got: "panic: " + text}, nil
 			}
 		}

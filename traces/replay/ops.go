@@ -53,7 +53,7 @@ func request(n int, o map[string]any) (op.Request, error) {
 	case "purge":
 		return op.Request{Kind: op.Purge, Intent: op.Generation(integer(o["g"]))}, nil
 	}
-	return op.Request{}, &unfit{fmt.Sprintf("op %v of the specification: no request is like it", shortly(o))}
+	return op.Request{}, &unfit{fmt.Sprintf("op %v has no corresponding client request", shortly(o))}
 }
 
 // Bare tells whether an action is about a request that sends a mere offset as a bookmark.
@@ -78,10 +78,10 @@ func question(q map[string]any) (*op.Request, error) {
 		r.Kind = op.ListOffsets
 		r.Which, err = op.ParseWhich(fmt.Sprint(q["which"]))
 	default:
-		err = errors.New("no request is like it")
+		err = errors.New("no corresponding client request")
 	}
 	if err != nil {
-		return nil, &unfit{fmt.Sprintf("read %v of the specification: %v", shortly(q), err)}
+		return nil, &unfit{fmt.Sprintf("read %v is invalid: %v", shortly(q), err)}
 	}
 	return r, nil
 }

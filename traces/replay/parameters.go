@@ -57,11 +57,11 @@ func lacks(a *behaviours.Act, needs string) error {
 		switch {
 		case a.With[name] != nil:
 		case name == "o":
-			return fmt.Errorf("%s: want an op, one of %v", a.Action, slices.Sorted(maps.Keys(opWords)))
+			return fmt.Errorf("%s requires an op, one of %v", a.Action, slices.Sorted(maps.Keys(opWords)))
 		case name == "q":
-			return fmt.Errorf("%s: want a read, one of %v", a.Action, slices.Sorted(maps.Keys(readWords)))
+			return fmt.Errorf("%s requires a read, one of %v", a.Action, slices.Sorted(maps.Keys(readWords)))
 		default:
-			return fmt.Errorf("%s: want %s=…", a.Action, name)
+			return fmt.Errorf("%s requires %s=…", a.Action, name)
 		}
 	}
 	return nil
@@ -78,7 +78,7 @@ const highest = 9999
 func counting(name, word string, least int) (float64, error) {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < least || n > highest {
-		return 0, fmt.Errorf("%s %q: want a number from %d to %d", name, word, least, highest)
+		return 0, fmt.Errorf("%s %q: must be an integer from %d to %d", name, word, least, highest)
 	}
 	return float64(n), nil
 }
@@ -86,11 +86,11 @@ func counting(name, word string, least int) (float64, error) {
 // replicaOf reads r1 to rn.
 func replicaOf(name, word string, n int) (int, error) {
 	if n == 0 {
-		return 0, fmt.Errorf("%s %q: there is one replica, which is not named", name, word)
+		return 0, fmt.Errorf("%s %q: a single-replica scenario must not name a replica", name, word)
 	}
 	i, err := strconv.Atoi(strings.TrimPrefix(word, "r"))
 	if err != nil || !strings.HasPrefix(word, "r") || i < 1 || i > n {
-		return 0, fmt.Errorf("%s %q: want r1 to r%d", name, word, n)
+		return 0, fmt.Errorf("%s %q: must be r1 to r%d", name, word, n)
 	}
 	return i, nil
 }

@@ -44,13 +44,13 @@ func follow(b *behaviours.Behaviour, defects defect.Set, took func(*driver, *beh
 		}
 		i := slices.IndexFunc(Groups, func(t Group) bool { return t.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("replay: no table for a group of the design %s", b.Design)
+			return nil, fmt.Errorf("replay: replica groups of design %s are not supported", b.Design)
 		}
 		return replayGroup(b, &Groups[i], design, defects)
 	}
 	i := slices.IndexFunc(Table, func(t Design) bool { return t.Name == b.Design })
 	if i < 0 {
-		return nil, fmt.Errorf("replay: no table for the design %s", b.Design)
+		return nil, fmt.Errorf("replay: design %s is not supported", b.Design)
 	}
 	t := &Table[i]
 	d, err := newDriver(design, defects)
@@ -74,7 +74,7 @@ func (d *driver) act(t *Design, a *behaviours.Act, took func(*driver, *behaviour
 	if a.Action != "Init" {
 		i := slices.IndexFunc(t.Rows, func(r Row) bool { return r.Action == a.Action })
 		if i < 0 {
-			return nil, fmt.Errorf("action %s: not in the table of %s", a.Action, t.Name)
+			return nil, fmt.Errorf("unknown action %s for design %s", a.Action, t.Name)
 		}
 		if err := d.able(a); err != nil {
 			return nil, err

@@ -168,15 +168,15 @@ func TestDifferences(t *testing.T) {
 	for _, c := range []struct{ was, is, want string }{
 		{"", "", ""},
 		{`"end":1,"gen":0,"settled":0,"start":0}}`, `"end":2,"gen":0,"settled":0,"start":0}}`,
-			"behaviour 1, act 3, Materialize: mem.end: the specification has 2, the implementation has 1"},
+			"behaviour 1, action 3 (Materialize): mem.end: the specification has 2, the implementation has 1"},
 		{`"segs":[{"base":0,"n":1,"op":1}],"segsSynced":1`, `"segs":[{"base":0,"n":1,"op":1}],"segsSynced":0`,
-			"behaviour 1, act 4, Checkpoint: disk.dirs.0.segsSynced: the specification has 0, the implementation has 1"},
+			"behaviour 1, action 4 (Checkpoint): disk.dirs.0.segsSynced: the specification has 0, the implementation has 1"},
 		{`"marker":{"g":1,"p":2,"st":"begun"}`, `"marker":{"g":1,"p":3,"st":"begun"}`,
-			"behaviour 1, act 6, PurgeBegin: disk.marker.p: the specification has 3, the implementation has 2"},
+			"behaviour 1, action 6 (PurgeBegin): disk.marker.p: the specification has 3, the implementation has 2"},
 		{`"n":0,"pos":{"g":1`, `"n":1,"pos":{"g":1`,
-			"behaviour 1, act 9, Answer: reply.n: the specification has 1, the implementation has 0"},
+			"behaviour 1, action 9 (Answer): reply.n: the specification has 1, the implementation has 0"},
 		{`"action":"PurgeSwitch"`, `"action":"Reclaim"`,
-			"behaviour 1, act 7, Reclaim: action: the specification has Reclaim, the implementation has Reclaim is not taken"},
+			"behaviour 1, action 7 (Reclaim): action: the specification has Reclaim, the implementation has no Reclaim step"},
 	} {
 		text := example(t)
 		require.Contains(t, text, c.was)
@@ -201,5 +201,5 @@ func TestFile(t *testing.T) {
 	require.NoError(t, w.Close())
 	require.Equal(t, example(t), out.String())
 	old := strings.Replace(example(t), `"version":2`, `"version":1`, 1)
-	require.ErrorContains(t, behaviours.Read(strings.NewReader(old), "example", w.Write), "example:1: version 1 does not count its actions: want version 2")
+	require.ErrorContains(t, behaviours.Read(strings.NewReader(old), "example", w.Write), "example:1: version 1 is not supported because it has no action count")
 }

@@ -215,7 +215,7 @@ func takeStepFails(d *driver, a *behaviours.Act) error {
 	step, _ := a.With["step"].(string)
 	label, ok := refused[step]
 	if !ok {
-		return &unfit{fmt.Sprintf("step %q: want one of a purge under way", step)}
+		return &unfit{fmt.Sprintf("step %q is not a step of a running purge", step)}
 	}
 	home, err := d.homeOn(d.Disk.FS())
 	if err != nil {
@@ -236,7 +236,7 @@ func takeSyncFails(d *driver, a *behaviours.Act) error {
 	step, _ := a.With["step"].(string)
 	label, ok := synced[step]
 	if !d.variants.RetrySync || !ok {
-		return &unfit{fmt.Sprintf("step %q: want one that ends with the sync of a folder, and the variant retry-sync", step)}
+		return &unfit{fmt.Sprintf("step %q: SyncFails requires the retry-sync variant and a step that ends with a directory fsync", step)}
 	}
 	return d.failing(faultfs.NamesForget, label, a.Action)
 }

@@ -22,7 +22,7 @@ func (d *driver) volatile() bool { return host.Volatile(d.design, d.policy) }
 // when it has.
 func takeBeginSequence(d *driver, a *behaviours.Act) error {
 	if !d.volatile() {
-		return &unfit{fmt.Sprintf("op numbers begin anew under no policy such as %+v", d.policy)}
+		return &unfit{fmt.Sprintf("BeginSequence requires reset-record with a replicated policy, not %+v", d.policy)}
 	}
 	d.opening, d.image = nil, nil
 	d.powerLoss(func(crashfs.Change) bool { return false })

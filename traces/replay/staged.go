@@ -28,7 +28,7 @@ func (p place) homeOn(fs vfs.FS) (string, error) {
 	}
 	var member []any
 	if err := cbor.Unmarshal(b, &member); err != nil {
-		return "", fmt.Errorf("record member: %w", err)
+		return "", fmt.Errorf("decode the member file: %w", err)
 	}
 	if home, ok := member[1].(string); ok && home != "." {
 		return p.dir + "/" + home, nil

@@ -148,7 +148,7 @@ func (f *folder) readBatches(fs vfs.FS, name string) error {
 		n := int(binary.LittleEndian.Uint32(b[at+12:]))
 		end := at + batchHeader + length
 		if n == 0 || end > len(b) {
-			return fmt.Errorf("%s: byte %d: a batch of %d messages and %d bytes: want it whole", name, at, n, length)
+			return fmt.Errorf("%s: byte %d: incomplete batch of %d messages and %d bytes", name, at, n, length)
 		}
 		f.segs = append(f.segs, batch{
 			op: int(number(binary.LittleEndian.Uint64(b[at+16:]))), base: int(binary.LittleEndian.Uint64(b[at+24:])), n: n,

@@ -88,7 +88,7 @@ func Action(words []string, design string, n int) (a *behaviours.Act, at int, er
 	a.Action = observe.Action(words[0])
 	needs, ok := Parameters(design, n > 0)[a.Action]
 	if !ok {
-		return nil, 0, fmt.Errorf("action %q: no action of the specification that a replica is led through", words[0])
+		return nil, 0, fmt.Errorf("action %q is not a specification action that can be replayed", words[0])
 	}
 	for at = 1; at < len(words); at++ {
 		name, value, ok := strings.Cut(words[at], "=")
@@ -144,14 +144,14 @@ func concerning(a *behaviours.Act, words []string, from int) (at int, err error)
 		}
 	}
 	if !ok || len(rest) != len(fields) || o["id"] != nil && sessionOf(o) == "" {
-		return from, fmt.Errorf("op %q: want one of %v with its words", strings.Join(words[from:], " "), slices.Sorted(maps.Keys(opWords)))
+		return from, fmt.Errorf("op %q: must be one of %v followed by its arguments", strings.Join(words[from:], " "), slices.Sorted(maps.Keys(opWords)))
 	}
 	for i, field := range fields {
 		word, at := rest[i], from+1+i
 		switch {
 		case field == "key":
 			if o[field] = any(word); word != keyName(keyOf(word)) {
-				return at, fmt.Errorf("key %q: want k1, or another number", word)
+				return at, fmt.Errorf("key %q: must be k followed by a number, such as k1", word)
 			}
 		case slices.Contains(inWords, field):
 			o[field] = any(word)
