@@ -18,9 +18,13 @@ import (
 	"purgelab/traces/replay"
 )
 
-// This file plays scenarios whose steps are actions of the specification. One replica is
-// led through them: it is given ops by a leader that is not there, and it does the disk
-// work that the next action is, and no other. Nobody asks it anything.
+// This file plays take steps on a single replica. The driver acts as its leader and lets
+// it do only the disk work of the next action. An action is "not taken" if the replica
+// cannot reach it from its current state, or performs it with other parameters. The keep
+// parameter of PowerLoss is none, all, or a list of unsynced changes.
+//
+// After the last step the replica settles, loses power with all unsynced data, and settles
+// again. Under a replicated policy (reset-record only) the only power loss is BeginSequence.
 
 // readTake reads an action of the specification.
 func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {

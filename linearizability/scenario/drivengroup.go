@@ -19,9 +19,13 @@ import (
 	"purgelab/traces/replay"
 )
 
-// This file plays scenarios that lead a group through actions of the specification. What
-// its clients ask and are told is a history. In the end the group comes to rest by itself,
-// whoever has a session repeats its request, and all that a client can see is read.
+// This file plays take steps on a group and records its clients' history. An action without
+// r= applies to the leader. An append that ends with c1 comes from the one client that has a
+// session, and each later one is a retry. If any action belongs only to AgreedLog, the group
+// follows that module, where a journal write and its fsync are separate actions.
+//
+// After the last step all replicas boot and settle, in a new incarnation if necessary. The
+// session client then retries its request and sends the next, and another client reads all.
 
 // drivenGroup is a group that is led, and those who watch it.
 type drivenGroup struct {

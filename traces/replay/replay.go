@@ -1,18 +1,43 @@
-// Package replay leads replicas of the implementation through behaviours of the
-// specification, and holds the two against each other: after every action the state that
-// is read from a replica and from its disk must be the state that the specification
-// has, field by field. What is compared, and how an action is taken, is in Table, and of
-// groups in Groups.
+// Package replay drives replicas through behaviours of the specification. After every
+// action, the state read from the replica and its disk must equal the specification's,
+// field by field. Table and Groups say how each action is taken; docs/replay.md is the
+// user's guide.
 //
-// One replica (driver) is a follower; the driver is its machine and speaks for its leader.
-// Ops of the specification are counted from 1 and those of the implementation from 2, since
-// its op 1 is the bootstrap.
+// A single replica (type driver) is a follower. The driver plays its machine and its
+// leader. Op n of the specification is op n+1 of the implementation, whose op 1 is the
+// bootstrap.
 //
-// The replicas of a group (group) lead and vote by themselves; the driver is their
-// machines and the network between them. Their ops are counted along the line of all
-// incarnations, and three of the implementation come before the specification's first.
+// The replicas of a group (type group) hold real elections. The driver plays their
+// machines and the network, and delays, truncates or drops messages so that each replica
+// has exactly the log that the behaviour needs. Ops are numbered across incarnations, and
+// three ops of the implementation precede the specification's first.
 //
-// Drive and GroupDrive take the same actions by words, and compare nothing.
+// Drive and GroupDrive take the same actions from scenario text and compare nothing.
+//
+// # What is not compared
+//
+// Single replica:
+//   - The specification starts serving in a separate action; the replica serves as soon
+//     as it can.
+//   - A deleted bookmark does not record the op that deleted it.
+//   - What is durable is compared only for the directory that a boot would open.
+//   - Of a reset-record bookmark file, three versions are compared: the newest, the one
+//     at the checkpoint, and the durable one.
+//   - The file names of a staged snapshot become durable with its records, so an earlier
+//     power loss may drop synced chunks, which are then fetched again.
+//
+// Group:
+//   - Sessions, and everything about a replica that is down.
+//   - The leader's journal length while it is about to propose, and its commit index
+//     until an op of its own term commits.
+//   - A staged snapshot once the replica has reached that op from the log, because it may
+//     keep the files for a while. A power loss keeps all of a staged snapshot.
+//
+// AgreedLog:
+//   - The bootstrap and membership ops, which the module does not have.
+//   - Ops up to the incarnation's base, which are copied as state and not journaled.
+//   - The variable log, which equals the leader's journal.
+//   - A replica may acknowledge less than the specification allows, but never more.
 package replay
 
 import (
