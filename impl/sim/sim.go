@@ -34,7 +34,7 @@
 //	          replica stops over it is restarted, by a loss of power. Bytes that
 //	          the disk proves to have kept rot, are overwritten by writes that
 //	          went astray, or are read wrongly; their replica must refuse them,
-//	          so no more than a minority of machines is struck. See rot.go.
+//	          so no more than a minority of machines is struck. See corruption.go.
 //	clocks    Ticks of different machines are not aligned; their rate is equal.
 //	memory    A replica that cannot trust its memory joins its group again, or its
 //	          partition goes on in a new incarnation. The disk of a machine's

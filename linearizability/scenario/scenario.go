@@ -13,7 +13,7 @@
 //	world.go     a small cluster in which nothing is drawn: messages arrive in the
 //	             order in which they were sent, disks work at once, time passes
 //	             only while somebody waits
-//	time.go      what happens next in it, and time
+//	scheduler.go orders its events and advances time
 //	plane.go     how it goes on after replicas have lost their memory
 //	sequence.go  all machines of it without power
 //	fault.go     what breaks it

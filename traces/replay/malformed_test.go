@@ -52,7 +52,7 @@ func TestDown(t *testing.T) {
 	require.Nil(t, diff)
 	var misread *MisreadError
 	require.ErrorAs(t, err, &misread)
-	require.EqualError(t, err, "behaviour 1, act 1, Materialize: it is of a replica that is down")
+	require.EqualError(t, err, "behaviour 1, action 1 (Materialize): the action requires a running replica, but the replica is down")
 	require.Equal(t, 3, misread.Line)
 
 	for _, table := range Table {
@@ -112,7 +112,7 @@ func TestPanicOfTheImplementation(t *testing.T) {
 		return nil, json.Unmarshal(nil, map[string]any(nil)["x"].(json.Unmarshaler))
 	})
 	require.Nil(t, diff)
-	require.ErrorContains(t, err, "it does not hold what the table reads")
+	require.ErrorContains(t, err, "malformed action")
 	diff, err = each(b, func(int) (*Difference, error) {
 		json.NewEncoder(nil).Encode(1) // raised elsewhere
 		return nil, nil
