@@ -65,7 +65,7 @@ test: tools ## the quick tests of every layer
 
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...
-	$(BIN) teeth
+	$(BIN) teeth --out $(OUT)/teeth.md
 
 check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt: not formatted:" >&2; echo "$$unformatted" >&2; exit 1; }
@@ -87,8 +87,8 @@ spec: tools ## model-check the specification, smoke tier
 spec-full: tools ## model-check the specification, full tier: a quarter of an hour
 	$(BIN) spec check --tier full
 
-spec-nightly: tools ## model-check the specification, nightly tier: up to ten minutes per model
-	$(BIN) spec check --tier nightly
+spec-nightly: tools ## model-check the specification, full and nightly tiers
+	$(BIN) spec check --tier nightly --timeout 2h
 
 traces: build ## generate and validate traces of two runs of each design
 	for d in ordered reset-record advance; do $(BIN) trace generate --design $$d --seed 1 --faults all --ops 100 --count 2 --out $(OUT)/traces/$$d; done
@@ -108,15 +108,15 @@ traces-all: tools ## validate 2,160 traces of all designs, policies, cluster siz
 	done; done; done; done; done; done
 	$(BIN) trace validate $(OUT)/traces-all/*/*.ndjson
 
-coverage: tools ## what traces show and models take: docs/coverage.md; fails if something is never seen
-	$(BIN) trace coverage --out docs/coverage.md
+coverage: tools ## require traces and models to exercise every action: out/coverage.md
+	$(BIN) trace coverage --out $(OUT)/coverage.md
 
-mutations: tools ## 1,000 fields of good traces changed, and events lost and exchanged: docs/mutations.md
-	$(GO) test ./traces -timeout 60m -run TestMutations -mutations 1000 -mutations-page ../docs/mutations.md -v
-	$(GO) test ./traces -timeout 60m -run TestDefectsAreRejected -defects-page ../docs/traces.md
+mutations: tools ## corrupt valid traces and count the rejections: out/mutations.md, out/trace-defects.md
+	$(GO) test ./traces -timeout 60m -v -run 'TestMutations|TestDefectsAreRejected' -mutations 1000 \
+	  -mutations-page $(abspath $(OUT))/mutations.md -defects-page $(abspath $(OUT))/trace-defects.md
 
-spec-mutations: tools ## guards of each module of the specification changed until a tie, or else a model, notices one, or with GUARDS=all or GUARDS=Ordered,Advance every one: docs/spec-mutations.md
-	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page ../../docs/spec-mutations.md -v
+spec-mutations: tools ## mutate guards of the specification and require a check to notice (GUARDS=all: every guard)
+	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
 
 linearizability: ## linearizability tests over SEEDS seeds
 	$(GO) test ./linearizability/... -seeds $(SEEDS)
@@ -136,17 +136,18 @@ crash-points: ## crash a replica at every disk call, and again during its recove
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
 
-teeth-reasons: build ## what the judge calls each known bug that clients see, written to docs/judging.md
-	$(BIN) teeth --reasons docs/judging.md
+teeth-reasons: build ## show how the history checker classifies each defect: out/teeth-reasons.md
+	$(BIN) teeth --reasons $(OUT)/teeth-reasons.md
 
-teeth: tools ## switch on every defect and require the checks to catch it
-	$(BIN) teeth
+teeth: tools ## switch on every defect and require the checks to catch it: out/teeth.md
+	$(BIN) teeth --out $(OUT)/teeth.md
 
-minimize: build ## how small the runs get that show the known bugs: docs/minimize.md
-	$(BIN) minimize --defects docs/minimize.md
+minimize: build ## shrink one failing run per defect: out/minimize.md
+	$(BIN) minimize --defects $(OUT)/minimize.md
 
-matrix: tools ## the guarantee matrix, by models and by runs: docs/guarantees.md
-	$(BIN) matrix --out docs/guarantees.md
+matrix: tools ## recompute the guarantee matrix and its embedded data (about 45 minutes): out/matrix.md
+	$(BIN) matrix --out docs/guarantees.md --state $(OUT)/matrix
+	$(GO) run ./cmd/purgelab matrix --embedded --out $(OUT)/matrix.md >/dev/null
 
 benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.md
 	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md) -figures-dir $(abspath $(OUT)/benchmarks)

@@ -30,8 +30,8 @@ var arrows = []arrow{
 		From: []string{"impl/..."}, Never: []string{"linearizability/...", "traces/...", "cmd/..."}, Except: []string{"linearizability/workload", "linearizability/faults", "linearizability/history"},
 		Why: "the implementation does not know who judges it",
 	}, {
-		From:  []string{"impl/replica", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/recovery", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
-		Never: []string{"linearizability/...", "impl/sim/...", "impl/node/..."}, Tests: true,
+		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/recovery", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
+		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Tests: true,
 		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
 		From: []string{"model/..."}, Only: []string{"model/op", "model/search", "github.com/anishathalye/porcupine"},
