@@ -15,7 +15,11 @@ import (
 func TestLogsThatBranch(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	logs, held := []log{{}}, [][]op.Record{nil}
-	for n := range 3000 {
+	appends := 3000
+	if testing.Short() {
+		appends = 500
+	}
+	for n := range appends {
 		i := max(r.IntN(len(logs)), r.IntN(len(logs)))
 		l, want := logs[i], held[i][:len(held[i]):len(held[i])]
 		var batch []op.Payload

@@ -95,7 +95,7 @@ func TestBugsFail(t *testing.T) {
 		for _, unknown := range []float64{0, 0.1} {
 			count := map[verdict.Verdict]int{}
 			fired := 0
-			for seed := uint64(1); seed <= seeds.Count(); seed++ {
+			for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 4); seed++ {
 				rec, _, did := generateWith(seed, shape{clients: 4, ops: 300, unknown: unknown, keys: 2, bug: b})
 				if !did {
 					continue

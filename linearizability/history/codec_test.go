@@ -8,6 +8,7 @@ import (
 	fuzz "github.com/google/gofuzz"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
 )
 
@@ -92,7 +93,7 @@ func fuzzKind(k op.Kind, c fuzz.Continue) *op.Request {
 }
 
 func TestRoundTrip(t *testing.T) {
-	for seed := int64(1); seed <= 2000; seed++ {
+	for seed := int64(1); seed <= seeds.OrShort(int64(2000), 300); seed++ {
 		var e Event
 		fuzzer(seed).Fuzz(&e)
 		e.Time = seed

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/seeds"
 )
 
 // TestPlainIsStrict: what is read as plain is what the strict decoder reads, on the
@@ -46,8 +48,8 @@ func TestPlainIsStrict(t *testing.T) {
 		require.True(t, same(line), "%s", line)
 	}
 	r := rand.New(rand.NewPCG(1, 1))
-	still := 0
-	for range 40_000 {
+	still, changes := 0, seeds.OrShort(40_000, 8_000)
+	for range changes {
 		line := bytes.Clone(lines[r.IntN(len(lines))])
 		for range 1 + r.IntN(2) {
 			i, j := r.IntN(len(line)), r.IntN(len(line))
@@ -67,5 +69,5 @@ func TestPlainIsStrict(t *testing.T) {
 		}
 	}
 	t.Log(still, "changed lines are plain")
-	require.Greater(t, still, 2_000)
+	require.Greater(t, still, changes/20)
 }

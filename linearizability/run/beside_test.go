@@ -49,8 +49,8 @@ func (m *besideMember) Step(in replica.Input) (replica.Output, error) {
 // TestSyncsBesideOtherSteps: what holds in the simulator, whose replicas wait for
 // their syncs and write at once, holds for replicas that do not.
 func TestSyncsBesideOtherSteps(t *testing.T) {
-	made := 0
-	for seed := uint64(1); seed <= seeds.Count(); seed++ {
+	made, n := 0, seeds.OrShort(seeds.Count(), 4)
+	for seed := uint64(1); seed <= n; seed++ {
 		for _, design := range []string{"ordered", "advance"} {
 			s := Settings{Seed: seed, Design: design, Faults: "all", NoTrace: true}
 			s.Messages = []string{"persisted", "replicated"}[seed%2]
@@ -72,5 +72,5 @@ func TestSyncsBesideOtherSteps(t *testing.T) {
 			}
 		}
 	}
-	require.Greater(t, made, int(seeds.Count())*100)
+	require.Greater(t, made, int(n)*100)
 }

@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
 
@@ -41,7 +42,7 @@ func TestRunsWithTransfers(t *testing.T) {
 // bytes a journal takes, and their journals are compacted, too.
 func TestRunsCompactedByBytes(t *testing.T) {
 	drawn := 0
-	for seed := uint64(1); seed <= 40; seed++ {
+	for seed := uint64(1); seed <= seeds.OrShort(uint64(40), 12); seed++ {
 		s := Settings{Seed: seed, Faults: "all", CompactOps: compactOps, NoTrace: true}
 		require.NoError(t, s.Complete())
 		var o sim.Options
@@ -126,8 +127,8 @@ func TestSpoiltTransfers(t *testing.T) {
 // one comes once more before the second: it has got past that.
 func TestLateOffers(t *testing.T) {
 	for _, design := range []string{"ordered", "advance"} {
-		refused, completed := 0, 0
-		for seed := uint64(1); seed <= 12; seed++ {
+		refused, completed, runs := 0, 0, seeds.OrShort(12, 3)
+		for seed := uint64(1); seed <= uint64(runs); seed++ {
 			s := Settings{Seed: seed, Design: design, CompactOps: 6, Ops: 900, NoTrace: true}
 			s.Plan = &faults.Plan{Faults: []faults.Fault{
 				{At: 100, For: 6000, Kind: faults.SpoilTransfer, Transfers: &sim.Spoil{Late: 1}},
@@ -143,7 +144,7 @@ func TestLateOffers(t *testing.T) {
 			}
 		}
 		t.Logf("%s: %d refused, %d completed", design, refused, completed)
-		require.Greater(t, refused, 3, design)
-		require.Greater(t, completed, 6, design)
+		require.Greater(t, refused, runs/4, design)
+		require.Greater(t, completed, runs/2, design)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
 )
 
@@ -13,7 +14,7 @@ import (
 // session, and take effect at most once: most do when nothing is lost.
 func TestUnacknowledgedRequests(t *testing.T) {
 	var sent, seen int
-	for seed := uint64(1); seed <= 12; seed++ {
+	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 3); seed++ {
 		r := mustRun(t, Settings{Seed: seed, Faults: "none", Ops: 400})
 		ops, err := history.Pair("history", r.History)
 		require.NoError(t, err)

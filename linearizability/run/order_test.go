@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
 )
 
@@ -39,7 +40,8 @@ func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 // Runs with many concurrent clients are decided, and the order is proved. The seeds with 64
 // clients are the hardest of the first 200.
 func TestCrowdedRunsAreDecided(t *testing.T) {
-	for _, s := range []Settings{{Seed: 15, Clients: 16, Ops: 5000}, {Seed: 190, Clients: 64, Ops: 2000}, {Seed: 196, Clients: 64, Ops: 2000}} {
+	runs := []Settings{{Seed: 15, Clients: 16, Ops: 5000}, {Seed: 190, Clients: 64, Ops: 2000}, {Seed: 196, Clients: 64, Ops: 2000}}
+	for _, s := range seeds.OrShort(runs, runs[:1]) {
 		s.Faults, s.NoTrace, s.Checker = "all", true, "fast"
 		r, err := Run(t.Context(), s)
 		require.NoError(t, err)

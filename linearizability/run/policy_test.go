@@ -18,7 +18,8 @@ import (
 // goes on after its replicas lost their memory, a minority or all of them, whatever
 // became of it; and these runs meet all of that.
 func TestPolicies(t *testing.T) {
-	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: max(8, seeds.Count()/5)}
+	const enough = 8 // seeds after which every required case has occurred
+	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: seeds.OrShort(max(enough, seeds.Count()/5), 1)}
 	all, err := p.Run(context.Background())
 	require.NoError(t, err)
 	require.Len(t, all, 48)
@@ -27,8 +28,10 @@ func TestPolicies(t *testing.T) {
 			t.Errorf("%s: %s: %.300s", bad.Replay, bad.Property, bad.Reason)
 		}
 	}
-	require.Empty(t, Unmet(all))
-	require.Equal(t, verdict.Pass, VerdictOf(all))
+	if p.To >= enough {
+		require.Empty(t, Unmet(all))
+		require.Equal(t, verdict.Pass, VerdictOf(all))
+	}
 }
 
 // Sweeps that all pass and did not meet what they are for are a failure; what was not
@@ -81,7 +84,7 @@ func TestPowerOfAll(t *testing.T) {
 	lost := map[string]int{}
 	for _, p := range []string{"persisted", "replicated"} {
 		s := Settings{Replicas: 3, Faults: "power-all", Messages: p, Bookmarks: p}
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.Count()}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort(seeds.Count(), 4)}).Run(context.Background())
 		require.NoError(t, err)
 		for _, bad := range append(sum.Reds, sum.Undecided...) {
 			t.Errorf("%s: %s: %.300s", bad.Replay, bad.Property, bad.Reason)

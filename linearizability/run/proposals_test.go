@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/seeds"
 )
 
 // TestDroppedProposals: a purge whose proposal is dropped is proposed again by the same
@@ -14,7 +15,7 @@ import (
 func TestDroppedProposals(t *testing.T) {
 	var all sim.Effects
 	took := 0
-	for seed := uint64(1); seed <= 12; seed++ {
+	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 4); seed++ {
 		for _, design := range []string{"ordered", "advance"} {
 			r := mustRun(t, Settings{Seed: seed, Design: design, Faults: string(faults.Retry), NoTrace: true})
 			property, reason := r.Red()

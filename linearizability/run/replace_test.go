@@ -15,7 +15,8 @@ import (
 // and joins again, whatever else happens, and nothing that a quorum held is lost.
 func TestReplacedDisks(t *testing.T) {
 	var all sim.Effects
-	for seed := uint64(1); seed <= seeds.Count(); seed++ {
+	n := seeds.OrShort(seeds.Count(), 2)
+	for seed := uint64(1); seed <= n; seed++ {
 		for _, policy := range []string{"persisted", "replicated"} {
 			s := Settings{Seed: seed, Replicas: 3 + 2*int(seed%2), Partitions: 2, Messages: policy, Bookmarks: policy, NoTrace: true}
 			require.NoError(t, s.Complete())
@@ -31,7 +32,7 @@ func TestReplacedDisks(t *testing.T) {
 			all.Add(r.Effects)
 		}
 	}
-	require.Greater(t, all.Replaced, int(seeds.Count())/4)
+	require.Greater(t, all.Replaced, int(n)/4)
 	require.GreaterOrEqual(t, all.Rejoined, all.Replaced)
 }
 

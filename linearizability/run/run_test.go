@@ -38,9 +38,13 @@ func digest(t testing.TB, r *Result) string {
 // seeds, with one, three and five replicas.
 func TestSeeds(t *testing.T) {
 	for _, class := range faults.Classes {
-		for _, replicas := range []int{3, 1, 5} {
+		sizes := []int{3, 1, 5}
+		if class != faults.All {
+			sizes = seeds.OrShort(sizes, sizes[:1])
+		}
+		for _, replicas := range sizes {
 			s := Settings{Faults: string(class), Replicas: replicas}
-			n := seeds.Count()
+			n := seeds.OrShort(seeds.Count(), 1)
 			if replicas != 3 {
 				n = (n + 3) / 4
 			}
@@ -62,7 +66,7 @@ func TestSeeds(t *testing.T) {
 // partitions on each disk.
 func TestSeedsBareAndPartitioned(t *testing.T) {
 	s := Settings{Faults: "all", Positions: "bare", Partitions: 3}
-	sum, err := (&Sweep{Settings: s, From: 1, To: (seeds.Count() + 3) / 4}).Run(context.Background())
+	sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort((seeds.Count()+3)/4, 1)}).Run(context.Background())
 	require.NoError(t, err)
 	onlyListed(t, s, sum)
 }
@@ -82,7 +86,7 @@ func onlyListed(t *testing.T, s Settings, sum *Summary) {
 }
 
 func TestSameSeedSameBytes(t *testing.T) {
-	for _, class := range faults.Classes {
+	for _, class := range seeds.OrShort(faults.Classes, []faults.Class{faults.All, faults.Swarm}) {
 		s := Settings{Seed: 5, Faults: string(class), Partitions: 2}
 		a, b := mustRun(t, s), mustRun(t, s)
 		require.NotEmpty(t, a.History)

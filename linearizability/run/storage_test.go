@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
 
@@ -18,7 +19,8 @@ import (
 // refuse a damaged disk come to rest.
 func TestStorageFaults(t *testing.T) {
 	var total sim.Effects
-	for seed := range uint64(40) {
+	runs := seeds.OrShort(40, 12)
+	for seed := range uint64(runs) {
 		s := Settings{Seed: seed, Faults: string(faults.Storage), Ops: 200, NoTrace: true, Design: []string{"ordered", "advance"}[seed%2]}
 		if seed%6 == 5 {
 			s.Replicas = 1
@@ -29,9 +31,9 @@ func TestStorageFaults(t *testing.T) {
 		require.Equal(t, verdict.Pass, r.Verdict, "%s: %s %s", r.Settings.Replay(), property, reason)
 		total.Add(r.Effects)
 	}
-	require.Greater(t, total.DiskFaults, 50)
-	require.Greater(t, total.DiskRestarts, 5)
-	require.Greater(t, total.Rotten, 3)
+	require.Greater(t, total.DiskFaults, 5*runs/4)
+	require.Greater(t, total.DiskRestarts, runs/8)
+	require.Greater(t, total.Rotten, 3*runs/40)
 	require.Positive(t, total.Stopped)
 }
 
@@ -53,8 +55,8 @@ func TestEachDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var total sim.Effects
-			took := 0
-			for seed := range uint64(8) {
+			took, least := 0, seeds.OrShort(uint64(8), 1)
+			for seed := uint64(0); seed < 8 && (seed < least || took == 0); seed++ {
 				f := f
 				f.At, f.For, f.Draw, f.Replicas = 500, 600, seed, []int{1 + int(seed)%3}
 				plan := &faults.Plan{Faults: []faults.Fault{f, {At: 900, For: 100, Kind: faults.PowerLoss, Replicas: []int{2}}, {At: 1000, For: 50, Kind: faults.ProcessCrash, Replicas: f.Replicas}}}
@@ -65,7 +67,7 @@ func TestEachDamage(t *testing.T) {
 				took += r.Faults[f.Kind]
 			}
 			require.Positive(t, took)
-			t.Logf("%d of 8 took effect, %d replicas stopped", took, total.Stopped)
+			t.Logf("%d took effect, %d replicas stopped", took, total.Stopped)
 		})
 	}
 }
@@ -119,7 +121,7 @@ func TestRottenSingletonTakesNoOther(t *testing.T) {
 		return &idler{Replica: m}, nil
 	}
 	whole, stuck := 0, 0
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= seeds.OrShort(uint64(10), 3); seed++ {
 		s := Settings{Seed: seed, Replicas: 1, Partitions: 2, NoTrace: true, Ops: 200, Plan: &faults.Plan{Faults: []faults.Fault{
 			{At: 500, For: 50, Kind: faults.Rot, Replicas: []int{1}, Draw: seed},
 		}}}
@@ -156,7 +158,7 @@ func (m *idler) Step(in replica.Input) (replica.Output, error) {
 // What reset-record cannot promise is listed elsewhere; that its replicas come to
 // rest when their disks work again is promised by all designs.
 func TestResetRecordIsNotStuck(t *testing.T) {
-	for seed := uint64(1); seed <= 12; seed++ {
+	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 3); seed++ {
 		r, err := Run(context.Background(), Settings{Seed: seed, Design: "reset-record", Faults: string(faults.Storage), NoTrace: true, Timeout: time.Second})
 		require.NoError(t, err)
 		for _, x := range r.Results {

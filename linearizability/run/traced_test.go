@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )
@@ -24,8 +25,11 @@ func traceJudge(t *testing.T) *TraceJudge {
 	return &TraceJudge{Tool: tool, Spec: "../../spec"}
 }
 
-// The trace of every run is judged, and one that is rejected makes its run red.
+// The trace of every run is validated, and the sweep cannot be resumed without --traces.
 func TestSweepJudgesTraces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts TLC for one more sweep; TestUndecidedTraces validates an accepted trace")
+	}
 	s := Settings{Faults: "all", Ops: 40}
 	w := &Sweep{Settings: s, From: 1, To: 4, Jobs: 2, Out: t.TempDir(), Traces: traceJudge(t)}
 	sum, err := w.Run(context.Background())
@@ -35,10 +39,13 @@ func TestSweepJudgesTraces(t *testing.T) {
 	w.Traces = nil
 	_, err = w.Run(context.Background())
 	require.ErrorContains(t, err, "judges traces: true, this one: false")
+}
 
-	w = &Sweep{Settings: s, From: 1, To: 4, Out: t.TempDir(), Traces: traceJudge(t)}
-	w.Settings.Defect = "local-boundary"
-	sum, err = w.Run(context.Background())
+// A rejected trace fails its run, and the run directory holds the explanation.
+func TestSweepKeepsRejectedTraces(t *testing.T) {
+	s := Settings{Faults: "all", Ops: 40, Defect: "local-boundary"}
+	w := &Sweep{Settings: s, From: 1, To: seeds.OrShort(uint64(4), 1), Out: t.TempDir(), Traces: traceJudge(t)}
+	sum, err := w.Run(context.Background())
 	require.NoError(t, err)
 	require.Equal(t, verdict.Fail, sum.Verdict())
 	require.Contains(t, sum.Reds[0].Violated, TraceAccepted)

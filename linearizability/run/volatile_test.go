@@ -20,9 +20,11 @@ func volatile(replicas int, variant string) Settings {
 	}
 }
 
-// violatedIn counts what some seeds violate.
-func violatedIn(t *testing.T, s Settings, n uint64) map[string]int {
-	red := map[string]int{}
+func volatileSeeds() int { return seeds.OrShort(40, 5) }
+
+// violatedIn counts the runs that violate each property.
+func violatedIn(t *testing.T, s Settings) map[string]int {
+	red, n := map[string]int{}, uint64(volatileSeeds())
 	sequences := 0
 	for s.Seed = 1; s.Seed <= n; s.Seed++ {
 		r, err := Run(context.Background(), s)
@@ -42,7 +44,7 @@ func violatedIn(t *testing.T, s Settings, n uint64) map[string]int {
 // TestSeedsVolatile: a single replica keeps its promises, which begin anew with its
 // op numbers.
 func TestSeedsVolatile(t *testing.T) {
-	sum, err := (&Sweep{Settings: volatile(1, ""), From: 1, To: seeds.Count()}).Run(context.Background())
+	sum, err := (&Sweep{Settings: volatile(1, ""), From: 1, To: seeds.OrShort(seeds.Count(), 3)}).Run(context.Background())
 	require.NoError(t, err)
 	for _, bad := range append(sum.Reds, sum.Undecided...) {
 		t.Errorf("%v %s: %s\nreplay: %s", bad.Verdict, bad.Property, bad.Reason, bad.Replay)
@@ -58,9 +60,9 @@ func TestKeptFloorHidesFreshMessages(t *testing.T) {
 		if s.Variant == "" {
 			s.Defect = "floor-kept-across-sequences"
 		}
-		red := violatedIn(t, s, 40)
-		require.Greater(t, red["NoHiddenFresh"], 10)
-		require.Greater(t, red[check.Property], 10)
+		red := violatedIn(t, s)
+		require.Greater(t, red["NoHiddenFresh"], volatileSeeds()/4)
+		require.Greater(t, red[check.Property], volatileSeeds()/4)
 		for property := range red { // what is hidden is answered as of the generation before
 			require.Contains(t, []string{"NoHiddenFresh", check.Property, "GenerationMonotone"}, property)
 		}
@@ -77,8 +79,8 @@ func TestOneOfTwoIsPersisted(t *testing.T) {
 		} else {
 			s.Bookmarks = "persisted"
 		}
-		red := violatedIn(t, s, 40)
-		require.Greater(t, red["AckDurable"], 10)
+		red := violatedIn(t, s)
+		require.Greater(t, red["AckDurable"], volatileSeeds()/4)
 		delete(red, "AckDurable")
 		require.Empty(t, red)
 	}
@@ -90,7 +92,7 @@ func TestVolatileGroup(t *testing.T) {
 	for _, class := range []faults.Class{faults.PowerAll, faults.All} {
 		s := volatile(3, "")
 		s.Faults = string(class)
-		red := violatedIn(t, s, 40)
+		red := violatedIn(t, s)
 		for _, property := range []string{
 			"CommittedPrefixSafe", "CompletionLast", "NoErrorNoAdvance", "RetryIdempotent", "CommittedOnlyDurable",
 			"NoPhantomEmpty", "PurgeEventuallyApplied", "NoStuckReplica",

@@ -7,9 +7,22 @@
 // works on all together. Only tests import it.
 package seeds
 
-import "flag"
+import (
+	"flag"
+	"testing"
+)
 
 var count = flag.Int("seeds", 16, "number of seeds of each random test")
 
 // Count is how many seeds to run: 1 to Count.
 func Count() uint64 { return uint64(max(1, *count)) }
+
+// OrShort returns full, or short under go test -short. An explicit -seeds overrides -short.
+func OrShort[T any](full, short T) T {
+	explicit := false
+	flag.Visit(func(f *flag.Flag) { explicit = explicit || f.Name == "seeds" })
+	if testing.Short() && !explicit {
+		return short
+	}
+	return full
+}

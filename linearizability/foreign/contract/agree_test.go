@@ -139,11 +139,13 @@ func (l listing) String() string {
 	return b.String()
 }
 
+func seedCount() uint64 { return seeds.OrShort(seeds.Count(), 4) }
+
 // What a correct broker does passes, with any allowances.
 func TestRightHistoriesPass(t *testing.T) {
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {
-			for seed := range 6 * seeds.Count() {
+			for seed := range 6 * seedCount() {
 				r := rand.New(rand.NewPCG(seed, 1))
 				ops := w.record(r, 3, 40, 0.1)
 				for _, c := range []Contract{find(t, w.name), withSomeAllowances(t, w.name, r), weakest(t, find(t, w.name))} {
@@ -160,7 +162,7 @@ func TestRightHistoriesPass(t *testing.T) {
 func TestCheckersAgree(t *testing.T) {
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {
-			count, runs := map[bool]uint64{}, 40*seeds.Count()
+			count, runs := map[bool]uint64{}, 40*seedCount()
 			for seed := range runs {
 				r := rand.New(rand.NewPCG(seed, 2))
 				ops := w.record(r, 2+r.IntN(3), 6+r.IntN(14), 0.3*r.Float64())
@@ -199,7 +201,7 @@ func passIf(ok bool) verdict.Verdict {
 func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 	for _, name := range []string{"restart", "continue"} {
 		c, fails := find(t, name), uint64(0)
-		for seed := range 40 * seeds.Count() {
+		for seed := range 40 * seedCount() {
 			r := rand.New(rand.NewPCG(seed, 4))
 			ops := live(logWorldOf(c.Semantics().Numbering, false)(), r, 3, 16, 0.15)
 			damage(ops, r)
@@ -217,7 +219,7 @@ func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 				fails++
 			}
 		}
-		require.Greater(t, fails, 4*seeds.Count())
+		require.Greater(t, fails, 4*seedCount())
 	}
 }
 
@@ -267,7 +269,7 @@ func TestHoles(t *testing.T) {
 		return rep.Total.Verdict
 	}
 	agreed := 0
-	for seed := uint64(1); seed <= 6*seeds.Count(); seed++ {
+	for seed := uint64(1); seed <= 6*seedCount(); seed++ {
 		r := rand.New(rand.NewPCG(seed, 3))
 		ops := live(newExact(), r, 3, 20, 0)
 		require.Equal(t, verdict.Pass, judge(ops, strict), "seed %d", seed)

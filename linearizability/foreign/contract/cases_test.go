@@ -26,6 +26,11 @@ func TestCases(t *testing.T) {
 		row := strings.Split(line, "\t")
 		t.Run(row[0], func(t *testing.T) {
 			t.Parallel()
+			info, err := os.Stat("testdata/cases/" + row[0])
+			require.NoError(t, err)
+			if testing.Short() && info.Size() > 50_000 {
+				t.Skip("a long recording; shorter ones of the same broker are checked")
+			}
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
 			h, err := c.Read("testdata/cases/"+row[0], foreign.Auto)
 			require.NoError(t, err)

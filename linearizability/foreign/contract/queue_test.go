@@ -12,7 +12,6 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )
@@ -99,7 +98,7 @@ func TestQueueModelIsFIFO(t *testing.T) {
 		Equal: func(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) },
 	}
 	c, count := find(t, "rabbitmq"), map[bool]uint64{}
-	for seed := range 30 * seeds.Count() {
+	for seed := range 30 * seedCount() {
 		r := rand.New(rand.NewPCG(seed, 5))
 		ops := live(singleGets{newQueueWorld()}, r, 2+r.IntN(4), 18, 0)
 		damage(ops, r)
@@ -113,5 +112,5 @@ func TestQueueModelIsFIFO(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, passIf(want), got.Total.Verdict, "seed %d: %s%s", seed, got.Total.Reason, listing(ops))
 	}
-	require.Greater(t, min(count[true], count[false]), 3*seeds.Count())
+	require.Greater(t, min(count[true], count[false]), 3*seedCount())
 }
