@@ -46,6 +46,25 @@ type Findings struct {
 	Unseen int `json:"unseen_writes,omitempty"`
 }
 
+// Check reads an uncompressed UTF-8 history in any format of docs/history.md and checks it
+// against the named contract and allowances, with default limits. The error reports bad input;
+// a violation or an undecided history is reported in Report.Total. For compressed or merged
+// files and other settings, use Find, Contract.Read and Contract.Judge.
+func Check(ctx context.Context, history io.Reader, semantics string, allowances ...string) (*Report, error) {
+	c, err := Find(semantics)
+	if err != nil {
+		return nil, err
+	}
+	if c, err = c.Weaken(allowances); err != nil {
+		return nil, err
+	}
+	h, err := c.readStream("history", history)
+	if err != nil {
+		return nil, err
+	}
+	return c.Judge(ctx, h, Options{})
+}
+
 // Judge checks a history. It returns a *foreign.Error if the contract cannot apply to an
 // operation, and another error if a page could not be written.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {

@@ -3,6 +3,7 @@ package contract
 import (
 	"cmp"
 	"errors"
+	"io"
 	"strings"
 
 	"purgelab/linearizability/foreign"
@@ -30,19 +31,39 @@ func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
 // ReadMerged reads one history from one file per client. The files share a format
 // and a clock; equal process ids in different files are different clients.
 func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
-	var reader foreign.Reader
-	if c.Name == "restart" || c.Name == "continue" {
-		reader.Native = c.readsAsOurs
-	}
-	r, err := reader.ReadFiles(paths, format)
+	r, err := c.reader().ReadFiles(paths, format)
 	if err != nil {
 		return nil, err
 	}
-	h := &History{Path: strings.Join(paths, " + "), Format: r.Format, Ours: r.Native, Foreign: r.Ops, source: r.Source}
+	return newHistory(strings.Join(paths, " + "), r), nil
+}
+
+// readStream reads an uncompressed history of any format. name appears in errors.
+func (c *Contract) readStream(name string, in io.Reader) (*History, error) {
+	reader := c.reader()
+	if err := reader.Add(name, foreign.Auto, in); err != nil {
+		return nil, err
+	}
+	r, err := reader.Finish()
+	if err != nil {
+		return nil, err
+	}
+	return newHistory(name, r), nil
+}
+
+func (c *Contract) reader() *foreign.Reader {
+	if c.Name == "restart" || c.Name == "continue" {
+		return &foreign.Reader{Native: c.readsAsOurs}
+	}
+	return &foreign.Reader{}
+}
+
+func newHistory(path string, r *foreign.Recording) *History {
+	h := &History{Path: path, Format: r.Format, Ours: r.Native, Foreign: r.Ops, source: r.Source}
 	for _, n := range r.Notes {
 		h.Notes = append(h.Notes, NotJudged{Promise: n.What, Why: n.Why})
 	}
-	return h, nil
+	return h
 }
 
 // readsAsOurs reports whether a history uses a feature that only replicas have, or
