@@ -25,32 +25,50 @@ import (
 )
 
 var (
-	figuresFile = flag.String("figures", "", "measure both checkers, and write the figures to this file")
+	figuresFile = flag.String("figures", "", "measure both checkers, and replace the checker table in this page")
 	figuresDir  = flag.String("figures-dir", "", "folder that keeps the simulated histories between measurements")
 )
 
-const figuresHeader = `# Checker benchmarks
+// The checker table stands between these marks in docs/benchmarks.md.
+const (
+	beginMark = "<!-- begin: make benchmarks -->\n"
+	endMark   = "<!-- end: make benchmarks -->\n"
+)
 
-%[1]smake benchmarks%[1]s wrote this page in one run, on %[2]d cores of %[3]s/%[4]s with %[5]s.
-
-Each figure is one process of %[1]spurgelab check FILE --checker NAME%[1]s with default limits: wall time and peak resident memory, including start-up and reading the file. The fast search runs three times, and the table has the median. Porcupine runs once. Where porcupine meets a limit, the ratio is a lower bound.
-
-The simulated histories are those of %[1]spurgelab run --seed 1 --faults all --compact-ops 1000%[1]s. The first run takes about ten minutes to generate them, and keeps them in %[1]sout/benchmarks%[1]s. The [recordings](../linearizability/foreign/contract/testdata/cases/README.md) are those of the tests.
+const figuresHeader = `Measured on %d cores of %s/%s with %s.
 
 | history | operations | fast | seconds | µs per operation | MiB | porcupine | seconds | MiB | porcupine ÷ fast |
 |---|---|---|---|---|---|---|---|---|---|
 `
 
-// TestFigures writes docs/benchmarks.md.
+// aroundTable returns the text of a page before and after the checker table.
+func aroundTable(t *testing.T, file string) (before, after string) {
+	page, err := os.ReadFile(file)
+	require.NoError(t, err)
+	before, rest, begins := strings.Cut(string(page), beginMark)
+	_, after, ends := strings.Cut(rest, endMark)
+	require.True(t, begins && ends, "%s needs the lines %q and %q", file, beginMark, endMark)
+	return before + beginMark, endMark + after
+}
+
+func TestFiguresKeepTheRestOfThePage(t *testing.T) {
+	before, after := aroundTable(t, "../../../docs/benchmarks.md")
+	require.Contains(t, before, "## Checker")
+	require.Contains(t, after, "## Replica")
+	require.NotContains(t, before+after, "| history |")
+}
+
+// TestFigures rewrites the checker table in docs/benchmarks.md.
 func TestFigures(t *testing.T) {
 	if *figuresFile == "" {
 		t.Skip("measured by make benchmarks")
 	}
+	before, after := aroundTable(t, *figuresFile)
 	program := filepath.Join(t.TempDir(), "purgelab")
 	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelab").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	const cases = "testdata/cases/"
-	page := fmt.Sprintf(figuresHeader, "`", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
+	table := fmt.Sprintf(figuresHeader, runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
 	for _, h := range []struct{ name, file, flags string }{
 		{"simulator, 4 clients", simulated(t, 4, 300), ""},
 		{"simulator, 4 clients", simulated(t, 4, 5000), ""},
@@ -74,11 +92,11 @@ func TestFigures(t *testing.T) {
 		if porcupine.Verdict == verdict.Undecided {
 			ratio = "> " + ratio
 		}
-		page += fmt.Sprintf("| %s | %d | %s | %.3f | %.0f | %d | %s | %.3f | %d | %s |\n",
+		table += fmt.Sprintf("| %s | %d | %s | %.3f | %.0f | %d | %s | %.3f | %d | %s |\n",
 			h.name, fast.Operations, fast.Verdict, fast.seconds, 1e6*fast.seconds/float64(fast.Operations), fast.peakKiB>>10,
 			porcupine.Verdict, porcupine.seconds, porcupine.peakKiB>>10, ratio)
 	}
-	require.NoError(t, os.WriteFile(*figuresFile, []byte(page), 0o644))
+	require.NoError(t, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
 }
 
 // simulated returns the file of a simulated history.
