@@ -74,7 +74,7 @@ func DescribeRequest(r *op.Request) string {
 		fmt.Fprintf(&b, " if at %s", r.Expected)
 	}
 	if r.Session != 0 && r.Kind != op.Register {
-		fmt.Fprintf(&b, " (session %d, %d)", r.Session, r.Sequence)
+		fmt.Fprintf(&b, " (session %d, sequence %d)", r.Session, r.Sequence)
 	}
 	return b.String()
 }
@@ -99,7 +99,7 @@ func DescribeReply(r *op.Request, a *op.Reply) string {
 	case op.Register:
 		return fmt.Sprintf("session %d", a.Session)
 	case op.Append:
-		return fmt.Sprintf("%s at %d", position, a.Timestamp)
+		return fmt.Sprintf("%s at time %d", position, a.Timestamp)
 	case op.Poll:
 		if len(a.Records) == 0 {
 			return "nothing at " + position

@@ -32,7 +32,7 @@ func hasBounds(c op.Code) bool {
 // and the code are ignored.
 func Differs(r *op.Request, want, got *op.Reply) string {
 	if want.Code != got.Code {
-		return fmt.Sprintf("code: want %s, got %s", want.Code, got.Code)
+		return fmt.Sprintf("the reply is %[2]s, but the contract gives %[1]s", want.Code, got.Code)
 	}
 	position := false
 	switch {
@@ -40,14 +40,14 @@ func Differs(r *op.Request, want, got *op.Reply) string {
 		// Settled by whoever proposed the intent, answered later: the bounds are
 		// those of the answer, and a history does not show both instants.
 	case r.Kind == op.NewIncarnation && want.Agreed != got.Agreed:
-		return fmt.Sprintf("agreed: want %s or less, got %s", want.Agreed, got.Agreed)
+		return fmt.Sprintf("the agreed position is %[2]s, but can be at most %[1]s", want.Agreed, got.Agreed)
 	case hasBounds(want.Code) || r.Kind == op.NewIncarnation:
 		position = true
 		if want.Start != got.Start {
-			return fmt.Sprintf("start: want %d, got %d", want.Start, got.Start)
+			return fmt.Sprintf("the reply shows start offset %[2]d, but the log starts at %[1]d", want.Start, got.Start)
 		}
 		if want.End != got.End {
-			return fmt.Sprintf("end: want %d, got %d", want.End, got.End)
+			return fmt.Sprintf("the reply shows end offset %[2]d, but the log ends at %[1]d", want.End, got.End)
 		}
 	case want.Code == op.OK || want.Code == op.Gone:
 		switch r.Kind {
@@ -55,23 +55,23 @@ func Differs(r *op.Request, want, got *op.Reply) string {
 			position = true
 		case op.GetBookmark, op.ListOffsets:
 			if want.Found != got.Found {
-				return fmt.Sprintf("want %s, got %s", DescribeReply(r, want), DescribeReply(r, got))
+				return fmt.Sprintf("the reply is %[2]s, but the contract gives %[1]s", DescribeReply(r, want), DescribeReply(r, got))
 			}
 			position = want.Found
 		case op.Register:
 			if want.Session != got.Session {
-				return fmt.Sprintf("session: want %d, got %d", want.Session, got.Session)
+				return fmt.Sprintf("the reply has session %[2]d, but the contract gives %[1]d", want.Session, got.Session)
 			}
 		}
 	case r.Kind == op.DeleteRecords && want.Position.Offset != got.Position.Offset:
-		return fmt.Sprintf("low: want %d, got %d", want.Position.Offset, got.Position.Offset)
+		return fmt.Sprintf("the reply has low watermark %[2]d, but the contract gives %[1]d", want.Position.Offset, got.Position.Offset)
 	}
 	if position && want.Position != got.Position {
-		return fmt.Sprintf("position: want %s, got %s", want.Position, got.Position)
+		return fmt.Sprintf("the reply has position %[2]s, but the contract gives %[1]s", want.Position, got.Position)
 	}
 	switch {
 	case want.Timestamp != got.Timestamp && want.Code == op.OK && (r.Kind == op.Append || r.Kind == op.ListOffsets && want.Found):
-		return fmt.Sprintf("timestamp: want %d, got %d", want.Timestamp, got.Timestamp)
+		return fmt.Sprintf("the reply has timestamp %[2]d, but the contract gives %[1]d", want.Timestamp, got.Timestamp)
 	case r.Kind == op.Poll && (want.Code == op.OK || want.Code == op.Gone):
 		return differRecords(want, got)
 	}
@@ -80,17 +80,17 @@ func Differs(r *op.Request, want, got *op.Reply) string {
 
 func differRecords(want, got *op.Reply) string {
 	if want.Count != got.Count {
-		return fmt.Sprintf("count: want %d, got %d", want.Count, got.Count)
+		return fmt.Sprintf("the poll's record count is %[2]d, but the contract gives %[1]d", want.Count, got.Count)
 	}
 	if len(want.Records) != len(got.Records) {
-		return fmt.Sprintf("records: want %d, got %d", len(want.Records), len(got.Records))
+		return fmt.Sprintf("the poll lists %[2]d records, but the contract gives %[1]d", len(want.Records), len(got.Records))
 	}
 	for i := range want.Records {
 		if want.Records[i] != got.Records[i] {
 			p := want.Position
 			p.Offset += op.Offset(i)
-			return fmt.Sprintf("record %s: want %s at %d, got %s at %d", p,
-				want.Records[i].Payload, want.Records[i].Timestamp, got.Records[i].Payload, got.Records[i].Timestamp)
+			return fmt.Sprintf("the poll returned %s (timestamp %d) at %s, but the log holds %s (timestamp %d) there",
+				got.Records[i].Payload, got.Records[i].Timestamp, p, want.Records[i].Payload, want.Records[i].Timestamp)
 		}
 	}
 	return ""

@@ -99,11 +99,11 @@ func (p *Proof) cut(o *Operation, kept int64) string {
 	s := b.states[int(kept)]
 	switch {
 	case o.Request.Kind != op.NewIncarnation || o != b.after(p.state.incarnation):
-		return fmt.Sprintf("it does not begin the incarnation that follows %d", p.state.incarnation)
+		return fmt.Sprintf("keep= must name the new-incarnation that follows incarnation %d", p.state.incarnation)
 	case b.filling != nil:
-		return "a cut follows a cut"
+		return "a second keep= comes before the new-incarnation of the first"
 	case kept < int64(b.anchor) || kept > int64(p.places) || s == nil:
-		return fmt.Sprintf("a cut keeps %d to %d places here, not %d", b.anchor, p.places, kept)
+		return fmt.Sprintf("keep= must be between %d and %d here, but is %d", b.anchor, p.places, kept)
 	}
 	b.old, b.kept = p.state, s
 	p.state, b.filling = s, o
@@ -119,11 +119,11 @@ func (b *begins) disagrees(s *State, o *Operation) string {
 	case a.Generation != s.generation || b.kept.generation == a.Generation && b.kept.End() >= a.Offset:
 		return ""
 	case b.old.generation != a.Generation:
-		return fmt.Sprintf("the cut keeps less than generation %d, which was agreed on up to %s and is over", a.Generation, a)
+		return fmt.Sprintf("keep= drops messages of the finished generation %d, which was committed up to %s", a.Generation, a)
 	}
 	for i := b.kept.End(); i < min(a.Offset, s.End(), b.old.End()); i++ {
 		if s.log.at(i).Payload != b.old.log.at(i).Payload {
-			return fmt.Sprintf("another message is at offset %d, and %s was agreed on", i, a)
+			return fmt.Sprintf("the message at offset %d changed, although the log was committed up to %s", i, a)
 		}
 	}
 	return ""
@@ -146,9 +146,9 @@ func (p *Proof) again(i int32) string {
 	switch {
 	case intent && (b.lost(i) || o.Reply != nil && b.overlaps(o)):
 	case !o.Request.Mutates() || o.Request.Kind == op.NewIncarnation || !b.lost(i):
-		return "what it did was not cut off, so it does not take effect again"
+		return "the operation was not lost in a new incarnation, so it cannot take effect again"
 	case !o.Again && !intent:
-		return "a single copy was sent"
+		return "the request was sent only once, so it cannot take effect again"
 	}
 	return ""
 }

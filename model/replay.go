@@ -45,7 +45,7 @@ type OrderError struct {
 }
 
 func (e *OrderError) Error() string {
-	return fmt.Sprintf("place %d, line %d: %s", e.At, e.Line, e.Reason)
+	return fmt.Sprintf("entry %d, history line %d: %s", e.At, e.Line, e.Reason)
 }
 
 // Replay proves that a history of one partition is linearizable: in the given order,
@@ -94,14 +94,14 @@ func (p *Proof) Places() int { return p.places }
 // Place adds a place. After an error, which is an *OrderError, the proof is of no use.
 func (p *Proof) Place(x Placed) error {
 	if x.Index < 0 || int(x.Index) >= len(p.ops) {
-		return &OrderError{p.places, 0, fmt.Sprintf("index: want 0 to %d, got %d", len(p.ops)-1, x.Index)}
+		return &OrderError{p.places, 0, fmt.Sprintf("operation index %[2]d is outside the range 0 to %[1]d", len(p.ops)-1, x.Index)}
 	}
 	o := &p.ops[x.Index]
 	reason := ""
 	switch {
 	case x.As == Again && p.settledApart(o):
 	case x.As != Itself && p.begins == nil:
-		reason = "there is no new incarnation, so nothing takes effect twice"
+		reason = "the history has no new incarnation, so no operation can take effect twice"
 	case x.As == Cut:
 		reason = p.cut(o, x.Open)
 	case x.As == Again:
@@ -131,13 +131,13 @@ func (p *Proof) itself(i int32) string {
 	o := &p.ops[i]
 	switch {
 	case p.placed[i]:
-		return "it is in the order twice"
+		return "the operation is in the order twice"
 	case o.Reply == nil && o.Request.Kind == op.NewIncarnation:
-		return "nobody knows with what this incarnation began"
+		return "the new-incarnation has no reply, so its initial state is unknown"
 	case o.Reply != nil && o.Return < p.latest:
-		return fmt.Sprintf("it returned at %d, before one that precedes it was called, at %d", o.Return, p.latest)
+		return fmt.Sprintf("the operation returned at %d, but is ordered after one that was called at %d", o.Return, p.latest)
 	case p.begins != nil && p.begins.filling != nil && p.begins.filling != o && o.Reply != nil:
-		return "it has an answer, and follows a cut"
+		return "only operations of unknown outcome can come between keep= and its new-incarnation"
 	}
 	p.placed[i] = true
 	if p.begins != nil && p.begins.filling == o {
@@ -150,7 +150,7 @@ func (p *Proof) itself(i int32) string {
 func (p *Proof) Complete() error {
 	for i := range p.ops {
 		if !p.placed[i] && p.answer(&p.ops[i]) != nil {
-			return &OrderError{p.places, p.ops[i].Line, "it is not in the order"}
+			return &OrderError{p.places, p.ops[i].Line, "the operation is not in the order"}
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func ParseNumbering(s string) (Numbering, error) {
 	case "continue":
 		return Continue, nil
 	}
-	return 0, fmt.Errorf("semantics %q: want restart or continue", s)
+	return 0, fmt.Errorf("semantics %q: expected restart or continue", s)
 }
 
 // Semantics are the parameters of the contract. The zero value is the default.

@@ -36,7 +36,7 @@ func withheld(ops []Operation) (bare, untimed bool) {
 }
 
 // notRemoved is what is wrong with an answer gone that nothing explains.
-const notRemoved = "gone, but no purge and no delete-records can have removed the range"
+const notRemoved = "the reply is gone, but no purge or delete-records can have removed the range"
 
 // removals are the operations that may have removed messages, by their calls; until
 // is the latest return of any up to there.

@@ -53,12 +53,12 @@ func withWindowsLayout(text string) string {
 func TestInputFiles(t *testing.T) {
 	const report = "report . --out page.html"
 	for _, c := range []struct{ file, command, cutOff, limit string }{
-		{"faults.json", smallRun + " --faults faults.json", ":12: it ends before", "256 MiB"},
+		{"faults.json", smallRun + " --faults faults.json", ":12: the JSON value is cut off", "256 MiB"},
 		{"workload.jsonl", "run --seed 1 --workload workload.jsonl", ":8: not a whole JSON object", "1 MiB"},
 		{"scenario.txt", "scenario --steps scenario.txt", `:12:15: "0.." is not an answer`, "1 MiB"},
 		{"behaviour.ndjson", "trace replay --json behaviour.ndjson", ":32: not a whole JSON object", "1 MiB"},
 		{"trace.ndjson", report, ":48: not a whole JSON object", "1 MiB"},
-		{"run.json", report, ": line 392: it ends before", "16 MiB"},
+		{"run.json", report, ": line 392: the JSON value is cut off", "16 MiB"},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			enterInputFolder(t)

@@ -109,7 +109,7 @@ func Total(partitions []Result) verdict.Result {
 		}
 	}
 	if replies == 0 && total.Verdict == verdict.Pass {
-		return verdict.Result{Property: Property, Reason: "the history has no operation that can be judged"}
+		return verdict.Result{Property: Property, Reason: "the history has no reply that can be checked"}
 	}
 	return total
 }

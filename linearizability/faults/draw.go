@@ -65,7 +65,7 @@ func Draw(class Class, n int, span int64, r *rand.Rand) (*Plan, error) {
 			draw.plan(p, n, span, r)
 			return p, nil
 		}
-		return nil, fmt.Errorf("faults %q: want one of %v", class, Classes)
+		return nil, fmt.Errorf("faults %q: expected one of %v", class, Classes)
 	}
 	if class == Network || class == All {
 		p.Network = sim.Network{Loss: pick(r, 0, 0.002, 0.02), Duplicate: pick(r, 0, 0.01, 0.05), Slow: pick(r, 0, 0.01, 0.05)}

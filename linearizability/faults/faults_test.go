@@ -64,24 +64,24 @@ func TestDrawingIsDeterministic(t *testing.T) {
 	require.Equal(t, drawn(t, All, 3), drawn(t, All, 3))
 	require.NotEqual(t, drawn(t, All, 3), drawn(t, All, 4))
 	_, err := Draw("rain", 3, 10, rand.New(rand.NewPCG(1, 1)))
-	require.EqualError(t, err, fmt.Sprintf(`faults "rain": want one of %v`, Classes))
+	require.EqualError(t, err, fmt.Sprintf(`faults "rain": expected one of %v`, Classes))
 }
 
 func TestBadPlans(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
-		{"{\n \"faults\": [\n  {\"at\": \"x\"}]}", "faults: plan:3: faults.at: want a whole number, got string"},
+		{"{\n \"faults\": [\n  {\"at\": \"x\"}]}", "faults: plan:3: faults.at: expected a whole number, got string"},
 		{"{\n \"faults\": [\n  {\"at\": 1, \"for\": 2,\n   \"at\": 3}]}", `faults: plan:4: field "at" is given twice`},
 		{"{\n \"network\": {},\n \"faults\": [],\n \"network\": {}}", `faults: plan:4: field "network" is given twice`},
-		{`{"faults": [{"kind": "flood"}]}`, `faults: plan: fault 1: kind "flood": want one of`},
-		{`{"faults": [{"kind": "partition"}]}`, "kind partition: want at least one replica, got none"},
-		{`{"faults": [{"kind": "process-crash", "replicas": [4]}]}`, "replica 4: want 0 (the leader) to 3"},
-		{`{"faults": [{"kind": "partition", "replicas": [1], "oneWay": "up"}]}`, `oneWay "up": want in, out, or nothing`},
-		{`{"faults": [{"kind": "storm"}]}`, "kind storm: want a network, got none"},
-		{`{"faults": [{"kind": "spoil-transfer"}]}`, "kind spoil-transfer: want transfers, got none"},
-		{`{"faults": [{"kind": "crash-at", "replicas": [1]}]}`, "want a call from 1 and no negative time, got call 0 within 0"},
-		{`{"faults": [{"kind": "foreign-disk", "replicas": [1], "whose": "neighbour"}]}`, `whose "neighbour": want one of [cluster partition replica]`},
-		{`{"faults": [{"kind": "replace-plane-disk", "replicas": [1, 2]}]}`, "want one replica, got 2"},
-		{`{"faults": [{"kind": "power-loss", "replicas": [1], "at": -1}]}`, "at -1, for 0: want no negative time"},
+		{`{"faults": [{"kind": "flood"}]}`, `faults: plan: fault 1: kind "flood": expected one of`},
+		{`{"faults": [{"kind": "partition"}]}`, "kind partition: replicas must list at least one replica"},
+		{`{"faults": [{"kind": "process-crash", "replicas": [4]}]}`, "replica 4: expected 0 (the leader) to 3"},
+		{`{"faults": [{"kind": "partition", "replicas": [1], "oneWay": "up"}]}`, `oneWay "up": expected in or out; omit it to cut both directions`},
+		{`{"faults": [{"kind": "storm"}]}`, "kind storm: the field network is required"},
+		{`{"faults": [{"kind": "spoil-transfer"}]}`, "kind spoil-transfer: the field transfers is required"},
+		{`{"faults": [{"kind": "crash-at", "replicas": [1]}]}`, "call must be at least 1 and within cannot be negative, got call 0 and within 0"},
+		{`{"faults": [{"kind": "foreign-disk", "replicas": [1], "whose": "neighbour"}]}`, `whose "neighbour": expected one of [cluster partition replica]`},
+		{`{"faults": [{"kind": "replace-plane-disk", "replicas": [1, 2]}]}`, "replicas must list exactly one replica, not 2"},
+		{`{"faults": [{"kind": "power-loss", "replicas": [1], "at": -1}]}`, "at -1, for 0: times cannot be negative"},
 		{"{\n\"fault\": []}", `faults: plan:2: unknown field "fault"`},
 	} {
 		_, err := Parse("plan", strings.NewReader(c.text), 3)

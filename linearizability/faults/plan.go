@@ -178,36 +178,36 @@ func (f *Fault) check(n int) error {
 		return fmt.Errorf("record %q: %w", f.Record, err)
 	}
 	if f.At < 0 || f.For < 0 {
-		return fmt.Errorf("at %d, for %d: want no negative time", f.At, f.For)
+		return fmt.Errorf("at %d, for %d: times cannot be negative", f.At, f.For)
 	}
 	known := false
 	for _, k := range Kinds {
 		known = known || k == f.Kind
 	}
 	if !known {
-		return fmt.Errorf("kind %q: want one of %v", f.Kind, Kinds)
+		return fmt.Errorf("kind %q: expected one of %v", f.Kind, Kinds)
 	}
 	for _, r := range f.Replicas {
 		if r < 0 || r > n {
-			return fmt.Errorf("replica %d: want 0 (the leader) to %d", r, n)
+			return fmt.Errorf("replica %d: expected 0 (the leader) to %d", r, n)
 		}
 	}
 	whole := f.Kind == Storm || f.Kind == SlowDisk || f.Kind == SpoilTransfer || f.Kind == LoseBase
 	switch {
 	case !whole && len(f.Replicas) == 0:
-		return fmt.Errorf("kind %s: want at least one replica, got none", f.Kind)
+		return fmt.Errorf("kind %s: replicas must list at least one replica", f.Kind)
 	case f.OneWay != "" && f.OneWay != "in" && f.OneWay != "out":
-		return fmt.Errorf("oneWay %q: want in, out, or nothing", f.OneWay)
+		return fmt.Errorf("oneWay %q: expected in or out; omit it to cut both directions", f.OneWay)
 	case (f.Kind.spoils() || f.Kind.Forgets() || f.Kind == DropProposals) && len(f.Replicas) != 1:
-		return fmt.Errorf("kind %s: want one replica, got %d", f.Kind, len(f.Replicas))
+		return fmt.Errorf("kind %s: replicas must list exactly one replica, not %d", f.Kind, len(f.Replicas))
 	case f.Kind == Storm && f.Network == nil:
-		return fmt.Errorf("kind storm: want a network, got none")
+		return fmt.Errorf("kind storm: the field network is required")
 	case f.Kind == SpoilTransfer && f.Transfers == nil:
-		return fmt.Errorf("kind spoil-transfer: want transfers, got none")
+		return fmt.Errorf("kind spoil-transfer: the field transfers is required")
 	case f.Kind == ForeignDisk && !slices.Contains(sim.Whoses, f.Whose):
-		return fmt.Errorf("kind foreign-disk: whose %q: want one of %v", f.Whose, sim.Whoses)
+		return fmt.Errorf("kind foreign-disk: whose %q: expected one of %v", f.Whose, sim.Whoses)
 	case f.Kind == CrashAt && (f.Call < 1 || f.Within < 0):
-		return fmt.Errorf("kind crash-at: want a call from 1 and no negative time, got call %d within %d", f.Call, f.Within)
+		return fmt.Errorf("kind crash-at: call must be at least 1 and within cannot be negative, got call %d and within %d", f.Call, f.Within)
 	}
 	if f.Kind == DiskFault || f.Kind == Lie {
 		return f.checkRule()

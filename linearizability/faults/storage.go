@@ -30,7 +30,7 @@ func (f *Fault) checkRule() error {
 	case err != nil:
 		return fmt.Errorf("rule: %w", err)
 	case f.Kind == Lie && (!slices.Contains(silent, r.Action) || !strings.HasPrefix(r.Path, own)):
-		return fmt.Errorf("rule %q: want one of %v with a path that begins with %s", f.Rule, silent, own)
+		return fmt.Errorf("rule %q: expected one of %v with a path that begins with %s", f.Rule, silent, own)
 	}
 	return nil
 }

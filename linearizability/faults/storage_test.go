@@ -13,7 +13,7 @@ import (
 
 // Drawn plans print as they read, and every kind of trouble is drawn. What breaks
 // without a word breaks only where a checkpoint or the journal will tell, and so
-// never in a journal: see docs/disks.md.
+// never in a journal: see docs/recovery.md.
 func TestDrawnStoragePlans(t *testing.T) {
 	actions := map[Kind]map[faultfs.Action]bool{DiskFault: {}, Lie: {}}
 	live := map[Kind][2]int{}
@@ -61,12 +61,12 @@ func b2i(b bool) int {
 func TestStoragePlanErrors(t *testing.T) {
 	for fault, want := range map[string]string{
 		`{"at":1,"for":1,"kind":"disk-fault","replicas":[1],"rule":"explode"}`:                 `fault 1: rule: faultfs: column 1: action "explode"`,
-		`{"at":1,"for":1,"kind":"disk-fault","replicas":[1]}`:                                  "want an action",
+		`{"at":1,"for":1,"kind":"disk-fault","replicas":[1]}`:                                  "an action",
 		`{"at":1,"for":1,"kind":"disk-fault","rule":"fail-before"}`:                            "at least one replica",
-		`{"at":1,"for":1,"kind":"rot","replicas":[1,2]}`:                                       "want one replica, got 2",
-		`{"at":1,"for":1,"kind":"misdirect","replicas":[1,2]}`:                                 "want one replica, got 2",
-		`{"at":1,"for":1,"kind":"lie","replicas":[1],"rule":"drop-write"}`:                     `rule "drop-write": want one of [drop-write misdirect bit-flip stale-read] with a path that begins with p0/`,
-		`{"at":1,"for":1,"kind":"lie","replicas":[1],"rule":"no-space path=p0/x"}`:             `rule "no-space path=p0/x": want one of`,
+		`{"at":1,"for":1,"kind":"rot","replicas":[1,2]}`:                                       "replicas must list exactly one replica, not 2",
+		`{"at":1,"for":1,"kind":"misdirect","replicas":[1,2]}`:                                 "replicas must list exactly one replica, not 2",
+		`{"at":1,"for":1,"kind":"lie","replicas":[1],"rule":"drop-write"}`:                     `rule "drop-write": expected one of [drop-write misdirect bit-flip stale-read] with a path that begins with p0/`,
+		`{"at":1,"for":1,"kind":"lie","replicas":[1],"rule":"no-space path=p0/x"}`:             `rule "no-space path=p0/x": expected one of`,
 		`{"at":1,"for":1,"kind":"disk-fault","replicas":[1],"rule":"sync-forget op=write"}`:    `op "write"`,
 		`{"at":1,"for":1,"kind":"disk-fault","replicas":[1],"rule":"fail-before label=x nth"}`: "column 21",
 	} {

@@ -97,7 +97,7 @@ func (s *rowScanner) split(separator byte, multiline bool) error {
 				return err
 			}
 			if end = s.cellEnd(closed, separator); strings.TrimSpace(s.text[closed:end]) != "" {
-				return cell.Errorf("want %q after the closing quote, got %q", separator, s.text[closed:end])
+				return cell.Errorf("expected %q after the closing quote, got %q", separator, s.text[closed:end])
 			}
 		}
 		at = end

@@ -50,7 +50,7 @@ func (r *Reader) readTable(in io.Reader) error {
 
 // findHeader skips comments and titles up to the line with the required columns.
 func (t *table) findHeader() error {
-	const want = "want a header with the columns process, call, return and f, separated by commas, semicolons or tabs"
+	const want = "expected a header with the columns process, call, return and f, separated by commas, semicolons or tabs"
 	var cause error // about the first line that hints at why there is no header
 	for titles := 0; titles <= maxTitleRows; {
 		if err := t.rows.next(); err == io.EOF {
@@ -63,7 +63,7 @@ func (t *table) findHeader() error {
 			continue
 		}
 		if event := []byte(line); jsonStart.Match(event) || ednStart.Match(event) {
-			cause = cmp.Or(cause, t.rows.errorf("want a table, got JSON or EDN: remove any text before the first event, or check the format"))
+			cause = cmp.Or(cause, t.rows.errorf("expected a table, got JSON or EDN: remove any text before the first event, or check the format"))
 		}
 		// A lone # is the name of a column of row numbers.
 		if line[0] == '#' && strings.IndexAny(line, separators) != 1 {
@@ -75,7 +75,7 @@ func (t *table) findHeader() error {
 			case len(missing) == 0:
 				return t.checkHeader()
 			case len(missing) <= 2:
-				cause = cmp.Or(cause, t.rows.errorf("want the columns process, call, return and f, got no %s", missing[0]))
+				cause = cmp.Or(cause, t.rows.errorf("expected the columns process, call, return and f, got no %s", missing[0]))
 			case t.resemblesOperation():
 				return cmp.Or(cause, t.rows.errorf(want+", before the first operation"))
 			}
@@ -108,7 +108,7 @@ func (t *table) checkHeader() error {
 				return err
 			}
 		case slices.Index(t.columns, name) < i:
-			return cell.Errorf("want every column once, got %q twice", name)
+			return cell.Errorf("column %q is given twice", name)
 		}
 	}
 	index := func(name string) int { return slices.Index(t.columns, name) }
@@ -187,7 +187,7 @@ func (t *table) wrongWidth() error {
 	if len(cells) > len(t.columns) {
 		cause = fmt.Sprintf("quote cells that contain %q", t.separator)
 	}
-	return cells[0].Errorf("wrong number of fields: want %d as in the header, got %d; %s", len(t.columns), len(cells), cause)
+	return cells[0].Errorf("wrong number of fields: expected %d as in the header, got %d; %s", len(t.columns), len(cells), cause)
 }
 
 func (r *Reader) finishTable() ([]Op, error) {

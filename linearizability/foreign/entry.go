@@ -34,7 +34,7 @@ func (r *Reader) complete(e *entry, kind history.Type) error {
 	a := &e.Answer
 	switch {
 	case e.accepted && (kind != history.OK || e.F != Purge || a.Code != op.OK):
-		return fmt.Errorf("accepted: want it on the ok of a purge without a code, got it on the %s of a %s", kind, e.F)
+		return fmt.Errorf("accepted: allowed only on the ok event of a purge without a code, not on the %s event of %s", kind, e.F)
 	case e.accepted:
 		e.Outcome = history.Accepted
 	case kind == history.Info:
@@ -42,7 +42,7 @@ func (r *Reader) complete(e *entry, kind history.Type) error {
 	case kind == history.Fail && (a.Code == op.OK || !history.Judged(a.Code)):
 		e.Outcome = history.NoEffect
 	case !history.Judged(a.Code):
-		return fmt.Errorf("code: want an answer that can be judged on an ok, got %s, which belongs to a fail", a.Code)
+		return fmt.Errorf("code: %s means that the request had no effect; record it as fail, not ok", a.Code)
 	default:
 		e.Outcome = history.Answered
 	}
@@ -87,7 +87,7 @@ func (e *entry) validate() error {
 	case e.F == newIncarnation:
 		return errNewIncarnation
 	case e.mayLose != 0 || e.agreed != nil:
-		return errors.New("may_lose, agreed: want them only on a new-incarnation")
+		return errors.New("may_lose, agreed: allowed only on new-incarnation")
 	case a.needsKey(e.F) && a.Key == "":
 		missing = "key"
 	case a.needsAt(e.F) && a.At == nil:
@@ -97,7 +97,7 @@ func (e *entry) validate() error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s: want it on this %s, got none", missing, e.F)
+	return fmt.Errorf("%s: required on this %s", missing, e.F)
 }
 
 func (a *Ask) needsAt(f string) bool {

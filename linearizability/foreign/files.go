@@ -17,7 +17,7 @@ import (
 // If Native is set, a single file is first tried with history.ReadCanonical.
 func (r *Reader) ReadFiles(paths []string, format Format) (*Recording, error) {
 	if len(paths) == 0 {
-		return nil, errors.New("want at least one history file, got none")
+		return nil, errors.New("no history file was given")
 	}
 	if len(paths) == 1 && r.Native != nil && (format == Auto || format == Purgelab) {
 		return r.readCanonicalFirst(paths[0], format)

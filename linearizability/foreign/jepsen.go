@@ -82,7 +82,7 @@ func (w *workload) order(marks []*mark) error {
 	untimed := slices.IndexFunc(marks, func(m *mark) bool { return !w.event(m).timed })
 	merged := len(w.source.files) > 1
 	if merged && untimed >= 0 {
-		return w.errorAt(marks[untimed].line, marks[untimed].column, "time: want it on every event of merged files, got none")
+		return w.errorAt(marks[untimed].line, marks[untimed].column, "time: required on every event of merged files")
 	}
 	indexed := !merged && w.sortByIndex(marks)
 	monotonic := slices.IsSortedFunc(marks, func(a, b *mark) int { return a.time.compare(b.time) })
@@ -154,7 +154,7 @@ func (w *workload) transaction(s span) error {
 	}
 	committed := s.outcome() == history.OK
 	if committed && len(completed.steps) != len(invoked.steps) {
-		return w.errorAt(s.end.line, s.end.column, "value: want %d micro-operations as invoked at line %d, got %d",
+		return w.errorAt(s.end.line, s.end.column, "value: expected %d micro-operations as invoked at line %d, got %d",
 			len(invoked.steps), w.fileLine(s.call.line), len(completed.steps))
 	}
 	if invoked.f == "txn" {

@@ -51,7 +51,7 @@ func isNemesis(event *form.Value) bool {
 
 func (r *Reader) jepsenEvent(v *form.Value) error {
 	if v.Kind != form.Map {
-		return v.Errorf("want the map of an operation, got %s", v.Kind)
+		return v.Errorf("expected the map of an operation, got %s", v.Kind)
 	}
 	if isNemesis(v) {
 		r.notes.count(nemesisRows)
@@ -62,7 +62,7 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 		return err
 	}
 	if i := slices.Index(values[:requiredJepsenFields], nil); i >= 0 {
-		return v.Errorf("%s: want it on every event, got none", jepsenFields[i])
+		return v.Errorf("%s: required on every event", jepsenFields[i])
 	}
 	process, kind, f, time := values[0], values[1], values[2], values[3]
 	value, index, seek, rebalances := values[4], values[5], values[6], values[7]
@@ -93,7 +93,7 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 			return r.microOps(value, &e.steps)
 		}
 		if m.kind == history.Invoke || m.kind == history.OK {
-			return where(v, "value").Errorf("value: want a list of [:send k v] and [:poll]")
+			return where(v, "value").Errorf("value: expected a list of [:send k v] and [:poll]")
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (r *Reader) microOp(v *form.Value, to *microOp) (err error) {
 		*to = microOp{send: true, batches: []batch{{r.key(&items[1]), []Record{sent}}}}
 		return err
 	}
-	return v.Errorf("want [:send k v] or [:poll], got %s", v)
+	return v.Errorf("expected [:send k v] or [:poll], got %s", v)
 }
 
 // polled reads [:poll] or [:poll {k [[offset value] ...]}].
@@ -157,12 +157,12 @@ func (r *Reader) polled(v *form.Value, to *microOp) error {
 	}
 	byKey := &v.Items[1]
 	if len(v.Items) != 2 || byKey.Kind != form.Map && byKey.Kind != form.Nil {
-		return v.Errorf("want [:poll {k [[offset value] ...]}], got %s", v)
+		return v.Errorf("expected [:poll {k [[offset value] ...]}], got %s", v)
 	}
 	for i := 0; i < len(byKey.Items); i += 2 {
 		b, pairs := batch{key: r.key(&byKey.Items[i])}, &byKey.Items[i+1]
 		if pairs.Kind != form.Seq {
-			return pairs.Errorf("want [[offset value] ...], got %s", pairs)
+			return pairs.Errorf("expected [[offset value] ...], got %s", pairs)
 		}
 		if err := list(pairs, &b.records, offsetAndValue); err != nil {
 			return err
@@ -177,7 +177,7 @@ func (r *Reader) polled(v *form.Value, to *microOp) error {
 // offsetAndValue reads [offset value]; the offset may be nil.
 func offsetAndValue(v *form.Value, to *Record) error {
 	if v.Kind != form.Seq || len(v.Items) != 2 {
-		return v.Errorf("want [offset value], got %s", v)
+		return v.Errorf("expected [offset value], got %s", v)
 	}
 	to.Payload = printed(&v.Items[1])
 	if v.Items[0].Kind == form.Nil {

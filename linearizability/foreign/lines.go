@@ -39,7 +39,7 @@ type lineParser struct {
 
 func (p *lineParser) event(v *form.Value) error {
 	if v.Kind != form.Map {
-		return v.Errorf("want an object, got %s", v.Kind)
+		return v.Errorf("expected an object, got %s", v.Kind)
 	}
 	if where(v, "process").Text == nemesis && !slices.Contains(lineFunctions, where(v, "f").Text) {
 		p.notes.count(nemesisRows)
@@ -51,7 +51,7 @@ func (p *lineParser) event(v *form.Value) error {
 		return err
 	}
 	if i := slices.Index(values[:requiredLineFields], nil); i >= 0 {
-		return v.Errorf("%s: want it on every event, got none", lineFields[i])
+		return v.Errorf("%s: required on every event", lineFields[i])
 	}
 	process, kind, f, time, value, partition := values[0], values[1], values[2], values[3], values[4], values[5]
 	if extra {
@@ -73,7 +73,7 @@ func (p *lineParser) event(v *form.Value) error {
 			return about("partition", err)
 		}
 	} else if value != nil && value.Get("partition") != nil {
-		return value.Errorf("partition: want it beside value, got it inside")
+		return value.Errorf("partition: belongs next to value, not inside it")
 	}
 	if m.kind == history.Invoke {
 		return p.invocation(m, lineFunctions[function], number, value)
@@ -85,7 +85,7 @@ func (p *lineParser) event(v *form.Value) error {
 func outsideValue(event, value *form.Value) error {
 	for _, name := range valueOnly {
 		if x := event.Get(name); x != nil && (value == nil || value.Get(name) == nil) {
-			return x.Errorf("%s: want it inside value, got it beside", name)
+			return x.Errorf("%s: belongs inside value, not next to it", name)
 		}
 	}
 	return nil
@@ -132,7 +132,7 @@ func (p *lineParser) value(e *entry, v *form.Value, on side) (echoed fieldSet, e
 		return 0, nil
 	}
 	if v.Kind != form.Map {
-		return 0, v.Errorf("value: want an object, got %s", v.Kind)
+		return 0, v.Errorf("value: expected an object, got %s", v.Kind)
 	}
 	for i := 0; i < len(v.Items) && err == nil; i += 2 {
 		key, x := &v.Items[i], &v.Items[i+1]
@@ -147,7 +147,7 @@ func (p *lineParser) value(e *entry, v *form.Value, on side) (echoed fieldSet, e
 			err = p.ignoreField(key, fieldNames, hasField(v))
 		case x.Kind == form.Nil, name == "note":
 		case e.written&bit != 0:
-			err = key.Errorf("want every field once, got %s twice", name)
+			err = key.Errorf("field %s is given twice", name)
 		case fields[index].side == on, name == "intent", name == "session":
 			e.written |= bit
 			err = about(key.Text, fields[index].set(p.Reader, e, x))
@@ -155,7 +155,7 @@ func (p *lineParser) value(e *entry, v *form.Value, on side) (echoed fieldSet, e
 			echoed |= bit
 			p.notes.ignore(name + " on completions")
 		default:
-			err = key.Errorf("%s: want it on the completion, got it on the invoke", name)
+			err = key.Errorf("%s: belongs on the completion, not on the invoke", name)
 		}
 	}
 	return echoed, err
@@ -199,11 +199,11 @@ func (r *Reader) join(e *entry, end *mark) error {
 	c := r.completions.at(end.item)
 	switch misplaced := c.echoed &^ e.written; {
 	case c.partition != e.Partition:
-		return fmt.Errorf("partition: want %d as invoked at line %d, got %d", e.Partition, r.fileLine(e.Line), c.partition)
+		return fmt.Errorf("partition: expected %d as invoked at line %d, got %d", e.Partition, r.fileLine(e.Line), c.partition)
 	case c.intent != 0 && e.Ask.Intent != 0 && c.intent != e.Ask.Intent:
-		return fmt.Errorf("intent: want %d as invoked at line %d, got %d", e.Ask.Intent, r.fileLine(e.Line), c.intent)
+		return fmt.Errorf("intent: expected %d as invoked at line %d, got %d", e.Ask.Intent, r.fileLine(e.Line), c.intent)
 	case misplaced != 0:
-		return fmt.Errorf("%s: want it on the invoke, got it only on the completion", fieldNames[bits.TrailingZeros64(uint64(misplaced))])
+		return fmt.Errorf("%s: belongs on the invoke, but is only on the completion", fieldNames[bits.TrailingZeros64(uint64(misplaced))])
 	}
 	e.Answer, e.replyExtras, e.Ask.Intent = c.answer, c.replyExtras, cmp.Or(e.Ask.Intent, c.intent)
 	if a := &e.Answer; e.F == Poll && a.Position != nil && a.Records == nil {

@@ -81,7 +81,7 @@ func (n *names) number(index int) int { return n.all[index].number }
 // process returns the index of the process that v names.
 func (r *Reader) process(v *form.Value) (int, error) {
 	if _, named := v.Name(); !named && v.Kind != form.Number || v.Text == "" {
-		return 0, v.Errorf("process: want a number or a name, got %s", v)
+		return 0, v.Errorf("process: expected a number or a name, got %s", v)
 	}
 	return r.processes.index(v.Text, math.MinInt, math.MaxInt), nil
 }

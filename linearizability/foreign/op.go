@@ -153,7 +153,7 @@ func (p Position) String() string {
 func ParsePosition(s string) (Position, error) {
 	p, ok := parsePosition(s)
 	if !ok {
-		return Position{}, fmt.Errorf("position %q: want a number, <ledger>:<entry> or i<incarnation>:g<generation>:<offset>", excerpt.Value(s))
+		return Position{}, fmt.Errorf("position %q: expected a number, <ledger>:<entry> or i<incarnation>:g<generation>:<offset>", excerpt.Value(s))
 	}
 	return p, nil
 }

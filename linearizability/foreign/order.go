@@ -118,11 +118,11 @@ func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error
 		}
 		call := spans[at-1].call
 		if m.kind == history.Invoke {
-			return nil, r.errorAt(m.line, m.column, "process %s: want the end of its %s of line %d before it invokes again",
+			return nil, r.errorAt(m.line, m.column, "process %s invokes again before its %s of line %d has completed",
 				r.processOf(m), function(call), r.fileLine(call.line))
 		}
 		if function(call) != function(m) {
-			return nil, r.errorAt(m.line, m.column, "f: want %s as invoked at line %d, got %s",
+			return nil, r.errorAt(m.line, m.column, "f: expected %s as invoked at line %d, got %s",
 				function(call), r.fileLine(call.line), function(m))
 		}
 		spans[at-1].end, open[m.process] = m, 0
@@ -135,11 +135,11 @@ func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error
 func (r *Reader) notInvoked(end *mark, later []*mark, f string) error {
 	for _, m := range later {
 		if m.process == end.process && m.kind == history.Invoke && m.line < end.line && m.time.compare(end.time) > 0 {
-			return r.errorAt(end.line, end.column, "time: want no less than that of the invoke at line %d, %s, got %s",
+			return r.errorAt(end.line, end.column, "time: %[3]s is earlier than the invoke at line %[1]d, which has time %[2]s",
 				r.fileLine(m.line), r.clock.text(m.time), r.clock.text(end.time))
 		}
 	}
-	return r.errorAt(end.line, end.column, "process %s: want an invoke before its %s of %s", r.processOf(end), end.kind, f)
+	return r.errorAt(end.line, end.column, "process %s: the %s event of %s has no matching invoke", r.processOf(end), end.kind, f)
 }
 
 func (r *Reader) processOf(m *mark) string { return excerpt.Value(r.processes.all[m.process].text) }

@@ -85,7 +85,7 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	case format == Purgelab:
 		err = eachForm(form.NewJSON(b), (&lineParser{Reader: r}).event)
 	case format != Jepsen:
-		return fmt.Errorf("format %q: want one of %v", format, Formats)
+		return fmt.Errorf("format %q: expected one of %v", format, Formats)
 	case jsonStart.Match(head(b)) && !ednStart.Match(head(b)):
 		err = eachForm(form.NewJSON(b), r.jepsenEvent)
 	default:

@@ -47,7 +47,7 @@ func (t *table) operation(cells []form.Value) error {
 		return cells[0].Errorf("%w", err)
 	}
 	if e.answered() && end.Text == "" {
-		return end.Errorf("return: want the time at which the answer came, got none; if none came, set outcome to info")
+		return end.Errorf("return: the time of the reply is missing; if there was no reply, set outcome to info")
 	}
 	if a := &e.Answer; e.F == Poll && !recorded {
 		a.Position = nil
@@ -89,7 +89,7 @@ func (t *table) addMarks(e *entry, cells []form.Value, kind history.Type) (err e
 		return about("return", err)
 	}
 	if end.time.compare(call.time) < 0 {
-		return cell.Errorf("return: want no less than the call, %s, got %s", cells[t.call].Text, cell.Text)
+		return cell.Errorf("return: %[2]s is earlier than the call, %[1]s", cells[t.call].Text, cell.Text)
 	}
 	*t.marks.add() = end
 	return nil
@@ -101,9 +101,9 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 	case allDigits(cell.Text):
 		return t.clock.parse(cell)
 	case cell.Text == "":
-		return stamp{}, cell.Errorf("want a time, got an empty cell")
+		return stamp{}, cell.Errorf("expected a time, got an empty cell")
 	case cell.Text[0] == '-':
-		return stamp{}, cell.Errorf("want a time from 0, got %s", cell.Text)
+		return stamp{}, cell.Errorf("expected a time of 0 or more, got %s", cell.Text)
 	}
 	if whole, fraction, _ := strings.Cut(cell.Text, ","); allDigits(whole) && allDigits(fraction) {
 		if len(fraction) == 3 && len(whole) <= 3 && whole != "0" {

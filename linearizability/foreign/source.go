@@ -87,13 +87,13 @@ func (s *Source) parseDelay(by string) (stamp, error) {
 	if s.clock.kind == zonedTime || s.clock.kind == localTime {
 		d, err := time.ParseDuration(by)
 		if err != nil || d < 0 {
-			return stamp{}, errors.New("want a duration of 0 or more, such as 250ms, because the history has ISO-8601 times")
+			return stamp{}, errors.New("expected a duration of 0 or more, such as 250ms, because the history has ISO-8601 times")
 		}
 		return stamp{whole: int64(d / time.Second), fraction: int64(d%time.Second) * nanosecond}, nil
 	}
 	delay, ok := parseDecimal(by)
 	if !ok || delay.whole < 0 {
-		return stamp{}, errors.New("want a number of 0 or more, in the unit of the history's times")
+		return stamp{}, errors.New("expected a number of 0 or more, in the unit of the history's times")
 	}
 	return delay, nil
 }

@@ -94,7 +94,7 @@ func (r *Reader) pick(v *form.Value, known []string, values []*form.Value) (extr
 				return extra, err
 			}
 		case values[at] != nil:
-			return extra, name.Errorf("want every field once, got %s twice", known[at])
+			return extra, name.Errorf("field %s is given twice", known[at])
 		case value.Kind != form.Nil:
 			values[at] = value
 		}

@@ -63,10 +63,10 @@ func (c *clock) parse(v *form.Value) (stamp, error) {
 		s, kind, ok = parseISO(v.Text)
 	}
 	if !ok {
-		return s, v.Errorf("want a number such as 1200.5 or an ISO-8601 time such as 2026-01-31T10:00:00.5Z, got %s", v)
+		return s, v.Errorf("expected a number such as 1200.5 or an ISO-8601 time such as 2026-01-31T10:00:00.5Z, got %s", v)
 	}
 	if c.kind = cmp.Or(c.kind, kind); c.kind != kind {
-		return s, v.Errorf("want %s like the times before it, got %s", c.kind, v)
+		return s, v.Errorf("expected %s like the times before it, got %s", c.kind, v)
 	}
 	if !allDigits(v.Text) {
 		*c.texts.add() = strings.Clone(v.Text)

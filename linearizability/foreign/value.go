@@ -40,7 +40,7 @@ func allocate[T any](p **T) *T {
 // text copies the string, so that it does not keep the input buffer alive.
 func text[T ~string](v *form.Value, to *T) error {
 	if v.Kind != form.String && v.Kind != form.Number {
-		return v.Errorf("want a text, got %s", v.Kind)
+		return v.Errorf("expected a string, got %s", v.Kind)
 	}
 	*to = T(strings.Clone(v.Text))
 	return nil
@@ -48,7 +48,7 @@ func text[T ~string](v *form.Value, to *T) error {
 
 func truth(v *form.Value, to *bool) (err error) {
 	if *to, err = strconv.ParseBool(v.Text); err != nil {
-		return v.Errorf("want true or false, got %s", v)
+		return v.Errorf("expected true or false, got %s", v)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func integral(s string) string { return strings.TrimSuffix(s, ".0") }
 func unsigned[T ~uint32 | ~uint64](v *form.Value, to *T) error {
 	n, err := strconv.ParseUint(integral(v.Text), 10, 64)
 	if err != nil || n > uint64(^T(0)) {
-		return v.Errorf("want a whole number from 0 to %d, got %s", ^T(0), v)
+		return v.Errorf("expected a whole number from 0 to %d, got %s", ^T(0), v)
 	}
 	*to = T(n)
 	return nil
@@ -68,7 +68,7 @@ func unsigned[T ~uint32 | ~uint64](v *form.Value, to *T) error {
 func signed[T ~int64](v *form.Value, to **T) error {
 	n, err := strconv.ParseInt(integral(v.Text), 10, 64)
 	if err != nil {
-		return v.Errorf("want a whole number, got %s", v)
+		return v.Errorf("expected a whole number, got %s", v)
 	}
 	*to = new(T(n))
 	return nil
@@ -76,7 +76,7 @@ func signed[T ~int64](v *form.Value, to **T) error {
 
 func position(v *form.Value, to **Position) error {
 	if v.Kind != form.Number && v.Kind != form.String {
-		return v.Errorf("want a position, got %s", v.Kind)
+		return v.Errorf("expected a position, got %s", v.Kind)
 	}
 	p, err := ParsePosition(integral(v.Text))
 	if err != nil {
@@ -90,7 +90,7 @@ func position(v *form.Value, to **Position) error {
 func named[T any](v *form.Value, parse func(string) (T, error), to *T) (err error) {
 	word, ok := v.Name()
 	if !ok {
-		return v.Errorf("want a word, got %s", v.Kind)
+		return v.Errorf("expected a word, got %s", v.Kind)
 	}
 	if word == "" {
 		return nil
@@ -108,7 +108,7 @@ func oneOf(name string, v *form.Value, words []string) (int, error) {
 		i = slices.Index(words, strings.ToLower(v.Text))
 	}
 	if i < 0 {
-		return 0, v.Errorf("%s: want one of %v, got %q", name, words, v.Text)
+		return 0, v.Errorf("%s: expected one of %v, got %q", name, words, v.Text)
 	}
 	return i, nil
 }
@@ -123,7 +123,7 @@ func eventType(v *form.Value) (history.Type, error) {
 
 func list[T any](v *form.Value, to *[]T, element func(*form.Value, *T) error) error {
 	if v.Kind != form.Seq {
-		return v.Errorf("want a list, got %s", v.Kind)
+		return v.Errorf("expected a list, got %s", v.Kind)
 	}
 	*to = make([]T, len(v.Items))
 	for i := range v.Items {
@@ -163,7 +163,7 @@ func (r *Reader) record(v *form.Value, to *Record) error {
 	}
 	payload, timestamp, at := values[0], values[1], values[2]
 	if payload == nil {
-		return v.Errorf("want p, the payload of the record, got none")
+		return v.Errorf("the record has no payload field p")
 	}
 	err := text(payload, &to.Payload)
 	if err == nil && timestamp != nil {

@@ -111,7 +111,7 @@ func (r *Reader) Next() (Event, error) {
 		}
 		e, err := parseStrict(text)
 		if err == nil && r.any && e.Time <= r.last {
-			err = fmt.Errorf("time: want more than that of the event before, %d, got %d", r.last, e.Time)
+			err = fmt.Errorf("time: %[2]d is not later than the previous event's time, %[1]d", r.last, e.Time)
 		}
 		if err != nil {
 			return Event{}, &ParseError{r.file, r.line, indent + columnOf(text, err), err}
@@ -188,9 +188,9 @@ func parseStrict(text []byte) (Event, error) {
 	}
 	switch {
 	case l.Process == nil:
-		return Event{}, errors.New("process: want a number, got none")
+		return Event{}, errors.New("process: a number is required")
 	case l.Time == nil:
-		return Event{}, errors.New("time: want a number, got none")
+		return Event{}, errors.New("time: a number is required")
 	}
 	e := Event{Process: *l.Process, Time: *l.Time, Partition: l.Partition}
 	var err error

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-var errUTF16 = errors.New("the UTF-16 text is damaged or cut off")
+var errUTF16 = errors.New("the UTF-16 text is invalid or cut off")
 
 // toUTF8 removes a byte order mark and converts UTF-16, which PowerShell and
 // spreadsheets write.

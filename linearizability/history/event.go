@@ -41,7 +41,7 @@ func parseType(s string) (Type, error) {
 			return Type(i), nil
 		}
 	}
-	return 0, fmt.Errorf("want one of invoke, ok, fail, info, got %q", s)
+	return 0, fmt.Errorf("expected one of invoke, ok, fail, info, got %q", s)
 }
 
 // Event is one line of a history.

@@ -73,7 +73,7 @@ func (p *pairing) add(e *Event, line int) error {
 	bad := func(err error) error { return &ParseError{p.file, line, 1, err} }
 	if e.Type == Invoke {
 		if busy {
-			return bad(fmt.Errorf("process %d: want the end of its %s of line %d before it invokes again",
+			return bad(fmt.Errorf("process %d invokes again before its %s of line %d has completed",
 				e.Process, p.ops[at].Request.Kind, p.ops[at].Line))
 		}
 		p.open[e.Process] = len(p.ops)
@@ -84,7 +84,7 @@ func (p *pairing) add(e *Event, line int) error {
 		return nil
 	}
 	if !busy {
-		return bad(fmt.Errorf("process %d: want an invoke before its %s of %s", e.Process, e.Type, e.Kind))
+		return bad(fmt.Errorf("process %d: the %s event of %s has no matching invoke", e.Process, e.Type, e.Kind))
 	}
 	if err := end(&p.ops[at], e); err != nil {
 		return bad(err)
@@ -95,14 +95,14 @@ func (p *pairing) add(e *Event, line int) error {
 
 func end(o *Op, e *Event) error {
 	if e.Kind != o.Request.Kind {
-		return fmt.Errorf("f: want %s as invoked at line %d, got %s", o.Request.Kind, o.Line, e.Kind)
+		return fmt.Errorf("f: expected %s as invoked at line %d, got %s", o.Request.Kind, o.Line, e.Kind)
 	}
 	if e.Partition != o.Request.Partition {
-		return fmt.Errorf("partition: want %d as invoked at line %d, got %d", o.Request.Partition, o.Line, e.Partition)
+		return fmt.Errorf("partition: expected %d as invoked at line %d, got %d", o.Request.Partition, o.Line, e.Partition)
 	}
 	if e.Intent != 0 && e.Intent != o.Request.Intent {
 		if o.Request.Intent != 0 {
-			return fmt.Errorf("intent: want %d as invoked at line %d, got %d", o.Request.Intent, o.Line, e.Intent)
+			return fmt.Errorf("intent: expected %d as invoked at line %d, got %d", o.Request.Intent, o.Line, e.Intent)
 		}
 		r := *o.Request
 		r.Intent = e.Intent
@@ -115,7 +115,7 @@ func end(o *Op, e *Event) error {
 	case e.Type == Fail && (e.Reply == nil || !Judged(e.Reply.Code)):
 		o.Outcome = NoEffect
 	case !Judged(e.Reply.Code):
-		return fmt.Errorf("code: want an answer that can be judged on an ok, got %s, which belongs to a fail", e.Reply.Code)
+		return fmt.Errorf("code: %s means that the request had no effect; record it as fail, not ok", e.Reply.Code)
 	case e.Accepted:
 		o.Outcome, o.Reply = Accepted, e.Reply
 	default:

@@ -26,7 +26,7 @@ type open struct {
 // A process that already waits for an answer panics: the caller is broken.
 func (r *Recorder) Invoke(process int, now int64, req *op.Request) {
 	if o, busy := r.open[process]; busy {
-		panic(fmt.Sprintf("history: process %d invokes %s while its %s has no end", process, req.Kind, o.kind))
+		panic(fmt.Sprintf("history: process %d invokes %s before its %s has completed", process, req.Kind, o.kind))
 	}
 	if r.open == nil {
 		r.open = map[int]open{}
@@ -96,7 +96,7 @@ func (r *Recorder) Ops() ([]Op, error) { return Pair("history", r.events) }
 func (r *Recorder) end(now int64, e Event) {
 	o, ok := r.open[e.Process]
 	if !ok {
-		panic(fmt.Sprintf("history: process %d ends what it did not invoke", e.Process))
+		panic(fmt.Sprintf("history: process %d completes an operation that it did not invoke", e.Process))
 	}
 	delete(r.open, e.Process)
 	e.Kind, e.Partition, e.Again = o.kind, o.partition, o.again

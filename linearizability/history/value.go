@@ -29,7 +29,7 @@ func (p *position) UnmarshalJSON(b []byte) error {
 	if len(b) > 0 && b[0] != '"' {
 		n, err := strconv.ParseInt(string(b), 10, 64)
 		if err != nil {
-			return fmt.Errorf("position %s: want \"i<incarnation>:g<generation>:<offset>\" or an offset", b)
+			return fmt.Errorf("position %s: expected \"i<incarnation>:g<generation>:<offset>\" or an offset", b)
 		}
 		*p = position{op.Position{Offset: op.Offset(n)}, true}
 		return nil
@@ -55,7 +55,7 @@ func (k *key) UnmarshalJSON(b []byte) error {
 	kind, id, ok := strings.Cut(s, "-")
 	n, err := strconv.ParseUint(id, 10, 32)
 	if !ok || err != nil || kind != "consumer" && kind != "group" {
-		return fmt.Errorf("key %q: want consumer-<number> or group-<number>", s)
+		return fmt.Errorf("key %q: expected consumer-<number> or group-<number>", s)
 	}
 	k.ID = uint32(n)
 	if kind == "group" {
@@ -154,7 +154,7 @@ func (v *request) decode(kind op.Kind, partition op.Partition, k *room) (*op.Req
 		return nil, fmt.Errorf("may_lose: %w", err)
 	}
 	if r.MayLose != 0 && kind != op.NewIncarnation {
-		return nil, fmt.Errorf("may_lose: want it on a %s, got it on a %s", op.NewIncarnation, kind)
+		return nil, fmt.Errorf("may_lose: allowed only on %s, not on %s", op.NewIncarnation, kind)
 	}
 	if v.Strategy != "" {
 		if r.Strategy, err = op.ParseStrategy(v.Strategy); err != nil {
@@ -173,13 +173,13 @@ func (v *request) decode(kind op.Kind, partition op.Partition, k *room) (*op.Req
 	}
 	if kind == op.Poll {
 		if v.Max == nil {
-			return nil, errors.New("max: want how many records the poll may return, got none")
+			return nil, errors.New("max: the poll's maximum number of records is required")
 		}
 		r.Max = *v.Max
 	}
 	if v.Expected != nil {
 		if v.Expected.bare {
-			return nil, fmt.Errorf("expected: want a full position, got the offset %d", v.Expected.Offset)
+			return nil, fmt.Errorf("expected: a full position is required, got the offset %d", v.Expected.Offset)
 		}
 		expected := v.Expected.Position
 		r.Expected = &expected
@@ -188,16 +188,16 @@ func (v *request) decode(kind op.Kind, partition op.Partition, k *room) (*op.Req
 	case v.At != nil:
 		r.At, r.Bare = v.At.Position, v.At.bare
 	case usesAt(r):
-		return nil, fmt.Errorf("at: want the position of the %s, got none", kind)
+		return nil, fmt.Errorf("at: %s requires a position", kind)
 	}
 	switch {
 	case v.Key != nil:
 		r.Key = op.Key(*v.Key)
 	case usesKey(r):
-		return nil, fmt.Errorf("key: want the owner of the bookmark, got none")
+		return nil, fmt.Errorf("key: the bookmark's consumer or group is required")
 	}
 	if kind == op.ListOffsets && v.Which == "" {
-		return nil, errors.New("which: want earliest, latest or timestamp, got none")
+		return nil, errors.New("which: earliest, latest or timestamp is required")
 	}
 	return r, nil
 }
@@ -270,7 +270,7 @@ func (v *reply) decode(e *Event, k *room) error {
 	v.Intent, v.Again, v.Note = 0, false, ""
 	if e.Type == Info {
 		if !v.empty() {
-			return errors.New("value: want only intent, again and note on an info, which has no answer")
+			return errors.New("value: an info event has no reply and can hold only intent, again and note")
 		}
 		return nil
 	}
@@ -278,7 +278,7 @@ func (v *reply) decode(e *Event, k *room) error {
 		return nil
 	}
 	if e.Accepted = v.Accepted; v.Accepted && (e.Type != OK || e.Kind != op.Purge || v.Code != "") {
-		return fmt.Errorf("accepted: want it on the ok of a purge without a code, got it on the %s of a %s", e.Type, e.Kind)
+		return fmt.Errorf("accepted: allowed only on the ok event of a purge without a code, not on the %s event of %s", e.Type, e.Kind)
 	}
 	p := k.replies.one()
 	*p = op.Reply{
@@ -295,7 +295,7 @@ func (v *reply) decode(e *Event, k *room) error {
 		p.Position = v.Position.Position
 	}
 	if e.Kind == op.NewIncarnation && (p.Position.Incarnation == 0 || v.Agreed == nil || v.Agreed.bare) {
-		return errors.New("position, agreed: want the era that began, and a position of the one before, got none")
+		return errors.New("position and agreed are required: the position of the new incarnation, and the last committed one of the previous")
 	}
 	if v.Agreed != nil {
 		p.Agreed = v.Agreed.Position
@@ -310,7 +310,7 @@ func (v *reply) decode(e *Event, k *room) error {
 	case v.Count == 0:
 		p.Count = uint32(len(p.Records))
 	case p.Code != op.Gone && int(v.Count) != len(p.Records):
-		return fmt.Errorf("count: want the number of records, %d, got %d", len(p.Records), v.Count)
+		return fmt.Errorf("count: %[2]d differs from the number of records, %[1]d", len(p.Records), v.Count)
 	}
 	switch {
 	case v.Found != nil:

@@ -47,10 +47,10 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	r.member, r.copied, r.home = v.Member, false, v.Home
 	r.up, r.last = true, f.Applied
 	if promised := min(r.acked, p.committed); v.Last < promised {
-		c.report(p, id, "AckDurable", "the journal ends at op %d after the boot, op %d was acknowledged and committed", v.Last, promised)
+		c.report(p, id, "AckDurable", "the journal ends at op %d after a restart, but this replica had acknowledged committed op %d", v.Last, promised)
 	}
 	if v.Term < r.voted {
-		c.report(p, id, "AckDurable", "boots in term %d, had given its vote in term %d", v.Term, r.voted)
+		c.report(p, id, "AckDurable", "restarted in term %d after voting in term %d", v.Term, r.voted)
 	}
 	if c.resets != nil {
 		c.resetBooted(p, id, &v)
@@ -59,31 +59,31 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 		return
 	}
 	if f.Generation < r.gen {
-		c.report(p, id, "GenerationMonotone", "boots in generation %d, had completed %d", f.Generation, r.gen)
+		c.report(p, id, "GenerationMonotone", "restarted in generation %d after completing the purge to generation %d", f.Generation, r.gen)
 	}
 	if f.Generation > r.switched {
-		c.report(p, id, "NoErrorNoAdvance", "boots in generation %d, but no step switched to it", f.Generation)
+		c.report(p, id, "NoErrorNoAdvance", "restarted in generation %d, but no purge had switched to that generation", f.Generation)
 	}
 	if f.Generation > 0 {
 		// The completion may have become durable at a crash that hid it.
 		r.gen = max(r.gen, f.Generation)
 		if p.boundary(f.Generation) == 0 {
 			if asked := p.fact(f.Boundary).asked; asked.kind != "purge" || asked.gen != f.Generation {
-				c.report(p, id, "GenerationMonotone", "boots in generation %d, which is not committed", f.Generation)
+				c.report(p, id, "GenerationMonotone", "restarted in generation %d, whose purge is not committed", f.Generation)
 			}
 			c.note(p, f.Boundary, effect{kind: "purge", gen: f.Generation})
 		}
 		if f.Applied < f.Boundary {
-			c.report(p, id, "BoundaryScope", "boots with op %d applied in generation %d, whose boundary is op %d", f.Applied, f.Generation, f.Boundary)
+			c.report(p, id, "BoundaryScope", "restarted with op %d as the last applied op, but generation %d begins at op %d", f.Applied, f.Generation, f.Boundary)
 		}
 	}
 	// Op 1 is the bootstrap, which nobody applies.
 	if m := f.Pending; m != nil && max(r.applied, 1)+1 < m.Boundary {
-		c.report(p, id, "NoErrorNoAdvance", "a purge at op %d had begun, but only op %d was applied", m.Boundary, r.applied)
+		c.report(p, id, "NoErrorNoAdvance", "the purge at op %d had started, but the last applied op was %d", m.Boundary, r.applied)
 	}
 	for _, b := range m.Bookmarks() {
 		if b.Op > p.committed && b.Position.Incarnation == f.Incarnation {
-			c.report(p, id, "CommittedOnlyDurable", "bookmark %s of op %d is on the disk, committed is op %d", b.Key, b.Op, p.committed)
+			c.report(p, id, "CommittedOnlyDurable", "the bookmark of %s is on disk with uncommitted op %d; the last committed op is %d", b.Key, b.Op, p.committed)
 		}
 	}
 	c.agree(p, id, m, &v)
@@ -97,7 +97,7 @@ func (c *Checker) keeps(p *part, r *replicaState, id int, v *replica.View) {
 	}
 	for n := v.Kept + 1; n <= min(r.acked, p.committed); n++ {
 		if f := p.fact(n); !c.mayLose(f) {
-			c.report(p, id, "AckDurable", "the disk shows the log up to op %d, op %d, %+v, was acknowledged and committed, and had to be synced", v.Kept, n, f.asked)
+			c.report(p, id, "AckDurable", "the log on disk ends at op %d, but op %d, %v, was acknowledged and committed, and its policy requires fsync", v.Kept, n, f.asked)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 func (c *Checker) agree(p *part, id int, m Subject, v *replica.View) {
 	f := &v.Facts
 	if b := p.boundary(f.Generation); b != 0 && b != f.Boundary {
-		c.report(p, id, "BoundaryAgreement", "the boundary of generation %d is op %d here, op %d elsewhere", f.Generation, f.Boundary, b)
+		c.report(p, id, "BoundaryAgreement", "the boundary of generation %d is op %d on this replica and op %d on another", f.Generation, f.Boundary, b)
 	}
 	if c.resets != nil {
 		c.resetUnfailed(p, id, v)
@@ -125,13 +125,13 @@ func (c *Checker) agree(p *part, id int, m Subject, v *replica.View) {
 		at := b.Position
 		switch {
 		case at.Incarnation != f.Incarnation:
-			c.report(p, id, "IncarnationIsolation", "bookmark %s of %s in incarnation %d", at, b.Key, f.Incarnation)
+			c.report(p, id, "IncarnationIsolation", "bookmark %s of %s survived into incarnation %d", at, b.Key, f.Incarnation)
 		case at.Generation != f.Generation:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s in generation %d", at, b.Key, f.Generation)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is visible in generation %d", at, b.Key, f.Generation)
 		case c.resets != nil && f.Generation > 0 && b.Op <= f.Boundary:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is of op %d, the floor of generation %d is op %d", at, b.Key, b.Op, f.Generation, f.Boundary)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s was stored by op %d, but generation %d discards all ops up to its floor, op %d", at, b.Key, b.Op, f.Generation, f.Boundary)
 		case v.Serving && at.Offset >= f.End:
-			c.report(p, id, "BookmarkBound", "bookmark %s of %s, the end is %d", at, b.Key, f.End)
+			c.report(p, id, "BookmarkBound", "bookmark %s of %s is not below the end offset %d", at, b.Key, f.End)
 		}
 	}
 	if !v.Serving || v.Purging || f.Applied < 2 || int(f.Applied) >= len(p.ops) || p.ops[f.Applied].did.kind == "" {
@@ -153,9 +153,9 @@ func (c *Checker) bookmarksAsOf(p *part, id int, n op.Number, got []engine.Bookm
 		m, ok := last(p.keys[b.Key], n)
 		switch {
 		case !ok || !m.present || m.op < since:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is visible after op %d, which had ended it", b.Position, b.Key, n)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is visible after op %d, although it was deleted, purged or never stored", b.Position, b.Key, n)
 		case m.offset != b.Position.Offset:
-			c.report(p, id, "HistoryAgreement", "bookmark of %s is %d after op %d, op %d stored %d", b.Key, b.Position.Offset, n, m.op, m.offset)
+			c.report(p, id, "HistoryAgreement", "the bookmark of %s is %d after op %d, but op %d stored %d", b.Key, b.Position.Offset, n, m.op, m.offset)
 		default:
 			here++
 		}
@@ -167,7 +167,7 @@ func (c *Checker) bookmarksAsOf(p *part, id int, n op.Number, got []engine.Bookm
 		}
 	}
 	if here < want {
-		c.report(p, id, "AckDurable", "%d of %d bookmarks are there after op %d", here, want, n)
+		c.report(p, id, "AckDurable", "only %d of %d stored bookmarks exist after op %d", here, want, n)
 	}
 }
 
@@ -198,17 +198,17 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 		c.agree(p, i+1, m, &v)
 		recs, err := m.Records(f.Start, int(f.End-f.Start))
 		if err != nil {
-			c.report(p, i+1, "NoHiddenFresh", "reading %d..%d: %v", f.Start, f.End, err)
+			c.report(p, i+1, "NoHiddenFresh", "cannot read offsets [%d, %d): %v", f.Start, f.End, err)
 			continue
 		}
 		if len(recs) != int(f.End-f.Start) {
-			c.report(p, i+1, "NoHiddenFresh", "%d records between start %d and end %d", len(recs), f.Start, f.End)
+			c.report(p, i+1, "NoHiddenFresh", "found %d messages between start offset %d and end offset %d", len(recs), f.Start, f.End)
 		}
 		for j, rec := range recs {
 			where := op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: f.Start + op.Offset(j)}
 			c.seen(p, i+1, where, rec.Payload)
 			if c.resets == nil && first != nil && j < len(first) && first[j] != rec {
-				c.report(p, i+1, "OffsetUnique", "%s holds %.20s here, %.20s elsewhere", where, rec.Payload, first[j].Payload)
+				c.report(p, i+1, "OffsetUnique", "position %s holds %.20s on this replica and %.20s on another", where, rec.Payload, first[j].Payload)
 			}
 		}
 		if first == nil {
@@ -223,7 +223,7 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 			}
 		}
 		if want := p.clients.end(f.Generation); f.End < want {
-			c.report(p, i+1, "AckDurable", "the end is %d, messages up to offset %d of generation %d were acknowledged or read", f.End, want-1, f.Generation)
+			c.report(p, i+1, "AckDurable", "the log ends at offset %d, but messages up to offset %d of generation %d were acknowledged or read", f.End, want-1, f.Generation)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (c *Checker) bounds(p *part, client int, b bounds) {
 		before = fresh
 	}
 	if at.Generation < before.gen {
-		c.report(p, 0, "GenerationMonotone", "%s answered generation %d after generation %d was answered", b.what, at.Generation, before.gen)
+		c.report(p, 0, "GenerationMonotone", "%s reported generation %d after an earlier reply had reported generation %d", b.what, at.Generation, before.gen)
 		return
 	}
 	if at.Generation > before.gen {
@@ -87,10 +87,10 @@ func (c *Checker) bounds(p *part, client int, b bounds) {
 		a.now = fresh
 	}
 	if b.start >= 0 && b.start < before.start {
-		c.report(p, 0, "StartMonotone", "%s answered start %d of generation %d after %d was answered", b.what, b.start, at.Generation, before.start)
+		c.report(p, 0, "StartMonotone", "%s reported start offset %d in generation %d after an earlier reply had reported %d", b.what, b.start, at.Generation, before.start)
 	}
 	if b.end >= 0 && b.end < before.end {
-		c.report(p, 0, "LatestMonotone", "%s answered end %d of generation %d after %d was answered", b.what, b.end, at.Generation, before.end)
+		c.report(p, 0, "LatestMonotone", "%s reported end offset %d in generation %d after an earlier reply had reported %d", b.what, b.end, at.Generation, before.end)
 	}
 	if at.Generation == a.now.gen {
 		a.now.start, a.now.end = max(a.now.start, b.start), max(a.now.end, b.atLeast)

@@ -59,7 +59,7 @@ func (c *Checker) seen(p *part, replica int, at op.Position, payload op.Payload)
 		if replica == 0 && !c.quiet {
 			p.clients.also[at] = append(p.clients.also[at], payload)
 		}
-		c.report(p, replica, "OffsetUnique", "%s holds %.20s, and held %.20s", at, payload, old)
+		c.report(p, replica, "OffsetUnique", "position %s holds %.20s, but held %.20s earlier", at, payload, old)
 		return
 	}
 	k.payloads[at.Offset] = payload
@@ -68,11 +68,11 @@ func (c *Checker) seen(p *part, replica int, at op.Position, payload op.Payload)
 	case !again:
 		p.clients.where[payload] = at
 	case first.Generation < at.Generation:
-		c.report(p, replica, "NoResurrectedMessage", "%.20s of %s is visible at %s", payload, first, at)
+		c.report(p, replica, "NoResurrectedMessage", "message %.20s, purged from %s, is visible again at %s", payload, first, at)
 	case first.Generation > at.Generation && c.resets != nil:
-		c.report(p, replica, "NoResurrectedMessage", "%.20s of %s is visible at %s", payload, at, first)
+		c.report(p, replica, "NoResurrectedMessage", "message %.20s, purged from %s, is visible again at %s", payload, at, first)
 	default:
-		c.report(p, replica, "SessionOnce", "%.20s is stored at %s and at %s", payload, first, at)
+		c.report(p, replica, "SessionOnce", "message %.20s is stored twice, at %s and at %s", payload, first, at)
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, app
 	if reply.Code == op.OK && (r.Kind == op.Poll && reply.Count == 0 || r.Kind != op.Poll && !reply.Found) {
 		name = "NoPhantomEmpty"
 	}
-	c.report(p, id, name, "answers a %s from op %d, op %d was committed when it was asked", r.Kind, applied, asked)
+	c.report(p, id, name, "served %s from the state at op %d, but op %d was committed before the request was sent", r.Kind, applied, asked)
 }
 
 // Returned checks an answer that a client got.
@@ -106,7 +106,7 @@ func (c *Checker) Returned(at int64, client int, r *op.Request, reply *op.Reply)
 	p := c.parts[r.Partition]
 	c.now = at
 	if r.Kind == op.Purge && r.Expected == nil && r.Intent != 0 && reply.Code == op.Mismatch {
-		c.report(p, 0, "PurgeEventuallyApplied", "the purge of intent %d, which expects nothing, was settled without one: %v", r.Intent, reply.Position)
+		c.report(p, 0, "PurgeEventuallyApplied", "the unconditional purge of intent %d was refused with a mismatch at %v", r.Intent, reply.Position)
 	}
 	in := r.Incarnation
 	if reply.Code == op.StaleIncarnation {

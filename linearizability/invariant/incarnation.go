@@ -86,9 +86,9 @@ func (c *Checker) survived(p, old *part, e *observe.Event) {
 		persisted := !c.mayLose(was)
 		switch {
 		case !kept && persisted:
-			c.report(p, e.Replica, "AckDurable", "op %d, %+v, took effect in the incarnation before and is not in incarnation %d, which begins after op %d", n, was.asked, p.incarnation, e.Op)
+			c.report(p, e.Replica, "AckDurable", "op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, which begins after op %d", n, was.asked, p.incarnation, e.Op)
 		case !kept && later > 0:
-			c.report(p, e.Replica, "AckDurable", "op %d, %+v, took effect in the incarnation before and is not in incarnation %d, though op %d must keep it", n, was.asked, p.incarnation, later)
+			c.report(p, e.Replica, "AckDurable", "op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, although the later op %d survived or had to survive", n, was.asked, p.incarnation, later)
 		}
 		if later == 0 && (kept || persisted) {
 			later = n

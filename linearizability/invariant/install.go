@@ -16,15 +16,15 @@ func (c *Checker) installed(p *part, r *replicaState, e *observe.Event) {
 	got := state{e.Generation, e.Start, e.End}
 	f := p.fact(e.Op)
 	if f.term == 0 {
-		c.report(p, e.Replica, "OfferFreshness", "installs the state as of op %d, which nobody committed", e.Op)
+		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d, which is not committed", e.Op)
 	} else if f.term != e.Term {
-		c.report(p, e.Replica, "OfferFreshness", "installs the state as of op %d of term %d, which is of term %d elsewhere", e.Op, e.Term, f.term)
+		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d of term %d, but that op was committed in term %d", e.Op, e.Term, f.term)
 	}
 	if e.Op <= r.last {
-		c.report(p, e.Replica, "OfferFreshness", "installs the state as of op %d, had that as of op %d", e.Op, r.last)
+		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
 	}
 	if before := p.ops[r.last].after; p.ops[r.last].did.kind != "" && (got.gen < before.gen || got.gen == before.gen && (got.end < before.end || got.start < before.start)) {
-		c.report(p, e.Replica, "NoRewindInstall", "installs g%d %d..%d of op %d, had g%d %d..%d of op %d", got.gen, got.start, got.end, e.Op, before.gen, before.start, before.end, r.last)
+		c.report(p, e.Replica, "NoRewindInstall", "a snapshot moved the log back to %v at op %d, from %v at op %d", got, e.Op, before, r.last)
 	}
 	c.has(p, r, e)
 	r.home = e.Key
@@ -57,7 +57,7 @@ func (c *Checker) booting(p *part, r *replicaState, e *observe.Event) {
 // has: a replica has the state as of an op, which is that of others.
 func (c *Checker) has(p *part, r *replicaState, e *observe.Event) {
 	if f := p.fact(e.Op); f.did.kind != "" {
-		c.compare(p, e, f.after, state{e.Generation, e.Start, e.End}, "by who materialized it")
+		c.compare(p, e, f.after, state{e.Generation, e.Start, e.End}, "the replica that applied it has")
 	}
 	r.last, r.applied = e.Op, max(r.applied, e.Op)
 	r.gen, r.switched = max(r.gen, e.Generation), max(r.switched, e.Generation)

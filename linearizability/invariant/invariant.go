@@ -25,6 +25,7 @@ package invariant
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
@@ -110,11 +111,36 @@ type request struct {
 	gen       op.Generation
 }
 
+// String prints the kind and the fields that are set, as in "store (key group-1, offset 3)".
+func (r request) String() string {
+	var fields []string
+	if r.key != "" {
+		fields = append(fields, "key "+r.key)
+	}
+	if r.offset != 0 || r.kind == "store" {
+		fields = append(fields, fmt.Sprintf("offset %d", r.offset))
+	}
+	if r.count != 0 {
+		fields = append(fields, fmt.Sprintf("count %d", r.count))
+	}
+	if r.gen != 0 {
+		fields = append(fields, fmt.Sprintf("generation %d", r.gen))
+	}
+	if len(fields) == 0 {
+		return r.kind
+	}
+	return fmt.Sprintf("%s (%s)", r.kind, strings.Join(fields, ", "))
+}
+
 type effect = request
 
 type state struct {
 	gen        op.Generation
 	start, end op.Offset
+}
+
+func (s state) String() string {
+	return fmt.Sprintf("offsets [%d, %d) in generation %d", s.start, s.end, s.gen)
 }
 
 type purge struct {

@@ -16,7 +16,7 @@ func (c *Checker) Observe(e observe.Event) {
 	r := &p.replicas[e.Replica]
 	c.now = e.Time
 	if e.Action == "OfferTransfer" && e.Applied < max(e.Op, e.Last) {
-		c.report(p, e.Replica, "NoPhantomEmpty", "offers the state as of op %d, and knows op %d to be committed: it has applied op %d", e.Op, e.Last, e.Applied)
+		c.report(p, e.Replica, "NoPhantomEmpty", "offered a snapshot at op %d with op %d committed, but has applied only up to op %d", e.Op, e.Last, e.Applied)
 	}
 	if c.resets != nil {
 		c.observeReset(p, &e)
@@ -27,14 +27,14 @@ func (c *Checker) Observe(e observe.Event) {
 	switch e.Action {
 	case "BecomeLeader":
 		if who, ok := p.leaders[e.Term]; ok {
-			c.report(p, e.Replica, "CommittedPrefixSafe", "leads in term %d, in which replica %d led", e.Term, who)
+			c.report(p, e.Replica, "CommittedPrefixSafe", "became leader in term %d, in which replica %d was already leader", e.Term, who)
 		}
 		p.leaders[e.Term] = e.Replica
 	case "Boot":
 		c.booting(p, r, &e)
 	case "Rejoin":
 		if c.sound && c.promises == [2]bool{true, true} {
-			c.report(p, e.Replica, "AckDurable", "the disk does not hold any more what it had synced: it joins its group anew")
+			c.report(p, e.Replica, "AckDurable", "lost fsynced data on a healthy disk and rejoined its group as a new member")
 		}
 	case "NewIncarnation":
 		c.begun(p, &e)
@@ -71,7 +71,7 @@ func (c *Checker) commit(p *part, e *observe.Event) {
 		return
 	}
 	if f.term != e.Term || f.asked != asked || f.asks != e.Asks {
-		c.report(p, e.Replica, "CommittedPrefixSafe", "op %d is %+v of term %d here, %+v of term %d elsewhere", e.Op, asked, e.Term, f.asked, f.term)
+		c.report(p, e.Replica, "CommittedPrefixSafe", "committed op %d is %v of term %d on this replica and %v of term %d on another", e.Op, asked, e.Term, f.asked, f.term)
 	}
 }
 
@@ -83,7 +83,7 @@ func (c *Checker) proposed(p *part, e *observe.Event) {
 	}
 	x := proposal{e.Generation, e.Term}
 	if before, ok := p.proposed[x]; ok && before != e.Op {
-		c.report(p, e.Replica, "OnePurgeOutstanding", "op %d is the purge of generation %d by the leader of term %d, and so is op %d", e.Op, x.gen, x.term, before)
+		c.report(p, e.Replica, "OnePurgeOutstanding", "the leader of term %d proposed the purge to generation %d twice, as ops %d and %d", x.term, x.gen, before, e.Op)
 	}
 	p.proposed[x] = e.Op
 }
@@ -93,11 +93,11 @@ func (c *Checker) inOrder(p *part, r *replicaState, e *observe.Event) {
 	want := r.last + 1
 	switch {
 	case e.Op > want:
-		c.report(p, e.Replica, "NoHiddenFresh", "op %d took effect after op %d: those between are hidden", e.Op, r.last)
+		c.report(p, e.Replica, "NoHiddenFresh", "applied op %d directly after op %d, skipping the ops between them", e.Op, r.last)
 	case e.Op < want && p.boundary(e.Generation) >= e.Op:
-		c.report(p, e.Replica, "BoundaryScope", "op %d took effect again although the boundary of generation %d is op %d", e.Op, e.Generation, p.boundary(e.Generation))
+		c.report(p, e.Replica, "BoundaryScope", "applied op %d again, although generation %d begins at op %d", e.Op, e.Generation, p.boundary(e.Generation))
 	case e.Op < want:
-		c.report(p, e.Replica, "RetryIdempotent", "op %d took effect again after op %d", e.Op, r.last)
+		c.report(p, e.Replica, "RetryIdempotent", "applied op %d again after op %d", e.Op, r.last)
 	}
 	r.last = max(r.last, e.Op)
 	r.applied = max(r.applied, e.Op)
@@ -109,9 +109,9 @@ func (c *Checker) settle(p *part, e *observe.Event, did effect) {
 	f := p.fact(e.Op)
 	got := state{e.Generation, e.Start, e.End}
 	if before := p.ops[e.Op-1]; e.Op > 2 && before.did.kind != "" {
-		c.compare(p, e, before.after.plus(did), got, "by the op before it")
+		c.compare(p, e, before.after.plus(did), got, "applying it to the previous state gives")
 		if did.kind == "append" && e.Offset != before.after.end {
-			c.report(p, e.Replica, "OffsetUnique", "op %d appends at offset %d, the end was %d", e.Op, e.Offset, before.after.end)
+			c.report(p, e.Replica, "OffsetUnique", "op %d appended at offset %d, but the log ended at %d", e.Op, e.Offset, before.after.end)
 		}
 	}
 	if f.did.kind == "" {
@@ -123,9 +123,9 @@ func (c *Checker) settle(p *part, e *observe.Event, did effect) {
 		return
 	}
 	if f.did != did {
-		c.report(p, e.Replica, "HistoryAgreement", "op %d did %+v here, %+v elsewhere", e.Op, did, f.did)
+		c.report(p, e.Replica, "HistoryAgreement", "op %d was applied as %v on this replica and as %v on another", e.Op, did, f.did)
 	}
-	c.compare(p, e, f.after, got, "by another replica")
+	c.compare(p, e, f.after, got, "another replica has")
 }
 
 func (s state) plus(did effect) state {
@@ -157,7 +157,7 @@ func (c *Checker) compare(p *part, e *observe.Event, want, got state, by string)
 	default:
 		name = "StartMonotone"
 	}
-	c.report(p, e.Replica, name, "after op %d: g%d %d..%d, but g%d %d..%d %s", e.Op, got.gen, got.start, got.end, want.gen, want.start, want.end, by)
+	c.report(p, e.Replica, name, "after op %d the log has %v, but %s %v", e.Op, got, by, want)
 }
 
 // note keeps what an op did to bookmarks.
@@ -179,7 +179,7 @@ func (c *Checker) note(p *part, n op.Number, did effect) {
 
 func (c *Checker) materialized(p *part, r *replicaState, e *observe.Event) {
 	if f := p.fact(e.Op); f.asked.kind == "purge" {
-		c.report(p, e.Replica, "BoundaryAgreement", "op %d is the purge of generation %d, but was passed without one", e.Op, f.asked.gen)
+		c.report(p, e.Replica, "BoundaryAgreement", "op %d is the purge to generation %d, but was applied without purging", e.Op, f.asked.gen)
 	}
 	c.inOrder(p, r, e)
 	c.settle(p, e, effect{e.Kind, e.Key, e.Offset, e.Count, 0})
@@ -191,12 +191,12 @@ func (c *Checker) duplicate(p *part, r *replicaState, e *observe.Event) {
 	f := p.fact(e.Op)
 	now := state{p.ops[e.Op-1].after.gen, e.Start, e.End} // the event names the intent's generation
 	if before := p.ops[e.Op-1]; before.did.kind != "" && (before.after.start != now.start || before.after.end != now.end) {
-		c.report(p, e.Replica, "RetryIdempotent", "purge of generation %d again at op %d: %d..%d became %d..%d", e.Generation, e.Op, before.after.start, before.after.end, e.Start, e.End)
+		c.report(p, e.Replica, "RetryIdempotent", "a repeat of the purge to generation %d at op %d changed the offsets from [%d, %d) to [%d, %d)", e.Generation, e.Op, before.after.start, before.after.end, e.Start, e.End)
 	}
 	if f.did.kind == "" {
 		f.did, f.after = effect{kind: "duplicate"}, now
 	} else if f.did.kind != "duplicate" {
-		c.report(p, e.Replica, "RetryIdempotent", "op %d changed nothing here, but did %+v elsewhere", e.Op, f.did)
+		c.report(p, e.Replica, "RetryIdempotent", "op %d was ignored as a repeat on this replica, but applied as %v on another", e.Op, f.did)
 	}
 }
 
@@ -204,16 +204,16 @@ func (c *Checker) duplicate(p *part, r *replicaState, e *observe.Event) {
 // materialized and the switch done.
 func (c *Checker) completed(p *part, r *replicaState, e *observe.Event) {
 	if e.Generation <= r.gen {
-		c.report(p, e.Replica, "RetryIdempotent", "purge of generation %d completed again at op %d", e.Generation, e.Op)
+		c.report(p, e.Replica, "RetryIdempotent", "the purge to generation %d completed a second time, at op %d", e.Generation, e.Op)
 	}
 	if f := p.fact(e.Op); f.term != 0 && (f.asked.kind != "purge" || f.asked.gen != e.Generation) {
-		c.report(p, e.Replica, "BoundaryAgreement", "purge of generation %d completed at op %d, which is %+v", e.Generation, e.Op, f.asked)
+		c.report(p, e.Replica, "BoundaryAgreement", "the purge to generation %d completed at op %d, but that op is %v", e.Generation, e.Op, f.asked)
 	}
 	if b := p.boundary(e.Generation); b != 0 && b != e.Op {
-		c.report(p, e.Replica, "BoundaryAgreement", "purge of generation %d completed at op %d, elsewhere at op %d", e.Generation, e.Op, b)
+		c.report(p, e.Replica, "BoundaryAgreement", "the purge to generation %d completed at op %d on this replica and at op %d on another", e.Generation, e.Op, b)
 	}
 	if r.switched < e.Generation {
-		c.report(p, e.Replica, "CompletionLast", "purge of generation %d completed before the switch to it", e.Generation)
+		c.report(p, e.Replica, "CompletionLast", "the purge to generation %d was recorded as complete before the replica switched to that generation", e.Generation)
 	}
 	r.gen = max(r.gen, e.Generation)
 	c.inOrder(p, r, e)

@@ -97,7 +97,7 @@ func (c *Checker) storeAnswered(p *part, who, id int, r *op.Request, applied, as
 	if n == 1 {
 		last.late = true
 	}
-	c.report(p, id, "NoLateProgress", "the bookmark of %s at %s, as its client had it, is stored in generation %d by op %d", r.Key, r.At, last.gen, last.op)
+	c.report(p, id, "NoLateProgress", "the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)
 }
 
 // nextAnswered: what lies between the start and what `next` reads was covered by a
@@ -118,7 +118,7 @@ func (c *Checker) nextAnswered(p *part, who, id int, r *op.Request, reply *op.Re
 			return
 		}
 	}
-	c.report(p, id, "NextContract", "next of %s reads from %s; no store of this era covers what is before it, from offset %d", r.Key, at, start)
+	c.report(p, id, "NextContract", "%s resumed at %s and skipped the messages from offset %d, which no bookmark stored in this generation covers", r.Key, at, start)
 }
 
 // startAt is the start as a replica has it after an op, if it is known and of the
@@ -159,7 +159,7 @@ func (c *Checker) covers(p *part, id int, key op.Key, m Subject, start op.Offset
 		if there == "" || there == here || slices.Contains(p.clients.also[at], here) {
 			continue
 		}
-		c.report(p, id, "NextContract", "next of %s reads from %s and passes over %s, where %.20s lies; clients were told of %.20s there", key, next, at, here, there)
+		c.report(p, id, "NextContract", "%s resumes at %s and skips %s, which holds %.20s; clients saw %.20s at that position", key, next, at, here, there)
 		return
 	}
 }

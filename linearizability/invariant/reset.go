@@ -94,21 +94,21 @@ func (c *Checker) resetBooted(p *part, id int, v *replica.View) {
 	r := &a.replicas[id]
 	f := &v.Facts
 	if f.Generation < r.reset || f.Settled < r.done {
-		c.report(p, id, "GenerationMonotone", "boots in generation %d, complete %d, had reset %d and completed %d", f.Generation, f.Settled, r.reset, r.done)
+		c.report(p, id, "GenerationMonotone", "restarted in generation %d with purge %d complete, after resetting to generation %d and completing purge %d", f.Generation, f.Settled, r.reset, r.done)
 	}
 	if f.Generation > r.reset && f.Generation > r.synced && !r.staged {
-		c.report(p, id, "NoErrorNoAdvance", "boots in generation %d, but no step reset its messages", f.Generation)
+		c.report(p, id, "NoErrorNoAdvance", "restarted in generation %d, but no purge had reset its messages", f.Generation)
 	}
 	if f.Generation == 0 && f.Boundary > 0 {
-		c.report(p, id, "IncarnationIsolation", "boots with the floor op %d, and no generation was ever reset in incarnation %d", f.Boundary, f.Incarnation)
+		c.report(p, id, "IncarnationIsolation", "restarted with a floor at op %d, but incarnation %d was never purged", f.Boundary, f.Incarnation)
 	}
 	switch {
 	case f.Generation != r.reset || r.reset == 0 || f.Boundary == r.floor || r.anew || r.staged:
 		c.resetFloor(p, id, f.Generation, f.Boundary)
 	case f.Boundary > r.floor:
-		c.report(p, id, "RetryIdempotent", "generation %d was reset again: its floor was op %d, after the boot it is op %d", f.Generation, r.floor, f.Boundary)
+		c.report(p, id, "RetryIdempotent", "generation %d was reset twice: its floor moved from op %d to op %d across a restart", f.Generation, r.floor, f.Boundary)
 	default:
-		c.report(p, id, "BoundaryScope", "the floor of generation %d was op %d, after the boot it is op %d", f.Generation, r.floor, f.Boundary)
+		c.report(p, id, "BoundaryScope", "the floor of generation %d fell from op %d to op %d across a restart", f.Generation, r.floor, f.Boundary)
 	}
 	*r = resetReplica{
 		last: f.Applied, now: state{f.Generation, f.Start, f.End}, floor: f.Boundary, kept: max(v.Last, p.committed, a.had(id, f.Generation, f.Boundary)),
@@ -127,7 +127,7 @@ func changeOf(e *observe.Event) change { return change{e.Kind, e.Key, e.Offset} 
 // String implements fmt.Stringer.
 func (c change) String() string {
 	if c.kind == "store" {
-		return fmt.Sprintf("%s at %d", c.key, c.at)
+		return fmt.Sprintf("store of %s at offset %d", c.key, c.at)
 	}
 	return c.kind + " of " + c.key
 }
@@ -141,7 +141,7 @@ func (c *Checker) resetFloor(p *part, id int, g op.Generation, floor op.Number) 
 	if first, ok := a.floors[g]; !ok {
 		a.floors[g] = floor
 	} else if first != floor {
-		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d here, op %d elsewhere", g, floor, first)
+		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d on this replica and op %d on another", g, floor, first)
 	}
 }
 
@@ -151,7 +151,7 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 	r := &a.replicas[e.Replica]
 	if r.over && e.Action != "Release" && e.Action != "Refuse" && e.Action != "Answer" && e.Action != "Serve" {
 		if len(r.held) > 0 {
-			c.report(p, e.Replica, "HeldCommits", "%v was held during the cleanup of generation %d and forgotten", r.held[0], r.done)
+			c.report(p, e.Replica, "HeldCommits", "the %v was deferred during the cleanup of generation %d and then dropped", r.held[0], r.done)
 		}
 		r.over, r.held = false, nil
 	}
@@ -160,14 +160,14 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 		r.found, r.over, r.held = e.Generation, false, nil
 	case "ResetFrontier":
 		if e.Generation <= r.reset {
-			c.report(p, e.Replica, "RetryIdempotent", "resets generation %d again, whose messages were reset; the end was %d", e.Generation, r.now.end)
+			c.report(p, e.Replica, "RetryIdempotent", "reset generation %d a second time, when its log ended at offset %d", e.Generation, r.now.end)
 		}
 		r.cleaned = min(r.cleaned, e.Generation-1)
 	case "SyncSegments":
 		r.synced = e.Generation
 	case "ResetRecord":
 		if r.synced < e.Generation {
-			c.report(p, e.Replica, "CompletionLast", "the reset of generation %d is recorded before its segments are gone", e.Generation)
+			c.report(p, e.Replica, "CompletionLast", "the reset to generation %d was recorded before the deletion of the old segments was durable", e.Generation)
 		}
 		r.reset, r.floor, r.now, r.kept = e.Generation, e.Op, state{gen: e.Generation}, 0
 		a.chosen = append(a.chosen, choice{e.Replica, e.Generation, e.Op})
@@ -177,18 +177,18 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 		r.cleaned = e.Generation
 	case "PurgeComplete":
 		if r.reset != e.Generation && r.found != e.Generation || r.cleaned < e.Generation {
-			c.report(p, e.Replica, "CompletionLast", "generation %d is recorded as complete; reset is %d, cleaned up %d", e.Generation, r.reset, r.cleaned)
+			c.report(p, e.Replica, "CompletionLast", "the purge to generation %d was recorded as complete, but messages are reset for generation %d and bookmarks cleaned up for generation %d", e.Generation, r.reset, r.cleaned)
 		}
 		r.done, r.over = e.Generation, true
 	case "Filtered":
 		c.resetOrder(p, r, e)
 		if e.Op > r.floor {
-			c.report(p, e.Replica, "BoundaryScope", "op %d is filtered, the floor is op %d", e.Op, r.floor)
+			c.report(p, e.Replica, "BoundaryScope", "op %d was discarded, although it is above the floor, op %d", e.Op, r.floor)
 		}
 		c.resetCompare(p, r, e, effect{kind: "other"})
 		if e.Kind == "append" {
 			if r.kept != 0 && e.Op > r.kept {
-				c.report(p, e.Replica, "NoHiddenFresh", "op %d is filtered in generation %d, but nobody had it when this replica booted with the floor", e.Op, r.now.gen)
+				c.report(p, e.Replica, "NoHiddenFresh", "op %d was discarded in generation %d, but it did not exist yet when this replica restarted with the floor", e.Op, r.now.gen)
 			}
 			c.resetExecuted(p, e.Op, execution{e.Replica, r.now.gen, true})
 		}
@@ -207,10 +207,10 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 			if e.Kind != "append" {
 				name = "NoResurrectedBookmark"
 			}
-			c.report(p, e.Replica, name, "op %d takes effect in generation %d, whose floor is op %d", e.Op, r.now.gen, r.floor)
+			c.report(p, e.Replica, name, "op %d was applied in generation %d, which discards all ops up to its floor, op %d", e.Op, r.now.gen, r.floor)
 		}
 		if e.Kind != "append" && e.Kind != "advance" && r.reset > r.done {
-			c.report(p, e.Replica, "HeldCommits", "op %d changes the bookmark of %s during the cleanup of generation %d", e.Op, e.Key, r.reset)
+			c.report(p, e.Replica, "HeldCommits", "op %d changed the bookmark of %s during the cleanup of generation %d", e.Op, e.Key, r.reset)
 		}
 		switch e.Kind {
 		case "append":
@@ -226,7 +226,7 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 		r.held = append(r.held, changeOf(e))
 	case "Release", "Refuse": // into the log, or with an answer that promises no effect
 		if len(r.held) == 0 || r.held[0] != changeOf(e) {
-			c.report(p, e.Replica, "HeldCommits", "%v is let go, held are %v", changeOf(e), r.held)
+			c.report(p, e.Replica, "HeldCommits", "the %v was released out of order; the deferred changes are %v", changeOf(e), r.held)
 			return
 		}
 		r.held = r.held[1:]
@@ -238,14 +238,14 @@ func (c *Checker) observeReset(p *part, e *observe.Event) {
 // back.
 func (c *Checker) resetInstalled(p *part, r *resetReplica, e *observe.Event) {
 	if e.Generation < r.reset {
-		c.report(p, e.Replica, "GenerationMonotone", "installs generation %d as of op %d, had reset %d", e.Generation, e.Op, r.reset)
+		c.report(p, e.Replica, "GenerationMonotone", "installed a snapshot of generation %d at op %d after resetting to generation %d", e.Generation, e.Op, r.reset)
 	}
 	if e.Op <= r.last {
-		c.report(p, e.Replica, "OfferFreshness", "installs the state as of op %d, had that of op %d", e.Op, r.last)
+		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
 	}
 	floor := r.member.View().Facts.Boundary
 	if floor > e.Op && e.End > 0 { // else nothing is above it yet
-		c.report(p, e.Replica, "BoundaryScope", "installs the state as of op %d with the floor op %d, measured in others", e.Op, floor)
+		c.report(p, e.Replica, "BoundaryScope", "installed a non-empty snapshot at op %d whose floor is the later op %d", e.Op, floor)
 	}
 	c.resetFloor(p, e.Replica, e.Generation, floor)
 	*r = resetReplica{
@@ -268,11 +268,11 @@ func (c *Checker) resetExecuted(p *part, n op.Number, x execution) {
 		switch {
 		case o.replica == x.replica:
 		case o.gen == x.gen && o.filtered && !x.filtered:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d is materialized in generation %d, replica %d filtered it there", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op %d was applied in generation %d, but replica %d discarded it in that generation", n, x.gen, o.replica)
 		case o.gen == x.gen && !o.filtered && x.filtered:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d is filtered in generation %d, replica %d materialized it there", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op %d was discarded in generation %d, but replica %d applied it in that generation", n, x.gen, o.replica)
 		case o.gen < x.gen && !o.filtered && !x.filtered && r.reset == x.gen && n <= r.floor:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d is materialized in generation %d, replica %d removed it when it reset that", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op %d was applied in generation %d, but replica %d removed it when it reset to that generation", n, x.gen, o.replica)
 		}
 	}
 	a.executed[n] = append(a.executed[n], x)
@@ -294,7 +294,7 @@ func (c *Checker) removes(p *part, id int, g op.Generation, floor op.Number) {
 			}
 		}
 		if mine && other != 0 {
-			c.report(p, id, "NoHiddenFresh", "the reset of generation %d removes op %d, which replica %d materialized in it", g, n, other)
+			c.report(p, id, "NoHiddenFresh", "the reset to generation %d removed op %d, which replica %d applied in that generation", g, n, other)
 		}
 	}
 }
@@ -303,9 +303,9 @@ func (c *Checker) removes(p *part, id int, g op.Generation, floor op.Number) {
 func (c *Checker) resetOrder(p *part, r *resetReplica, e *observe.Event) {
 	switch {
 	case e.Op > r.last+1:
-		c.report(p, e.Replica, "NoHiddenFresh", "op %d took effect after op %d: those between are hidden", e.Op, r.last)
+		c.report(p, e.Replica, "NoHiddenFresh", "applied op %d directly after op %d, skipping the ops between them", e.Op, r.last)
 	case e.Op <= r.last:
-		c.report(p, e.Replica, "RetryIdempotent", "op %d took effect again after op %d", e.Op, r.last)
+		c.report(p, e.Replica, "RetryIdempotent", "applied op %d again after op %d", e.Op, r.last)
 	}
 	r.last = max(r.last, e.Op)
 }
@@ -313,7 +313,7 @@ func (c *Checker) resetOrder(p *part, r *resetReplica, e *observe.Event) {
 // resetCompare: the state is the one before plus the effect.
 func (c *Checker) resetCompare(p *part, r *resetReplica, e *observe.Event, did effect) {
 	want, got := r.now.plus(did), state{e.Generation, e.Start, e.End}
-	c.compare(p, e, want, got, "by the op before it")
+	c.compare(p, e, want, got, "applying it to the previous state gives")
 	r.now = got
 }
 
@@ -321,6 +321,6 @@ func (c *Checker) resetCompare(p *part, r *resetReplica, e *observe.Event, did e
 func (c *Checker) resetUnfailed(p *part, id int, v *replica.View) {
 	r := &c.resets[p.id].replicas[id]
 	if g := max(r.reset, r.found); v.Facts.Generation > g {
-		c.report(p, id, "NoErrorNoAdvance", "is in generation %d, but the last whose reset was recorded is %d", v.Facts.Generation, g)
+		c.report(p, id, "NoErrorNoAdvance", "is in generation %d, but the last recorded reset is to generation %d", v.Facts.Generation, g)
 	}
 }

@@ -28,16 +28,16 @@ func (c *Checker) Served(at int64, id int, part op.Partition, chunk []byte) {
 	c.now = at
 	sent, err := segment.Messages(chunk)
 	if err != nil {
-		c.report(p, id, "PurgedNeverTravels", "sends a chunk that cannot be read: %v", err)
+		c.report(p, id, "PurgedNeverTravels", "sent an unreadable snapshot chunk: %v", err)
 		return
 	}
 	now := p.ops[last].after
 	for _, m := range sent {
 		switch purged := p.boundary(now.gen); {
 		case m.Op <= purged:
-			c.report(p, id, "PurgedNeverTravels", "sends the message of op %d after op %d: op %d purged it", m.Op, last, purged)
+			c.report(p, id, "PurgedNeverTravels", "sent the message of op %d in a snapshot after applying op %d, although op %d had purged it", m.Op, last, purged)
 		case m.Offset < now.start:
-			c.report(p, id, "PurgedNeverTravels", "sends message %d after op %d: the start is %d", m.Offset, last, now.start)
+			c.report(p, id, "PurgedNeverTravels", "sent offset %d in a snapshot after applying op %d, although the log starts at %d", m.Offset, last, now.start)
 		default:
 			continue
 		}

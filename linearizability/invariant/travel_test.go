@@ -41,7 +41,7 @@ func TestPurgedNeverTravels(t *testing.T) {
 	require.Empty(t, served(travelling(t, 5, 0, 2)))
 	got := served(travelling(t, 4, 0, 2))
 	require.Len(t, got, 1)
-	require.Equal(t, "PurgedNeverTravels: replica 1, partition 0, at 9 ms: sends the message of op 4 after op 6: op 4 purged it", got[0].String())
+	require.Equal(t, "PurgedNeverTravels: replica 1, partition 0, at 9 ms: sent the message of op 4 in a snapshot after applying op 6, although op 4 had purged it", got[0].String())
 
 	more := func(e observe.Event) observe.Event {
 		e.Replica, e.Generation = 1, 1
@@ -54,7 +54,7 @@ func TestPurgedNeverTravels(t *testing.T) {
 	require.Empty(t, served(travelling(t, 7, 3, 1), deletion...))
 	got = served(travelling(t, 7, 2, 1), deletion...)
 	require.Len(t, got, 1)
-	require.Equal(t, "PurgedNeverTravels: replica 1, partition 0, at 9 ms: sends message 2 after op 8: the start is 3", got[0].String())
+	require.Equal(t, "PurgedNeverTravels: replica 1, partition 0, at 9 ms: sent offset 2 in a snapshot after applying op 8, although the log starts at 3", got[0].String())
 	require.Len(t, served([]byte("rubbish")), 1)
 	require.NotContains(t, Transfers(replica.ResetRecord), "PurgedNeverTravels")
 }

@@ -98,20 +98,20 @@ func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map
 		case len(words) == 0:
 		case words[0] == partitionWord:
 			if len(words) != 2 {
-				return nil, &CertificateError{n, fmt.Errorf("want a partition and its number, got %q", in.Text())}
+				return nil, &CertificateError{n, fmt.Errorf("expected \"partition NUMBER\", got %q", in.Text())}
 			}
 			if _, err := fmt.Sscan(words[1], &current); err != nil {
-				return nil, &CertificateError{n, fmt.Errorf("partition: want a number, got %q", words[1])}
+				return nil, &CertificateError{n, fmt.Errorf("partition: expected a number, got %q", words[1])}
 			}
 			if _, twice := orders[current]; twice {
-				return nil, &CertificateError{n, fmt.Errorf("partition %d: it is there twice", current)}
+				return nil, &CertificateError{n, fmt.Errorf("partition %d is listed twice", current)}
 			}
 			orders[current], names = nil, map[string]int32{}
 			for i, n := range namesOf(ops(current)) {
 				names[n.String()] = int32(i)
 			}
 		case names == nil:
-			return nil, &CertificateError{n, fmt.Errorf("want a partition first, got %q", in.Text())}
+			return nil, &CertificateError{n, fmt.Errorf("expected \"partition NUMBER\" before the first operation, got %q", in.Text())}
 		default:
 			x, err := placed(words, names)
 			if err != nil {
@@ -127,7 +127,7 @@ func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map
 func placed(words []string, names map[string]int32) (x model.Placed, err error) {
 	i, ok := names[words[0]]
 	if !ok {
-		return x, fmt.Errorf("want the line of an operation of the partition, got %s", words[0])
+		return x, fmt.Errorf("no operation of this partition is called on line %s of the history", words[0])
 	}
 	x.Index = i
 	for _, w := range words[1:] {
@@ -140,7 +140,7 @@ func placed(words []string, names map[string]int32) (x model.Placed, err error) 
 			x.As = model.Cut
 		case "t", "g":
 		default:
-			return x, fmt.Errorf("want t=, g=, again or keep=, got %q", w)
+			return x, fmt.Errorf("expected t=, g=, again or keep=, got %q", w)
 		}
 		_, err = fmt.Sscan(value, &x.Open)
 		if err != nil {

@@ -52,7 +52,7 @@ func Judge(sem model.Semantics, ops []model.Operation) Verdict {
 	case v.Reason != nil || refuted():
 		v.GaveUp = errors.New(v.Reason.String())
 	default:
-		v.GaveUp = errors.New(cmp.Or(found.Reason, "no order exists, and no rule says why"))
+		v.GaveUp = errors.New(cmp.Or(found.Reason, "the history is not linearizable, and no rule explains the violation"))
 	}
 	return v
 }

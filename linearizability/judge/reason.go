@@ -30,19 +30,19 @@ const (
 
 // promises is what each class breaks.
 var promises = map[Class]string{
-	LostAppend:      "an acknowledged append is there for whoever asks later, until a purge or a delete-records removes it",
+	LostAppend:      "an acknowledged message stays readable until a purge or a delete-records removes it",
 	Duplicate:       "an append takes effect once",
-	Gap:             "offsets are dense: every one below the end was written by an append",
-	PositionReused:  "a position names one message for ever",
-	WrongOrder:      "appends are in the log in the order in which they took effect, and nothing is read before it was asked for",
-	StaleRead:       "an answer shows the partition at an instant between call and return",
-	PurgedReturned:  "no message of an older generation comes back",
-	OldBookmark:     "a purge takes all bookmarks with it",
-	FreshSkipped:    "next reads on after the last store or auto-commit, and skips nothing",
-	BookmarkRewound: "a bookmark is what the last store or auto-commit made it",
-	StartBack:       "within a generation the start is where the furthest delete-records put it, and never falls",
-	LatestRegressed: "within a generation the end never falls",
-	RetriedTwice:    "a numbered request is executed once, and its repeats get the first reply",
+	Gap:             "offsets are consecutive, and an append wrote each one",
+	PositionReused:  "a position always holds the same message",
+	WrongOrder:      "messages are stored in the order of their appends, and none is read before its append is called",
+	StaleRead:       "a reply shows the state at an instant between its call and its return",
+	PurgedReturned:  "a purged message is never read again",
+	OldBookmark:     "a purge deletes all bookmarks",
+	FreshSkipped:    "a consumer resumes after its last stored or auto-committed offset and skips no message",
+	BookmarkRewound: "a bookmark holds the offset that was last stored or auto-committed",
+	StartBack:       "within a generation the start offset is the highest delete-records cutoff and never decreases",
+	LatestRegressed: "within a generation the end offset never decreases",
+	RetriedTwice:    "a request with a sequence number is executed once, and its retries get the first reply",
 }
 
 // Reason is why a history has no order: the named operations alone have none.
@@ -148,7 +148,7 @@ func (h *hints) reused(a, b, reader int32, o op.Offset) {
 			ops = append(ops, i)
 		}
 	}
-	h.because(PositionReused, fmt.Sprintf("offset %d of generation %d was given to two appends", o, h.base(a).Generation), ops...)
+	h.because(PositionReused, fmt.Sprintf("offset %d of generation %d was assigned to two appends", o, h.base(a).Generation), ops...)
 }
 
 // witness is the operation that shows where an append is.
@@ -168,32 +168,29 @@ func contains(list []int32, i int32) bool {
 	return false
 }
 
-// misplaced: a poll shows a message at p, where owner wrote another one (-1: nobody is
-// known to have written there). If one append alone wrote that message, once, it is at
-// one position for ever; so it must not be known to be at another one.
+// misplaced explains a poll that shows message m at p, where owner wrote another message
+// (-1: no append is known to have written there). A message that one append wrote once has
+// one position, so it must not be known at another. If that position is in an older
+// generation, the purge is the better explanation, whatever else p holds.
 func (h *hints) misplaced(poll int32, p op.Position, m op.Payload, owner int32) {
-	if owner >= 0 && h.ops[owner].Reply != nil {
-		h.because(PositionReused, fmt.Sprintf("%s holds %s for one and %s for the other", p, h.ops[owner].Request.Payloads[p.Offset-h.first(owner)], m), owner, poll)
-		return
+	var at op.Position
+	w, known := h.writer(m)
+	if known {
+		at, known = h.position(w.op)
+		at.Offset += w.nth
 	}
-	w, ok := h.writer(m)
-	if !ok {
-		if len(h.writers[m]) == 0 {
-			h.stray = append(h.stray, stray{poll, p, m})
-		}
-		return
-	}
-	base, known := h.position(w.op)
-	at := base
-	at.Offset += w.nth
 	switch {
-	case !known:
-		return
-	case at.Generation < p.Generation:
-		h.because(PurgedReturned, fmt.Sprintf("%s belongs to generation %d, and is read in generation %d", m, at.Generation, p.Generation), h.shown(w.op, poll)...)
-	case at == p:
+	case known && at.Generation < p.Generation:
+		note := fmt.Sprintf("%s was read in generation %d, although it was purged with generation %d", m, p.Generation, at.Generation)
+		h.because(PurgedReturned, note, h.shown(w.op, poll)...)
+	case owner >= 0 && h.ops[owner].Reply != nil:
+		other := h.ops[owner].Request.Payloads[p.Offset-h.first(owner)]
+		h.because(PositionReused, fmt.Sprintf("%s was acknowledged at %s, but a poll returned %s there", other, p, m), owner, poll)
+	case len(h.writers[m]) == 0:
+		h.stray = append(h.stray, stray{poll, p, m})
+	case !known, at == p:
 	case !h.readAt(w, at):
-		h.because(PositionReused, fmt.Sprintf("%s was acknowledged at %s and is read at %s", m, at, p), h.shown(w.op, poll)...)
+		h.because(PositionReused, fmt.Sprintf("%s was acknowledged at %s but read at %s", m, at, p), h.shown(w.op, poll)...)
 	default:
 		class, r := Duplicate, h.ops[w.op].Request
 		if h.ops[w.op].Again || r.Session != 0 && r.Sequence != 0 {

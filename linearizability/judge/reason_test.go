@@ -207,6 +207,15 @@ func TestAcknowledgedElsewhere(t *testing.T) {
 	require.Equal(t, PositionReused, got.Reason.Class)
 }
 
+// A purged message is reported as such even where a new message has taken its offset.
+func TestPurgedMessageAtAReusedOffset(t *testing.T) {
+	got := Explain(model.Semantics{}, []model.Operation{
+		appended(1, 2, pos(0, 0), "old"), purged(3, 4, 1), appended(5, 6, pos(1, 0), "new"), first(7, 8, pos(1, 0), "old"),
+	})
+	require.NotNil(t, got)
+	require.Equal(t, "purged message returned: old was read in generation 1, although it was purged with generation 0", got.String())
+}
+
 // TestTwoAnswers: a request that was executed once has one answer.
 func TestTwoAnswers(t *testing.T) {
 	numbered := func(o model.Operation) model.Operation {

@@ -27,7 +27,7 @@ func (h *hints) repeats() {
 		r, a := h.ops[i].Request, h.ops[i].Reply
 		if a != nil && a.Code == op.SessionExpired {
 			if o, ok := opened[r.Session]; ok && h.ops[o].Return < h.ops[i].Call {
-				h.because(RetriedTwice, fmt.Sprintf("session %d is not known any more, so no repeat could be told", r.Session), o, int32(i))
+				h.because(RetriedTwice, fmt.Sprintf("session %d was forgotten, so its retries cannot be deduplicated", r.Session), o, int32(i))
 			}
 			continue
 		}
@@ -39,7 +39,7 @@ func (h *hints) repeats() {
 		if !again {
 			first[k] = int32(i)
 		} else if p := h.ops[j].Reply.Position; p != a.Position {
-			h.because(RetriedTwice, fmt.Sprintf("session %d, sequence %d is answered %s and %s", r.Session, r.Sequence, p, a.Position), j, int32(i))
+			h.because(RetriedTwice, fmt.Sprintf("sequence %[2]d of session %[1]d was answered with %[3]s and with %[4]s", r.Session, r.Sequence, p, a.Position), j, int32(i))
 		}
 	}
 }
@@ -124,12 +124,12 @@ func (h *hints) falls(i int32, gen, start, end bound) {
 		case r.Kind == op.GetBookmark:
 			class = OldBookmark
 		}
-		h.because(class, fmt.Sprintf("generation %d had begun, and the answer is of generation %d", gen.value, n.gen), gen.by, i)
+		h.because(class, fmt.Sprintf("the reply shows generation %[2]d, but generation %[1]d had already begun", gen.value, n.gen), gen.by, i)
 	case op.Offset(n.gen) > gen.value:
 	case n.endMax < end.value:
-		h.because(h.shorter(i, end), fmt.Sprintf("the end was at least %d, and the answer shows one of at most %d", end.value, n.endMax), end.with(i)...)
+		h.because(h.shorter(i, end), fmt.Sprintf("the reply implies an end offset of at most %[2]d, but the log had reached %[1]d", end.value, n.endMax), end.with(i)...)
 	case n.startMax < start.value:
-		h.because(StartBack, fmt.Sprintf("the start was at least %d, and the answer shows one of at most %d", start.value, n.startMax), start.with(i)...)
+		h.because(StartBack, fmt.Sprintf("the reply implies a start offset of at most %[2]d, but the start had reached %[1]d", start.value, n.startMax), start.with(i)...)
 	}
 }
 
@@ -167,7 +167,7 @@ func (h *hints) moved() {
 		if a.Position.Offset < r.At.Offset {
 			class = StaleRead
 		}
-		h.because(class, fmt.Sprintf("offset %d was asked for, and the answer is from %d on", r.At.Offset, a.Position.Offset), int32(i))
+		h.because(class, fmt.Sprintf("the poll asked for offset %d, but its reply begins at %d", r.At.Offset, a.Position.Offset), int32(i))
 	}
 }
 
@@ -241,7 +241,7 @@ func (h *hints) gaps() {
 			if x := &h.ops[i]; holes > 0 && x.Reply != nil && op.Offset(o) == h.first(i) {
 				k, _ := slices.BinarySearchFunc(free, x.Return, func(f int32, t int64) int { return cmp.Compare(h.ops[f].Call, t) })
 				if holes > room[k] {
-					h.because(Gap, fmt.Sprintf("%d offsets below %d were written by nobody, and at most %d messages of unknown outcome can fill them", holes, o, room[k]), i)
+					h.because(Gap, fmt.Sprintf("no known append wrote %d of the offsets below %d, and appends of unknown outcome can fill at most %d", holes, o, room[k]), i)
 				}
 			}
 		}
@@ -258,7 +258,7 @@ func (h *hints) gaps() {
 				continue
 			}
 			if w := held[at] - 1; h.ops[w].Call > o.Return {
-				h.because(WrongOrder, fmt.Sprintf("offset %d is read before its append is called", at), w, int32(i))
+				h.because(WrongOrder, fmt.Sprintf("offset %d was read before its append was called", at), w, int32(i))
 				break
 			}
 		}

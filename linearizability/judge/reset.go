@@ -176,7 +176,7 @@ func (x *atTheEnd) sets(m map[value]int64, p op.Position, since int64, low bool)
 func (x *atTheEnd) skipped(i, w int32, left value, t *resetKey) {
 	p := x.ops[i].Reply.Position
 	if by, ok := t.any[p.Offset-1]; ok && left.offset == none {
-		x.because(OldBookmark, fmt.Sprintf("nobody set the bookmark to g%d:%d, but to that offset of another generation", p.Generation, p.Offset-1), by, i)
+		x.because(OldBookmark, fmt.Sprintf("the consumer resumed after g%d:%d, but that offset was stored only in another generation", p.Generation, p.Offset-1), by, i)
 		return
 	}
 	ops := []int32{i}
@@ -187,5 +187,5 @@ func (x *atTheEnd) skipped(i, w int32, left value, t *resetKey) {
 	if left.offset >= p.Offset {
 		class = BookmarkRewound
 	}
-	x.because(class, fmt.Sprintf("the bookmark was %s, the start at most %d, and the poll begins at the end, %d", left, x.starts[p.Generation], p.Offset), ops...)
+	x.because(class, fmt.Sprintf("the poll began at the end offset %[3]d, but the bookmark was %[1]s and the start offset at most %[2]d", left, x.starts[p.Generation], p.Offset), ops...)
 }

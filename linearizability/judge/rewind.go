@@ -285,7 +285,7 @@ func (h *hints) unexplained(i int32, v value, w int32, t *trace, purged int64) {
 	class := BookmarkRewound
 	if h.needs[w].role == purges {
 		class = OldBookmark
-		h.because(class, fmt.Sprintf("the purge left no bookmark, nobody set one since, and %s is found", v), set.by, w, i)
+		h.because(class, fmt.Sprintf("the reply implies that the bookmark is %s, but the purge deleted it and no request has stored it since", v), set.by, w, i)
 		return
 	}
 	if v.offset > left.offset && left.offset != none {
@@ -294,28 +294,28 @@ func (h *hints) unexplained(i int32, v value, w int32, t *trace, purged int64) {
 	if h.ops[i].Again {
 		class = RetriedTwice // the first copy changed it
 	}
-	h.because(class, fmt.Sprintf("the bookmark was %s, and %s is found", left, v), w, i)
+	h.because(class, fmt.Sprintf("the reply implies that the bookmark is %[2]s, but it was %[1]s", left, v), w, i)
 }
 
 // nobody set a bookmark to v in its generation.
 func (h *hints) nobody(i int32, v value, t *trace) {
 	if v.offset == some {
-		h.because(FreshSkipped, "a bookmark is found that nobody set", i)
+		h.because(FreshSkipped, "the reply implies a bookmark that no request stored", i)
 		return
 	}
 	if old, ok := t.any[v.offset]; ok && v.gen > 0 {
-		h.because(OldBookmark, fmt.Sprintf("nobody set the bookmark to %s, but to that offset of another generation", v), old.by, i)
+		h.because(OldBookmark, fmt.Sprintf("the reply implies that the bookmark is %s, but that offset was stored only in another generation", v), old.by, i)
 		return
 	}
-	h.because(FreshSkipped, fmt.Sprintf("nobody set the bookmark to %s", v), i)
+	h.because(FreshSkipped, fmt.Sprintf("the reply implies that the bookmark is %s, which no request stored", v), i)
 }
 
 func (v value) String() string {
 	switch v.offset {
 	case none:
-		return "none"
+		return "absent"
 	case some:
-		return "one"
+		return "present"
 	}
 	return fmt.Sprintf("g%d:%d", v.gen, v.offset)
 }

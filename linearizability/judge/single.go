@@ -23,7 +23,7 @@ func (h *hints) oneIncarnation() {
 		case first < 0:
 			first, told = i, n
 		case n != told:
-			h.because(StaleRead, fmt.Sprintf("incarnations %d and %d are told of, and none began", told, n), first, i)
+			h.because(StaleRead, fmt.Sprintf("replies show incarnations %d and %d, but the history has no new-incarnation", told, n), first, i)
 			return // the others are the same mistake
 		}
 	}
@@ -38,7 +38,7 @@ func (h *hints) refusedNumbers() {
 		if i := returns[0]; len(calls) == 0 || h.ops[i].Return < h.ops[calls[0]].Call {
 			returns = returns[1:]
 			if r := h.ops[i].Request; h.ops[i].Reply.Code == op.StaleSequence && highest[r.Session] <= r.Sequence {
-				h.because(RetriedTwice, fmt.Sprintf("session %d, sequence %d is refused as a number that is over, and there is no higher one", r.Session, r.Sequence), i)
+				h.because(RetriedTwice, fmt.Sprintf("sequence %[2]d of session %[1]d was refused as stale, but no higher sequence had been sent", r.Session, r.Sequence), i)
 			}
 			continue
 		}

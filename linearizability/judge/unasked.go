@@ -88,7 +88,7 @@ func (w *wishes) move(v value) {
 // begunBy holds the generation that an answer shows to what was asked for.
 func (h *hints) begunBy(i int32, n *need, w *wishes) {
 	if n.gen > 0 && h.restarts() && !w.generations[n.gen] && !w.generations[0] {
-		h.because(RetriedTwice, fmt.Sprintf("generation %d was begun, and no purge that was asked for is its own", n.gen), i)
+		h.because(RetriedTwice, fmt.Sprintf("the reply shows generation %d, but no requested purge began it", n.gen), i)
 	}
 }
 
@@ -99,7 +99,7 @@ func (h *hints) movedBy(i int32, n *need, w *wishes) {
 	if s == 0 || s != n.startMax || timed || w.free(n.gen, s) || w.starts[value{n.gen, s}] || w.starts[value{anyGeneration, s}] {
 		return
 	}
-	note := fmt.Sprintf("the start is %d, and nobody asked for that", s)
+	note := fmt.Sprintf("the log starts at offset %d, but no request moved the start there", s)
 	if s < max(w.highest[n.gen], w.highest[anyGeneration]) {
 		h.because(StartBack, note, i)
 		return

@@ -17,7 +17,7 @@ type stray struct {
 // strays: the log of a partition begins empty, and what is in it was appended by somebody.
 func (h *hints) strays() {
 	for _, s := range h.stray {
-		h.because(Gap, fmt.Sprintf("%s is read at %s, and no append wrote it", s.m, s.at), s.poll)
+		h.because(Gap, fmt.Sprintf("%s was read at %s, but no operation appended it", s.m, s.at), s.poll)
 	}
 }
 
@@ -83,6 +83,6 @@ func (h *hints) beyond() {
 		if n.role == keyed {
 			class = FreshSkipped // the bookmark lies at or above the end
 		}
-		h.because(class, fmt.Sprintf("the end is at least %d, and at most %d messages were appended to generation %d before", n.endMin, int(n.endMin)-missing+room, n.gen), int32(i))
+		h.because(class, fmt.Sprintf("the reply implies an end offset of at least %d, but at most %d messages had been appended to generation %d", n.endMin, int(n.endMin)-missing+room, n.gen), int32(i))
 	}
 }

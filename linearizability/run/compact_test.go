@@ -62,7 +62,7 @@ func TestRunsCompactedByBytes(t *testing.T) {
 
 func TestCompactOpsOfADesign(t *testing.T) {
 	s := Settings{CompactOps: -1}
-	require.EqualError(t, s.Complete(), "compact-ops -1: want 0 to 1000000")
+	require.EqualError(t, s.Complete(), "compact-ops -1: expected 0 to 1000000")
 	s = Settings{CompactOps: 5}
 	require.NoError(t, s.Complete())
 	require.Contains(t, s.Replay(), "--compact-ops 5")

@@ -34,7 +34,7 @@ func (m *simulation) rest(ctx context.Context) (stuck string, err error) {
 		if ok, why := m.cluster.AtRest(); !ok {
 			return false, why
 		}
-		return m.cluster.Idle(), "a client was not answered"
+		return m.cluster.Idle(), "a client request is still unanswered"
 	})
 }
 
@@ -77,7 +77,7 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck string, err 
 			return false, why
 		}
 		if !c.Idle() {
-			return false, "an append or a purge after the last fault was not answered"
+			return false, "an append or a purge sent after the last fault got no reply"
 		}
 		return c.AtRest()
 	})
@@ -102,6 +102,6 @@ func (s *script) probed(c *sim.Call, o sim.Outcome, reply op.Reply) {
 	case o != sim.Answered:
 		s.reads = append([]*op.Request{c.Request}, s.reads...)
 	case reply.Code != op.OK && c.Request.Kind != op.Register:
-		s.unserved = fmt.Sprintf("after the last fault partition %d answers %v to a request of kind %v", c.Request.Partition, reply.Code, c.Request.Kind)
+		s.unserved = fmt.Sprintf("after the last fault, partition %d replied %v to the %v request", c.Request.Partition, reply.Code, c.Request.Kind)
 	}
 }

@@ -81,7 +81,7 @@ func TestProbesAreNeeded(t *testing.T) {
 			require.NoError(t, err)
 			reason, red := r.Violates("NoStuckReplica")
 			require.True(t, red, "%v of partition %d", kind, partition)
-			require.Equal(t, "an append or a purge after the last fault was not answered", reason)
+			require.Equal(t, "an append or a purge sent after the last fault got no reply", reason)
 		}
 	}
 }

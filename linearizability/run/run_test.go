@@ -241,7 +241,7 @@ func TestSweepGoesOnWhereItStopped(t *testing.T) {
 
 	w.Settings.Ops = 61
 	_, err = w.Run(context.Background())
-	require.ErrorContains(t, err, "choose another folder")
+	require.ErrorContains(t, err, "choose another directory")
 
 	w.Settings.Ops = 60
 	w.Resumed = func(done int) { require.Equal(t, 20, done) }
@@ -250,27 +250,27 @@ func TestSweepGoesOnWhereItStopped(t *testing.T) {
 	rest.Versions["purgelab"] = "another"
 	require.NoError(t, w.save(rest))
 	_, err = w.Run(context.Background())
-	require.ErrorContains(t, err, "was begun by a program of revision another")
+	require.ErrorContains(t, err, "was started by revision another")
 }
 
 func TestBadSettings(t *testing.T) {
 	_, err := (&Sweep{From: 0, To: math.MaxUint64}).Run(context.Background())
-	require.ErrorContains(t, err, "want at most 10000000 seeds")
+	require.ErrorContains(t, err, "at most 10000000 seeds")
 
 	for _, tc := range []struct {
 		s    Settings
 		want string
 	}{
-		{Settings{Replicas: 2}, "replicas 2: want 1, 3 or 5"},
-		{Settings{Clients: -1}, "clients -1: want 1 to 64"},
-		{Settings{Design: "legacy"}, `design "legacy": want ordered or reset-record or advance`},
-		{Settings{Design: "magic"}, `design "magic": want ordered`},
-		{Settings{Messages: "eventual"}, `messages "eventual": want persisted or replicated`},
-		{Settings{Bookmarks: "eventual"}, `bookmarks "eventual": want persisted or replicated`},
-		{Settings{Positions: "loose"}, `positions "loose": want tagged or bare`},
-		{Settings{Faults: "rain"}, fmt.Sprintf(`faults "rain": want one of %v, or a file`, faults.Classes)},
+		{Settings{Replicas: 2}, "replicas 2: expected 1, 3 or 5"},
+		{Settings{Clients: -1}, "clients -1: expected 1 to 64"},
+		{Settings{Design: "legacy"}, `design "legacy": expected ordered or reset-record or advance`},
+		{Settings{Design: "magic"}, `design "magic": expected ordered`},
+		{Settings{Messages: "eventual"}, `messages "eventual": expected persisted or replicated`},
+		{Settings{Bookmarks: "eventual"}, `bookmarks "eventual": expected persisted or replicated`},
+		{Settings{Positions: "loose"}, `positions "loose": expected tagged or bare`},
+		{Settings{Faults: "rain"}, fmt.Sprintf(`faults "rain": expected one of %v, or a file`, faults.Classes)},
 		{Settings{Faults: "no/such.json"}, "no such file"},
-		{Settings{Defect: "none"}, `defect "none": want one of`},
+		{Settings{Defect: "none"}, `defect "none"`},
 	} {
 		_, err := Run(context.Background(), tc.s)
 		require.ErrorContains(t, err, tc.want)

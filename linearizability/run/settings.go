@@ -102,24 +102,24 @@ func (s *Settings) Complete() error {
 		s.Timeout = 30 * time.Second
 	}
 	if s.Replicas != 1 && s.Replicas != 3 && s.Replicas != 5 {
-		return fmt.Errorf("replicas %d: want 1, 3 or 5", s.Replicas)
+		return fmt.Errorf("replicas %d: expected 1, 3 or 5", s.Replicas)
 	}
 	for _, n := range []struct {
 		name     string
 		v, limit int
 	}{{"partitions", s.Partitions, 64}, {"clients", s.Clients, 64}, {"ops", s.Ops, 10_000_000}} {
 		if n.v < 1 || n.v > n.limit {
-			return fmt.Errorf("%s %d: want 1 to %d", n.name, n.v, n.limit)
+			return fmt.Errorf("%s %d: expected 1 to %d", n.name, n.v, n.limit)
 		}
 	}
 	if s.Script != nil && s.Script.Partitions() > s.Partitions {
-		return fmt.Errorf("partitions %d: want %d or more, which the workload is for", s.Partitions, s.Script.Partitions())
+		return fmt.Errorf("partitions %d: the workload needs at least %d", s.Partitions, s.Script.Partitions())
 	}
 	if s.Recreate < 0 || s.Recreate > 64 {
-		return fmt.Errorf("recreate %d: want 0 to 64", s.Recreate)
+		return fmt.Errorf("recreate %d: expected 0 to 64", s.Recreate)
 	}
 	if s.CompactOps < 0 || s.CompactOps > 1_000_000 {
-		return fmt.Errorf("compact-ops %d: want 0 to 1000000", s.CompactOps)
+		return fmt.Errorf("compact-ops %d: expected 0 to 1000000", s.CompactOps)
 	}
 	for _, w := range []struct {
 		name, v string
@@ -132,36 +132,36 @@ func (s *Settings) Complete() error {
 		{"purge-ack", s.PurgeAck, []string{"applied", "accepted", "mixed"}},
 	} {
 		if !slices.Contains(w.legal, w.v) {
-			return fmt.Errorf("%s %q: want %s", w.name, w.v, strings.Join(w.legal, " or "))
+			return fmt.Errorf("%s %q: expected %s", w.name, w.v, strings.Join(w.legal, " or "))
 		}
 	}
 	if s.Design == "advance" && s.PurgeAck != "applied" {
-		return fmt.Errorf("purge-ack %q: want applied with design advance, which has no intents", s.PurgeAck)
+		return fmt.Errorf("purge-ack %q: design advance has no purge intents and supports only applied", s.PurgeAck)
 	}
 	variants, err := replica.ParseVariants(s.Variant)
 	if err != nil {
 		return err
 	}
 	if s.Variant = variants.String(); s.Variant != "" && s.Design != "reset-record" {
-		return fmt.Errorf("variant %q: want none with design %s", s.Variant, s.Design)
+		return fmt.Errorf("variant %q: design %s has no variants; only reset-record does", s.Variant, s.Design)
 	}
 	if _, err := defect.Parse(s.Defect); err != nil {
 		return err
 	}
 	if s.volatile() && s.Recreate > 0 {
-		return fmt.Errorf("recreate %d: want 0 with design %s and a policy that is replicated", s.Recreate, s.Design)
+		return fmt.Errorf("recreate %d: design %s cannot recreate partitions under a replicated policy", s.Recreate, s.Design)
 	}
 	if err := s.loadPlan(); err != nil || s.Plan == nil {
 		return err
 	}
 	if k := s.Plan.Losing(); len(k) > 0 && !s.rejoins() {
-		return fmt.Errorf("faults: a plan for design %s has none of the kinds %v: its replicas cannot join again", s.Design, k)
+		return fmt.Errorf("faults: design %s does not support the fault kinds %v, because its replicas cannot rejoin after losing their state", s.Design, k)
 	}
 	if !s.volatile() {
 		return nil
 	}
 	if kept, _ := s.Plan.Together(s.Replicas); len(kept.Faults) < len(s.Plan.Faults) {
-		return fmt.Errorf("faults: a plan for design %s with a policy that is replicated takes the power from all %d replicas together or from none, and breaks no disk", s.Design, s.Replicas)
+		return fmt.Errorf("faults: under design %s with a replicated policy, a power loss must hit all %d replicas at once, and disk faults are not supported", s.Design, s.Replicas)
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func (s *Settings) loadPlan() error {
 	}
 	f, err := os.Open(s.Faults)
 	if errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(s.Faults, "./") {
-		return fmt.Errorf("faults %q: want one of %v, or a file", s.Faults, faults.Classes)
+		return fmt.Errorf("faults %q: expected one of %v, or a file", s.Faults, faults.Classes)
 	}
 	if err != nil {
 		return fmt.Errorf("faults: %w", err)

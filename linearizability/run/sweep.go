@@ -112,10 +112,10 @@ const (
 // same sweep is started again with the same Out.
 func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	if w.To < w.From {
-		return nil, fmt.Errorf("seeds %d..%d: want the first not above the last", w.From, w.To)
+		return nil, fmt.Errorf("seeds %d..%d: the first seed is greater than the last", w.From, w.To)
 	}
-	if n := w.To - w.From; n >= maxRuns {
-		return nil, fmt.Errorf("seeds %d..%d: want at most %d seeds, got %d more than one", w.From, w.To, maxRuns, n)
+	if w.To-w.From >= maxRuns {
+		return nil, fmt.Errorf("seeds %d..%d: a sweep can have at most %d seeds", w.From, w.To, maxRuns)
 	}
 	if err := w.Settings.Complete(); err != nil {
 		return nil, err
@@ -304,14 +304,14 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %s: %w", filepath.Join(w.Out, stateFile), err)
 	}
 	if !slices.Equal(old.Flags, fresh.Flags) || old.From != w.From || old.To != w.To || len(old.Done) != len(fresh.Done) {
-		return nil, fmt.Errorf("sweep: %s is of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another folder",
+		return nil, fmt.Errorf("sweep: %s holds a sweep of seeds %d..%d with flags %v, not of seeds %d..%d with flags %v: choose another directory",
 			w.Out, old.From, old.To, old.Flags, w.From, w.To, fresh.Flags)
 	}
 	if old.Traces != fresh.Traces {
-		return nil, fmt.Errorf("sweep: %s is of a sweep that judges traces: %t, this one: %t: choose another folder", w.Out, old.Traces, fresh.Traces)
+		return nil, fmt.Errorf("sweep: %s holds a sweep with --traces=%t, not --traces=%t: choose another directory", w.Out, old.Traces, fresh.Traces)
 	}
 	if !maps.Equal(old.Versions, fresh.Versions) {
-		return nil, fmt.Errorf("sweep: %s was begun by a program of revision %s, this one is of revision %s: begin anew with --fresh, or choose another folder",
+		return nil, fmt.Errorf("sweep: %s was started by revision %s, and this program is revision %s: start over with --fresh, or choose another directory",
 			w.Out, revision(old.Versions), revision(fresh.Versions))
 	}
 	if old.Faults == nil {

@@ -28,7 +28,7 @@ func traceJudge(t *testing.T) *TraceJudge {
 // The trace of every run is validated, and the sweep cannot be resumed without --traces.
 func TestSweepJudgesTraces(t *testing.T) {
 	if testing.Short() {
-		t.Skip("starts TLC for one more sweep; TestUndecidedTraces validates an accepted trace")
+		t.Skip("one more start of TLC; TestSweepKeepsRejectedTraces covers a sweep with traces")
 	}
 	s := Settings{Faults: "all", Ops: 40}
 	w := &Sweep{Settings: s, From: 1, To: 4, Jobs: 2, Out: t.TempDir(), Traces: traceJudge(t)}
@@ -38,7 +38,7 @@ func TestSweepJudgesTraces(t *testing.T) {
 
 	w.Traces = nil
 	_, err = w.Run(context.Background())
-	require.ErrorContains(t, err, "judges traces: true, this one: false")
+	require.ErrorContains(t, err, "--traces=true, not --traces=false")
 }
 
 // A rejected trace fails its run, and the run directory holds the explanation.
@@ -58,6 +58,9 @@ func TestSweepKeepsRejectedTraces(t *testing.T) {
 // A trace of which nothing can be said leaves its run undecided, and a TLC that does
 // not run leaves the sweep so.
 func TestUndecidedTraces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("one more start of TLC; TestSweepKeepsRejectedTraces covers a sweep with traces")
+	}
 	r := mustRun(t, Settings{Seed: 1, Ops: 20})
 	none := *r
 	none.Trace = []observe.Event{}

@@ -20,13 +20,15 @@ func volatile(replicas int, variant string) Settings {
 	}
 }
 
-func volatileSeeds() int { return seeds.OrShort(40, 5) }
+const fullVolatileSeeds = 40
+
+func volatileSeeds() int { return seeds.OrShort(fullVolatileSeeds, 5) }
 
 // violatedIn counts the runs that violate each property.
 func violatedIn(t *testing.T, s Settings) map[string]int {
 	red, n := map[string]int{}, uint64(volatileSeeds())
 	sequences := 0
-	for s.Seed = 1; s.Seed <= n; s.Seed++ {
+	for s.Seed = 1; s.Seed <= n || sequences == 0 && s.Seed <= fullVolatileSeeds; s.Seed++ {
 		r, err := Run(context.Background(), s)
 		require.NoError(t, err)
 		sequences += r.Effects.Sequences
@@ -126,9 +128,9 @@ func TestPowerThatFailsInTheDark(t *testing.T) {
 func TestVolatilePlans(t *testing.T) {
 	s := volatile(3, "")
 	s.Plan = &faults.Plan{Faults: []faults.Fault{{At: 50, For: 20, Kind: faults.PowerLoss, Replicas: []int{2}}}}
-	require.ErrorContains(t, s.Complete(), "takes the power from all 3 replicas together or from none")
+	require.ErrorContains(t, s.Complete(), "a power loss must hit all 3 replicas at once")
 	s.Plan.Faults[0].Replicas = []int{2, 3, 1}
 	require.NoError(t, s.Complete())
 	s.Recreate = 1
-	require.ErrorContains(t, s.Complete(), "recreate 1: want 0 with design reset-record")
+	require.ErrorContains(t, s.Complete(), "recreate 1: design reset-record cannot recreate")
 }

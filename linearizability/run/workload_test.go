@@ -55,13 +55,13 @@ func TestPartOfAWorkload(t *testing.T) {
 
 func TestWorkloadThatCannotBeRead(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                    "want at least one step, got none",
-		"\n{\"client\":70}\n": ":2: client: want a number from 0 to 63",
-		`{"client":0,"at":-1,"f":"append","value":{"payloads":["a"]},"partition":0}`:                 "want no negative time",
-		`{"client":0,"at":1,"f":"register","partition":0}`:                                           `f "register": want recreate or one of`,
-		`{"client":0,"at":1,"f":"append","value":{},"partition":0}`:                                  "payloads: want at least one",
-		`{"client":0,"at":1,"f":"append","value":{"payloads":["a"],"session":1},"partition":0}`:      "want none: the run fills them in",
-		`{"client":0,"at":1,"f":"append","value":{"payloads":["a"]},"partition":3}`:                  "partitions 1: want 4 or more",
+		"":                    "the file has no operations",
+		"\n{\"client\":70}\n": ":2: client: expected a number from 0 to 63",
+		`{"client":0,"at":-1,"f":"append","value":{"payloads":["a"]},"partition":0}`:                 "times cannot be negative",
+		`{"client":0,"at":1,"f":"register","partition":0}`:                                           `f "register": expected recreate or one of`,
+		`{"client":0,"at":1,"f":"append","value":{},"partition":0}`:                                  "payloads: an append needs at least one",
+		`{"client":0,"at":1,"f":"append","value":{"payloads":["a"],"session":1},"partition":0}`:      "the simulator assigns them",
+		`{"client":0,"at":1,"f":"append","value":{"payloads":["a"]},"partition":3}`:                  "partitions 1: the workload needs at least 4",
 		`{"client":0,"at":1,"f":"append","value":{"payloads":["a"]},"partition":0,"patients":"yes"}`: `unknown field "patients"`,
 	} {
 		file := filepath.Join(t.TempDir(), "w.jsonl")

@@ -44,7 +44,7 @@ func decode(text []byte, v any, known bool) error {
 	}
 	end := int(d.InputOffset())
 	if rest := bytes.TrimSpace(text[end:]); len(rest) > 0 {
-		return at(bytes.Index(text[end:], rest[:1])+end, fmt.Errorf("want one JSON value, got more after it: %s", shorten(rest)))
+		return at(bytes.Index(text[end:], rest[:1])+end, fmt.Errorf("unexpected text after the JSON value: %s", shorten(rest)))
 	}
 	keys := scan(text[:end])
 	if keys.twice != "" {
@@ -74,7 +74,7 @@ func syntax(err error, end int) (int, error) {
 	if errors.As(err, &s) {
 		return int(s.Offset) - 1, errors.New(s.Error())
 	}
-	return end, errors.New("it ends before the JSON value does")
+	return end, errors.New("the JSON value is cut off")
 }
 
 func inWords(t *json.UnmarshalTypeError) error {
@@ -82,7 +82,7 @@ func inWords(t *json.UnmarshalTypeError) error {
 	if field == "" {
 		field = "value"
 	}
-	return fmt.Errorf("%s: want %s, got %s", field, typeName(t.Type), t.Value)
+	return fmt.Errorf("%s: expected %s, got %s", field, typeName(t.Type), t.Value)
 }
 
 // typeName is what JSON calls the values of a type.

@@ -31,18 +31,18 @@ func TestDecode(t *testing.T) {
 		{"{\n \"one\": {\"at\": 1,\n  \"\\u0061t\": 2}}", `line 3: field "at" is given twice`},
 		{"{\"list\": [],\n\"one\": {},\n\"list\": []}", `line 3: field "list" is given twice`},
 		{"{\"list\": [{\"at\": 1,\n\"for\": 2},\n{}]}", `line 2: unknown field "for"`},
-		{"{\"list\": [\n{\"at\": 1.5}\n]}", "line 2: list.at: want a whole number, got number 1.5"},
-		{"{\"list\": [\n{\"call\": -1}\n]}", "line 2: list.call: want a whole number from 0 to 255, got number -1"},
-		{`{"one": {"kind": 3}}`, "line 1: one.kind: want a string, got number"},
-		{`{"one": {"who": 3}}`, "line 1: one.who: want an array, got number"},
-		{`{"one": {"loss": "x"}}`, "line 1: one.loss: want a number, got string"},
-		{`{"one": {"on": 1}}`, "line 1: one.on: want true or false, got number"},
-		{`{"one": []}`, "line 1: one: want an object, got array"},
-		{`[]`, "line 1: value: want an object, got array"},
-		{"{}\n{}", "line 2: want one JSON value, got more after it: {}"},
+		{"{\"list\": [\n{\"at\": 1.5}\n]}", "line 2: list.at: expected a whole number, got number 1.5"},
+		{"{\"list\": [\n{\"call\": -1}\n]}", "line 2: list.call: expected a whole number from 0 to 255, got number -1"},
+		{`{"one": {"kind": 3}}`, "line 1: one.kind: expected a string, got number"},
+		{`{"one": {"who": 3}}`, "line 1: one.who: expected an array, got number"},
+		{`{"one": {"loss": "x"}}`, "line 1: one.loss: expected a number, got string"},
+		{`{"one": {"on": 1}}`, "line 1: one.on: expected true or false, got number"},
+		{`{"one": []}`, "line 1: one: expected an object, got array"},
+		{`[]`, "line 1: value: expected an object, got array"},
+		{"{}\n{}", "line 2: unexpected text after the JSON value: {}"},
 		{"{\n\"one\": {,}}", "line 2: invalid character ',' looking for beginning of object key string"},
-		{"{\n\"one\": {", "line 2: it ends before the JSON value does"},
-		{"", "line 1: it ends before the JSON value does"},
+		{"{\n\"one\": {", "line 2: the JSON value is cut off"},
+		{"", "line 1: the JSON value is cut off"},
 	} {
 		var v outer
 		err := Decode([]byte(x.text), &v)
@@ -58,8 +58,8 @@ func TestDecodeOwn(t *testing.T) {
 	var v outer
 	require.NoError(t, DecodeOwn([]byte(`{"one": {"at": 4, "new": [1]}}`), &v))
 	require.EqualValues(t, 4, v.One.At)
-	require.EqualError(t, DecodeOwn([]byte("{\"one\":\n{\"at\": \"x\"}}"), &v), "line 2: one.at: want a whole number, got string")
-	require.EqualError(t, DecodeOwn([]byte("{\"one\":\n{\"at\": 1"), &v), "line 2: it ends before the JSON value does")
+	require.EqualError(t, DecodeOwn([]byte("{\"one\":\n{\"at\": \"x\"}}"), &v), "line 2: one.at: expected a whole number, got string")
+	require.EqualError(t, DecodeOwn([]byte("{\"one\":\n{\"at\": 1"), &v), "line 2: the JSON value is cut off")
 }
 
 // TestWritten: what encoding/json writes is read.

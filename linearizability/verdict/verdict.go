@@ -30,7 +30,7 @@ func Parse(s string) (Verdict, error) {
 			return Verdict(i), nil
 		}
 	}
-	return 0, fmt.Errorf("verdict %q: want one of %v", s, names)
+	return 0, fmt.Errorf("verdict %q: expected one of %v", s, names)
 }
 
 // ExitCode is 0 for pass, 1 for fail, 2 for undecided.

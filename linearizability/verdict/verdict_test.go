@@ -38,5 +38,5 @@ func TestJSON(t *testing.T) {
 	require.Equal(t, "line 3, process 1, 5 to never: poll → nothing", shown.String())
 	shown.Return = 9
 	require.Equal(t, "line 3, process 1, 5 to 9: poll → nothing", shown.String())
-	require.ErrorContains(t, json.Unmarshal([]byte(`{"verdict":"passed"}`), &got), `verdict "passed": want one of [undecided pass fail]`)
+	require.ErrorContains(t, json.Unmarshal([]byte(`{"verdict":"passed"}`), &got), `verdict "passed": expected one of [undecided pass fail]`)
 }

@@ -77,7 +77,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 		return nil, fmt.Errorf("workload: %s:%d: %w", file, in.Number(), err)
 	}
 	if len(s.Steps) == 0 {
-		return nil, fmt.Errorf("workload: %s: want at least one step, got none", file)
+		return nil, fmt.Errorf("workload: %s: the file has no operations", file)
 	}
 	return s, nil
 }
@@ -97,11 +97,11 @@ func parseStep(text []byte) (Step, error) {
 	}
 	switch {
 	case l.Client == nil || *l.Client < 0 || *l.Client >= most:
-		return Step{}, fmt.Errorf("client: want a number from 0 to %d", most-1)
+		return Step{}, fmt.Errorf("client: expected a number from 0 to %d", most-1)
 	case l.Partition >= most:
-		return Step{}, fmt.Errorf("partition %d: want 0 to %d", l.Partition, most-1)
+		return Step{}, fmt.Errorf("partition %d: expected 0 to %d", l.Partition, most-1)
 	case l.At < 0 || l.Patience < 0:
-		return Step{}, fmt.Errorf("at %d, patience %d: want no negative time", l.At, l.Patience)
+		return Step{}, fmt.Errorf("at %d, patience %d: times cannot be negative", l.At, l.Patience)
 	}
 	s := Step{Client: *l.Client, At: l.At, Choice: Choice{
 		Patience: l.Patience, Accepted: l.Accepted, Topic: l.Topic, InTwo: l.InTwo, NoAck: l.NoAck, Recreate: l.F == recreate,
@@ -112,7 +112,7 @@ func parseStep(text []byte) (Step, error) {
 	}
 	kind, err := op.ParseKind(l.F)
 	if err != nil || !slices.Contains(asked, kind) {
-		return Step{}, fmt.Errorf("f %q: want %s or one of %v", l.F, recreate, asked)
+		return Step{}, fmt.Errorf("f %q: expected %s or one of %v", l.F, recreate, asked)
 	}
 	value := []byte(l.Value)
 	if len(value) == 0 {
@@ -123,9 +123,9 @@ func parseStep(text []byte) (Step, error) {
 	case err != nil:
 		return Step{}, err
 	case kind == op.Append && len(s.Request.Payloads) == 0:
-		return Step{}, errors.New("payloads: want at least one, got none")
+		return Step{}, errors.New("payloads: an append needs at least one")
 	case s.Request.Session != 0 || s.Request.Sequence != 0 || s.Request.Intent != 0:
-		return Step{}, errors.New("session, sequence, intent: want none: the run fills them in")
+		return Step{}, errors.New("session, sequence and intent are not allowed: the simulator assigns them")
 	}
 	return s, nil
 }

@@ -60,7 +60,7 @@ func ParsePosition(s string) (Position, error) {
 	var p Position
 	var rest string
 	if n, err := fmt.Sscanf(s+" .", "i%d:g%d:%d %s", &p.Incarnation, &p.Generation, &p.Offset, &rest); n != 4 || err != nil || rest != "." {
-		return Position{}, fmt.Errorf("position %q: want i<incarnation>:g<generation>:<offset>", s)
+		return Position{}, fmt.Errorf("position %q: expected i<incarnation>:g<generation>:<offset>", s)
 	}
 	return p, nil
 }
@@ -144,7 +144,7 @@ func ParseKind(s string) (Kind, error) {
 			return k, nil
 		}
 	}
-	return 0, fmt.Errorf("operation %q: want one of %v", s, kindNames[1:])
+	return 0, fmt.Errorf("operation %q: expected one of %v", s, kindNames[1:])
 }
 
 // Mutates tells whether the request is an op of the log. A poll with
@@ -186,7 +186,7 @@ func ParseStrategy(s string) (Strategy, error) {
 			return Strategy(i), nil
 		}
 	}
-	return 0, fmt.Errorf("strategy %q: want one of %v", s, strategyNames)
+	return 0, fmt.Errorf("strategy %q: expected one of %v", s, strategyNames)
 }
 
 // Reset decides what a poll by Next does when the next offset lies below the
@@ -213,7 +213,7 @@ func ParseReset(s string) (Reset, error) {
 			return Reset(i), nil
 		}
 	}
-	return 0, fmt.Errorf("reset %q: want one of %v", s, resetNames)
+	return 0, fmt.Errorf("reset %q: expected one of %v", s, resetNames)
 }
 
 // Which selects what ListOffsets answers.
@@ -236,7 +236,7 @@ func ParseWhich(s string) (Which, error) {
 			return Which(i), nil
 		}
 	}
-	return 0, fmt.Errorf("offset kind %q: want one of %v", s, whichNames)
+	return 0, fmt.Errorf("offset kind %q: expected one of %v", s, whichNames)
 }
 
 // Losses is a set of what a new incarnation may lack, though it took effect in
@@ -280,7 +280,7 @@ next:
 				continue next
 			}
 		}
-		return 0, fmt.Errorf("loss %q: want one of %v", s, lossNames)
+		return 0, fmt.Errorf("loss %q: expected one of %v", s, lossNames)
 	}
 	return l, nil
 }
@@ -386,7 +386,7 @@ func ParseCode(s string) (Code, error) {
 			return Code(i), nil
 		}
 	}
-	return 0, fmt.Errorf("code %q: want one of %v", s, codeNames)
+	return 0, fmt.Errorf("code %q: expected one of %v", s, codeNames)
 }
 
 // Retriable tells whether the code promises that the request had no effect and

@@ -48,12 +48,12 @@ type Option struct {
 }
 
 var (
-	shortPolls    = Option{"short-polls", "a poll may return less than there is, or nothing"}
-	holes         = Option{"holes", "offsets rise but need not be dense, as with transaction markers"}
+	shortPolls    = Option{"short-polls", "a poll may return fewer messages than are available, or none"}
+	holes         = Option{"holes", "offsets increase but need not be consecutive, as with transaction markers"}
 	accepted      = Option{"accepted-purges", "a purge is acknowledged when it is committed and takes effect once, at any later time"}
 	staleReads    = Option{"stale-reads", "a read that is not a consumer's may come from a replica that is behind"}
 	undoneCuts    = Option{"undone-cuts", "a deletion of unknown outcome may be seen and later undone"}
-	lows          = Option{"low-watermarks", "delete-records answers the lowest start of all replicas, which may be below that of the leader"}
+	lows          = Option{"low-watermarks", "delete-records reports the lowest start of all replicas, which may be below that of the leader"}
 	retention     = Option{"retention", "the oldest messages may be removed without a request"}
 	redelivery    = Option{"redelivery", "an acknowledged message may be delivered again"}
 	lagging       = Option{"lagging-consumers", "a consumer's pull may miss the newest messages or return a purged one"}
@@ -164,7 +164,7 @@ func Find(name string) (Contract, error) {
 			return c, nil
 		}
 	}
-	return Contract{}, fmt.Errorf("semantics %q: want one of %s", name, strings.Join(Names(), ", "))
+	return Contract{}, fmt.Errorf("semantics %q: expected one of %s", name, strings.Join(Names(), ", "))
 }
 
 // Weaken is the contract for a system that gives weaker promises, by their names.
@@ -176,7 +176,7 @@ func (c Contract) Weaken(names []string) (Contract, error) {
 			for _, o := range c.Options {
 				want = append(want, o.Name)
 			}
-			return c, fmt.Errorf("%s has no weaker promise %q: want one of %s", c.Name, name, strings.Join(want, ", "))
+			return c, fmt.Errorf("%s has no allowance %q: expected one of %s", c.Name, name, strings.Join(want, ", "))
 		}
 		c.allowed[name] = true
 	}

@@ -91,7 +91,7 @@ func (c *Contract) missing(s survey) []NotJudged {
 	add(!s.records, "order and loss", "no poll returned a message")
 	add(s.pollsWithoutMax, "complete polls", "a poll has no max")
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
-	add(s.unchecked > 0, "single answers", fmt.Sprintf("%d hold nothing that the contract and its allowances can check", s.unchecked))
+	add(s.unchecked > 0, "single answers", fmt.Sprintf("%d replies hold nothing that the contract and its allowances can check", s.unchecked))
 	add(s.initialEnd != nil, "earlier messages", fmt.Sprintf("the recording begins on a log that ends at %s", s.initialEnd))
 	return out
 }

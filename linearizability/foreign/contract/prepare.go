@@ -134,11 +134,11 @@ func (c *Contract) accepts(o *foreign.Op) error {
 	jetStream := c.base.Kind == broker.Stream && !c.base.Cursors
 	switch {
 	case !slices.Contains(c.functions, o.F):
-		return fmt.Errorf("f: want one of %v under %s, got %s", c.functions, c.Name, o.F)
+		return fmt.Errorf("f: expected one of %v under %s, got %s", c.functions, c.Name, o.F)
 	case o.F == foreign.Purge && !jetStream && (a.Keep != nil || a.At != nil || a.Subject != ""):
-		return fmt.Errorf("keep, at, subject: want none of them on a purge under %s, got one", c.Name)
+		return fmt.Errorf("keep, at, subject: a purge under %s supports none of these fields", c.Name)
 	case o.F == foreign.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && a.At.Offset > 0:
-		return errors.New("keep, at: want one of them on a purge, got both")
+		return errors.New("keep, at: a purge can have only one of these fields")
 	case o.F == foreign.Poll && a.AutoCommit && a.Key == "":
 		return errors.New("key: a poll with auto_commit needs the consumer")
 	}
@@ -152,7 +152,7 @@ func (c *Contract) accepts(o *foreign.Op) error {
 func (c *Contract) acceptsPosition(at *foreign.Position) error {
 	switch {
 	case at != nil && at.Entry() && c.base.Kind == broker.Log:
-		return fmt.Errorf("position: want a number or i<incarnation>:g<generation>:<offset>, got the entry %s of a ledger", at)
+		return fmt.Errorf("position: expected a number or i<incarnation>:g<generation>:<offset>, got the entry %s of a ledger", at)
 	case !broker.InRange(at):
 		return fmt.Errorf("position %s is out of range: offsets must be below 2^62, ledgers below 2^36 and entries below 2^26", at)
 	}

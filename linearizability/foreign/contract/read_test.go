@@ -92,13 +92,13 @@ func TestReadInputs(t *testing.T) {
 
 func TestReadRefusesAmbiguousInputs(t *testing.T) {
 	for names, want := range map[string]string{
-		"empty-call.csv":        ":4:3: call: want a time, got an empty cell",
+		"empty-call.csv":        ":4:3: call: expected a time, got an empty cell",
 		"na-process.csv":        `:4:1: process: "#N/A" may be a value or start a comment`,
-		"no-return.csv":         ":2:6: return: want the time at which the answer came",
+		"no-return.csv":         ":2:6: return: the time of the reply is missing",
 		"bom.csv bom.csv":       "with itself",
 		"bom.csv bom.jsonl":     "cannot merge a purgelab file with csv files",
-		"bom.csv iso-times.csv": "iso-times.csv:2:3: call: want a number",
-		"obj.edn lost-head.edn": "obj.edn:1:1: time: want it on every event of merged files",
+		"bom.csv iso-times.csv": "iso-times.csv:2:3: call: expected a number",
+		"obj.edn lost-head.edn": "obj.edn:1:1: time: required on every event of merged files",
 	} {
 		_, err := readInputs(strings.Fields(names)...)
 		require.ErrorContains(t, err, want)

@@ -49,7 +49,7 @@ func (r *Reader) badWord(v *Value, want string) error {
 	if _, err := r.peek(); err != nil && (r.depth > 1 || err != io.EOF) {
 		return r.torn(err)
 	}
-	return v.Errorf("want %s, got %s", want, r.shown(v.Text))
+	return v.Errorf("expected %s, got %s", want, r.shown(v.Text))
 }
 
 // shown is a word for a message, or the byte that stands where one was wanted.
@@ -70,7 +70,7 @@ func (r *Reader) atom(v Value) (Value, error) {
 	name, keyword := strings.CutPrefix(v.Text, ":")
 	switch {
 	case v.Text == "":
-		return v, v.Errorf("want a value, got %s", r.shown(""))
+		return v, v.Errorf("expected a value, got %s", r.shown(""))
 	case v.Text == "nil":
 		v.Kind, v.Text = Nil, ""
 	case v.Text == "true" || v.Text == "false":
@@ -117,12 +117,12 @@ func (r *Reader) dispatch(v Value) (Value, error) {
 		r.take()
 		v.Kind, v.Text = Number, "##"+r.word()
 		if v.Text != "##NaN" && v.Text != "##Inf" && v.Text != "##-Inf" {
-			return v, v.Errorf("want ##NaN, ##Inf or ##-Inf, got %s", r.shown(v.Text))
+			return v, v.Errorf("expected ##NaN, ##Inf or ##-Inf, got %s", r.shown(v.Text))
 		}
 		return v, nil
 	}
 	if tag := r.word(); !symbol.MatchString(tag) {
-		return v, v.Errorf("want the tag of a value after #, got %s", r.shown(tag))
+		return v, v.Errorf("expected the tag of a value after #, got %s", r.shown(tag))
 	}
 	if _, err := r.skip(); err != nil {
 		return v, r.torn(err)
@@ -148,7 +148,7 @@ func (r *Reader) char(v Value) (Value, error) {
 	} else if code, err := strconv.ParseUint(strings.TrimPrefix(v.Text, "u"), 16, 16); err == nil && len(v.Text) == 5 && v.Text[0] == 'u' {
 		v.Text = string(rune(code))
 	} else if utf8.RuneCountInString(v.Text) != 1 {
-		return v, v.Errorf(`want one character after \, got %s`, r.shown(v.Text))
+		return v, v.Errorf(`expected one character after \, got %s`, r.shown(v.Text))
 	}
 	return v, nil
 }
@@ -193,7 +193,7 @@ func (r *Reader) rawString(v *Value) (raw string, plain bool, err error) {
 		case err != nil:
 			return "", false, r.torn(err)
 		case r.json && (c == '\n' || c == '\r'):
-			return "", false, r.errorf("it ends before the string of column %d does: the line is cut off", v.Column)
+			return "", false, r.errorf("the string at column %d is not closed: the line is cut off", v.Column)
 		}
 		r.take()
 		if c == '"' && !escaped {

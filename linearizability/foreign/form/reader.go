@@ -82,7 +82,7 @@ func (r *Reader) element(first bool) (Value, error) {
 		r.take()
 		r.open = false
 		if _, err = r.skip(); err == nil {
-			return Value{}, r.errorf("want nothing after the end of the sequence, got more")
+			return Value{}, r.errorf("unexpected text after the end of the sequence")
 		}
 		return Value{}, err
 	}
@@ -108,7 +108,7 @@ func (r *Reader) torn(err error) error {
 	case errors.As(err, &e):
 		return err
 	case errors.Is(err, io.EOF):
-		return r.errorf("it ends before the value does: the file is cut off")
+		return r.errorf("the value is incomplete: the file is cut off")
 	}
 	return r.errorf("%w", err)
 }
@@ -123,7 +123,7 @@ func (r *Reader) want(c byte) error {
 		return r.torn(err)
 	}
 	if got != c {
-		return r.errorf("want %q, got %q", c, got)
+		return r.errorf("expected %q, got %q", c, got)
 	}
 	r.take()
 	return nil
@@ -167,7 +167,7 @@ func (r *Reader) skip() (byte, error) {
 // leaveOut reads what comes after #_.
 func (r *Reader) leaveOut() error {
 	if r.depth++; r.depth > maxDepth {
-		return r.errorf("want values that nest at most %d deep, got more", maxDepth)
+		return r.errorf("values are nested deeper than the limit of %d", maxDepth)
 	}
 	defer func() { r.depth-- }()
 	if _, err := r.skip(); err != nil {
@@ -190,7 +190,7 @@ func (r *Reader) read(v *Value) error {
 		return r.torn(err)
 	}
 	if r.depth++; r.depth > maxDepth {
-		return r.errorf("want values that nest at most %d deep, got more", maxDepth)
+		return r.errorf("values are nested deeper than the limit of %d", maxDepth)
 	}
 	if r.values++; r.values > MaxValues {
 		return r.errorf("one event has more than the limit of %d values", MaxValues)
@@ -269,7 +269,7 @@ func (r *Reader) fieldName(v *Value) error {
 		return r.torn(err)
 	}
 	if c != '"' {
-		return r.errorf("want the name of a field in quotes, got %q", c)
+		return r.errorf("expected the name of a field in quotes, got %q", c)
 	}
 	v.Line, v.Column = r.line, r.column()
 	if err := r.quoted(v); err != nil {
@@ -284,7 +284,7 @@ const smallMap = 32
 // checkMap refuses a map that lacks a value or names a key twice.
 func (v *Value) checkMap() error {
 	if len(v.Items)%2 != 0 {
-		return v.Errorf("want a value for every key of the map, got %d forms", len(v.Items))
+		return v.Errorf("expected a value for every key of the map, got %d forms", len(v.Items))
 	}
 	type name struct {
 		kind Kind
@@ -305,7 +305,7 @@ func (v *Value) checkMap() error {
 			}
 		}
 		if twice && len(k.Items) == 0 {
-			return k.Errorf("want every key once, got %s twice", k)
+			return k.Errorf("key %s is given twice", k)
 		}
 	}
 	return nil

@@ -117,9 +117,9 @@ func (p *Partition) chain(order []model.Placed) (ordered *Partition, omits bool,
 		s := &c.Steps[first]
 		switch {
 		case listed[i] || x.As != model.Itself:
-			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it is in the order twice"}
+			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "the operation is in the order twice"}
 		case s.Return < called:
-			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "it returned before an operation that precedes it was called"}
+			return nil, false, &model.OrderError{At: place, Line: p.Ops[i].Line, Reason: "the operation is ordered after one that was called after it returned"}
 		}
 		s.Flags, s.Hi = s.Flags&^search.Optional, search.Unbounded
 		listed[i], previous, called = true, first+1, s.Call
@@ -133,7 +133,7 @@ func (p *Partition) chain(order []model.Placed) (ordered *Partition, omits bool,
 		s := p.Steps[n]
 		if !s.Is(search.Optional) {
 			if omits = true; !native[i].Partial && !p.mayOmit(&p.Ops[i], s.Key) {
-				return nil, false, &model.OrderError{At: len(order), Line: p.Ops[i].Line, Reason: "it is not in the order"}
+				return nil, false, &model.OrderError{At: len(order), Line: p.Ops[i].Line, Reason: "the operation is not in the order"}
 			}
 			if isRead(&p.Ops[i]) || refused(&p.Ops[i]) {
 				continue

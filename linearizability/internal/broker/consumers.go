@@ -91,6 +91,6 @@ func (p *Partition) Unread() (lost, unseen int) {
 
 func (p *Partition) reportLost(lost int) {
 	m, highest := p.placed[slices.IndexFunc(p.placed, p.unread)], p.highestRead()
-	p.report(LostWrite, highest.readers[0], by(m.append), "no poll returned %s at %s, although one returned %s (%d lost in all)",
+	p.report(LostWrite, highest.readers[0], by(m.append), "no poll returned message %s at offset %s, although one returned offset %s (%d lost in total)",
 		m, p.position(m.at), p.position(highest.at), lost)
 }

@@ -124,7 +124,7 @@ func (x *queueStep) notQueued(m *message) bool {
 		}
 		return noOp
 	}
-	return x.reject(Redelivered, by(m.append, latest(m.readers), latest(x.model.releases[m])), "%s was delivered again, but nobody had returned it", m)
+	return x.reject(Redelivered, by(m.append, latest(m.readers), latest(x.model.releases[m])), "%s was delivered again, but no consumer had returned it", m)
 }
 
 func (x *queueStep) deliver(m *message) bool {
