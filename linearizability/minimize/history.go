@@ -159,7 +159,7 @@ func notWrong(all []check.Result) error {
 		}
 	}
 	if len(all) == 0 {
-		total.Verdict, total.Reason = verdict.Undecided, "the history has no operation that can be checked"
+		total.Verdict, total.Reason = verdict.Undecided, "the history has no reply that can be checked"
 	}
 	return &NotWrongError{total}
 }
