@@ -21,7 +21,7 @@ func claimsOf(c *contract.Contract, h *contract.History) (*contract.Claims, erro
 		return nil, &exitError{exitUsage, err}
 	}
 	if !ok {
-		return nil, usageError("%s: certificates exist under restart, continue, kafka and iggy, not under %s", h.Path, c.Name)
+		return nil, usageError("%s: certificates are supported for --semantics restart, continue, kafka and iggy, but not for %s", h.Path, c.Name)
 	}
 	return claims, nil
 }
@@ -35,7 +35,7 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 	}
 	for _, r := range all {
 		if r.Order == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: no certificate: partition %d, which is a %s, has no order that was proved\n", r.Partition, r.Verdict)
+			fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: no certificate: partition %d (%s) has no verified linearization\n", r.Partition, r.Verdict)
 			return nil
 		}
 	}
@@ -68,6 +68,6 @@ func verifyHistory(cmd *cobra.Command, certificate string, c *contract.Contract,
 		return r.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{File: h.Path, Result: r})
 	}
 	parts := len(history.Partitions(claims.Ops))
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, by %s: %s in %s\n", h.Path, r, certificate, plural(count, "operation"), plural(parts, "partition"))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, by certificate %s: %s in %s\n", h.Path, r, certificate, plural(count, "operation"), plural(parts, "partition"))
 	return r.Verdict, nil
 }

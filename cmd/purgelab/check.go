@@ -35,17 +35,19 @@ func newCheckCmd() *cobra.Command {
 	var f checkCommand
 	cmd := &cobra.Command{
 		Use:   "check FILE...",
-		Short: "Check recorded histories, ours or another system's",
-		Long: `Check that recorded histories are linearizable: that each operation can take
-effect at one instant between its call and its return, so that the contract gives
-the recorded replies. docs/history.md describes the files and docs/foreign.md the
-contracts. A file may be compressed with gzip or zstd, and - is standard input.
+		Short: "Check recorded client histories for linearizability",
+		Long: `Check that recorded client histories are linearizable: every operation can take
+effect at one instant between its call and its return, in an order in which the
+contract produces the recorded replies. Histories may come from 'purgelab run' or
+from a real broker; --semantics selects the contract. Files may be compressed with
+gzip or zstd, and - reads standard input.
 
-The output names the checker that decided, and lists what the history does not
-record and was therefore not checked.
+The output names the checker that decided. It also lists the guarantees that were not
+checked because the history lacks the data. In the manual, docs/history.md describes
+the file formats and docs/foreign.md the contracts.
 
-Exit code: 0 every history is linearizable, 1 one is not, 2 undecided, 3 a file
-cannot be read.`,
+Exit codes: 0 every history is linearizable, 1 one is not, 2 undecided, 3 bad usage
+or an unreadable file.`,
 		Example: `  purgelab check out/seven/history.jsonl
   purgelab check theirs.jsonl --semantics kafka --commits next-offset --html why.html
   purgelab check jepsen/history.edn --semantics kafka --allow holes
@@ -57,13 +59,13 @@ cannot be read.`,
 	}
 	f.add(cmd)
 	f.checker = addChecker(cmd)
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 2*time.Minute, "undecided after this long, per partition; 0: only the limit of search steps")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit per partition, after which the verdict is undecided (0 leaves only the limit on search steps)")
 	cmd.Flags().BoolVar(&f.merge, "merge", false, "check the files as one history, with one file per client and a common clock")
-	cmd.Flags().StringVar(&f.html, "html", "", "file for a timeline of the violation")
-	cmd.Flags().StringVar(&f.certificate, "certificate", "", "file for the order that proves a pass")
-	cmd.Flags().StringVar(&f.verify, "verify", "", "check the history in the order of this certificate")
+	cmd.Flags().StringVar(&f.html, "html", "", "write a timeline of the violation to this `file`")
+	cmd.Flags().StringVar(&f.certificate, "certificate", "", "write the linearization that proves a pass to this `file`")
+	cmd.Flags().StringVar(&f.verify, "verify", "", "verify the history against the certificate in this `file` instead of searching")
 	cmd.Flags().StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
-		"how long after its acknowledgement a purge may apply: a number in the history's time unit, or a duration for ISO-8601 times")
+		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration for ISO-8601 times")
 	return cmd
 }
 
@@ -86,7 +88,7 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 		histories = slices.Collect(slices.Chunk(files, 1))
 	}
 	if (f.certificate != "" || f.verify != "") && len(histories) > 1 {
-		return usageError("a certificate is that of one history, got %d", len(histories))
+		return usageError("--certificate and --verify take one history, but %d were given", len(histories))
 	}
 	code := exitPass
 	for _, paths := range histories {
@@ -135,7 +137,7 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Con
 	case f.verify != "":
 		return verifyHistory(cmd, f.verify, c, h)
 	case h.Len() == 0:
-		return 0, usageError("%s: no operation: there is nothing to judge", h.Path)
+		return 0, usageError("%s: no operations to check", h.Path)
 	}
 	report, err := c.Judge(cmd.Context(), h, o)
 	if _, ok := errors.AsType[*foreign.Error](err); ok {
@@ -163,7 +165,7 @@ func printCheck(out io.Writer, name string, report *contract.Report) error {
 	fmt.Fprintf(out, "%s: %s %s: %s in %s, %d of unknown outcome\n",
 		name, total.Verdict, total.Property, plural(checked, "operation"), plural(len(report.Partitions), "partition"), unknown)
 	if replies == 0 && total.Verdict == verdict.Undecided {
-		fmt.Fprintln(out, "  the history holds no reply that can be checked; record outcomes and return times")
+		fmt.Fprintln(out, "  the history contains no reply that can be checked; record outcomes and return times")
 	}
 	for _, r := range report.Partitions {
 		partition := cmp.Or(r.Name, fmt.Sprint(r.Partition))
@@ -172,7 +174,7 @@ func printCheck(out io.Writer, name string, report *contract.Report) error {
 		}
 		for _, v := range r.Violations {
 			decisive := v.Shown[len(v.Shown)-1]
-			fmt.Fprintf(out, "  partition %s: %s:%d: %s\n    promise: %s\n", partition, cmp.Or(decisive.File, name), decisive.Line, v.Reason, v.Promise)
+			fmt.Fprintf(out, "  partition %s: %s:%d: %s\n    guarantee: %s\n", partition, cmp.Or(decisive.File, name), decisive.Line, v.Reason, v.Promise)
 			if err := printShown(out, "    ", v.Shown); err != nil {
 				return err
 			}
@@ -188,7 +190,7 @@ func printCheck(out io.Writer, name string, report *contract.Report) error {
 		fmt.Fprintf(out, "  acknowledged sends that no poll returned: %d lost, %d unseen\n", report.Lost, report.Unseen)
 	}
 	for _, n := range report.NotJudged {
-		fmt.Fprintf(out, "  not judged: %s\n", n)
+		fmt.Fprintf(out, "  not checked: %s\n", n)
 	}
 	return nil
 }
@@ -208,7 +210,7 @@ func pages(html, name string, several bool, log io.Writer) func(op.Partition) (i
 		if p > 0 {
 			file = fmt.Sprintf("%s-p%d%s", stem, p, ext)
 		}
-		fmt.Fprintf(log, "purgelab: the page is %s\n", file)
+		fmt.Fprintf(log, "purgelab: writing the timeline to %s\n", file)
 		return os.Create(file)
 	}
 }

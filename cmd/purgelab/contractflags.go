@@ -9,7 +9,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 )
 
-// contractFlags say how a history file is read and what it must keep.
+// contractFlags say how a history file is read and which contract applies.
 type contractFlags struct {
 	semantics, format, commits *choice
 	allow                      []string
@@ -26,12 +26,12 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 		completeChoices(cmd, name, c)
 		return c
 	}
-	f.semantics = addChoice("semantics", "contract of the history", contract.Names()...)
-	f.format = addChoice("format", "format of the history", foreign.Formats...)
-	f.commits = addChoice("commits", "what a recorded bookmark means", "last-read", nextOffset)
-	fs.StringSliceVar(&f.allow, "allow", nil, "promises that the system does not give: "+strings.Join(contract.OptionNames(), ", "))
+	f.semantics = addChoice("semantics", "contract to check against", contract.Names()...)
+	f.format = addChoice("format", "format of the history file", foreign.Formats...)
+	f.commits = addChoice("commits", "which offset a recorded commit stores", "last-read", nextOffset)
+	fs.StringSliceVar(&f.allow, "allow", nil, "behaviours to tolerate because the broker permits them: "+strings.Join(contract.OptionNames(), ", "))
 	completeList(cmd, "allow", contract.OptionNames())
-	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's limit under --allow delivery-limit")
+	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
 }
 
 func (f *contractFlags) contract() (contract.Contract, error) {

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/defects"
 	"purgelab/impl/defect"
 )
 
@@ -16,27 +19,43 @@ func newDefectsCmd() *cobra.Command {
 time, to confirm that the checks detect them. Pass a name to the --defect flag of
 run, sweep, trace generate or trace replay.
 
-Many defects need particular settings to have an effect. For example, the area
-reset-record needs --design reset-record, and state transfer needs --compact-ops.
-'purgelab teeth NAME' chooses suitable settings.`,
+Many defects need particular settings to have an effect. For example, those of the
+reset-record design need --design reset-record, and those of state transfer need
+--compact-ops. 'purgelab teeth NAME' chooses suitable settings.`,
 		Example: "  purgelab defects\n  purgelab defects --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if jsonWanted(cmd) {
-				for _, d := range defects.All() {
-					if err := writeJSON(cmd.OutOrStdout(), d); err != nil {
-						return err
-					}
-				}
-				return nil
+				return defectsJSON(cmd.OutOrStdout())
 			}
-			t := table{header: []string{"defect", "area", "description"}}
-			for _, d := range defects.All() {
-				t.add(d.Name, d.Area, d.Description)
-			}
-			return t.write(cmd.OutOrStdout())
+			return printDefects(cmd.OutOrStdout())
 		},
 	}
+}
+
+func defectsJSON(w io.Writer) error {
+	for _, g := range defect.Catalog() {
+		for _, d := range g.Defects {
+			if err := writeJSON(w, map[string]string{"name": d.Name, "group": g.Title, "description": d.Description}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func printDefects(w io.Writer) error {
+	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	for i, g := range defect.Catalog() {
+		if i > 0 {
+			fmt.Fprintln(tw)
+		}
+		fmt.Fprintf(tw, "%s:\n", g.Title)
+		for _, d := range g.Defects {
+			fmt.Fprintf(tw, "  %s\t%s\n", d.Name, d.Description)
+		}
+	}
+	return tw.Flush()
 }
 
 // addDefect gives a command the flag --defect. The empty name selects no defect.

@@ -22,14 +22,20 @@ func TestTwoBuildsOneRun(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return program
 	}
-	plain := build("plain")
-	slow := build("slow", "-gcflags=purgelab/...=-N -l", "-ldflags=-s -w")
-	for _, flags := range [][]string{
+	cases := [][]string{
 		{"--seed", "11", "--faults", "all", "--replicas", "3", "--ops", "200"},
 		{"--seed", "12", "--faults", "power", "--replicas", "1", "--ops", "200"},
 		{"--seed", "13", "--faults", "all", "--replicas", "5", "--ops", "200", "--partitions", "3"},
 		{"--seed", "14", "--faults", "network", "--positions", "bare", "--ops", "200"},
-	} {
+	}
+	// Under -short, compare processes of the test binary, which TestMain puts on PATH.
+	plain, slow := "purgelab", "purgelab"
+	if testing.Short() {
+		cases = cases[:1]
+	} else {
+		plain, slow = build("plain"), build("slow", "-gcflags=purgelab/...=-N -l", "-ldflags=-s -w")
+	}
+	for _, flags := range cases {
 		var want map[string]string
 		for i, program := range []string{plain, slow, slow} {
 			out := filepath.Join(t.TempDir(), "run")

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,13 +24,13 @@ import (
 //	…
 //	```
 //
-// TestDocs runs every such command and compares what it prints. Numbers may
-// differ, since they change with the machine and with every change of the
-// code, and so may the width of columns; a line of … stands for any lines. A
-// command that is meant to end with another code than 0 has a fence that says
-// so: ```console exit=1. With -update the blocks are written anew.
+// TestDocs runs every such command, one temporary directory per page, and compares
+// its output. Numbers and column widths may differ, and a line of … matches any
+// lines. If the commands exit with a code other than 0, the fence says so:
+// ```console exit=1. The flag -update rewrites the blocks.
 //
-// `$ make TARGET` is not run, but there must be such a target.
+// For `$ make TARGET` the test only checks that the target exists. Under -short it
+// only parses the flags of slow commands and of commands that read their output.
 
 // block is one fenced block of commands.
 type block struct {
@@ -164,6 +165,7 @@ func testDoc(t *testing.T, root, name string) {
 		with        []string
 	}
 	var changes []change
+	var unwritten []string // --out of the commands that were skipped
 	for _, b := range blocks {
 		for _, c := range b.commands {
 			switch c.args[0] {
@@ -174,12 +176,18 @@ func testDoc(t *testing.T, root, name string) {
 			default:
 				continue
 			}
+			if testing.Short() && (isSlow(t, c.args[1:]) || readsAny(c.args, unwritten)) {
+				if i := slices.Index(c.args, "--out"); i >= 0 {
+					unwritten = append(unwritten, c.args[i+1])
+				}
+				continue
+			}
 			var out, errs bytes.Buffer
 			code := execute(context.Background(), c.args[1:], &out, &errs)
 			require.Equal(t, b.exit, code, "line %d: %v\n%s%s", c.first, c.args, out.String(), errs.String())
 			printed := strings.Split(strings.TrimRight(out.String(), "\n"), "\n")
-			if errs.Len() > 0 && code != exitPass {
-				printed = append(printed, strings.Split(strings.TrimRight(errs.String(), "\n"), "\n")...)
+			if log := checkoutNotice.ReplaceAllString(errs.String(), ""); log != "" && code != exitPass {
+				printed = append(printed, strings.Split(strings.TrimRight(log, "\n"), "\n")...)
 			}
 			if *update {
 				changes = append(changes, change{c.first, c.last, shorten(c.output, printed)})
@@ -198,19 +206,42 @@ func testDoc(t *testing.T, root, name string) {
 	}
 }
 
-// workspace is a folder in which commands may write, with the parts of the
-// project that they read.
+// checkoutNotice is printed only inside a checkout, so the manual does not show it.
+var checkoutNotice = regexp.MustCompile(`(?m)^using the specification in .* \(checkout\)\n`)
+
+// isSlow reports whether a command line starts TLC or many runs. It fails the test if
+// the command or one of its flags does not exist.
+func isSlow(t *testing.T, args []string) bool {
+	cmd, rest, err := newRootCmd().Find(args)
+	require.NoError(t, err)
+	cmd.InitDefaultHelpFlag()
+	require.NoError(t, cmd.ParseFlags(rest), "%v", args)
+	return slices.Contains([]string{
+		"demo", "sweep", "policies", "minimize", "teeth", "matrix", "spec check", "trace validate", "trace behaviours", "trace coverage",
+	}, strings.TrimPrefix(cmd.CommandPath(), "purgelab "))
+}
+
+// readsAny reports whether an argument names one of the paths or a file below it.
+func readsAny(args, paths []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(arg+"/", path+"/") })
+	})
+}
+
+// workspace returns a temporary directory with links to the source directories, whose
+// sample files the manual uses.
 func workspace(t *testing.T, root string) string {
 	dir := t.TempDir()
-	require.NoError(t, os.MkdirAll(filepath.Join(root, ".tools"), 0o755))
-	for _, name := range []string{"spec", "traces", "docs", "linearizability", ".tools"} {
-		require.NoError(t, os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)))
+	entries, err := os.ReadDir(root)
+	require.NoError(t, err)
+	for _, e := range entries {
+		if e.IsDir() && !slices.Contains([]string{".git", "bin", "dist", "out"}, e.Name()) {
+			require.NoError(t, os.Symlink(filepath.Join(root, e.Name()), filepath.Join(dir, e.Name())))
+		}
 	}
 	return dir
 }
 
-// TestArchitectureNamesEveryPackage: a package that the map does not show has
-// nobody's leave to exist.
 func TestArchitectureNamesEveryPackage(t *testing.T) {
 	doc, err := os.ReadFile("../../ARCHITECTURE.md")
 	require.NoError(t, err)

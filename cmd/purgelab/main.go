@@ -1,6 +1,5 @@
-// Command purgelab is the laboratory's one program: it model-checks the
-// specification, runs fault-injected replicas, judges what clients saw, and
-// asks the specification whether it accepts what replicas did.
+// Command purgelab model-checks the specification, simulates replicas under faults,
+// checks client histories, and validates traces against the specification.
 //
 // Results go to standard output and everything else to standard error; with
 // --json each result is one JSON object on a line of its own. The exit code is
@@ -8,8 +7,9 @@
 // and 3 for bad usage or unreadable input. A verdict that was not reached is
 // never printed as pass.
 //
-// Each command is one file with its test beside it; the scripts in
-// testdata/script show every command from the outside.
+// This package parses flags and prints, with one file per command; the work is done
+// in cmd/internal and the library packages. The scripts in testdata/script test every
+// command from the outside.
 package main
 
 import (

@@ -10,6 +10,8 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
+
+	"purgelab/cmd/internal/text"
 )
 
 // writeJSON prints one result as one line.
@@ -139,18 +141,8 @@ func (b *bar) done() {
 	}
 }
 
-// plural is "1 replica", "3 replicas", "21 properties".
-func plural(n int, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	if stem, ok := strings.CutSuffix(word, "ty"); ok {
-		word = stem + "tie"
-	}
-	return fmt.Sprintf("%d %ss", n, word)
-}
-
-// why is a reason without the name of the property that it may begin with.
-func why(property, reason string) string {
-	return strings.TrimPrefix(reason, property+": ")
-}
+// Shorthands for the commands.
+var (
+	plural = text.Plural
+	why    = text.Reason
+)

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/sweeps"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
@@ -22,18 +25,18 @@ func newPoliciesCmd() *cobra.Command {
 	var fresh bool
 	cmd := &cobra.Command{
 		Use:   "policies --seeds A..B",
-		Short: "Sweep every durability policy, and demand that what they are for was met",
-		Long: `Make a sweep for each design in which a replica can join again, each policy of
-messages and of bookmarks, and groups of one, three and five, all faults on; and
-each once more with logs so short that whoever falls behind needs a transfer of
-state. Two tables show what they met; a column whose sum is zero fails the whole,
-since then nothing was shown.
+		Short: "Sweep every durability policy and require the rare recovery paths to occur",
+		Long: `Run a sweep under all faults for each combination of design (ordered, advance),
+message policy, bookmark policy and cluster size (1, 3, 5). Each is run twice: without
+compaction, and with journals so short that a lagging replica needs state transfer.
 
-What was interrupted goes on when the same command is given again; what came to
-its end begins anew.
+The output counts the recovery and transfer events that these sweeps exist to
+exercise. The command fails if one of them never occurred.
 
-Exit code: 0 every run passed and every column was met, 1 a property is violated
-or a column is zero, 2 a run is undecided or was not made, 3 bad usage.`,
+Repeating the command resumes interrupted sweeps and restarts finished ones.
+
+Exit codes: 0 every run passed and every event occurred, 1 a property is violated or
+an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`,
 		Example: `  purgelab policies --seeds 1..1000
   purgelab policies --seeds 1..20 --jobs 1 --out out/few`,
 		Args: cobra.NoArgs,
@@ -44,16 +47,17 @@ or a column is zero, 2 a run is undecided or was not made, 3 bad usage.`,
 			}
 			p := &run.Policies{Settings: run.Settings{Partitions: partitions, Ops: ops, Faults: string(faults.All)}, From: from, To: to, Jobs: jobs, Out: out}
 			if partitions < 1 || ops < 1 {
-				return usageError("--partitions %d, --ops %d: want at least 1", partitions, ops)
+				return usageError("--partitions %d, --ops %d: both must be at least 1", partitions, ops)
 			}
 			if err := makeFolder("out", out); err != nil {
 				return err
 			}
 			if err := p.Clear(fresh); err != nil {
-				return usageError("%w: remove it, or use --fresh", err)
+				return usageError("%w; remove the file or use --fresh", err)
 			}
 			b := newBar(cmd.ErrOrStderr(), len(p.Sweeps())*int(to-from+1), "policies")
 			p.Progress = func(done, _ int) { b.set(done) }
+			manyRuns()
 			all, err := p.Run(cmd.Context())
 			b.done()
 			if err != nil {
@@ -70,125 +74,74 @@ or a column is zero, 2 a run is undecided or was not made, 3 bad usage.`,
 			return exitWith(run.VerdictOf(all).ExitCode())
 		},
 	}
-	cmd.Flags().StringVar(&seeds, "seeds", "", "seeds A..B of each sweep, both included")
-	cmd.Flags().IntVar(&partitions, "partitions", 2, "partitions")
-	cmd.Flags().IntVar(&ops, "ops", 300, "operations of a run, of all clients together")
-	cmd.Flags().IntVar(&jobs, "jobs", 0, "runs at a time (default: one per core)")
-	cmd.Flags().StringVar(&out, "out", "out/policies", "folder for the state and the runs that did not pass")
-	cmd.Flags().BoolVar(&fresh, "fresh", false, "begin anew, whatever an interrupted start left")
+	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds for each sweep, `A..B`")
+	cmd.Flags().IntVar(&partitions, "partitions", 2, "number of partitions")
+	cmd.Flags().IntVar(&ops, "ops", 300, "total number of client operations per run")
+	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of parallel runs (default: one per core)")
+	cmd.Flags().StringVar(&out, "out", "out/policies", "`directory` for saved progress and runs that did not pass")
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of interrupted sweeps")
 	return cmd
 }
 
-// shorter are the heads of the columns of what must be met.
-var shorter = map[string]string{
-	"replicas that lost their memory": "suspects", "suspects rejoined": "rejoined", "memberships changed": "memberships",
-	"incarnations begun": "incarnations", "acknowledged operations lost": "acks lost", "disks replaced": "disks replaced",
-	"foreign disks refused": "foreign refused", "replicas of the plane rejoined": "plane rejoined", "purges amid a transfer": "purges amid",
-	"transfers resumed elsewhere": "elsewhere",
-}
-
-// head of the column of an effect.
-func head(effect string) string {
-	if short := shorter[effect]; short != "" {
-		return short
+// printPolicyTable prints one row per sweep. The required events have long names, so
+// their columns are lettered and explained below the table.
+func printPolicyTable(b *bytes.Buffer, of *run.PolicyTable) error {
+	t := table{header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
+	var legend strings.Builder
+	for i, name := range of.Met {
+		letter := string(rune('A' + i))
+		t.header = append(t.header, letter)
+		fmt.Fprintf(&legend, "  %s  %s\n", letter, effects.Label(name))
 	}
-	return strings.TrimPrefix(strings.TrimPrefix(effect, "transfers "), "refused, ")
-}
-
-// met are the numbers in those columns.
-func met(names []string, e *sim.Effects) []any {
-	var out []any
-	for _, want := range names {
-		e.Each(func(name string, n int) {
-			if name == want {
-				out = append(out, n)
-			}
-		})
-	}
-	return out
-}
-
-// policySum is what sweeps add up to.
-type policySum struct {
-	made, wanted, runs, reds, undecided int
-	rested, served                      int64
-}
-
-func (p *policySum) add(o *policySum) {
-	p.made, p.wanted, p.runs, p.reds, p.undecided = p.made+o.made, p.wanted+o.wanted, p.runs+o.runs, p.reds+o.reds, p.undecided+o.undecided
-	p.rested, p.served = max(p.rested, o.rested), max(p.served, o.served)
-}
-
-// printTable prints the sweeps with one kind of log.
-func printTable(w io.Writer, of *run.PolicyTable) (sum policySum, err error) {
-	t := &table{header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
-	for _, name := range of.Met {
-		t.header = append(t.header, head(name))
-	}
-	t.header = append(t.header, "ticks to rest", "to serve")
-	row := func(p *policySum, e *sim.Effects, names ...any) {
-		cells := append(append(names, p.runs, p.reds, p.undecided), met(of.Met, e)...)
-		t.add(append(cells, p.rested, p.served)...)
-	}
-	for i := range of.Sweeps {
-		x, s := &of.Sweeps[i].Settings, of.Sweeps[i].Summary
-		if s == nil {
-			continue
+	t.header = append(t.header, "ticks to settle", "ticks to serve")
+	row := func(list []run.PolicySweep, cells ...any) {
+		total, sum := sweeps.Total(list...), run.Sum(list)
+		cells = append(cells, total.Runs, len(total.Fail), len(total.Undecided))
+		for _, name := range of.Met {
+			cells = append(cells, effects.Count(&sum, name))
 		}
-		one := policySum{1, len(s.Done), s.Runs, len(s.Reds), len(s.Undecided), s.Rested, s.Served}
-		sum.add(&one)
-		row(&one, &s.Effects, x.Design, x.Replicas, x.Messages, x.Bookmarks)
+		t.add(append(cells, total.Rested, total.Served)...)
 	}
-	all := run.Sum(of.Sweeps)
-	row(&sum, &all, "sum", "", "", "")
-	fmt.Fprintf(w, "logs %s\n", of.Log)
-	if err = t.write(w); err == nil {
-		_, err = fmt.Fprintln(w)
+	for i, sweep := range of.Sweeps {
+		if s := sweep.Settings; sweep.Summary != nil {
+			row(of.Sweeps[i:i+1], s.Design, s.Replicas, s.Messages, s.Bookmarks)
+		}
 	}
-	return sum, err
+	row(of.Sweeps, "total", "", "", "")
+	fmt.Fprintf(b, "journals: %s\n", of.Log)
+	err := t.write(b)
+	fmt.Fprintln(b, legend.String())
+	return err
 }
 
 func printPolicies(w io.Writer, all []run.PolicySweep) error {
 	var b bytes.Buffer
-	var sum policySum
 	for _, t := range run.Tables(all) {
-		one, err := printTable(&b, &t)
-		if err != nil {
+		if err := printPolicyTable(&b, &t); err != nil {
 			return err
 		}
-		sum.add(&one)
 	}
-	for _, list := range [][]run.Red{gathered(all, func(s *run.Summary) []run.Red { return s.Reds }), gathered(all, func(s *run.Summary) []run.Red { return s.Undecided })} {
-		for _, g := range run.Groups(list) {
-			printGroup(&b, &g)
-			b.WriteByte('\n')
-		}
+	total, v := sweeps.Total(all...), run.VerdictOf(all)
+	for _, g := range slices.Concat(run.Groups(total.Fail), run.Groups(total.Undecided)) {
+		printGroup(&b, &g)
+		b.WriteByte('\n')
 	}
-	if v := run.VerdictOf(all); v != verdict.Undecided {
+	if v != verdict.Undecided {
 		for _, name := range run.Unmet(all) {
-			fmt.Fprintf(&b, "fail: %s: 0 in all runs, want at least 1: they did not meet what they are for\n\n", name)
+			fmt.Fprintf(&b, "fail: a required event never occurred: %s\n", effects.Label(name))
 		}
 	}
-	printTicks(&b, sum.rested, sum.served)
-	fmt.Fprintf(&b, "verdict %s: %d of %s begun, %d of %d runs made, %d fail, %d undecided\n", run.VerdictOf(all), sum.made, plural(len(all), "sweep"), sum.runs, max(sum.wanted, sum.runs), sum.reds, sum.undecided)
-	_, err := w.Write(b.Bytes())
+	printTicks(&b, total.Rested, total.Served)
+	fmt.Fprintf(&b, "verdict %s: %d of %s started, %d of %d runs completed, %d fail, %d undecided\n",
+		v, total.Started, plural(len(all), "sweep"), total.Runs, total.Planned, len(total.Fail), len(total.Undecided))
+	_, err := b.WriteTo(w)
 	return err
 }
 
-// printTicks tells the slowest of runs, and what each of them is held to.
+// printTicks prints the liveness figures of the slowest run and their limits.
 func printTicks(w io.Writer, rested, served int64) {
-	fmt.Fprintf(w, "after the last fault: at rest within %d ticks (at most %d), an append and a purge of every partition within %d more (at most %d)\n", rested, run.RestTicks, served, run.ServeTicks)
-}
-
-// gathered are the runs of all sweeps of which each has a list.
-func gathered(all []run.PolicySweep, of func(*run.Summary) []run.Red) []run.Red {
-	var out []run.Red
-	for i := range all {
-		if s := all[i].Summary; s != nil {
-			out = append(out, of(s)...)
-		}
-	}
-	return out
+	fmt.Fprintf(w, "after the last fault: settled within %d ticks (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
+		rested, run.RestTicks, served, run.ServeTicks)
 }
 
 // policiesJSON prints each run that did not pass, each sweep, then the sum.

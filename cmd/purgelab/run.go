@@ -7,18 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/check"
+	"purgelab/cmd/internal/rundir"
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/op"
 )
 
 // newRunCmd is "purgelab run".
@@ -28,20 +24,26 @@ func newRunCmd() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Make one simulated run and judge it",
-		Long: `Make one simulated run of a cluster under faults, and judge it: the history of
-its clients against the sequential model, by porcupine and the fast search
-(see --checker); its replicas by the named invariants
-while they run. One seed gives one run, to the byte.
+		Short: "Simulate one cluster under faults and check it",
+		Long: `Simulate one cluster under injected faults. The client history is checked for
+linearizability against the sequential model, and the replicas are checked against
+the invariants while they run. The same seed and flags reproduce the run exactly.
 
-With --out the folder gets run.json (settings, versions, digest, verdict),
-history.jsonl, trace.ndjson, faults.json (which --faults accepts), workload.jsonl
-(which --workload accepts) and report.html.
-A folder that holds another run is refused; --force removes the files of that run.
-With --log-level debug the operations of clients are told in the order of time,
-with trace the steps of replicas too.
+With --out, the directory receives:
 
-Exit code: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
+  run.json        settings, versions, digest and verdict
+  history.jsonl   the client history, for 'purgelab check'
+  trace.ndjson    the replicas' steps, for 'purgelab trace validate'
+  faults.json     the fault plan, for --faults
+  workload.jsonl  the client requests, for --workload
+  report.html     verdicts and a timeline
+
+--log-level debug logs every client operation, and trace adds every replica step.
+
+A violation is marked "expected" if it is a known limit of the chosen design and
+durability policy. It still fails the run.
+
+Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab run --seed 7 --replicas 3 --faults all --out out/seven
   purgelab run --seed 7 --faults out/seven/faults.json --defect marker-no-dirsync`,
 		Args: cobra.NoArgs,
@@ -51,7 +53,7 @@ Exit code: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 				return err
 			}
 			if out != "" {
-				if err := claimRunFolder(out, &s, force); err != nil {
+				if err := claimRunDir(out, &s, force); err != nil {
 					return err
 				}
 			}
@@ -61,7 +63,7 @@ Exit code: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 			}
 			logRun(logger(cmd), r)
 			if out != "" {
-				if err := writeRun(cmd.Context(), out, r); err != nil {
+				if err := rundir.Write(cmd.Context(), out, r); err != nil {
 					return err
 				}
 			}
@@ -85,48 +87,26 @@ Exit code: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	}
 	f.addSeed(cmd)
 	f.add(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "folder for run.json, history.jsonl, trace.ndjson, faults.json, workload.jsonl, report.html")
-	cmd.Flags().BoolVar(&force, "force", false, "let --out replace the files of another run")
+	cmd.Flags().StringVar(&out, "out", "", "`directory` for the files of the run")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite a different run in --out")
 	return cmd
 }
 
-// porcupineFile is the name of porcupine's page of one partition in a run's
-// folder.
-func porcupineFile(p op.Partition) string { return fmt.Sprintf("porcupine-p%d.html", p) }
-
-// writeRun writes a run's folder, with porcupine's page if the history is not
-// linearizable, and the report.
-func writeRun(ctx context.Context, dir string, r *run.Result) error {
-	if err := r.Write(dir); err != nil {
-		return fmt.Errorf("run: %w", err)
-	}
-	if err := explain(ctx, dir, r); err != nil {
+// claimRunDir empties dir of run files. Unless force is set, they must belong to the
+// run that s describes.
+func claimRunDir(dir string, s *run.Settings, force bool) error {
+	if err := makeFolder("out", dir); err != nil {
 		return err
 	}
-	return writeReport(filepath.Join(dir, reportFile), []string{dir})
-}
-
-// explain lets porcupine draw its page of what it could not order.
-func explain(ctx context.Context, dir string, r *run.Result) error {
-	for _, c := range r.Checked {
-		if c.Verdict != verdict.Fail {
-			continue
+	if !force {
+		if err := rundir.CheckReusable(dir, s); err != nil {
+			return usageError("--out: %w", err)
 		}
-		ops, err := history.Pair(run.HistoryFile, r.History)
-		if err != nil {
-			return err
-		}
-		o := r.CheckOptions()
-		o.HTML = func(p op.Partition) (io.WriteCloser, error) {
-			return os.Create(filepath.Join(dir, porcupineFile(p)))
-		}
-		_, _, err = check.Check(ctx, ops, o)
-		return err
 	}
-	return nil
+	return rundir.Clear(dir)
 }
 
-// printRun says in a few lines what was run, what broke, and what was found.
+// printRun prints the settings, the injected faults and the verdicts of a run.
 func printRun(w io.Writer, r *run.Record, dir string) error {
 	var b bytes.Buffer
 	line := func(name, format string, args ...any) {
@@ -141,7 +121,7 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 		what += ", defect " + s.Defect
 	}
 	line("run", "%s", what)
-	line("did", "%s in %s of simulated time, digest %s", plural(r.Operations, "operation"), seconds(r.Millis), r.Digest)
+	line("executed", "%s in %s of simulated time, digest %s", plural(r.Operations, "operation"), seconds(r.Millis), r.Digest)
 	line("faults", "%s", faultWords(r.Faults))
 	var bad []verdict.Result
 	count := map[verdict.Verdict]int{}
@@ -171,7 +151,7 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 		}
 	}
 	if r.Checker != "" || r.Verdict == verdict.Pass {
-		line("checker", "%s", cmp.Or(r.Checker, "none: no client got a reply"))
+		line("checker", "%s", cmp.Or(r.Checker, "none: no client received a reply"))
 	}
 	if r.Verdict != verdict.Pass {
 		line("replay", "%s", r.Replay)

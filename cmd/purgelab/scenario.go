@@ -18,18 +18,17 @@ func newScenarioCmd() *cobra.Command {
 	var defective, steps bool
 	cmd := &cobra.Command{
 		Use:   "scenario [NAME|FILE...]",
-		Short: "Play scripts of what went wrong in real brokers",
-		Long: `Play scripted scenarios, one readable text file each: without arguments all that
-the program carries, else those that are named, or files. docs/scenarios.md
-describes the files.
+		Short: "Run scripted scenarios of bugs reported in real brokers",
+		Long: `Run scripted scenarios: the named built-in ones, your own files or, without
+arguments, all built-in ones. In the manual, docs/scenarios.md describes the format.
 
-Each prints whether the expected outcome was met, and if not the first line that
-differs. With --defect the defect that a file names is switched on, and the wrong
-outcome that the file describes must appear and violate the property it names;
-files that name no defect are left out.
+A scenario is "met" if every step gives the expected reply; otherwise the first line
+that differs is printed. With --defect, the defect that a scenario names is switched
+on, and the scenario must reproduce the wrong outcome and the violation that it
+describes. Scenarios that name no defect are then skipped.
 
-Exit code: 0 all as the files say, 1 not, 2 undecided, 3 a file has a mistake: its
-line and column are printed.`,
+Exit codes: 0 every scenario is met, 1 one is not, 2 undecided, 3 bad usage or a
+malformed file.`,
 		Example: `  purgelab scenario
   purgelab scenario s02-repair-brings-purged-data-back --defect --steps
   purgelab scenario mine.txt`,
@@ -63,7 +62,7 @@ line and column are printed.`,
 		},
 	}
 	cmd.Flags().BoolVar(&defective, "defect", false, "switch on the defect that each scenario names")
-	cmd.Flags().BoolVar(&steps, "steps", false, "print every step with its answer")
+	cmd.Flags().BoolVar(&steps, "steps", false, "print every step with its reply")
 	return cmd
 }
 
@@ -115,9 +114,9 @@ all:
 			}
 			switch {
 			case !defective && r.Met() && len(r.Red) > 0:
-				violated += ", as listed"
+				violated += " (expected)"
 			case defective && r.Met():
-				outcome, violated = "wrong, as expected", s.Red
+				outcome, violated = "bug reproduced", s.Red
 			case !r.Met():
 				outcome = "not met"
 				code = worse(code, exitOf(r))
@@ -141,7 +140,7 @@ all:
 		}
 	}
 	if played == 0 && cut == nil {
-		return usageError("none of them names a defect")
+		return usageError("--defect: none of the selected scenarios names a defect")
 	}
 	ends := exitWith(code)
 	if cut != nil && code != exitViolated {

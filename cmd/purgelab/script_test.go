@@ -8,6 +8,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/traces/tlc"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata/script; review the diff")
@@ -23,6 +25,8 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
+	cache, err := tlc.CacheDir()
+	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		UpdateScripts:       *update,
@@ -30,6 +34,7 @@ func TestScripts(t *testing.T) {
 		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("ROOT", root)
+			e.Setenv("PURGELAB_CACHE", cache)
 			// BIN holds the program alone, for scripts in which tools are missing.
 			e.Setenv("BIN", filepath.SplitList(e.Getenv("PATH"))[0])
 			for _, name := range []string{"TLA2TOOLS_JAR", "JAVA_HOME"} {

@@ -7,12 +7,12 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// printShown prints the operations that are wrong together, one a line, indented.
+// printShown prints the operations that make up a violation, one per line.
 func printShown(w io.Writer, indent string, list []verdict.Shown) error {
 	if len(list) == 0 {
 		return nil
 	}
-	t := table{header: []string{"line", "process", "call", "return", "request", "answer"}}
+	t := table{header: []string{"line", "process", "call", "return", "request", "reply"}}
 	for _, s := range list {
 		line, process, call, ret := s.Labels()
 		t.add(line, process, call, ret, s.Request, s.Answer)

@@ -2,28 +2,22 @@ package main
 
 import (
 	"bytes"
-	"cmp"
-	"errors"
 	"fmt"
-	"hash/fnv"
 	"io"
-	"io/fs"
-	"maps"
 	"os"
-	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/sweeps"
+	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
 )
 
 // newSweepCmd is "purgelab sweep".
@@ -34,20 +28,19 @@ func newSweepCmd() *cobra.Command {
 	var fresh, withTraces bool
 	cmd := &cobra.Command{
 		Use:   "sweep --seeds A..B",
-		Short: "Make many runs in parallel and judge each",
-		Long: `Make one run per seed, in parallel, and judge each. A folder is kept for every
-run that did not pass, and a line in runs.jsonl for every run. Runs that look alike
-are told together: one property, and one reason but for its numbers. The cheapest to
-look at comes first, and its line is the last but one.
+		Short: "Simulate and check many seeds in parallel",
+		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
+output directory gets one line per run in runs.jsonl and a run directory for each run
+that did not pass. Runs that violate the same property for a similar reason are
+grouped, and each group shows its shortest run.
 
-With --traces, TLC judges the trace of each run, too, those of many runs at once: a
-run whose trace the specification does not accept violates TraceAccepted.
+With --traces, TLC also validates the trace of every run. A rejected trace violates
+the property TraceAccepted.
 
-An interrupted sweep goes on where it was when the same command is given again;
-one that came to its end begins anew.
+Repeating the command resumes an interrupted sweep and restarts a finished one.
 
-Exit code: 0 every run passed, 1 a property is violated, 2 a run is undecided or
-was not made, 3 bad usage.`,
+Exit codes: 0 every run passed, 1 a property is violated, 2 a run is undecided or
+was not executed, 3 bad usage.`,
 		Example: `  purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
   purgelab sweep --seeds 1..200 --faults all --ops 60 --traces`,
@@ -61,39 +54,36 @@ was not made, 3 bad usage.`,
 			if err != nil {
 				return err
 			}
-			var judge *run.TraceJudge
+			var validator *run.TraceJudge
 			if withTraces {
-				if judge, err = traceJudge(cmd); err != nil {
+				if validator, err = traceValidator(cmd); err != nil {
 					return err
 				}
 			}
 			if out == "" {
-				out = sweepFolder(&s, from, to)
-				if withTraces {
-					out += "-traces"
-				}
+				out = sweeps.DefaultDir(&s, from, to, withTraces)
 			}
-			if err := prepareSweep(out, fresh); err != nil {
+			if err := makeFolder("out", out); err != nil {
 				return err
 			}
-			if jobs < 0 {
-				return usageError("--jobs %d: want 0 (one per core) or more", jobs)
+			if err := sweeps.Prepare(out, fresh); err != nil {
+				return &exitError{exitUsage, err}
 			}
 			total := int(to - from + 1)
-			b := newBarOf(cmd.ErrOrStderr(), total, "sweep, none red", "runs")
-			made := 0 // before
+			b := newBarOf(cmd.ErrOrStderr(), total, "sweep, 0 failing", "runs")
+			resumed := 0
 			manyRuns()
 			sum, err := (&run.Sweep{
-				Settings: s, From: from, To: to, Jobs: jobs, Out: out, Traces: judge,
+				Settings: s, From: from, To: to, Jobs: jobs, Out: out, Traces: validator,
 				Resumed: func(done int) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: going on: %d of %d runs were made before\n", done, total)
-					made = done
+					fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: resuming: %d of %d runs are already done\n", done, total)
+					resumed = done
 				},
 				Progress: func(sum *run.Summary) {
 					if n := len(sum.Reds); n > 0 {
-						b.say(fmt.Sprintf("sweep, %d red", n))
+						b.say(fmt.Sprintf("sweep, %d failing", n))
 					}
-					b.of(sum.Runs-made, total-made)
+					b.of(sum.Runs-resumed, total-resumed)
 				},
 			}).Run(cmd.Context())
 			b.done()
@@ -104,112 +94,76 @@ was not made, 3 bad usage.`,
 				return err
 			}
 			if jsonWanted(cmd) {
-				err = sweepJSON(cmd.OutOrStdout(), &s, sum, judge)
+				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator)
 			} else {
-				err = printSweep(cmd.OutOrStdout(), &s, sum, judge)
+				err = printSweep(cmd.OutOrStdout(), &s, sum, validator)
 			}
 			if err != nil {
 				return err
 			}
 			if left := len(sum.Done) - sum.Runs; left > 0 {
-				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; the same command goes on", plural(left, "run"))}
+				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
 		},
 	}
-	cmd.Flags().StringVar(&seeds, "seeds", "", "seeds A..B, both included")
+	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds, `A..B`")
 	f.add(cmd)
-	cmd.Flags().IntVar(&jobs, "jobs", 0, "runs at a time (default: one per core)")
-	cmd.Flags().StringVar(&out, "out", "", "folder for the state and the runs that did not pass (default: one below out/ named for the sweep)")
-	cmd.Flags().BoolVar(&withTraces, "traces", false, "let TLC judge the trace of every run, too")
-	cmd.Flags().BoolVar(&fresh, "fresh", false, "begin anew, whatever an interrupted sweep left")
+	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of parallel runs (default: one per core)")
+	cmd.Flags().StringVar(&out, "out", "", "`directory` for saved progress and runs that did not pass (default: out/sweep-*)")
+	cmd.Flags().BoolVar(&withTraces, "traces", false, "also validate the trace of every run with TLC")
+	addSpecFlag(cmd)
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
 	return cmd
 }
 
 // parseSeeds reads A..B, or one seed.
-func parseSeeds(text string) (from, to uint64, err error) {
-	a, b, ok := strings.Cut(text, "..")
+func parseSeeds(arg string) (from, to uint64, err error) {
+	a, b, ok := strings.Cut(arg, "..")
 	if !ok {
 		b = a
 	}
 	from, errA := strconv.ParseUint(a, 10, 64)
 	to, errB := strconv.ParseUint(b, 10, 64)
 	if errA != nil || errB != nil || to < from {
-		return 0, 0, usageError("--seeds %q: want A..B, two whole numbers with A not above B", text)
+		return 0, 0, usageError("--seeds %q: must be A..B, two non-negative integers with A <= B", arg)
 	}
 	return from, to, nil
 }
 
-// traceJudge finds who judges traces.
-func traceJudge(cmd *cobra.Command) (*run.TraceJudge, error) {
-	root, err := models.Root()
-	if err != nil {
-		return nil, &exitError{exitUsage, err}
-	}
-	tool, err := findTLC(cmd.Context(), root, cmd.ErrOrStderr())
+// traceValidator locates the specification and TLC.
+func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
+	spec, err := specDir(cmd)
 	if err != nil {
 		return nil, err
 	}
-	return &run.TraceJudge{Tool: tool, Spec: filepath.Join(root, "spec")}, nil
-}
-
-// sweepFolder names a folder by what the sweep depends on, so that another one
-// does not meet its state.
-func sweepFolder(s *run.Settings, from, to uint64) string {
-	h := fnv.New32a()
-	fmt.Fprint(h, s.Flags())
-	return filepath.Join("out", fmt.Sprintf("sweep-%d-%d-%08x", from, to, h.Sum32()))
-}
-
-// prepareSweep looks at what an earlier sweep left in a folder. One that came
-// to its end, or that is not to be continued, is cleared away.
-func prepareSweep(dir string, fresh bool) error {
-	if err := makeFolder("out", dir); err != nil {
-		return err
-	}
-	name := filepath.Join(dir, "sweep.json")
-	raw, err := os.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	tool, err := locateTLC(cmd)
 	if err != nil {
-		return &exitError{exitUsage, err}
+		return nil, err
 	}
-	var old run.Summary
-	if err := strictjson.DecodeOwn(raw, &old); err != nil && !fresh {
-		return usageError("%s: %w: remove it, or use --fresh", name, err)
-	}
-	if !fresh && slices.Contains(old.Done, false) {
-		return nil // to be continued
-	}
-	left, err := filepath.Glob(filepath.Join(dir, "seed-*"))
-	if err != nil {
-		return err
-	}
-	for _, d := range append(left, name, filepath.Join(dir, run.RunsFile)) {
-		if err := os.RemoveAll(d); err != nil {
-			return err
-		}
-	}
-	return nil
+	return &run.TraceJudge{Tool: tool, Spec: spec}, nil
 }
 
-func printSweep(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJudge) error {
+func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {
+	events := table{header: []string{"event", "count"}}
+	for _, c := range effects.Relevant(of, s.Faults, &s.Effects) {
+		events.add(c.Name, c.N)
+	}
 	var b bytes.Buffer
-	if err := effects(of, s.Faults, &s.Effects).write(&b); err != nil {
+	if err := events.write(&b); err != nil {
 		return err
 	}
-	fmt.Fprintf(&b, "\nseeds %d..%d: %d of %s made, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
+	fmt.Fprintf(&b, "\nseeds %d..%d: %d of %s completed, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
 	printTicks(&b, s.Rested, s.Served)
-	fmt.Fprintf(&b, "histories: %s\n", checkerCounts(s))
-	traced, beside := sumTraces(s, judge)
+	fmt.Fprintf(&b, "histories: %s\n", sweeps.Checkers(s))
+	traced, secondary := sweeps.CountTraces(s, validator)
 	if traced != nil {
 		fmt.Fprintf(&b, "traces: %d accepted, %d rejected, %d undecided, by %s\n", traced.Accepted, traced.Rejected, traced.Undecided, traced.Tool)
 	}
 	groups := run.Groups(s.Reds)
 	printGroups(&b, groups)
 	printGroups(&b, run.Groups(s.Undecided))
-	printGroups(&b, run.Groups(beside))
+	printGroups(&b, run.Groups(secondary))
 	if len(s.Reds) > 0 {
 		b.WriteByte('\n')
 		if err := byProperty(of, s.Reds).write(&b); err != nil {
@@ -220,52 +174,15 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJ
 		fmt.Fprintf(&b, "replay %s\n", groups[0].Cheapest.Replay)
 	}
 	pass := s.Runs - len(s.Reds) - len(s.Undecided)
-	fmt.Fprintf(&b, "verdict %s: %d pass, %d fail, %d undecided, %d not made\n", s.Verdict(), pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
+	fmt.Fprintf(&b, "verdict %s: %d pass, %d fail, %d undecided, %d not run\n", s.Verdict(), pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
 	_, err := w.Write(b.Bytes())
 	return err
 }
 
-// checkerCounts says which checkers decided the histories of a sweep.
-func checkerCounts(s *run.Summary) string {
-	var counts []string
-	for _, name := range slices.Sorted(maps.Keys(s.Checkers)) {
-		counts = append(counts, fmt.Sprintf("%d decided by %s", s.Checkers[name], name))
-	}
-	return cmp.Or(strings.Join(counts, ", "), "none decided")
-}
-
-// traceSum is what came of the traces of a sweep, and which TLC said so.
-type traceSum struct {
-	Accepted  int    `json:"accepted"`
-	Rejected  int    `json:"rejected"`
-	Undecided int    `json:"undecided"`
-	Tool      string `json:"tlc"`
-}
-
-// sumTraces is nil if nobody judged them. Those beside were not accepted, and their runs are
-// told of under another property.
-func sumTraces(s *run.Summary, judge *run.TraceJudge) (sum *traceSum, beside []run.Red) {
-	if judge == nil {
-		return nil, nil
-	}
-	count := map[verdict.Verdict]int{}
-	for _, r := range slices.Concat(s.Reds, s.Undecided) {
-		if r.Trace != nil {
-			r = *r.Trace
-			beside = append(beside, r)
-		}
-		if r.Property == run.TraceAccepted {
-			count[r.Verdict]++
-		}
-	}
-	rejected, undecided := count[verdict.Fail], count[verdict.Undecided]
-	return &traceSum{s.Runs - rejected - undecided, rejected, undecided, judge.Tool.String()}, beside
-}
-
-// printGroup tells of runs that look alike how many there are, and the cheapest.
+// printGroup prints the size of a group of similar runs and its shortest run.
 func printGroup(b *bytes.Buffer, g *run.Group) {
 	r := &g.Cheapest
-	fmt.Fprintf(b, "%s: %s %s, the cheapest seed %d\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Seed)
+	fmt.Fprintf(b, "%s: %s %s, shortest is seed %d\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Seed)
 	if r.Reason != "" {
 		fmt.Fprintf(b, "  %s\n", why(r.Property, r.Reason))
 	}
@@ -275,43 +192,27 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 	}
 }
 
-// printGroups tells of them, and which others there are.
+// printGroups prints each group with its remaining seeds.
 func printGroups(b *bytes.Buffer, groups []run.Group) {
 	for _, g := range groups {
 		r := g.Cheapest
 		b.WriteByte('\n')
 		printGroup(b, &g)
-		if others := seedList(g.Seeds, r.Seed); others != "" {
+		if others := text.OtherSeeds(g.Seeds, r.Seed); others != "" {
 			fmt.Fprintf(b, "  also seeds %s\n", others)
 		}
 	}
 }
 
-// seedList are seeds without one of them, and not more than fit into a line.
-func seedList(seeds []uint64, but uint64) string {
-	const most = 20
-	var out []string
-	for _, s := range seeds {
-		if s != but {
-			out = append(out, strconv.FormatUint(s, 10))
-		}
-	}
-	if n := len(out) - most; n > 0 {
-		out = append(out[:most], fmt.Sprintf("and %d more", n))
-	}
-	return strings.Join(out, ", ")
-}
-
-// manyRuns lets the memory of runs that are over stay a while: else a fifth of the time
-// goes into taking it back.
+// manyRuns relaxes the garbage collector, which otherwise takes a fifth of a sweep's time.
 func manyRuns() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
 }
 
-// sweepJSON prints each run that did not pass, then the sum.
-func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJudge) error {
+// sweepJSON prints each run that did not pass, then the totals.
+func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {
 	for _, list := range [][]run.Red{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
@@ -322,7 +223,7 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJu
 			}
 		}
 	}
-	traced, _ := sumTraces(s, judge)
+	traced, _ := sweeps.CountTraces(s, validator)
 	return writeJSON(w, struct {
 		From       uint64              `json:"from"`
 		To         uint64              `json:"to"`
@@ -337,8 +238,8 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, judge *run.TraceJu
 		Served     int64               `json:"servedTicks"`
 		Faults     map[faults.Kind]int `json:"faultsInEffect"`
 		Effects    sim.Effects         `json:"effects"`
-		Groups     []run.Group         `json:"groups,omitempty"` // of red runs, the cheapest first
-		Traces     *traceSum           `json:"traces,omitempty"`
+		Groups     []run.Group         `json:"groups,omitempty"` // of failing runs, the shortest first
+		Traces     *sweeps.TraceCounts `json:"traces,omitempty"`
 		Checkers   map[string]int      `json:"checkers"`
 	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers})
 }

@@ -26,17 +26,17 @@ func TestGroupsAreTold(t *testing.T) {
 	var b bytes.Buffer
 	printGroups(&b, run.Groups(reds))
 	require.Equal(t, `
-1 run: fail AckDurable, the cheapest seed 31
+1 run: fail AckDurable, shortest is seed 31
   op 9 is gone
   purgelab run --seed 31
   out/seed-31
 
-30 runs: fail OffsetUnique, the cheapest seed 30
+30 runs: fail OffsetUnique, shortest is seed 30
   op 7
   purgelab run
   also seeds 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, and 9 more
 `, b.String())
-	require.Equal(t, 2, strings.Count(b.String(), "the cheapest"))
+	require.Equal(t, 2, strings.Count(b.String(), "shortest"))
 
 	all := []run.PolicySweep{
 		{Settings: run.Settings{Design: "ordered"}, Summary: &run.Summary{Reds: reds[:2]}},
@@ -45,10 +45,9 @@ func TestGroupsAreTold(t *testing.T) {
 	b.Reset()
 	require.NoError(t, printPolicies(&b, all))
 	text := b.String()
-	require.Contains(t, text, "\n30 runs: fail OffsetUnique, the cheapest seed 30\n  op 7\n  purgelab run\n")
-	require.Equal(t, 2, strings.Count(text, "the cheapest"))
-	require.Less(t, strings.Index(text, "AckDurable"), strings.Index(text, "OffsetUnique"), "the cheapest first")
-	require.Empty(t, seedList([]uint64{4}, 4))
+	require.Contains(t, text, "\n30 runs: fail OffsetUnique, shortest is seed 30\n  op 7\n  purgelab run\n")
+	require.Equal(t, 2, strings.Count(text, "shortest"))
+	require.Less(t, strings.Index(text, "AckDurable"), strings.Index(text, "OffsetUnique"), "the shortest first")
 }
 
 // TestInterruptedSweep: runs that were made stay, and the same command comes to what it
@@ -66,21 +65,21 @@ func TestInterruptedSweep(t *testing.T) {
 	require.NoError(t, os.RemoveAll("out"))
 	code, out, log := sweep(interruptOnceThere(t, "out/seed-*"), bad...)
 	require.Equal(t, exitViolated, code)
-	require.Regexp(t, `\nverdict fail: \d+ pass, [1-9]\d* fail, 0 undecided, [1-9]\d* not made\n$`, out)
-	require.Regexp(t, `^purgelab: interrupted: \d+ runs? left; the same command goes on\n$`, log)
+	require.Regexp(t, `\nverdict fail: \d+ pass, [1-9]\d* fail, 0 undecided, [1-9]\d* not run\n$`, out)
+	require.Regexp(t, `^purgelab: interrupted: \d+ runs? left; repeat the command to resume\n$`, log)
 	code, out, log = sweep(context.Background(), bad...)
 	require.Equal(t, exitViolated, code)
 	require.Equal(t, want, out)
-	require.Regexp(t, `^purgelab: going on: \d+ of 100 runs were made before\n$`, log)
+	require.Regexp(t, `^purgelab: resuming: \d+ of 100 runs are already done\n$`, log)
 
 	require.NoError(t, os.RemoveAll("out"))
 	code, _, log = sweep(interruptOnceThere(t, "out/sweep.json"))
 	require.Equal(t, exitUndecided, code)
-	require.Contains(t, log, "left; the same command goes on\n")
+	require.Contains(t, log, "left; repeat the command to resume\n")
 	code, out, log = sweep(context.Background())
 	require.Equal(t, exitPass, code)
-	require.Contains(t, log, " of 100 runs were made before\n")
-	require.Contains(t, out, "verdict pass: 100 pass, 0 fail, 0 undecided, 0 not made\n")
+	require.Contains(t, log, " of 100 runs are already done\n")
+	require.Contains(t, out, "verdict pass: 100 pass, 0 fail, 0 undecided, 0 not run\n")
 }
 
 // interruptOnceThere is a context that ends soon after a file is there.

@@ -1,28 +1,25 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/tracefiles"
 	"purgelab/linearizability/run"
 	"purgelab/traces"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
 
-// newTraceCmd is "purgelab trace": what replicas did, and whether the
-// specification accepts it.
+// newTraceCmd is "purgelab trace": the commands that tie the implementation to the
+// specification.
 func newTraceCmd() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "trace",
-		Short: "Write traces of simulated runs, let TLC judge them, count what they show",
+		Short: "Validate traces against the specification, or replay its behaviours",
 	}, newTraceGenerateCmd(), newTraceValidateCmd(), newTraceBehavioursCmd(), newTraceReplayCmd(), newTraceCoverageCmd())
 }
 
@@ -32,21 +29,21 @@ func newTraceGenerateCmd() *cobra.Command {
 	count := 1
 	cmd := &cobra.Command{
 		Use:   "generate --out DIR",
-		Short: "Run the implementation and write traces of what its replicas did",
-		Long: `Run the implementation in the simulator, once or for several seeds in a row, and
-write what its replicas did as trace-<seed>.ndjson. The schema is in
-docs/traces.md; 'purgelab trace validate' judges the files.
+		Short: "Write traces of simulated runs",
+		Long: `Simulate one run, or several with consecutive seeds, and write the steps of the
+replicas to trace-<seed>.ndjson. 'purgelab trace validate' checks these files. In the
+manual, docs/traces.md describes the format.
 
-A trace is what happened, right or wrong: with --defect it shows the bug. Traces
-of an interrupted command are whole, and are kept.`,
+A trace records what happened, correct or not, so with --defect it shows the bug. An
+interrupt keeps the traces that are already complete.`,
 		Example: "  purgelab trace generate --seed 7 --faults all --count 3 --out out/traces",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if out == "" {
-				return usageError("--out: want a folder for the traces")
+				return usageError("--out is required")
 			}
 			if count < 1 {
-				return usageError("--count %d: want at least 1", count)
+				return usageError("--count %d: must be at least 1", count)
 			}
 			s, err := f.settings(cmd)
 			if err != nil {
@@ -70,35 +67,21 @@ of an interrupted command are whole, and are kept.`,
 	}
 	f.addSeed(cmd)
 	f.add(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "folder for the traces")
-	cmd.Flags().IntVar(&count, "count", count, "traces, of consecutive seeds")
+	cmd.Flags().StringVar(&out, "out", "", "`directory` for the traces")
+	cmd.Flags().IntVar(&count, "count", count, "number of traces, with consecutive seeds")
 	return cmd
 }
 
-// generateTrace makes one run and writes its trace, whole or not at all.
+// generateTrace writes the trace of one run and prints its path.
 func generateTrace(cmd *cobra.Command, s run.Settings, dir string) error {
-	r, err := run.Run(cmd.Context(), s)
+	path, events, err := tracefiles.Generate(cmd.Context(), s, dir)
 	if err != nil {
-		return undecidedError("seed %d: %w", s.Seed, err)
-	}
-	if err := cmd.Context().Err(); err != nil {
-		return err
-	}
-	path := filepath.Join(dir, fmt.Sprintf("trace-%d.ndjson", s.Seed))
-	file, err := os.Create(path + ".new")
-	if err != nil {
-		return usageError("--out: %w", err)
-	}
-	if err := errors.Join(r.WriteTrace(file), file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
+		return outError(err)
 	}
 	if jsonWanted(cmd) {
-		return writeJSON(cmd.OutOrStdout(), map[string]any{"file": path, "seed": s.Seed, "events": len(r.Trace)})
+		return writeJSON(cmd.OutOrStdout(), map[string]any{"file": path, "seed": s.Seed, "events": events})
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s  seed %d, %s\n", path, s.Seed, plural(len(r.Trace), "event"))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s  seed %d, %s\n", path, s.Seed, plural(events, "event"))
 	return err
 }
 
@@ -106,16 +89,17 @@ func newTraceValidateCmd() *cobra.Command {
 	o := traces.Options{Jobs: runtime.NumCPU()}
 	cmd := &cobra.Command{
 		Use:   "validate FILE...",
-		Short: "Let TLC decide whether the specification accepts traces",
-		Long: `Let TLC decide whether the specification accepts what replicas did: each replica
-of each partition against the module of its design (Ordered.tla, ResetRecord.tla
-or Advance.tla), with every durable step and crash, and all replicas of a
-partition together against that of the group.
+		Short: "Check with TLC that the specification accepts traces",
+		Long: `Check with TLC that each trace is a behaviour of the specification. Every replica is
+validated against the module of its design (Ordered.tla, ResetRecord.tla or
+Advance.tla), including each durable step and crash. The replicas of a partition are
+also validated together against the design's group module. Each such validation
+counts as one "piece" of the trace.
 
-A rejected trace names the first line that no action of the specification
-explains, the state before it, and the actions that could have happened there.
+For a rejected trace, the output shows the first line that the specification does not
+allow, the state before it, and the actions that were enabled there.
 
-Exit code: 0 accepted, 1 rejected, 2 undecided, 3 a malformed file, by line.`,
+Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file.`,
 		Example: "  purgelab trace validate out/seven/trace.ndjson",
 		Args:    someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -123,15 +107,13 @@ Exit code: 0 accepted, 1 rejected, 2 undecided, 3 a malformed file, by line.`,
 			if err != nil {
 				return err
 			}
-			root, err := models.Root()
-			if err != nil {
-				return &exitError{exitUsage, err}
+			if o.Spec, err = specDir(cmd); err != nil {
+				return err
 			}
-			tool, err := findTLC(cmd.Context(), root, cmd.ErrOrStderr())
+			tool, err := locateTLC(cmd)
 			if err != nil {
 				return err
 			}
-			o.Spec = filepath.Join(root, "spec")
 			begun := time.Now()
 			b := newBar(cmd.ErrOrStderr(), 1, "steps")
 			o.Progress = func(done, all int) { b.of(done, all) }
@@ -144,9 +126,10 @@ Exit code: 0 accepted, 1 rejected, 2 undecided, 3 a malformed file, by line.`,
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&o.Jobs, "jobs", o.Jobs, "TLC processes at once")
-	f.DurationVar(&o.Timeout, "timeout", traces.Limit, "undecided after this long, per TLC process")
-	f.StringVar(&o.Keep, "keep", "", "folder to keep the modules written and TLC's own output in")
+	f.IntVar(&o.Jobs, "jobs", o.Jobs, "number of parallel TLC processes")
+	f.DurationVar(&o.Timeout, "timeout", traces.Limit, "time limit per TLC process, after which the verdict is undecided")
+	f.StringVar(&o.Keep, "keep", "", "keep the generated modules and TLC's output in this `directory`")
+	addSpecFlag(cmd)
 	return cmd
 }
 
@@ -176,9 +159,9 @@ func printReports(cmd *cobra.Command, reports []traces.Report, tool tlc.Tool, to
 	if !jsonWanted(cmd) {
 		what := fmt.Sprintf("%s, %s", plural(len(reports), "trace"), plural(events, "event"))
 		if judged < steps {
-			fmt.Fprintf(w, "\n%s: %d of %s judged in %.1f s, by %s\n", what, judged, plural(steps, "step"), took.Seconds(), tool)
+			fmt.Fprintf(w, "\n%s: %d of %s validated in %.1f s, by %s\n", what, judged, plural(steps, "step"), took.Seconds(), tool)
 		} else {
-			fmt.Fprintf(w, "\n%s (%s) judged in %.1f s, %.0f events a second, by %s\n", what, plural(steps, "step"), took.Seconds(), float64(events)/took.Seconds(), tool)
+			fmt.Fprintf(w, "\n%s (%s) validated in %.1f s, %.0f events/s, by %s\n", what, plural(steps, "step"), took.Seconds(), float64(events)/took.Seconds(), tool)
 		}
 	}
 	return exitWith(code)
@@ -193,10 +176,10 @@ func printReport(w io.Writer, r traces.Report) error {
 		fmt.Fprintf(w, "  %s\n", r.Reason)
 	}
 	for i, x := range r.Rejections {
-		// One is enough to read; the others mostly follow from it.
+		// Later rejections usually follow from the first, so they are only summarized.
 		text := x.Explain(r.Trace)
 		if i > 0 {
-			text = fmt.Sprintf("  line %d too, %s: %s\n", x.Line, x.Piece, x.Reason)
+			text = fmt.Sprintf("  also rejected at line %d, %s: %s\n", x.Line, x.Piece, x.Reason)
 		}
 		if _, err := io.WriteString(w, text); err != nil {
 			return err

@@ -75,7 +75,7 @@ func requestWords(r *op.Request) string {
 	add := func(format string, args ...any) { w = append(w, fmt.Sprintf(format, args...)) }
 	switch r.Kind {
 	case op.Append:
-		add("%d payloads from %q", len(r.Payloads), first(r.Payloads))
+		add("%d payloads starting with %q", len(r.Payloads), first(r.Payloads))
 	case op.Poll:
 		add("%s, at most %d", r.Strategy, r.Max)
 		switch r.Strategy {
@@ -134,7 +134,7 @@ func replyWords(r *op.Reply) string {
 	if r.Count > 0 || len(r.Records) > 0 {
 		text += fmt.Sprintf(", %d records", max(int(r.Count), len(r.Records)))
 		if len(r.Records) > 0 {
-			text += fmt.Sprintf(" from %q", r.Records[0].Payload)
+			text += fmt.Sprintf(" starting with %q", r.Records[0].Payload)
 		}
 	}
 	if r.Code != op.OK && (r.Start != 0 || r.End != 0) {

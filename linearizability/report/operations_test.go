@@ -27,7 +27,7 @@ func TestOperationsOfAHistory(t *testing.T) {
 	require.Len(t, ops, 6)
 	require.Equal(t, Operation{
 		Process: 0, Name: "append", Start: 10, End: 20, Outcome: "ok", Generation: 3,
-		Detail: "2 payloads from \"a\", session 4, request 1\n→ ok i1:g3:7",
+		Detail: "2 payloads starting with \"a\", session 4, request 1\n→ ok i1:g3:7",
 	}, ops[0])
 	require.Equal(t, Operation{
 		Process: 1, Name: "poll", Start: 12, End: 30, Outcome: "info", Generation: -1,

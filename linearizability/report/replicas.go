@@ -45,14 +45,14 @@ func life(events []observe.Event, end int64) []band {
 
 // symbols are drawn around (0, 0), about 10 pixels wide.
 var symbols = map[observe.Action]struct{ path, class, words string }{
-	"PurgeBegin":     {"M-4 -6 L4 0 L-4 6 Z", "mark begin", "marker written: the purge is decided"},
-	"PurgeSwitch":    {"M0 -6 L5 0 L0 6 L-5 0 Z", "mark switch", "fresh, empty era in place"},
-	"PurgeComplete":  {"M-5 -5 H5 V5 H-5 Z", "mark complete", "marker complete"},
-	"PurgeDuplicate": {"M-5 -2 H5 V2 H-5 Z", "mark duplicate", "duplicate purge: nothing to do"},
-	"ProcessCrash":   {"M-5 -5 L5 5 M5 -5 L-5 5", "mark crash", "process crash: the cache survives"},
-	"PowerLoss":      {"M1 -8 L-5 1 L-1 1 L-2 8 L5 -2 L1 -2 Z", "mark power", "power loss: unsynced writes may be gone"},
+	"PurgeBegin":     {"M-4 -6 L4 0 L-4 6 Z", "mark begin", "purge marker written"},
+	"PurgeSwitch":    {"M0 -6 L5 0 L0 6 L-5 0 Z", "mark switch", "switched to the new, empty generation"},
+	"PurgeComplete":  {"M-5 -5 H5 V5 H-5 Z", "mark complete", "purge recorded as complete"},
+	"PurgeDuplicate": {"M-5 -2 H5 V2 H-5 Z", "mark duplicate", "duplicate purge ignored"},
+	"ProcessCrash":   {"M-5 -5 L5 5 M5 -5 L-5 5", "mark crash", "process crash: the page cache survives"},
+	"PowerLoss":      {"M1 -8 L-5 1 L-1 1 L-2 8 L5 -2 L1 -2 Z", "mark power", "power loss: unsynced writes may be lost"},
 	"Boot":           {"M-3 0 a3 3 0 1 0 6 0 a3 3 0 1 0 -6 0", "mark boot", "boot"},
-	"Serve":          {"M0 -6 V6", "mark serve", "serves again"},
+	"Serve":          {"M0 -6 V6", "mark serve", "serving again"},
 	"Checkpoint":     {"M0 3 V7", "mark checkpoint", "checkpoint"},
 }
 
@@ -64,8 +64,8 @@ func legendMarks() []shape {
 		action observe.Action
 		words  string
 	}{
-		{"PurgeBegin", "purge: marker begun"}, {"PurgeSwitch", "era switched"}, {"PurgeComplete", "complete"}, {"PurgeDuplicate", "duplicate"},
-		{"ProcessCrash", "process crash"}, {"PowerLoss", "power loss"}, {"Boot", "boot"}, {"Serve", "serves again"}, {"Checkpoint", "checkpoint"},
+		{"PurgeBegin", "purge begun"}, {"PurgeSwitch", "generation switched"}, {"PurgeComplete", "purge complete"}, {"PurgeDuplicate", "duplicate purge"},
+		{"ProcessCrash", "process crash"}, {"PowerLoss", "power loss"}, {"Boot", "boot"}, {"Serve", "serving again"}, {"Checkpoint", "checkpoint"},
 	} {
 		s := symbols[m.action]
 		out = append(out, shape{Class: s.class, Path: s.path, Title: m.words})
@@ -94,7 +94,7 @@ func (t Timeline) replica(p *picture, w window, y float64, id, part int) {
 		if x, width, ok := w.clip(l.from, l.to); ok {
 			p.Shapes = append(p.Shapes, shape{
 				X: x, Y: y + 3, W: width, H: 3, Class: "lead",
-				Title: fmt.Sprintf("replica %d leads from %d ms", id, l.from),
+				Title: fmt.Sprintf("replica %d is leader from %d ms", id, l.from),
 			})
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 
 	"purgelab/impl/observe"
@@ -49,6 +50,8 @@ type Check struct {
 	Detail   string
 	Replay   string // the command that shows it again
 	Seconds  float64
+	// Topics lists, separated by spaces, the topics that occurred in the check.
+	Topics string `json:",omitempty"`
 }
 
 // Model is what TLC said of one model.
@@ -116,8 +119,11 @@ type Fault struct {
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"class":   class,
-	"word":    word,
+	"class": class,
+	"word":  Label,
+	"hasTopics": func(checks []Check) bool {
+		return slices.ContainsFunc(checks, func(c Check) bool { return c.Topics != "" })
+	},
 	"seconds": func(s float64) string { return fmt.Sprintf("%.1f s", s) },
 	"count":   thousands,
 	"share":   share,
@@ -180,10 +186,10 @@ func class(verdict string) string {
 	return Undecided
 }
 
-// word is a verdict as it is read; whatever is none is undecided.
-func word(verdict string) string {
+// Label returns the text shown for a verdict. An unknown verdict is undecided.
+func Label(verdict string) string {
 	if verdict == Listed {
-		return verdict
+		return "expected violation"
 	}
 	return class(verdict)
 }
@@ -246,7 +252,7 @@ func (l layer) Words() string {
 	for _, p := range []struct {
 		n    int
 		word string
-	}{{l.Bad, "fail"}, {l.Undecided, "undecided"}, {l.Pass, "pass"}, {l.Listed, "as listed"}} {
+	}{{l.Bad, "fail"}, {l.Undecided, "undecided"}, {l.Pass, "pass"}, {l.Listed, "with expected violations"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s %s", thousands(p.n), p.word))
 		}

@@ -85,7 +85,7 @@ func draw(t Timeline) []*picture {
 	out := []*picture{t.picture("", window{0, last, fit})}
 	if d := t.typical(); d > 0 && fit*float64(d) < legible/2 {
 		scale := min(legible/float64(d), float64(widest)/float64(last))
-		out = append(out, t.picture("The same in detail, to be scrolled", window{0, last, scale}))
+		out = append(out, t.picture("Detailed timeline (scroll horizontally)", window{0, last, scale}))
 	}
 	for _, w := range t.purges(3) {
 		out = append(out, t.picture(w.title, window{w.from, w.to, float64(narrowest) / float64(w.to-w.from)}))
@@ -137,7 +137,7 @@ func (t Timeline) purges(n int) []closeUp {
 		if k := len(out); k > 0 && e.Time < out[k-1].to {
 			continue
 		}
-		w := closeUp{fmt.Sprintf("The purge at op %d of partition %d, to generation %d", e.Op, e.Partition, e.Generation), e.Time, e.Time}
+		w := closeUp{fmt.Sprintf("Purge at op %d of partition %d, starting generation %d", e.Op, e.Partition, e.Generation), e.Time, e.Time}
 		for _, f := range t.Events {
 			if f.Partition == e.Partition && f.Op == e.Op && f.Action == "PurgeComplete" && f.Time < e.Time+longest {
 				w.to = max(w.to, f.Time)
@@ -293,9 +293,9 @@ func (t Timeline) clients(p *picture, w window, y float64) int {
 func outcomeWords(outcome string) string {
 	switch outcome {
 	case "ok":
-		return "answered"
+		return "succeeded"
 	case "fail":
-		return "refused, no effect"
+		return "rejected, no effect"
 	}
 	return "outcome unknown"
 }

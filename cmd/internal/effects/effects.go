@@ -1,4 +1,6 @@
-package main
+// Package effects presents what happened in simulated runs: the faults that were
+// injected and the counters of sim.Effects.
+package effects
 
 import (
 	"slices"
@@ -6,17 +8,18 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 )
 
-// crashes are the kinds of fault that take a machine down.
+// crashes are the kinds of fault that stop a node.
 var crashes = []faults.Kind{faults.ProcessCrash, faults.PowerLoss, faults.CrashAt, faults.CrashAmid}
 
-// disks are the kinds of fault that make a disk fail, or lie.
+// disks are the kinds of fault that cause disk errors or corruption.
 var disks = []faults.Kind{faults.DiskFault, faults.Rot, faults.Misdirect, faults.FlipRead, faults.Lie, faults.ReplaceDisk, faults.ForeignDisk, faults.ReplacePlane, faults.RotPlane}
 
-// causes says which kinds of fault can bring an effect about. What is not named
-// here may happen whatever breaks.
+// causes maps a counter to the kinds of fault that can raise it. A counter without an
+// entry can rise under any settings.
 var causes = map[string][]faults.Kind{
 	"messages lost":                                {faults.Storm},
 	"messages duplicated":                          {faults.Storm},
@@ -67,32 +70,53 @@ var causes = map[string][]faults.Kind{
 // recreation are the effects of --recreate.
 var recreation = []string{"replicas of deleted partitions", "partitions created again", "requests for deleted partitions"}
 
-// moves are the effects of --compact-ops.
-func moves(effect string) bool {
+// needsCompaction reports whether a counter can rise only with --compact-ops.
+func needsCompaction(effect string) bool {
 	return effect == "journals compacted" || strings.Contains(effect, "transfer")
 }
 
-// effects lists what took effect in many runs: planned faults by kind, then what
-// they and the network did. What cannot happen under the settings is left out,
-// unless it did.
-func effects(s *run.Settings, planned map[faults.Kind]int, e *sim.Effects) *table {
+// Relevant lists the injected faults by kind and then the counters. It omits a zero
+// that could not have been anything else under the settings.
+func Relevant(s *run.Settings, injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
 	kinds := s.FaultKinds()
-	t := &table{header: []string{"took effect", "times"}}
+	var out []report.Counter
 	for _, k := range faults.Kinds {
-		if planned[k] > 0 || slices.Contains(kinds, k) {
-			t.add("fault "+string(k), planned[k])
+		if injected[k] > 0 || slices.Contains(kinds, k) {
+			out = append(out, report.Counter{Name: "fault " + string(k), N: injected[k]})
 		}
 	}
 	e.Each(func(name string, n int) {
 		by, caused := causes[name]
 		possible := !caused || slices.ContainsFunc(by, func(k faults.Kind) bool { return slices.Contains(kinds, k) }) ||
 			s.Recreate > 0 && slices.Contains(recreation, name)
-		if moves(name) {
+		if needsCompaction(name) {
 			possible = possible && s.CompactOps > 0
 		}
 		if n > 0 || possible {
-			t.add(name, n)
+			out = append(out, report.Counter{Name: Label(name), N: n})
 		}
 	})
-	return t
+	return out
+}
+
+// Counters lists every kind of fault and every counter, for the HTML report.
+func Counters(injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
+	var out []report.Counter
+	for _, k := range faults.Kinds {
+		out = append(out, report.Counter{Group: "injected faults", Name: string(k), N: injected[k]})
+	}
+	e.Each(func(name string, n int) {
+		out = append(out, report.Counter{Group: "observed events", Name: Label(name), N: n})
+	})
+	return out
+}
+
+// Count returns the counter with the given name.
+func Count(e *sim.Effects, name string) (count int) {
+	e.Each(func(counter string, n int) {
+		if counter == name {
+			count = n
+		}
+	})
+	return count
 }

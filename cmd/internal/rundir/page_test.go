@@ -1,4 +1,4 @@
-package main
+package rundir
 
 import (
 	"testing"
@@ -9,10 +9,9 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestReplayOfChecks: what shows that the trace is rejected is not what shows that a history
-// is wrong.
+// A rejected trace and a non-linearizable history need different replay commands.
 func TestReplayOfChecks(t *testing.T) {
-	var r runFiles
+	var r Run
 	r.record.Settings = run.Settings{Seed: 7}
 	require.NoError(t, r.record.Settings.Complete())
 	r.record.Results = []verdict.Result{{Property: "Linearizable", Verdict: verdict.Fail}, {Property: run.TraceAccepted, Verdict: verdict.Fail}}

@@ -1,7 +1,8 @@
-package main
+package effects
 
 import (
-	"bytes"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,24 +12,25 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// TestEffectsThatCanHappen: the table has the rows of what can happen, and of
-// what did.
-func TestEffectsThatCanHappen(t *testing.T) {
+func TestRelevant(t *testing.T) {
 	shown := func(s run.Settings, planned map[faults.Kind]int, e sim.Effects) string {
 		require.NoError(t, s.Complete())
-		var b bytes.Buffer
-		require.NoError(t, effects(&s, planned, &e).write(&b))
+		var b strings.Builder
+		for _, c := range Relevant(&s, planned, &e) {
+			fmt.Fprintln(&b, c.Name, c.N)
+		}
 		return b.String()
 	}
 	none := shown(run.Settings{}, nil, sim.Effects{Repeated: 3})
 	require.NotContains(t, none, "fault ")
 	require.NotContains(t, none, "crashes")
-	require.NotContains(t, none, "partitions created")
-	require.Regexp(t, `requests repeated +3\n`, none)
-	require.Contains(t, shown(run.Settings{Recreate: 1}, nil, sim.Effects{}), "partitions created again")
+	require.NotContains(t, none, "partitions recreated")
+	require.Regexp(t, `requests retried +3\n`, none)
+	require.Contains(t, shown(run.Settings{Recreate: 1}, nil, sim.Effects{}), "partitions recreated")
 	require.NotContains(t, none, "transfer")
 	require.Contains(t, shown(run.Settings{CompactOps: 40}, nil, sim.Effects{}), "transfers completed ")
 	require.NotContains(t, shown(run.Settings{Design: "reset-record", Faults: "all"}, nil, sim.Effects{}), "foreign")
+	require.NotContains(t, shown(run.Settings{Design: "reset-record", Faults: "all"}, nil, sim.Effects{}), "another replica")
 	power := shown(run.Settings{Faults: "power-all"}, nil, sim.Effects{})
 	require.Contains(t, power, "fault power-loss ")
 	require.Contains(t, power, "power losses with unsynced data ")
@@ -38,11 +40,15 @@ func TestEffectsThatCanHappen(t *testing.T) {
 	odd := shown(run.Settings{}, map[faults.Kind]int{faults.Rot: 1}, sim.Effects{PowerLosses: 2})
 	require.Contains(t, odd, "fault rot ")
 	require.Regexp(t, `power losses +2\n`, odd)
+}
 
-	// Every effect with causes is one that there is.
+func TestTablesNameExistingCounters(t *testing.T) {
 	names := map[string]bool{}
 	new(sim.Effects).Each(func(name string, _ int) { names[name] = true })
 	for name := range causes {
-		require.True(t, names[name], "no effect is called %q", name)
+		require.True(t, names[name], "no counter is called %q", name)
+	}
+	for name := range labels {
+		require.True(t, names[name], "no counter is called %q", name)
 	}
 }

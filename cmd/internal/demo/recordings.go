@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
@@ -20,23 +21,23 @@ import (
 //go:embed recordings
 var recordingFiles embed.FS
 
-// demoRecording is a history of a real broker.
-type demoRecording struct {
+// recording is a history of a real broker.
+type recording struct {
 	file, semantics, name string
 	// violation is what the check must find. It is empty for a healthy broker.
 	violation judge.Class
 }
 
-var demoRecordings = []demoRecording{
+var recordings = []recording{
 	{"kafka-4.4.0.jsonl.zst", "kafka", "Kafka 4.4.0, 3 nodes", ""},
 	// After a restart this release replays a purge of one subject as a purge of all.
 	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend},
 }
 
-// recordings writes the recordings into the demo's folder and checks them.
-func (d *demo) recordings(ctx context.Context) error {
-	for _, r := range demoRecordings {
-		begun, file := time.Now(), filepath.Join(d.out, r.file)
+// checkRecordings copies the recordings into the output directory and checks them.
+func (d *demo) checkRecordings(ctx context.Context) error {
+	for _, r := range recordings {
+		begun, file := time.Now(), filepath.Join(d.Out, r.file)
 		found, err := r.check(ctx, file)
 		if err != nil {
 			return err
@@ -47,20 +48,20 @@ func (d *demo) recordings(ctx context.Context) error {
 		case found.Class != r.violation:
 			v, detail = verdict.Fail, cmp.Or(detail, "the known bug was not found")
 		case v == verdict.Fail:
-			v, detail = verdict.Pass, "shows the broker's bug: "+detail
+			v, detail = verdict.Pass, "found the known bug: "+detail
 		default:
 			detail = fmt.Sprintf("%d operations are linearizable, decided by %s", found.Operations, found.Checker)
 		}
-		c := report.Check{Layer: "brokers", Name: r.name, Verdict: v.String(), Detail: detail, Seconds: time.Since(begun).Seconds()}
+		c := report.Check{Layer: layerBrokers, Name: r.name, Detail: detail, Seconds: time.Since(begun).Seconds()}
 		if found.Verdict != verdict.Pass {
-			c.Replay = fmt.Sprintf("purgelab check %s --semantics %s", file, r.semantics)
+			c.Replay = fmt.Sprintf("purgelab check %s --semantics %s", text.ShellWord(file), r.semantics)
 		}
-		d.add(c, v.ExitCode())
+		d.add(c, v)
 	}
 	return nil
 }
 
-func (r demoRecording) check(ctx context.Context, file string) (check.Result, error) {
+func (r recording) check(ctx context.Context, file string) (check.Result, error) {
 	data, err := recordingFiles.ReadFile("recordings/" + r.file)
 	if err != nil {
 		return check.Result{}, err

@@ -1,0 +1,187 @@
+package demo
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/observe"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces"
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+var allTopics = counts{1, 1, 1, 1}
+
+func testOptions(t *testing.T) Options {
+	return Options{Out: t.TempDir(), Stage: func(string, int) (step, done func()) { return func() {}, func() {} }}
+}
+
+// finished returns the result and the HTML report of a demo that starts with every
+// topic covered and that fill then changes.
+func finished(t *testing.T, fill func(*demo)) (*Result, string) {
+	d := newDemo(testOptions(t))
+	d.inModels, d.inRuns, d.inTraces = allTopics, allTopics, allTopics
+	fill(d)
+	r, err := d.finish()
+	require.NoError(t, err)
+	page, err := os.ReadFile(r.Report)
+	require.NoError(t, err)
+	return r, string(page)
+}
+
+func withSweeps(s run.Settings, list ...*run.Summary) func(*demo) {
+	return func(d *demo) {
+		for _, sum := range list {
+			d.addSweep(&s, sum, counts{}, 1)
+		}
+	}
+}
+
+func TestWorstVerdictWins(t *testing.T) {
+	s := run.Settings{Design: "ordered", Replicas: 3}
+	passing := &run.Summary{From: 1, To: 1, Runs: 1, Done: []bool{true}}
+	incomplete := &run.Summary{From: 1, To: 2, Runs: 1, Done: []bool{true, false}}
+	failing := &run.Summary{From: 1, To: 3, Runs: 3, Done: []bool{true, true, true}}
+	for seed := uint64(1); seed <= 3; seed++ {
+		failing.Reds = append(failing.Reds, run.Red{
+			Seed: seed, Steps: 10 - seed, Verdict: verdict.Fail, Property: "NoFreshLoss", Reason: "NoFreshLoss: gone", Replay: "purgelab run",
+		})
+	}
+
+	r, page := finished(t, withSweeps(s, passing))
+	require.Equal(t, verdict.Pass, r.Verdict)
+	require.Contains(t, page, `badge big pass`)
+
+	r, page = finished(t, withSweeps(s, passing, incomplete))
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, page, `badge big undecided`)
+
+	r, page = finished(t, withSweeps(s, incomplete, failing))
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Contains(t, page, `badge big fail`)
+	require.Len(t, r.Checks, 3+numTopics, "similar runs share one check")
+	require.Equal(t, report.Check{
+		Layer: layerRuns, Name: "ordered, 3 replicas, seed 3", Verdict: report.Fail,
+		Property: "NoFreshLoss", Detail: "gone; also seeds 1, 2", Replay: "purgelab run",
+	}, r.Checks[2])
+}
+
+func TestOnlyListedViolationsAreExpected(t *testing.T) {
+	s := run.Settings{Design: "reset-record"}
+	require.NoError(t, s.Complete())
+	known := guarantee.Known
+	t.Cleanup(func() { guarantee.Known = known })
+	listFor := func(design string) {
+		of := guarantee.SubjectOf(&s)
+		of.Design = design
+		guarantee.Known = func() *guarantee.Matrix {
+			return &guarantee.Matrix{Blocks: []*guarantee.Block{{
+				Subject: of, Class: faults.None,
+				Simulated: &guarantee.Simulated{Runs: 1, Met: 1, Red: map[string]guarantee.Sighting{"OffsetUnique": {Seed: 1}}},
+			}}}
+		}
+	}
+	violating := func(properties ...string) *Result {
+		failing := []run.Red{{Seed: 1, Verdict: verdict.Fail, Property: properties[0], Violated: properties}}
+		r, _ := finished(t, withSweeps(s, &run.Summary{From: 1, To: 1, Done: []bool{true}, Runs: 1, Reds: failing}))
+		return r
+	}
+	listFor("reset-record")
+	r := violating("OffsetUnique")
+	require.Equal(t, verdict.Pass, r.Verdict)
+	require.Equal(t, report.Listed, r.Checks[0].Verdict)
+	r = violating("OffsetUnique", "HeldCommits")
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Equal(t, report.Fail, r.Checks[0].Verdict)
+	listFor("ordered")
+	require.Equal(t, verdict.Fail, violating("OffsetUnique").Verdict)
+}
+
+func TestTopicThatDidNotOccurIsUndecided(t *testing.T) {
+	for topic := range numTopics {
+		for layer := range 3 {
+			r, _ := finished(t, func(d *demo) { []*counts{&d.inModels, &d.inRuns, &d.inTraces}[layer][topic] = 0 })
+			require.Equal(t, verdict.Undecided, r.Verdict)
+			for i, c := range r.Coverage {
+				require.Equal(t, i != topic, c.Verdict == verdict.Pass, "%+v", c)
+			}
+		}
+	}
+}
+
+func TestCountEvents(t *testing.T) {
+	events := []observe.Event{
+		{Replica: 1, Action: traces.Boot},
+		{Replica: 1, Action: traces.Serve},
+		{Replica: 1, Action: traces.Commit, Kind: "purge", Op: 5, Generation: 1},
+		{Replica: 2, Action: traces.Commit, Kind: "purge", Op: 5, Generation: 1},
+		{Replica: 1, Action: traces.PurgeComplete, Op: 5, Generation: 1},
+		{Replica: 2, Action: traces.PurgeComplete, Op: 5, Generation: 1},
+		{Replica: 2, Action: traces.PowerLoss},
+		{Replica: 2, Action: traces.Boot},
+		{Replica: 3, Action: traces.StageManifest},
+	}
+	require.Equal(t, counts{purge: 1}, countEvents("ordered", events), "unfinished recoveries and transfers do not count")
+	events = append(events,
+		observe.Event{Replica: 1, Action: traces.Commit, Kind: "purge", Op: 6, Generation: 1},
+		observe.Event{Replica: 2, Action: traces.Serve},
+		observe.Event{Replica: 3, Action: traces.CommitInstall},
+	)
+	require.Equal(t, allTopics, countEvents("ordered", events))
+}
+
+func TestOnlyVerifiedModelsAndTracesAddCoverage(t *testing.T) {
+	d := newDemo(testOptions(t))
+	d.samples = []sample{{topics: counts{transfer: 1}}}
+	holds := models.Model{Expect: models.ExpectPass}
+	result := &tlc.Result{Coverage: []tlc.ActionCount{{Action: "CommitInstall", Total: 7}, {Action: "Boot", Total: 1}}}
+	for _, v := range []tlc.Verdict{tlc.Fail, tlc.Undecided} {
+		d.addModel(models.Outcome{Model: holds, Result: result, Verdict: v})
+		d.addTrace(0, traces.Report{Verdict: v}, 0)
+	}
+	d.addModel(models.Outcome{Model: models.Model{Expect: "InstallAtomic"}, Result: result, Verdict: tlc.Pass})
+	require.Zero(t, d.inModels)
+	require.Zero(t, d.inTraces)
+	require.Equal(t, verdict.Fail, d.verdict)
+
+	d.addModel(models.Outcome{Model: holds, Result: result, Verdict: tlc.Pass})
+	d.addTrace(0, traces.Report{Verdict: tlc.Pass}, 0)
+	require.Equal(t, counts{transfer: 7}, d.inModels)
+	require.Equal(t, counts{transfer: 1}, d.inTraces)
+}
+
+// The samples must contain every topic, or the installed demo ends undecided.
+func TestRunsAndSamplesShowEveryTopic(t *testing.T) {
+	o := testOptions(t)
+	o.Runs = 16
+	d := newDemo(o)
+	require.NoError(t, d.checkRuns(t.Context()))
+	require.Equal(t, verdict.Pass, d.verdict)
+	var inSamples counts
+	for _, s := range d.samples {
+		inSamples.add(s.topics)
+	}
+	require.Equal(t, allTopics.String(), d.inRuns.String())
+	require.Equal(t, allTopics.String(), inSamples.String())
+}
+
+func TestInterruptedDemoIsUndecided(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	o := testOptions(t)
+	o.Runs, o.Models = 10, []models.Model{{Name: "unchecked"}}
+	r, err := Run(ctx, o)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	for _, c := range r.Checks {
+		require.Equal(t, report.Undecided, c.Verdict, "%+v", c)
+	}
+}

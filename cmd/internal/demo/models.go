@@ -1,0 +1,52 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+
+	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+// checkModels runs TLC on the models, with its action counts switched on.
+func (d *demo) checkModels(ctx context.Context) {
+	if d.Missing != "" {
+		for _, m := range d.Models {
+			d.add(report.Check{Layer: layerModels, Name: m.Name, Detail: notChecked}, verdict.Undecided)
+		}
+		return
+	}
+	step, done := d.Stage(fmt.Sprintf("checking %s with %s", text.Plural(len(d.Models), "model"), d.Tool), len(d.Models))
+	defer done()
+	options := models.Options{Dir: d.Spec, Workers: 1, Timeout: tlcTimeout, Coverage: true}
+	models.Check(ctx, d.Tool, d.Models, options, func(o models.Outcome) {
+		step()
+		d.addModel(o)
+	})
+}
+
+// addModel records one outcome. Only a model that holds adds to the coverage: a
+// counterexample shows a topic, but verifies nothing about it.
+func (d *demo) addModel(o models.Outcome) {
+	m := report.Model{Name: o.Model.Name, Module: o.Model.Module, Expected: o.Model.Expect, Got: o.Got(), Why: o.Model.Why, Verdict: o.Verdict.String()}
+	c := report.Check{Layer: layerModels, Name: o.Model.Name, Detail: o.Problem}
+	var seen counts
+	if o.Result != nil {
+		m.Distinct, m.Depth, m.Seconds = int(o.Result.Distinct), o.Result.Depth, o.Result.Seconds
+		seen = countModel(o.Result)
+		c.Seconds, c.Topics = o.Result.Seconds, seen.String()
+	}
+	switch {
+	case o.Verdict != tlc.Pass:
+	case o.Model.Expect == models.ExpectPass:
+		c.Detail = fmt.Sprintf("no violation in %d distinct states", m.Distinct)
+		d.inModels.add(seen)
+	default:
+		c.Detail = "found the expected counterexample to " + o.Model.Expect
+	}
+	d.page.Models = append(d.page.Models, m)
+	d.add(c, verdictOf(o.Verdict))
+}

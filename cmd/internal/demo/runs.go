@@ -1,0 +1,269 @@
+package demo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/rundir"
+	"purgelab/cmd/internal/sweeps"
+	"purgelab/cmd/internal/text"
+	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces"
+)
+
+// compactOps keeps journals so short that a lagging replica needs a state transfer.
+const compactOps = 6
+
+// configurations are the clusters that the demo runs, each under all faults. Weights
+// divide the runs among them. The report opens with the first one.
+var configurations = []struct {
+	design                       string
+	replicas, compactOps, weight int
+}{
+	{"ordered", 3, 0, 3},
+	{"ordered", 3, compactOps, 3},
+	{"ordered", 5, compactOps, 1},
+	{"ordered", 1, 0, 1},
+	{"advance", 3, compactOps, 2},
+	{"reset-record", 3, 0, 1},
+	{"reset-record", 1, 0, 1},
+}
+
+// maxFailingSamples limits the failing runs that are kept per configuration.
+const maxFailingSamples = 3
+
+// sample is a run whose directory is kept and whose trace is validated.
+// demo.samples[i] is shown as page.Runs[i].
+type sample struct {
+	name, dir string
+	trace     *traces.Trace
+	topics    counts // in the trace
+}
+
+// clusterName names a configuration in the table.
+func clusterName(s *run.Settings) string {
+	name := s.Design + ", " + text.Plural(s.Replicas, "replica")
+	if s.CompactOps > 0 {
+		name += ", compacted"
+	}
+	return name
+}
+
+// checkRuns sweeps each configuration and keeps samples of it.
+func (d *demo) checkRuns(ctx context.Context) error {
+	weights := 0
+	for _, c := range configurations {
+		weights += c.weight
+	}
+	var observed sim.Effects
+	injected := map[faults.Kind]int{}
+	for _, c := range configurations {
+		s := run.Settings{Design: c.design, Replicas: c.replicas, CompactOps: c.compactOps, Faults: string(faults.All)}
+		if err := s.Complete(); err != nil {
+			return err
+		}
+		begun := time.Now()
+		sum, bySeed, err := d.sweep(ctx, s, max(d.Runs*c.weight/weights, 1))
+		if err != nil {
+			return fmt.Errorf("%s: %w", clusterName(&s), err)
+		}
+		var seen counts
+		for _, n := range bySeed {
+			seen.add(n)
+		}
+		d.addSweep(&s, sum, seen, time.Since(begun).Seconds())
+		observed.Add(sum.Effects)
+		for k, n := range sum.Faults {
+			injected[k] += n
+		}
+		for _, seed := range sampleSeeds(unexpected(&s, sum.Reds), bySeed) {
+			s.Seed = seed
+			if err := d.keep(ctx, s); err != nil {
+				return err
+			}
+		}
+	}
+	d.page.Faults = effects.Counters(injected, &observed)
+	return d.findRetriedPurge(ctx)
+}
+
+// findRetriedPurge adds a sample in which a retried purge reaches the log twice. The
+// metadata plane absorbs most retries, so only a few runs in a hundred have one in
+// their trace. The search also stops at a run that does not pass, and reports it.
+func (d *demo) findRetriedPurge(ctx context.Context) error {
+	s := run.Settings{Design: "ordered", Replicas: 3, Faults: string(faults.Network)}
+	if err := s.Complete(); err != nil {
+		return err
+	}
+	step, done := d.Stage("searching for a run that commits one purge twice", d.Runs)
+	defer done()
+	for s.Seed = 1; s.Seed <= uint64(d.Runs); s.Seed++ {
+		r, err := run.Run(ctx, s)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("seed %d: %w", s.Seed, err)
+		}
+		step()
+		if r.Verdict == verdict.Pass && countEvents(s.Design, r.Trace)[retry] == 0 {
+			continue
+		}
+		seen := countRun(r)
+		c := report.Check{
+			Layer: layerRuns, Name: clusterName(&s), Topics: seen.String(),
+			Detail: fmt.Sprintf("seed %d, network faults only: a retried purge is committed twice", s.Seed),
+		}
+		if r.Verdict == verdict.Pass {
+			d.inRuns.add(seen)
+		} else {
+			property, reason := r.Red()
+			c.Property, c.Detail, c.Replay = property, cmp.Or(text.Reason(property, reason), "no verdict was reached"), s.Replay()
+		}
+		d.add(c, r.Verdict)
+		return d.keep(ctx, s)
+	}
+	return nil
+}
+
+// sweep runs seeds 1 to n and counts the topics of each run that reached a verdict.
+func (d *demo) sweep(ctx context.Context, s run.Settings, n int) (*run.Summary, map[uint64]counts, error) {
+	step, done := d.Stage(fmt.Sprintf("simulating %s under faults: %s", text.Plural(n, "run"), clusterName(&s)), n)
+	defer done()
+	var mu sync.Mutex
+	bySeed := map[uint64]counts{}
+	sweep := run.Sweep{
+		Settings: s, From: 1, To: uint64(n),
+		Progress: func(*run.Summary) { step() },
+		Observe: func(r *run.Result) {
+			mu.Lock()
+			defer mu.Unlock()
+			if r.Verdict != verdict.Undecided {
+				bySeed[r.Settings.Seed] = countRun(r)
+			}
+		},
+	}
+	sum, err := sweep.Run(ctx)
+	if sum != nil && ctx.Err() != nil {
+		err = nil // the summary reports the missing runs as undecided
+	}
+	return sum, bySeed, err
+}
+
+// unexpected returns the failing runs that violate at least one property which the
+// guarantee matrix does not list for their design.
+func unexpected(s *run.Settings, failing []run.Red) []run.Red {
+	return slices.DeleteFunc(slices.Clone(failing), func(r run.Red) bool {
+		return len(r.Violated) > 0 && len(guarantee.Unlisted(guarantee.SubjectOf(s), r.Violated)) == 0
+	})
+}
+
+// addSweep records one check for the sweep, and one for each group of similar runs
+// that failed unexpectedly or are undecided.
+func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds float64) {
+	filtered := *sum
+	filtered.Reds = unexpected(s, sum.Reds)
+	v, expected := filtered.Verdict(), len(sum.Reds)-len(filtered.Reds)
+	var outcomes []string
+	for _, o := range []struct {
+		n    int
+		what string
+	}{
+		{sum.Runs - len(sum.Reds) - len(sum.Undecided), "pass"},
+		{len(filtered.Reds), "fail"},
+		{len(sum.Undecided), "undecided"},
+		{len(sum.Done) - sum.Runs, "not run"},
+		{expected, "with expected violations"},
+	} {
+		if o.n > 0 {
+			outcomes = append(outcomes, fmt.Sprintf("%d %s", o.n, o.what))
+		}
+	}
+	c := report.Check{
+		Layer: layerRuns, Name: clusterName(s), Topics: seen.String(), Seconds: seconds,
+		Detail: fmt.Sprintf("seeds %d..%d: %s; %s", sum.From, sum.To, strings.Join(outcomes, ", "), sweeps.Checkers(sum)),
+	}
+	if expected > 0 && v == verdict.Pass {
+		c.Verdict, c.Replay = report.Listed, sum.Reds[0].Replay
+	}
+	d.add(c, v)
+	d.inRuns.add(seen)
+	for _, g := range slices.Concat(run.Groups(filtered.Reds), run.Groups(sum.Undecided)) {
+		r := g.Cheapest
+		c := report.Check{
+			Layer: layerRuns, Name: fmt.Sprintf("%s, seed %d", clusterName(s), r.Seed),
+			Property: r.Property, Detail: text.Reason(r.Property, r.Reason), Replay: r.Replay,
+		}
+		if others := text.OtherSeeds(g.Seeds, r.Seed); others != "" {
+			c.Detail += "; also seeds " + others
+		}
+		d.add(c, r.Verdict)
+	}
+}
+
+// sampleSeeds chooses the runs to keep: the first failing ones, and the lowest seed
+// among the runs that show the most topics.
+func sampleSeeds(failing []run.Red, bySeed map[uint64]counts) []uint64 {
+	var seeds []uint64
+	for _, r := range failing[:min(len(failing), maxFailingSamples)] {
+		seeds = append(seeds, r.Seed)
+	}
+	if len(bySeed) == 0 {
+		return seeds
+	}
+	best := slices.MaxFunc(slices.Sorted(maps.Keys(bySeed)), func(a, b uint64) int {
+		return cmp.Compare(len(bySeed[a].occurred()), len(bySeed[b].occurred()))
+	})
+	if !slices.Contains(seeds, best) {
+		seeds = append(seeds, best)
+	}
+	return seeds
+}
+
+// keep repeats a run, this time with its trace, and writes its directory.
+func (d *demo) keep(ctx context.Context, s run.Settings) error {
+	r, err := run.Run(ctx, s)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("seed %d: %w", s.Seed, err)
+	}
+	cluster := fmt.Sprintf("%s-%d", s.Design, s.Replicas)
+	if s.CompactOps > 0 {
+		cluster += "-compacted"
+	}
+	if s.Faults != string(faults.All) {
+		cluster += "-" + s.Faults
+	}
+	name := fmt.Sprintf("%s-seed-%d", cluster, s.Seed)
+	dir := filepath.Join(d.Out, name)
+	if err := rundir.Clear(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := rundir.Write(ctx, dir, r); err != nil {
+		return err
+	}
+	stored, err := rundir.Read(dir)
+	if err != nil {
+		return err
+	}
+	d.samples = append(d.samples, sample{name, dir, stored.Trace, countEvents(s.Design, r.Trace)})
+	d.page.Runs = append(d.page.Runs, stored.Section())
+	return nil
+}

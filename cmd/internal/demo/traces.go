@@ -1,0 +1,69 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces"
+	"purgelab/traces/tlc"
+)
+
+// validateTraces validates the traces of the samples against the specification.
+func (d *demo) validateTraces(ctx context.Context) {
+	name := text.Plural(len(d.samples), "trace")
+	undecided := func(reason string) {
+		d.add(report.Check{Layer: layerTraces, Name: name, Detail: reason}, verdict.Undecided)
+	}
+	switch {
+	case d.Missing != "":
+		undecided(notChecked)
+		return
+	case len(d.samples) == 0:
+		undecided("no run completed")
+		return
+	}
+	var list []*traces.Trace
+	for _, s := range d.samples {
+		list = append(list, s.trace)
+	}
+	_, done := d.Stage("validating "+name+" against the specification", 1)
+	defer done()
+	begun := time.Now()
+	reports, err := traces.Validate(ctx, d.Tool, traces.Options{Spec: d.Spec, Jobs: runtime.NumCPU(), Timeout: tlcTimeout}, list)
+	if err != nil {
+		undecided(err.Error())
+		return
+	}
+	// TLC validates the traces in batches, so only the average time is known.
+	seconds := time.Since(begun).Seconds() / float64(len(reports))
+	for i, r := range reports {
+		d.addTrace(i, r, seconds)
+	}
+}
+
+// addTrace records the report on sample i. Only an accepted trace adds to the coverage.
+func (d *demo) addTrace(i int, r traces.Report, seconds float64) {
+	s := d.samples[i]
+	c := report.Check{Layer: layerTraces, Name: s.name, Topics: s.topics.String(), Detail: r.Reason, Seconds: seconds}
+	if r.Verdict == tlc.Pass {
+		c.Detail = "accepted: " + text.Plural(r.Events, "event")
+		d.inTraces.add(s.topics)
+	}
+	if len(r.Rejections) > 0 {
+		first := r.Rejections[0]
+		c.Detail = fmt.Sprintf("rejected at line %d: %s", first.Line, first.Reason)
+		c.Replay = "purgelab trace validate " + text.ShellWord(filepath.Join(s.dir, run.TraceFile))
+		if d.SpecFlag != "" {
+			c.Replay += " --spec " + text.ShellWord(d.SpecFlag)
+		}
+		d.page.Runs[i].Rejection = first.Explain(run.TraceFile)
+	}
+	d.add(c, verdictOf(r.Verdict))
+}

@@ -1,0 +1,149 @@
+package rundir
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"purgelab/cmd/internal/atomicfile"
+	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+)
+
+// Page builds the report of the runs in dirs from their stored verdicts.
+func Page(dirs []string) (report.Page, error) {
+	p := report.Page{Title: "purgelab: " + text.Plural(len(dirs), "run")}
+	total := verdict.Pass
+	for _, dir := range dirs {
+		r, err := Read(dir)
+		if err != nil {
+			return p, err
+		}
+		total = verdict.Worst(total, r.record.Verdict)
+		p.Runs = append(p.Runs, r.Section())
+		p.Checks = append(p.Checks, r.checks()...)
+	}
+	p.Verdict = total.String()
+	return p, nil
+}
+
+// WritePage writes a report atomically, with this build's revision as its footer.
+func WritePage(file string, p report.Page) error {
+	v := run.Versions()
+	p.Footer = fmt.Sprintf("purgelab, revision %s, %s", v["purgelab"], v["go"])
+	return atomicfile.Write(file, func(w io.Writer) error { return report.Write(w, p) })
+}
+
+// name is the title of the run in a report.
+func (r *Run) name() string {
+	s := r.record.Settings
+	name := fmt.Sprintf("seed %d, %s, %s", s.Seed, text.Plural(s.Replicas, "replica"), s.Design)
+	if s.CompactOps > 0 {
+		name += ", compacted"
+	}
+	return name
+}
+
+// Section builds the run's section of a report.
+func (r *Run) Section() report.Run {
+	s := r.record.Settings
+	out := report.Run{
+		Name: r.name(), Verdict: r.record.Verdict.String(), Replay: r.record.Replay, Rejection: r.rejection, Porcupine: r.porcupine,
+		Settings: []report.Setting{
+			{Name: "seed", Value: fmt.Sprint(s.Seed)}, {Name: "design", Value: s.Design}, {Name: "replicas", Value: fmt.Sprint(s.Replicas)},
+			{Name: "partitions", Value: fmt.Sprint(s.Partitions)}, {Name: "clients", Value: fmt.Sprint(s.Clients)},
+			{Name: "operations", Value: fmt.Sprint(r.record.Operations)}, {Name: "positions", Value: s.Positions},
+			{Name: "faults", Value: s.Faults}, {Name: "digest", Value: r.record.Digest},
+		},
+		Timeline: report.Timeline{
+			Replicas: s.Replicas, Partitions: s.Partitions,
+			Operations: report.Operations(r.history), Events: r.events, Faults: faultIntervals(r.plan),
+		},
+	}
+	if s.Defect != "" {
+		out.Settings = append(out.Settings, report.Setting{Name: "defect", Value: s.Defect})
+	}
+	if v := r.record.Violations; len(v) > 0 {
+		out.Property, out.Reason = v[0].Property, text.Reason(v[0].Property, v[0].String())
+	} else {
+		for _, x := range r.record.Results {
+			if x.Verdict != verdict.Pass {
+				out.Property, out.Reason = x.Property, text.Reason(x.Property, x.Reason)
+				break
+			}
+		}
+	}
+	out.Faults = effects.Counters(r.record.Faults, &r.record.Effects)
+	return out
+}
+
+// checks returns the run's rows in the table of verdicts: per layer, one row if all
+// properties pass, or else one row for each property that does not.
+func (r *Run) checks() []report.Check {
+	var out []report.Check
+	for _, layer := range []string{"histories", "replicas", "traces"} {
+		pass, all := 0, 0
+		for _, x := range r.record.Results {
+			if layerOf(x.Property) != layer {
+				continue
+			}
+			all++
+			if x.Verdict == verdict.Pass {
+				pass++
+				continue
+			}
+			out = append(out, report.Check{
+				Layer: layer, Name: r.name(), Verdict: x.Verdict.String(), Property: x.Property, Detail: text.Reason(x.Property, x.Reason), Replay: r.record.Settings.ReplayOf(x.Property),
+			})
+		}
+		if pass == all && all > 0 {
+			out = append(out, report.Check{
+				Layer: layer, Name: r.name(), Verdict: report.Pass, Detail: fmt.Sprintf("%s, %s", text.Plural(pass, "property"), text.Plural(r.record.Operations, "operation")),
+			})
+		}
+	}
+	return out
+}
+
+// layerOf returns the layer that checks a property.
+func layerOf(property string) string {
+	switch property {
+	case "Linearizable":
+		return "histories"
+	case run.TraceAccepted:
+		return "traces"
+	}
+	return "replicas"
+}
+
+// faultIntervals returns the faults that have a duration. Crashes are omitted because
+// the timeline shows them in the lanes of the replicas.
+func faultIntervals(p *faults.Plan) []report.Fault {
+	var out []report.Fault
+	for _, f := range p.Faults {
+		name := string(f.Kind)
+		switch f.Kind {
+		case faults.ProcessCrash, faults.PowerLoss, faults.CrashAt:
+			continue
+		case faults.Partition, faults.Isolate:
+			var who []string
+			for _, id := range f.Replicas {
+				if id == 0 {
+					who = append(who, "leader")
+				} else {
+					who = append(who, fmt.Sprint(id))
+				}
+			}
+			name += " " + strings.Join(who, ",")
+			if f.OneWay != "" {
+				name += " " + f.OneWay
+			}
+		}
+		out = append(out, report.Fault{Name: name, From: f.At, To: f.At + f.For})
+	}
+	return out
+}

@@ -1,0 +1,129 @@
+// Package sweeps prepares the output directory of a sweep and aggregates the
+// results of sweeps for printing. Package run executes them.
+package sweeps
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/strictjson"
+	"purgelab/linearizability/verdict"
+)
+
+// DefaultDir names a directory after everything that a sweep depends on, so that
+// different sweeps never share saved state.
+func DefaultDir(s *run.Settings, from, to uint64, traces bool) string {
+	h := fnv.New32a()
+	fmt.Fprint(h, s.Flags())
+	name := fmt.Sprintf("sweep-%d-%d-%08x", from, to, h.Sum32())
+	if traces {
+		name += "-traces"
+	}
+	return filepath.Join("out", name)
+}
+
+// Prepare removes the results of an earlier sweep from dir. It keeps those of an
+// interrupted sweep, which then resumes, unless fresh is set.
+func Prepare(dir string, fresh bool) error {
+	state := filepath.Join(dir, "sweep.json")
+	raw, err := os.ReadFile(state)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if !fresh {
+		var old run.Summary
+		if err := strictjson.DecodeOwn(raw, &old); err != nil {
+			return fmt.Errorf("%s: %w; remove the file or use --fresh", state, err)
+		}
+		if slices.Contains(old.Done, false) {
+			return nil
+		}
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "seed-") || e.Name() == run.RunsFile {
+			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	return os.Remove(state)
+}
+
+// Checkers says which checkers decided the histories of a sweep.
+func Checkers(s *run.Summary) string {
+	var counts []string
+	for _, name := range slices.Sorted(maps.Keys(s.Checkers)) {
+		counts = append(counts, fmt.Sprintf("%d decided by %s", s.Checkers[name], name))
+	}
+	return cmp.Or(strings.Join(counts, ", "), "none decided")
+}
+
+// TraceCounts is the outcome of trace validation in a sweep.
+type TraceCounts struct {
+	Accepted  int    `json:"accepted"`
+	Rejected  int    `json:"rejected"`
+	Undecided int    `json:"undecided"`
+	Tool      string `json:"tlc"`
+}
+
+// CountTraces returns nil if traces were not validated. The second result lists the
+// traces that were not accepted and whose runs are reported under another property.
+func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
+	if validator == nil {
+		return nil, nil
+	}
+	count := map[verdict.Verdict]int{}
+	for _, r := range slices.Concat(s.Reds, s.Undecided) {
+		if r.Trace != nil {
+			r = *r.Trace
+			secondary = append(secondary, r)
+		}
+		if r.Property == run.TraceAccepted {
+			count[r.Verdict]++
+		}
+	}
+	rejected, undecided := count[verdict.Fail], count[verdict.Undecided]
+	return &TraceCounts{s.Runs - rejected - undecided, rejected, undecided, validator.Tool.String()}, secondary
+}
+
+// Totals sums the sweeps of "purgelab policies".
+type Totals struct {
+	Started         int // sweeps
+	Planned, Runs   int // runs
+	Fail, Undecided []run.Red
+	Rested, Served  int64 // maxima, see run.RestTicks
+}
+
+// Total adds up the sweeps that were started.
+func Total(list ...run.PolicySweep) Totals {
+	var t Totals
+	for _, sweep := range list {
+		s := sweep.Summary
+		if s == nil {
+			continue
+		}
+		t.Started++
+		t.Planned += len(s.Done)
+		t.Runs += s.Runs
+		t.Fail = append(t.Fail, s.Reds...)
+		t.Undecided = append(t.Undecided, s.Undecided...)
+		t.Rested, t.Served = max(t.Rested, s.Rested), max(t.Served, s.Served)
+	}
+	return t
+}

@@ -1,0 +1,50 @@
+// Package text formats the phrases that commands and reports share.
+package text
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Plural returns "1 replica", "3 replicas" or "21 properties".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "y"); ok && strings.TrimRight(stem, "aeiou") == stem {
+		noun = stem + "ie"
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Reason strips the name of the property from the beginning of a violation's reason.
+func Reason(property, reason string) string {
+	return strings.TrimPrefix(reason, property+": ")
+}
+
+// OtherSeeds lists the seeds other than skip, shortened to fit on one line.
+func OtherSeeds(seeds []uint64, skip uint64) string {
+	const limit = 20
+	var out []string
+	for _, s := range seeds {
+		if s != skip {
+			out = append(out, strconv.FormatUint(s, 10))
+		}
+	}
+	if n := len(out) - limit; n > 0 {
+		out = append(out[:limit], fmt.Sprintf("and %d more", n))
+	}
+	return strings.Join(out, ", ")
+}
+
+var shellSafe = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// ShellWord quotes a path, if necessary, for a command that the user can paste.
+func ShellWord(s string) string {
+	if shellSafe.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

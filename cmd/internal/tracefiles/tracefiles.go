@@ -1,0 +1,124 @@
+// Package tracefiles implements the file operations of "purgelab trace": it writes
+// traces of simulated runs, writes behaviours of the specification, and replays a
+// file of behaviours. Files are written atomically.
+package tracefiles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"purgelab/cmd/internal/atomicfile"
+	"purgelab/impl/defect"
+	"purgelab/linearizability/run"
+	"purgelab/traces/behaviours"
+	"purgelab/traces/models"
+	"purgelab/traces/replay"
+	"purgelab/traces/tlc"
+)
+
+// Generate executes one run and writes its trace into dir.
+func Generate(ctx context.Context, s run.Settings, dir string) (file string, events int, err error) {
+	r, err := run.Run(ctx, s)
+	if err != nil {
+		return "", 0, fmt.Errorf("seed %d: %w", s.Seed, err)
+	}
+	if err := ctx.Err(); err != nil {
+		return "", 0, err
+	}
+	file = filepath.Join(dir, fmt.Sprintf("trace-%d.ndjson", s.Seed))
+	return file, len(r.Trace), atomicfile.Write(file, r.WriteTrace)
+}
+
+// Selection says which behaviours of a model to write.
+type Selection struct {
+	// Cover selects a set that takes every transition; the other fields are then unused.
+	Cover        bool
+	Count, Steps int // number and maximum length of random behaviours
+	Seed         int64
+}
+
+// Written describes a file of behaviours.
+type Written struct {
+	File        string `json:"file"`
+	Behaviours  int    `json:"behaviours"`
+	Actions     int    `json:"actions"`
+	Seed        int64  `json:"seed,omitempty"`        // of random behaviours
+	Transitions int    `json:"transitions,omitempty"` // of a cover
+	States      int    `json:"states,omitempty"`      // of a cover
+}
+
+// WriteBehaviours writes behaviours of model m into dir and calls step after each.
+func WriteBehaviours(ctx context.Context, tool tlc.Tool, spec string, m models.Model, sel Selection, dir string, step func()) (Written, error) {
+	out := Written{File: filepath.Join(dir, m.Name+"-cover.ndjson")}
+	if !sel.Cover {
+		out = Written{File: filepath.Join(dir, fmt.Sprintf("%s-%d.ndjson", m.Name, sel.Seed)), Seed: sel.Seed}
+	}
+	err := atomicfile.Write(out.File, func(file io.Writer) error {
+		w := behaviours.NewWriter(file)
+		write := func(b *behaviours.Behaviour) error {
+			step()
+			out.Behaviours++
+			out.Actions += len(b.Acts) - 1
+			return w.Write(b)
+		}
+		if !sel.Cover {
+			return errors.Join(behaviours.Simulate(ctx, tool, spec, m, sel.Count, sel.Steps, sel.Seed, write), w.Close())
+		}
+		g, err := behaviours.Explore(ctx, tool, spec, m)
+		if err != nil {
+			return err
+		}
+		out.Transitions, out.States = g.Transitions(), g.States()
+		return errors.Join(g.Cover(write), w.Close())
+	})
+	return out, err
+}
+
+// Replayed is the outcome of replaying one file.
+type Replayed struct {
+	File       string             `json:"file"`
+	Behaviours int                `json:"behaviours"`
+	Actions    int                `json:"actions"`
+	Difference *replay.Difference `json:"difference,omitempty"`
+}
+
+var errDiffers = errors.New("the implementation differs from the specification")
+
+// Replay replays the behaviours of a file up to the first difference and calls step
+// after each. An error means that the file is unreadable or that ctx has ended.
+func Replay(ctx context.Context, file string, defects defect.Set, step func()) (Replayed, error) {
+	out := Replayed{File: file}
+	f, err := os.Open(file)
+	if err != nil {
+		return out, err
+	}
+	defer f.Close()
+	err = behaviours.Read(f, file, func(b *behaviours.Behaviour) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		diff, err := replay.Replay(b, defects)
+		if err != nil {
+			line := b.Line
+			if misread, ok := errors.AsType[*replay.MisreadError](err); ok {
+				line = misread.Line
+			}
+			return fmt.Errorf("%s:%d: %w", file, line, err)
+		}
+		step()
+		out.Behaviours++
+		out.Actions += len(b.Acts) - 1
+		if out.Difference = diff; diff != nil {
+			return errDiffers
+		}
+		return nil
+	})
+	if errors.Is(err, errDiffers) {
+		return out, nil
+	}
+	return out, err
+}
