@@ -74,7 +74,11 @@ func (c *cluster) fetch() {
 // fails, and no acknowledged or committed op is lost, nor any promise.
 func TestClustersThatCompact(t *testing.T) {
 	var fetched, rejoined, compacted int
-	for seed := range uint64(12) {
+	runs := 12
+	if testing.Short() {
+		runs = 4
+	}
+	for seed := range uint64(runs) {
 		for _, o := range []options{{voters: 3}, {voters: 5}, {voters: 3, replicated: true}} {
 			o.seed, o.compact = seed, true
 			c := newCluster(o)
@@ -83,7 +87,7 @@ func TestClustersThatCompact(t *testing.T) {
 		}
 	}
 	t.Logf("%d fetched, %d rejoined, %d compactions", fetched, rejoined, compacted)
-	require.Greater(t, fetched, 40)
+	require.Greater(t, fetched, 40*runs/12)
 	require.Positive(t, rejoined)
 }
 

@@ -15,10 +15,18 @@ var (
 	seed  = flag.Uint64("seed", 1, "the first of them")
 )
 
+// seedCount is the number of runs per cluster: the flag, or a quarter of it under -short.
+func seedCount() int {
+	if testing.Short() {
+		return max(1, *seeds/4)
+	}
+	return *seeds
+}
+
 func TestSafetyUnderFaults(t *testing.T) {
 	for _, voters := range []int{1, 3, 5} {
 		var elections, crashes, losses, answered, committed int
-		for s := range *seeds {
+		for s := range seedCount() {
 			c := newCluster(options{seed: *seed + uint64(s), voters: voters})
 			require.NoError(t, c.run(1500), "replay: go test -run TestSafetyUnderFaults -seeds 1 -seed %d; voters %d", c.seed, voters)
 			elections += c.elections
@@ -30,10 +38,10 @@ func TestSafetyUnderFaults(t *testing.T) {
 		t.Logf("voters %d: %d elections, %d crashes, %d of them power losses, %d committed, %d reads answered",
 			voters, elections, crashes, losses, committed, answered)
 		// Otherwise the runs show nothing.
-		require.Greater(t, elections, *seeds)
-		require.Greater(t, losses, *seeds/2)
-		require.Greater(t, committed, 50**seeds)
-		require.Greater(t, answered, 10**seeds)
+		require.Greater(t, elections, seedCount())
+		require.Greater(t, losses, seedCount()/2)
+		require.Greater(t, committed, 50*seedCount())
+		require.Greater(t, answered, 10*seedCount())
 	}
 }
 
@@ -63,7 +71,7 @@ func TestBrokenPromisesAreSeen(t *testing.T) {
 func TestRejoin(t *testing.T) {
 	for _, voters := range []int{3, 5} {
 		rejoined, losses, committed := 0, 0, 0
-		for s := range *seeds {
+		for s := range seedCount() {
 			c := newCluster(options{seed: *seed + uint64(s), voters: voters, replicated: true})
 			require.NoError(t, c.run(1500), "voters %d", voters)
 			rejoined += c.rejoined
@@ -71,8 +79,8 @@ func TestRejoin(t *testing.T) {
 			committed += len(c.committed)
 		}
 		t.Logf("voters %d: %d power losses, %d rejoined, %d committed", voters, losses, rejoined, committed)
-		require.Greater(t, rejoined, *seeds/2)
-		require.Greater(t, committed, 50**seeds)
+		require.Greater(t, rejoined, seedCount()/2)
+		require.Greater(t, committed, 50*seedCount())
 	}
 	t.Run("under the old id", func(t *testing.T) {
 		for s := range uint64(500) {

@@ -153,7 +153,11 @@ func TestCrashDuringOpen(t *testing.T) {
 // Synced promised in any life must be there in the next, with its term, unless a
 // later append has overwritten it.
 func TestManyLives(t *testing.T) {
-	for seed := range uint64(400) {
+	seeds := uint64(400)
+	if testing.Short() {
+		seeds = 50
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 5))
 		d := crashfs.New()
 		size, room := []int{0, 150, 400}[r.IntN(3)], seed%2 == 1

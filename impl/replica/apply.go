@@ -1,228 +1,200 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )
 
-// applyBatch is how many ops one piece of work materializes at most; applyBytes
-// how much of the journal it reads ahead.
 const (
-	applyBatch = 64
-	applyBytes = 1 << 16
+	applyBatch = 64      // most ops applied in one piece of work
+	applyBytes = 1 << 16 // most bytes of the journal read ahead
 )
 
-// entryQueue holds committed entries read back from the journal, next first.
-type entryQueue struct{ entries []raftlog.Entry }
-
-// nextEntry is the first op that is committed and not materialized.
-func (r *Replica) nextEntry() (*raftlog.Entry, error) {
-	q := &r.queue
-	for len(q.entries) > 0 && q.entries[0].Op <= r.applied {
-		q.entries = q.entries[1:]
-	}
-	if len(q.entries) == 0 {
-		var err error
-		if q.entries, err = r.entries(r.applied+1, r.committed+1); err != nil {
-			return nil, err
-		}
-	}
-	return &q.entries[0], nil
+// applier is the position in the committed log.
+type applier struct {
+	queue   []raftlog.Entry // committed entries read from the journal, next first
+	blocked bool            // the next op waits for the purge in progress
 }
 
-func (r *Replica) applySome() error { return r.applyUpTo(applyBatch) }
+// hasOps reports whether a committed op is ready to be applied.
+func (r *Replica) hasOps() bool { return r.applied < r.committed && !r.applier.blocked }
 
-// applyUpTo materializes that many committed ops in log order, or until a purge comes
-// up, or nothing is left.
-func (r *Replica) applyUpTo(count int) error {
+// applyOps applies up to count committed ops in log order. It stops early at an op that
+// starts a purge or has to wait for one.
+func (r *Replica) applyOps(count int) error {
 	for i := 0; i < count && r.applied < r.committed; i++ {
 		e, err := r.nextEntry()
 		if err != nil {
 			return err
 		}
-		r.answering = e.Op
-		err = r.apply(e)
-		r.answering = 0
-		if errors.Is(err, errHeld) {
-			r.blocked = true
-			return nil
-		} else if err != nil {
+		blocked, err := r.apply(e)
+		if err != nil {
 			return fmt.Errorf("apply op %d: %w", e.Op, err)
 		}
-		if r.purge != nil && !r.purge.deferred && !r.cleaning() {
+		if blocked {
+			r.applier.blocked = true
+			return nil
+		}
+		if r.purger.Exclusive() {
 			return nil
 		}
 	}
 	return nil
 }
 
-// apply materializes one op, or begins the purge that it is.
-func (r *Replica) apply(e *raftlog.Entry) error {
-	r.sayBegun(e.Op)
+// nextEntry returns the first committed entry that is not applied.
+func (r *Replica) nextEntry() (_ *raftlog.Entry, err error) {
+	a := &r.applier
+	for len(a.queue) > 0 && a.queue[0].Op <= r.applied {
+		a.queue = a.queue[1:]
+	}
+	if len(a.queue) == 0 {
+		if a.queue, err = r.entries(r.applied+1, r.committed+1); err != nil {
+			return nil, err
+		}
+	}
+	return &a.queue[0], nil
+}
+
+// noRequest stands for the request of an entry that has none.
+var noRequest op.Request
+
+// apply applies one committed entry, or starts the purge that it asks for.
+//
+// Sessions are updated and clients answered only after the engine has taken the op. After
+// a disk error the op is retried, and must then find the same state.
+func (r *Replica) apply(e *raftlog.Entry) (blocked bool, err error) {
+	n := e.Op
+	r.announceIncarnation(n)
 	if e.Type != raftlog.Normal || len(e.Data) == 0 {
-		r.emit(observe.Event{Action: "Commit", Op: e.Op, Term: e.Term, Kind: "other"})
-		if err := r.materialize(e.Op, engine.Effect{}, ""); err != nil {
-			return err
+		r.emit(observe.Event{Action: "Commit", Op: n, Term: e.Term, Kind: "other"})
+		if err := r.skip(n, r.purger.Route(n, &noRequest)); err != nil {
+			return false, err
 		}
-		r.passMembers(e.Op)
-		return nil
+		r.group.advanceTo(n)
+		return false, nil
 	}
-	c, err := r.commandOf(e.Op, e.Data)
+	c, err := r.proposer.commandOf(n, e.Data)
 	if err != nil {
-		return err
+		return false, err
 	}
-	if r.cfg.Sink != nil {
-		r.emit(commitEvent(e, c))
-	}
-	req := &c.Request
-	if r.heldInLog(e.Op, req) {
-		return errHeld
-	}
-	if req.Kind == op.Register {
-		// Nothing is remembered or answered before the op is materialized: a disk
-		// that refuses is asked again, and the op must find what it found.
-		if err := r.materialize(e.Op, engine.Effect{}, ""); err != nil {
-			return err
+	r.traceCommit(e, c)
+	switch route := r.purger.Route(n, &c.Request); {
+	case route == design.Block:
+		return true, nil
+	case route == design.Purge:
+		return false, r.applyPurge(n, c)
+	case c.Request.Kind == op.Register:
+		if err := r.skip(n, route); err != nil {
+			return false, err
 		}
-		r.settle(c, op.Reply{Session: r.sessions.register(e.Op)})
-		return nil
+		r.reply(n, c, op.Reply{Session: r.sessions.Register(n)})
+		return false, nil
+	default:
+		return false, r.applyMutation(n, c, route)
 	}
-	if req.Kind == op.Purge && r.cfg.Design != Advance {
-		return r.applyPurge(e, c)
-	}
-	s := r.sessions.get(req.Session)
-	if req.Session != 0 {
-		if reply, refused := checkSession(s, req); refused && !r.executesAgain(s, req) {
-			if err := r.materialize(e.Op, engine.Effect{}, ""); err != nil {
-				return err
-			}
-			r.finish(c, reply)
-			return nil
-		}
-	}
+}
 
-	if r.filtered(e.Op) {
-		return r.applyFiltered(e, c, s)
+// applyMutation executes a mutation unless its session shows that it must not be.
+func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) error {
+	req := &c.Request
+	if status, reply := r.sessions.Check(req); status != session.Fresh && !r.defectExecuteRetry(status) {
+		if err := r.skip(n, route); err != nil {
+			return err
+		}
+		r.finish(n, c, reply)
+		return nil
 	}
-	reply, eff, err := mutate(r.eng, req, c.Time)
+	if route == design.Filter {
+		return r.applyFiltered(n, c)
+	}
+	reply, eff, err := contract.Mutate(r.eng, req, c.Time)
 	if err != nil {
 		return err
 	}
-	if r.cfg.Defects.Has(defect.OffsetAtProposal) && req.Kind == op.Append {
-		reply.Position.Offset = c.Hint
-	}
-	if r.cfg.Defects.Has(defect.StaleAutoCommit) && req.Kind == op.Poll && reply.Code == op.OK && c.Hint > 0 {
-		eff = engine.Effect{Kind: engine.Store, Key: req.Key, Position: position(r.eng.Facts(), c.Hint-1)}
-	}
-	if r.cfg.Defects != 0 {
-		r.breakRule(c, &reply, &eff)
-		if r.belowOldBoundary(e.Op) {
-			eff = engine.Effect{}
-		}
-	}
-	if err := r.materialize(e.Op, eff, ""); err != nil {
+	r.defectAlterMutation(n, c, &reply, &eff)
+	if err := r.materialize(n, eff, "Materialize"); err != nil {
 		return err
 	}
-	if s != nil {
-		s.Sequence, s.Reply, s.Used = req.Sequence, reply, e.Op
-	}
-	r.finish(c, reply)
+	r.sessions.Record(n, req, reply)
+	r.finish(n, c, reply)
 	return nil
 }
 
-// checkSession answers a request that its session forbids to execute: a repeat
-// with the first reply, word for word.
-func checkSession(s *session, req *op.Request) (reply op.Reply, refused bool) {
-	switch {
-	case s == nil:
-		reply.Code = op.SessionExpired
-	case req.Sequence < s.Sequence:
-		reply.Code = op.StaleSequence
-	case req.Sequence == s.Sequence:
-		return s.Reply, true
-	default:
-		return op.Reply{}, false
+// applyFiltered executes a mutation in the generation that was purged after it.
+func (r *Replica) applyFiltered(n op.Number, c *command) error {
+	reply, eff, ok := r.purger.ExecuteFiltered(&c.Request, c.Time)
+	if err := r.eng.Apply(n, eff); err != nil {
+		return err
 	}
-	if req.Kind == op.DeleteRecords {
-		reply.Position.Offset = -1
+	r.applied = n
+	r.upkeep.opsSinceCheckpoint++
+	r.emit(effectEvent("Filtered", n, &eff, 0))
+	r.checkServing()
+	if !ok {
+		r.reply(n, c, op.Reply{Code: op.Transient}) // no effect, so the session does not record it
+		return nil
 	}
-	return reply, true
+	r.sessions.Record(n, &c.Request, reply)
+	r.finish(n, c, reply)
+	return nil
 }
 
-// materialize gives the effect of op n to the engine and reports the step.
+// skip applies an op that changes neither messages nor bookmarks.
+func (r *Replica) skip(n op.Number, route design.Route) error {
+	if route == design.Filter {
+		return r.materialize(n, engine.Effect{}, "Filtered")
+	}
+	return r.materialize(n, engine.Effect{}, "Materialize")
+}
+
+// materialize gives the effect of op n to the engine and traces it as action.
 func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Action) error {
-	base := r.eng.Facts().End
+	end := r.eng.Facts().End
 	if err := r.eng.Apply(n, eff); err != nil {
-		if retryable(err) {
+		if datadir.Retryable(err) {
 			r.emit(observe.Event{Action: "MaterializeFails", Op: n})
 		}
 		return err
 	}
 	r.applied = n
-	r.since++
+	r.upkeep.opsSinceCheckpoint++
 	if r.cfg.Sink != nil {
-		if action == "" {
-			action = "Materialize"
-			if r.filtered(n) {
-				action = "Filtered"
-			}
-		}
-		ev := observe.Event{Action: action, Op: n, Kind: "other"}
-		switch eff.Kind {
-		case engine.Append:
-			ev.Kind, ev.Offset, ev.Count = "append", base, len(eff.Payloads)
-		case engine.Store:
-			ev.Kind, ev.Key, ev.Offset = "store", eff.Key.String(), eff.Position.Offset
-		case engine.Delete:
-			ev.Kind, ev.Key = "delete", eff.Key.String()
-		case engine.Advance:
-			ev.Kind, ev.Offset = "advance", eff.Start
-		case engine.Settle:
-			ev.Generation = eff.Settled
-		}
-		r.emit(ev)
+		r.emit(effectEvent(action, n, &eff, end))
 	}
-	r.passLine()
+	r.advanceLineage()
 	r.checkServing()
 	return nil
 }
 
-// finish answers a mutation. A poll still has to read its records.
-func (r *Replica) finish(c *command, reply op.Reply) {
-	if c.Request.Kind == op.Poll && reply.Code == op.OK && reply.Count > 0 {
-		if token, ok := r.waiter(c); ok {
-			r.reads.add(&read{token: token, req: &c.Request, phase: reading, era: r.eng.Facts().Generation, reply: reply, fixed: true, op: r.answering})
-		}
-		return
-	}
-	r.settle(c, reply)
-}
-
-// settle answers the client that waits for the proposal, if it waits here.
-func (r *Replica) settle(c *command, reply op.Reply) {
-	if token, ok := r.waiter(c); ok {
-		r.answer(token, reply)
+// checkServing ends recovery once replay has caught up with everything on the disk.
+func (r *Replica) checkServing() {
+	if !r.serving && r.purger.CanServe() && r.applied >= max(r.eng.Facts().Front, r.lineage.baseLast()) {
+		r.serving = true
+		r.emit(observe.Event{Action: "Serve"})
 	}
 }
 
-func (r *Replica) waiter(c *command) (uint64, bool) {
-	if c.Origin != r.origin {
-		return 0, false
+// finish completes the mutation of op n. An auto-commit poll still has to read its records.
+func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
+	if c.Request.Kind != op.Poll || reply.Code != op.OK || reply.Count == 0 {
+		r.reply(n, c, reply)
+	} else if token, ok := r.proposer.takeWaiter(c); ok {
+		r.reads.add(&read{token: token, req: &c.Request, phase: reading, generation: r.eng.Facts().Generation, reply: reply, op: n})
 	}
-	token, ok := r.waiting[c.Number]
-	delete(r.waiting, c.Number)
-	return token, ok
 }
 
-// commitEvent tells what an op asks for, before any replica decided its effect.
-func commitEvent(e *raftlog.Entry, c *command) observe.Event {
-	ev := asked(&c.Request)
-	ev.Action, ev.Op, ev.Term = "Commit", e.Op, e.Term
-	return ev
+// reply answers the client of op n if it waits at this replica.
+func (r *Replica) reply(n op.Number, c *command, reply op.Reply) {
+	if token, ok := r.proposer.takeWaiter(c); ok {
+		r.answer(token, reply, n)
+	}
 }

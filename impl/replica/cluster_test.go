@@ -168,12 +168,21 @@ func (c *cluster) turn(stop func() bool, lost func(m *Message) bool) {
 	}
 }
 
+// callStride is the distance between the disk calls at which an exhaustive test injects a
+// crash: every call, or every fourth under -short.
+func callStride() int {
+	if testing.Short() {
+		return 4
+	}
+	return 1
+}
+
 func never() bool        { return false }
 func none(*Message) bool { return false }
 
 func (c *cluster) leader() int {
 	for id, r := range c.replicas {
-		if r != nil && r.leading && r.readyToLead() {
+		if r != nil && r.raft.leading && r.readyToLead() {
 			return id + 1
 		}
 	}

@@ -3,78 +3,61 @@ package replica
 import (
 	"fmt"
 
-	"github.com/fxamacker/cbor/v2"
-
+	"purgelab/impl/replica/internal/codec"
 	"purgelab/model/op"
 )
 
-// command is the data of a log entry: a request with what the leader added when
-// it proposed it. Deterministic CBOR, fields by number, after replicatedMark if the
-// op is replicated.
+// command is the data of a log entry: a request and what the leader added to it. It is
+// encoded as deterministic CBOR, preceded by replicatedMark if the op needs no fsync.
 type command struct {
 	_ struct{} `cbor:",toarray"`
-	// Origin and Number name the proposal, so that the replica that made it
-	// finds the client that waits.
+	// Origin and Number identify the proposal, so that its proposer finds the client.
 	Origin, Number uint64
-	// Time stamps the messages of an append; clamped when applied.
+	// Time is the timestamp of appended messages. It is clamped when the op is applied.
 	Time op.Timestamp
-	// Hint carries what a defect decides too early; 0 without one.
+	// Hint is 0 unless a defect is switched on; see defectDecideEarly.
 	Hint    op.Offset
 	Request op.Request
 }
 
-var encMode, decMode = func() (cbor.EncMode, cbor.DecMode) {
-	e, err := cbor.CoreDetEncOptions().EncMode()
-	if err != nil {
-		panic(err)
-	}
-	// Payloads are bytes that a client chose; they need not be text.
-	d, err := cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
-	if err != nil {
-		panic(err)
-	}
-	return e, d
-}()
-
-func encodeCommand(c *command) []byte {
-	b, err := encMode.Marshal(c)
-	if err != nil {
-		panic(fmt.Sprintf("replica: encode command: %v", err)) // a command has no type that cannot be encoded
-	}
-	return b
+// Command returns the data of the log entry that a leader would propose for a request at
+// the given time. No client waits for it.
+func Command(req *op.Request, at op.Timestamp) []byte {
+	return encodeCommand(&command{Time: at, Request: *req})
 }
+
+func encodeCommand(c *command) []byte { return codec.Encode(c) }
 
 func decodeCommand(n op.Number, data []byte) (*command, error) {
 	c := new(command)
 	if len(data) > 0 && data[0] == replicatedMark {
 		data = data[1:]
 	}
-	if err := decMode.Unmarshal(data, c); err != nil {
-		return nil, fmt.Errorf("op %d: command: %w", n, err)
+	if err := codec.Decode(data, c); err != nil {
+		return nil, fmt.Errorf("decode the command of op %d: %w", n, err)
 	}
 	return c, nil
 }
 
-// proposal is a command that this boot proposed, and what it was encoded to.
+// proposal is a command that this replica proposed, with its encoding.
 type proposal struct {
 	data []byte
 	c    *command
 }
 
-// commandOf decodes the data of an op, unless they are the very bytes that this
-// replica encoded: most ops of a leader.
-func (r *Replica) commandOf(n op.Number, data []byte) (*command, error) {
-	if len(r.proposals) > 0 {
-		if p := r.proposals[0]; len(p.data) == len(data) && &p.data[0] == &data[0] {
-			r.proposals = r.proposals[1:]
-			return p.c, nil
+// commandOf returns the command of op n. A leader usually gets back the very slice that
+// it proposed, and then skips decoding.
+func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
+	if len(p.pending) > 0 {
+		if next := p.pending[0]; len(next.data) == len(data) && &next.data[0] == &data[0] {
+			p.pending = p.pending[1:]
+			return next.c, nil
 		}
 	}
 	c, err := decodeCommand(n, data)
-	// They are committed in the order in which they were proposed, so what came before
-	// one that was read back will not come.
-	for err == nil && c.Origin == r.origin && len(r.proposals) > 0 && r.proposals[0].c.Number <= c.Number {
-		r.proposals = r.proposals[1:]
+	// Proposals commit in order, so those before this one were lost.
+	for err == nil && c.Origin == p.origin && len(p.pending) > 0 && p.pending[0].c.Number <= c.Number {
+		p.pending = p.pending[1:]
 	}
 	return c, err
 }

@@ -25,26 +25,26 @@ func TestCommandsComeBack(t *testing.T) {
 // TestProposalsAreForgotten: of what a leader proposed, nothing is kept once it is
 // committed, be it found in memory or read back.
 func TestProposalsAreForgotten(t *testing.T) {
-	r := &Replica{origin: 7}
+	r := &proposer{origin: 7}
 	var data [][]byte
 	for n := uint64(1); n <= 6; n++ {
 		c := &command{Origin: 7, Number: n, Request: op.Request{Kind: op.Append, Payloads: []op.Payload{"m"}}}
 		data = append(data, encodeCommand(c))
-		r.proposals = append(r.proposals, proposal{data[n-1], c})
+		r.pending = append(r.pending, proposal{data[n-1], c})
 	}
-	first := r.proposals[0].c
+	first := r.pending[0].c
 	c, err := r.commandOf(2, data[0])
 	require.NoError(t, err)
 	require.Same(t, first, c)
-	require.Len(t, r.proposals, 5)
+	require.Len(t, r.pending, 5)
 
 	other, err := r.commandOf(3, encodeCommand(&command{Origin: 8, Number: 9}))
 	require.NoError(t, err)
 	require.EqualValues(t, 9, other.Number)
-	require.Len(t, r.proposals, 5, "of another replica")
+	require.Len(t, r.pending, 5, "of another replica")
 
 	c, err = r.commandOf(4, append([]byte(nil), data[3]...))
 	require.NoError(t, err)
 	require.EqualValues(t, 4, c.Number)
-	require.Len(t, r.proposals, 2, "those before it were lost")
+	require.Len(t, r.pending, 2, "those before it were lost")
 }

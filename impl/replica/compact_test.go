@@ -61,7 +61,7 @@ func TestJournalsAreCompacted(t *testing.T) {
 			before := c.do(repeat)
 			for id, r := range c.replicas {
 				require.Greater(t, r.jr.First(), op.Number(100), "replica %d", id+1)
-				require.GreaterOrEqual(t, r.durable-2, r.jr.First()-1)
+				require.GreaterOrEqual(t, r.upkeep.durable-2, r.jr.First()-1)
 				c.crash(id+1, power)
 			}
 			for id := range c.replicas {

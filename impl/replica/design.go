@@ -2,68 +2,103 @@ package replica
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/flat"
-	"purgelab/impl/engine/tagged"
+	"purgelab/impl/replica/internal/design"
 )
 
-// Design says how a partition is purged.
+// Design selects how a partition is purged.
 type Design uint8
 
 const (
-	// Ordered: a purge is an op of the log; its number is the boundary, the same
-	// on every replica. Numbering begins anew.
+	// Ordered makes a purge an op of the log. Its op number is the boundary, the same on
+	// every replica. Offsets restart at 0.
 	Ordered Design = iota
-	// ResetRecord: each replica purges on its own when it learns the intent; its
-	// boundary is the highest op of its own journal. Numbering begins anew.
+	// ResetRecord makes each replica purge on its own when it learns of the intent. The
+	// boundary is the last op of its own journal. Offsets restart at 0.
 	ResetRecord
-	// Advance: a purge is a deletion of all records, an op like any other.
-	// Numbering goes on.
+	// Advance makes a purge a deletion of all records, an op like any other. Offsets
+	// continue.
 	Advance
 )
 
-var designNames = [...]string{"ordered", "reset-record", "advance"}
+var designNames = []string{"ordered", "reset-record", "advance"}
 
 func (d Design) String() string { return designNames[d] }
 
-// ParseDesign reads what String prints.
+// ParseDesign is the inverse of String.
 func ParseDesign(s string) (Design, error) {
-	for i, n := range designNames {
-		if n == s {
-			return Design(i), nil
-		}
-	}
-	return 0, fmt.Errorf("design %q: want one of %v", s, designNames)
+	i, err := parseName("design", s, designNames)
+	return Design(i), err
 }
 
-// Intents tells whether the metadata plane hands out the purges of this design.
-func (d Design) Intents() bool { return d != Advance }
+// Intents reports whether the metadata plane numbers the purges of this design.
+func (d Design) Intents() bool { return d.with(Variants{}).UsesIntents }
 
-// openEngine opens what a replica of this design materializes into.
-func openEngine(cfg *Config, o engine.Options) (engine.Engine, engine.Report, error) {
-	// Never a typed nil in the interface.
-	if cfg.Design == ResetRecord {
-		e, r, err := flat.Open(flat.Options{Options: o, Tagged: cfg.Variants.TaggedBookmarks, RetrySync: cfg.Variants.RetrySync})
+// Agrees reports whether all replicas of a partition reach the same state.
+func (d Design) Agrees() bool { return d.with(Variants{}).LogsPurges }
+
+func (d Design) with(v Variants) design.Design {
+	switch d {
+	case ResetRecord:
+		return design.ResetRecord(v.TaggedBookmarks, v.RetrySync)
+	case Advance:
+		return design.Advance()
+	}
+	return design.Ordered()
+}
+
+func (c *Config) design() design.Design { return c.Design.with(c.Variants) }
+
+// Variants modify the reset-record design. The zero value is the unmodified design.
+type Variants struct {
+	// TaggedBookmarks stores its generation with each bookmark.
+	TaggedBookmarks bool
+	// KeepFloor keeps the floor when op numbers restart, instead of dropping it.
+	KeepFloor bool
+	// RetrySync retries a step of a purge after a failed fsync, although that fsync may
+	// have dropped the dirty data. Without it the replica stops and its machine reboots.
+	RetrySync bool
+}
+
+// VariantNames lists the variants in the order in which String prints them.
+var VariantNames = []string{"tagged-bookmarks", "keep-floor", "retry-sync"}
+
+func (v *Variants) flags() []*bool { return []*bool{&v.TaggedBookmarks, &v.KeepFloor, &v.RetrySync} }
+
+// String returns the names of the enabled variants, separated by commas.
+func (v Variants) String() string {
+	var out []string
+	for i, on := range v.flags() {
+		if *on {
+			out = append(out, VariantNames[i])
+		}
+	}
+	return strings.Join(out, ",")
+}
+
+// ParseVariants is the inverse of String. It accepts the names in any order.
+func ParseVariants(list string) (Variants, error) {
+	var v Variants
+	if list == "" {
+		return v, nil
+	}
+	for _, name := range strings.Split(list, ",") {
+		i, err := parseName("variant", name, VariantNames)
 		if err != nil {
-			return nil, r, err
+			return v, err
 		}
-		return e, r, nil
+		*v.flags()[i] = true
 	}
-	e, r, err := tagged.Open(o)
-	if err != nil {
-		return nil, r, err
-	}
-	return e, r, nil
+	return v, nil
 }
 
-// importer writes the state of another replica of this design.
-func (c *Config) importer() func(engine.ImportOptions, *engine.Point) engine.Import {
-	if c.Design == ResetRecord {
-		return flat.Importer(c.Variants.TaggedBookmarks)
+// parseName returns the index of name in names.
+func parseName(what, name string, names []string) (int, error) {
+	i := slices.Index(names, name)
+	if i < 0 {
+		return 0, fmt.Errorf("%s %q: must be one of %s", what, name, strings.Join(names, ", "))
 	}
-	return tagged.Import
+	return i, nil
 }
-
-// Agrees tells whether all replicas of a partition come to the same state.
-func (d Design) Agrees() bool { return d != ResetRecord }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
 	"purgelab/model/op"
 )
 
@@ -16,7 +15,7 @@ func TestParseDesign(t *testing.T) {
 		require.Equal(t, d, got)
 	}
 	_, err := ParseDesign("legacy")
-	require.ErrorContains(t, err, "want one of [ordered reset-record advance]")
+	require.ErrorContains(t, err, "must be one of ordered, reset-record, advance")
 }
 
 // In the design advance a purge is numbered, repeatable, and moves the start.
@@ -50,25 +49,6 @@ func TestAdvance(t *testing.T) {
 	require.Equal(t, want, c.do(purge), "also after a power loss")
 }
 
-// A bookmark above the end, which must not be there, reads nothing.
-func TestPlanAboveTheEnd(t *testing.T) {
-	_, n, refusal, err := plan(above{}, &op.Request{Kind: op.Poll, Strategy: op.Next, Max: 5})
-	require.NoError(t, err)
-	require.Nil(t, refusal)
-	require.Zero(t, n)
-}
-
-// above is an empty partition with a bookmark at 7.
-type above struct{}
-
-func (above) Facts() engine.Facts { return engine.Facts{Incarnation: 1} }
-
-func (above) Bookmark(op.Key) (op.Position, bool) {
-	return op.Position{Incarnation: 1, Offset: 7}, true
-}
-
-func (above) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, error) { return 0, 0, false, nil }
-
 func TestVariantsPrintAsTheyAreRead(t *testing.T) {
 	for _, list := range []string{"", "keep-floor", "tagged-bookmarks,keep-floor,retry-sync"} {
 		v, err := ParseVariants(list)
@@ -79,5 +59,5 @@ func TestVariantsPrintAsTheyAreRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Variants{TaggedBookmarks: true, RetrySync: true}, v)
 	_, err = ParseVariants("keep-floor,")
-	require.EqualError(t, err, `variant "": want any of tagged-bookmarks, keep-floor, retry-sync`)
+	require.EqualError(t, err, `variant "": must be one of tagged-bookmarks, keep-floor, retry-sync`)
 }

@@ -68,7 +68,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	old := c.leader()
 	c.append("a")
 	c.ask(&op.Request{Kind: op.Purge, Intent: 1})
-	require.NotZero(t, c.replicas[old-1].proposed)
+	require.True(t, c.replicas[old-1].purger.Outstanding())
 
 	// The others elect one of them; nothing of the old leader reaches them.
 	others := func() {
@@ -87,7 +87,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 				}
 			}
 			for id, r := range c.replicas {
-				if id+1 != old && r.leading && r.readyToLead() {
+				if id+1 != old && r.raft.leading && r.readyToLead() {
 					return
 				}
 			}
@@ -95,7 +95,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 		t.Fatal("no second leader")
 	}
 	others()
-	require.True(t, c.replicas[old-1].leading, "it has not heard of the other one")
+	require.True(t, c.replicas[old-1].raft.leading, "it has not heard of the other one")
 
 	// It follows, and the leaders after it crash until it leads again. Only it
 	// knows of the intent.
@@ -105,7 +105,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 		}
 		c.settle()
 	}
-	require.False(t, c.replicas[old-1].leading)
+	require.False(t, c.replicas[old-1].raft.leading)
 	require.Zero(t, c.replicas[old-1].eng.Facts().Settled)
 	for range 40 {
 		c.elect()

@@ -1,75 +1,127 @@
 package replica
 
 import (
-	"errors"
-
 	"purgelab/impl/engine"
+	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
 
-// This file holds what a replica tells of itself besides its ops and the durable
-// steps of its purges.
+// This file builds trace events. docs/traces.md describes their fields.
 
-// booted reports what the boot found, and the steps of a purge that it finished.
-func (r *Replica) booted() {
+// emit adds the replica's identity and state to an event and passes it to the sink.
+func (r *Replica) emit(e observe.Event) {
 	if r.cfg.Sink == nil {
 		return
 	}
-	f, found := r.eng.Facts(), r.rep.Engine
+	f := r.eng.Facts()
+	e.Time, e.Replica, e.Partition = r.now, r.cfg.ID, r.cfg.Partition
+	if r.cfg.Base != nil {
+		e.Incarnation = r.cfg.Incarnation
+	}
+	e.Applied, e.Start, e.End = f.Applied, f.Start, f.End
+	// Reclaim names the generation that it removed, which may be 0.
+	if e.Generation == 0 && e.Action != "Reclaim" {
+		e.Generation = f.Generation
+	}
+	r.cfg.Sink.Observe(e)
+}
+
+// emitCopying is emit for a replica that is copying its base and has no state yet.
+func (r *Replica) emitCopying(e observe.Event) {
+	if r.cfg.Sink != nil {
+		e.Time, e.Replica, e.Partition, e.Incarnation = r.now, r.cfg.ID, r.cfg.Partition, r.cfg.Incarnation
+		r.cfg.Sink.Observe(e)
+	}
+}
+
+// eventBuffer is a sink that keeps events for later.
+type eventBuffer []observe.Event
+
+// Observe implements observe.Sink.
+func (b *eventBuffer) Observe(e observe.Event) { *b = append(*b, e) }
+
+// traceStartup traces what startup found, and the steps of a purge that it completed.
+func (r *Replica) traceStartup() {
+	if r.cfg.Sink == nil {
+		return
+	}
+	f, found := r.eng.Facts(), &r.report.Engine
+	if r.cause.baseSnapshot && f.Applied > journal.Bootstrap {
+		r.emit(observe.Event{Action: "CopyState", Op: f.Applied})
+	}
 	e := observe.Event{Action: "Boot", Kind: found.Marker.State.String(), Op: f.Boundary, Count: len(r.eng.Bookmarks()), Front: f.Front}
 	if f.Pending != nil {
 		e.Op = f.Pending.Boundary
 	}
-	if _, moved := homeNumber(r.cfg.member.Home); moved {
-		e.Key = r.cfg.member.Home
+	if name := r.dir.Member.DataDir; datadir.FromTransfer(name) {
+		e.Key = name
 	}
-	switch r.cfg.Design {
-	case Advance:
-		e.Offset = found.Segments.Lowest
-	case ResetRecord:
-		e.Last, e.Resetting = r.jr.Last(), f.Resetting
-	}
+	r.purger.DescribeBoot(&e, found, r.jr.Last())
 	r.emit(e)
-	for _, did := range found.Did {
-		r.emit(observe.Event{Action: did, Op: f.Boundary})
+	for _, action := range found.Did {
+		r.emit(observe.Event{Action: action, Op: f.Boundary})
+	}
+	if r.cause.baseSnapshot {
+		r.traceStartsAtSnapshot()
 	}
 }
 
-// journaled reports what came into the journal, where it matters to a purge: in
-// the design reset-record its end is the floor.
-func (r *Replica) journaled(entries []raftlog.Entry) {
-	if r.cfg.Design == ResetRecord && len(entries) > 0 {
+// traceStartsAtSnapshot traces an incarnation that started exactly where the copied snapshot
+// ends and has ops in the base. Replay would trace it on passing that point, and no replica
+// may have done so if the first of those ops was committed only as a part of the base.
+func (r *Replica) traceStartsAtSnapshot() {
+	l := r.lineage
+	for k := range l.starts {
+		if last := l.spans[k].Last; last == r.applied && last < l.baseLast() {
+			r.traceStart(&l.starts[k])
+		}
+	}
+}
+
+// traceJournal traces a write to the journal.
+func (r *Replica) traceJournal(entries []raftlog.Entry) {
+	if r.design.TracesPending && len(entries) > 0 {
 		r.emit(observe.Event{Action: "Journal", Op: entries[0].Op, Last: r.jr.Last()})
 	}
 }
 
-// failed reports a step of a purge of the design reset-record that will be taken
-// again.
-func (r *Replica) failed(err error) {
-	switch {
-	case !retryable(err):
-	case errors.Is(err, record.ErrNotSynced):
-		r.emit(observe.Event{Action: "RecordNotSynced", Generation: r.purge.cmd.Request.Intent})
-	case errors.Is(err, engine.ErrNotSynced):
-		r.emit(observe.Event{Action: "SyncFails"})
-	default:
-		r.emit(observe.Event{Action: "StepFails"})
+// traceHeld traces that a request is held, released or refused.
+func (r *Replica) traceHeld(action observe.Action, q Request) {
+	if r.design.TracesPending {
+		r.emit(requestEvent(action, q.Op))
 	}
 }
 
-// retried reports that a purge whose messages are reset is taken up again.
-func (r *Replica) retried() {
-	if f := r.eng.Facts(); f.Pending != nil && f.Generation == r.purge.cmd.Request.Intent {
-		r.emit(observe.Event{Action: "RetryPurge"})
+func (r *Replica) traceCommit(e *raftlog.Entry, c *command) {
+	if r.cfg.Sink != nil {
+		ev := requestEvent("Commit", &c.Request)
+		ev.Op, ev.Term = e.Op, e.Term
+		r.emit(ev)
 	}
 }
 
-// asked tells what a request asks for, before any replica decided its effect.
-func asked(q *op.Request) observe.Event {
-	ev := observe.Event{Kind: "other", Asks: q.Kind}
+// traceAnswer traces what the client of a read saw.
+func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
+	if r.cfg.Sink == nil {
+		return
+	}
+	ev := observe.Event{Action: "Answer", Kind: req.Kind.String(), Offset: reply.Position.Offset, Count: int(reply.Count)}
+	if req.Kind == op.GetBookmark || req.Kind == op.Poll && req.Strategy == op.Next {
+		ev.Key = req.Key.String()
+	}
+	if reply.Code != op.OK {
+		ev.Kind = reply.Code.String()
+	}
+	r.emit(ev)
+}
+
+// requestEvent describes what a request asks for, before its effect is decided.
+func requestEvent(action observe.Action, q *op.Request) observe.Event {
+	ev := observe.Event{Action: action, Kind: "other", Asks: q.Kind}
 	switch q.Kind {
 	case op.Append:
 		ev.Kind, ev.Count = "append", len(q.Payloads)
@@ -85,4 +137,26 @@ func asked(q *op.Request) observe.Event {
 		}
 	}
 	return ev
+}
+
+// effectEvent describes the effect of op n. base is the offset of the first appended message.
+func effectEvent(action observe.Action, n op.Number, eff *engine.Effect, base op.Offset) observe.Event {
+	ev := observe.Event{Action: action, Op: n, Kind: "other"}
+	switch eff.Kind {
+	case engine.Append:
+		ev.Kind, ev.Offset, ev.Count = "append", base, len(eff.Payloads)
+	case engine.Store:
+		ev.Kind, ev.Key, ev.Offset = "store", eff.Key.String(), eff.Position.Offset
+	case engine.Delete:
+		ev.Kind, ev.Key = "delete", eff.Key.String()
+	case engine.Advance:
+		ev.Kind, ev.Offset = "advance", eff.Start
+	case engine.Settle:
+		ev.Generation = eff.Settled
+	}
+	return ev
+}
+
+func refusalEvent(reason transfer.Reason) observe.Event {
+	return observe.Event{Action: "RefuseTransfer", Kind: string(reason)}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/codec"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
@@ -48,7 +49,7 @@ func (c *cluster) same() {
 		f := r.eng.Facts()
 		records, err := r.eng.Read(f.Start, 1<<20)
 		require.NoError(c.t, err)
-		got := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(r.sessions.encode()), r.members)
+		got := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())), r.group.applied)
 		if id == 0 {
 			want = got
 		}
@@ -196,7 +197,7 @@ func (c *cluster) pulls() {
 func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 	cases, resumed, installed := 0, 0, 0
 	for _, power := range []bool{false, true} {
-		for nth := 1; ; nth++ {
+		for nth := 1; ; nth += callStride() {
 			c := newClusterOf(t, 3, moving)
 			c.elect()
 			c.history(4, 2)
@@ -207,7 +208,7 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			if err := c.boot(id); err == nil {
 				c.pulls()
 				c.purge(9)
-				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].homes })
+				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
 			}
 			c.disks[id-1].Arm(nil)
 			installed += c.count(id, "CommitInstall", "")
@@ -221,7 +222,7 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			c.reach("everything is everywhere after "+string(*hit), c.whole)
 			c.same()
 			resumed += c.count(id, "StageManifest", "resumed")
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].homes })
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
 			homes := 0

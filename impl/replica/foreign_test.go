@@ -7,6 +7,7 @@ import (
 
 	"purgelab/impl/engine"
 	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -26,7 +27,7 @@ func TestLostAndForeign(t *testing.T) {
 			require.ErrorAs(t, c.boot(1), &foreign, "%v", p)
 			require.EqualValues(t, 2, foreign.Got.Replica)
 			require.Equal(t, before, c.disks[0].Digest())
-			require.NoError(t, removeAll(c.disks[0].FS(), "p0/member"))
+			require.NoError(t, datadir.RemoveAll(c.disks[0].FS(), "p0/member"))
 			require.NoError(t, c.disks[0].FS().SyncDir("test", "p0"))
 		}
 	}

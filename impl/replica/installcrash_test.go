@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/engine"
+	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -64,9 +66,9 @@ func (c *cluster) shows(r *Replica) string {
 	if r.cfg.Design == ResetRecord {
 		f.Boundary = 0
 	}
-	s := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(r.sessions.encode()))
-	if !c.cfg.Policy.forgetful() {
-		s += fmt.Sprint(r.members)
+	s := fmt.Sprint(f.Generation, f.Boundary, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())))
+	if !c.cfg.Policy.acksBeforeSync() {
+		s += fmt.Sprint(r.group.applied)
 	}
 	return s
 }
@@ -168,7 +170,7 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	seen := len(l.events)
 	if err := l.boot(id); err == nil {
 		l.judge(name)
-		l.reach(name, func() bool { return l.replicas[id-1] == nil || l.whole() && !l.replicas[id-1].homes })
+		l.reach(name, func() bool { return l.replicas[id-1] == nil || l.whole() && !l.replicas[id-1].upkeep.oldDirs })
 	} else {
 		require.ErrorIs(l.t, err, vfs.ErrCrashed, name)
 	}
@@ -189,12 +191,12 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 func (l *life) judge(name string) {
 	r := l.replicas[l.of.id-1]
 	require.Contains(l.t, l.of.shown[min(r.applied, l.of.last)], l.shows(r), "%s: as of op %d", name, r.applied)
-	forgot := l.lost && l.cfg.Policy.forgetful()
+	forgot := l.lost && l.cfg.Policy.acksBeforeSync()
 	if l.other || forgot && r.View().Joining {
 		l.judgeOther(name, r)
 		return
 	}
-	_, moved := homeNumber(r.View().Home)
+	moved := datadir.FromTransfer(r.View().Home)
 	// All of the new home is synced, and nothing was promised from there yet.
 	require.True(l.t, !forgot || moved && r.Report().Journal.Frames == 0, "%s: no suspect", name)
 	l.lost = false
@@ -217,16 +219,16 @@ func (l *life) judgeOther(name string, r *Replica) {
 		require.True(l.t, r.View().Joining, name)
 	}
 	if r.View().Joining {
-		reason, _ := transfer.Refused(r.standing().Check())
+		reason, _ := transfer.Refused(r.senderStanding().Check())
 		require.Equal(l.t, transfer.Suspect, reason, name)
-		require.False(l.t, r.leading, name)
+		require.False(l.t, r.raft.leading, name)
 		l.of.suspects++
 	}
 	if !l.other {
 		require.Positive(l.t, l.count(l.of.id, "Rejoin", ""), name)
 		require.EqualValues(l.t, engine.Bootstrap, r.applied, name)
-		kept := r.cfg.member
-		_, moved := homeNumber(kept.Kept)
+		kept := r.dir.Member
+		moved := datadir.FromTransfer(kept.Kept)
 		require.Equal(l.t, moved, kept.Evidence.Last > l.of.was, "%s: %q holds op %d", name, kept.Kept, kept.Evidence.Last)
 		require.True(l.t, kept.Evidence.Intact, name)
 		require.True(l.t, moved || !l.sure && !l.news, "%s: what is kept is from before the install", name)
@@ -306,7 +308,7 @@ func TestInstallCrashPoints(t *testing.T) {
 				}
 			}
 			t.Logf("%d disk calls; crashes in recovery: one in %d of %d; boots of suspects: %d", len(calls), *every, n, b.suspects)
-			require.Equal(t, x.forgetful(), b.suspects > 0)
+			require.Equal(t, x.acksBeforeSync(), b.suspects > 0)
 			for _, of := range slices.Sorted(maps.Keys(first)) {
 				t.Logf("  %-22s first %5d, second %6d", of, first[of], second[of])
 			}

@@ -43,7 +43,7 @@ func TestInstallFails(t *testing.T) {
 			require.NoError(t, c.boot(id), rule)
 			c.reach(rule+": everything is everywhere", c.whole)
 			c.same()
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].homes })
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
 			require.Len(t, names, 2, "%s: %v", rule, names)
@@ -93,7 +93,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	require.Greater(t, now.Term, promised.Term)
 	require.NotZero(t, promised.Vote)
 	require.Zero(t, now.Vote)
-	require.NoError(t, c.replicas[id-1].rep.Suspect)
+	require.NoError(t, c.replicas[id-1].report.Suspect)
 	c.reach("everything is everywhere", c.whole)
 	c.same()
 }
@@ -111,15 +111,15 @@ func TestLateDrop(t *testing.T) {
 		c.step(lead, Input{Message: &Message{From: int(member), To: lead, Incarnation: 1, Member: member, Transfer: &transfer.Message{Drop: &transfer.Drop{Offer: offer}}}})
 	}
 	drop(m.ID() + 1)
-	require.True(t, r.sender.Holds(member))
+	require.True(t, r.offers.sender.Holds(member))
 	drop(m.ID())
-	require.False(t, r.sender.Holds(member))
+	require.False(t, r.offers.sender.Holds(member))
 }
 
 // offerTo makes an offer to a member.
 func (r *Replica) offerTo(member uint64) (*transfer.Manifest, error) {
-	if err := r.serve(&Message{From: int(member), Member: member}, &transfer.Request{}); err != nil {
+	if err := r.serveSnapshot(&Message{From: int(member), Member: member}, &transfer.Request{}); err != nil {
 		return nil, err
 	}
-	return r.sender.Manifest(member), nil
+	return r.offers.sender.Manifest(member), nil
 }

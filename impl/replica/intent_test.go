@@ -133,7 +133,7 @@ func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
 		require.Equal(t, "ok i1:g3:0 b", c.first(), "after %d steps", cut)
 		for _, r := range c.replicas {
 			require.EqualValues(t, 3, r.View().Facts.Generation)
-			require.Empty(t, r.intents)
+			require.Empty(t, r.purger.Intents())
 		}
 		require.LessOrEqual(t, proposals(c.events), 2, "one of each leader")
 	}
@@ -170,7 +170,7 @@ func TestHoldOfAdmission(t *testing.T) {
 		c.step(1, Input{Work: true}) // writes what was proposed
 		if hold {
 			require.Equal(t, last+1, c.replicas[0].jr.Last(), "the purge alone")
-			require.Len(t, c.replicas[0].held, 4)
+			require.Len(t, c.replicas[0].proposer.held, 4)
 		} else {
 			require.Equal(t, last+5, c.replicas[0].jr.Last())
 		}
@@ -208,5 +208,5 @@ func TestHeldRequestsAreRefusedWhenTheLeadIsLost(t *testing.T) {
 		c.step(lead, Input{Work: true})
 	}
 	require.Equal(t, op.NotLeader, c.answers[token].Code)
-	require.Empty(t, c.replicas[lead-1].held)
+	require.Empty(t, c.replicas[lead-1].proposer.held)
 }

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
@@ -49,7 +50,7 @@ func (c *cluster) rejoined() bool {
 func voters(r *Replica) []int {
 	var out []int
 	for _, id := range r.node.Members().Voters {
-		out = append(out, machineOf(id))
+		out = append(out, datadir.MachineOf(id))
 	}
 	return out
 }
@@ -79,7 +80,7 @@ func TestPowerLossRejoins(t *testing.T) {
 			require.True(t, r.View().Joining)
 			require.ErrorContains(t, r.Report().Suspect, "suspect:")
 			require.NotEqual(t, before, r.View().Member)
-			require.Equal(t, id, machineOf(r.View().Member))
+			require.Equal(t, id, datadir.MachineOf(r.View().Member))
 			c.reach("rejoined", c.rejoined)
 			for _, r := range c.replicas {
 				now := r.node.Members()
@@ -89,7 +90,7 @@ func TestPowerLossRejoins(t *testing.T) {
 			}
 			require.Equal(t, "ok i1:g0:0 "+strings.Join(want, " "), c.first())
 		}
-		require.NotZero(t, c.replicas[0].members.Gone, "checkpoints keep the membership")
+		require.NotZero(t, c.replicas[0].group.applied.Gone, "checkpoints keep the membership")
 		for id := 1; id <= 3; id++ { // and a crash of the process takes nothing
 			before := c.replicas[id-1].View().Member
 			c.crash(id, false)
@@ -219,7 +220,7 @@ func TestLateJoin(t *testing.T) {
 		again := func() uint64 {
 			c.crash(id, true)
 			require.NoError(t, c.boot(id))
-			return c.replicas[id-1].cfg.member.ID
+			return c.replicas[id-1].dir.Member.ID
 		}
 		leader := func() *Replica { return c.replicas[lead-1] }
 		first := again()
@@ -231,7 +232,7 @@ func TestLateJoin(t *testing.T) {
 		require.Contains(t, leader().node.Members().Gone, second)
 		if stale { // an older one that comes back means nothing
 			c.step(id, Input{Message: &Message{From: lead, To: id, Incarnation: c.replicas[id-1].cfg.Incarnation, Join: first}})
-			require.Equal(t, second, c.replicas[id-1].cfg.member.ID)
+			require.Equal(t, second, c.replicas[id-1].dir.Member.ID)
 		}
 		c.reach("joined again", c.rejoined)
 		now := leader().node.Members()
@@ -240,7 +241,7 @@ func TestLateJoin(t *testing.T) {
 			require.NotContains(t, now.Gone, v)
 		}
 		third := c.replicas[id-1]
-		require.NotContains(t, []uint64{first, second}, third.cfg.member.ID)
+		require.NotContains(t, []uint64{first, second}, third.dir.Member.ID)
 		var removed *RemovedError
 		require.ErrorAs(t, third.Report().Suspect, &removed)
 		require.Equal(t, second, removed.Member)

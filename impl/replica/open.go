@@ -7,243 +7,275 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/design"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )
 
-// Report says what a boot found.
+// Report says what startup found.
 type Report struct {
 	Journal journal.Report
 	Engine  engine.Report
-	// Suspect, if not nil, is why the member that this machine was could not go
-	// on: what runs is another one, which must join.
+	// Suspect, if not nil, is why the previous member was renounced. The replica runs as a
+	// new member, which must join the group.
 	Suspect error
 }
 
-// Open boots a replica from its disk. If the disk is damaged, or proves that this
-// member forgot what it promised, or cannot prove that it did not, the member is
-// renounced, and the replica that comes back is a new one, with an empty log,
-// which joins the group; nothing is repaired by guess. A disk of another replica
-// is refused, and so is, with the error of journal, engine, record or consensus
-// that says why, the damaged disk of a replica that is alone.
-func Open(cfg Config) (*Replica, error) {
-	if cfg.Incarnation == 0 {
-		cfg.Incarnation = 1
+// Report returns what startup found.
+func (r *Replica) Report() Report { return r.report }
+
+// Format prepares the directory of a new replica, before it is first opened. It leaves a
+// formatted directory as it is. It must not be called on a replacement disk.
+func Format(cfg Config) error {
+	dir := cfg.directory()
+	if err := dir.Format(); err != nil {
+		return fmt.Errorf("replica %d: format: %w", cfg.ID, err)
 	}
+	return nil
+}
+
+// Open recovers a replica from its disk. It never repairs data by guessing.
+//
+// If the disk is corrupt, or the member may have lost acknowledged writes, Open renounces
+// the member and returns a new one, which joins the group with an empty log. It fails on
+// another replica's disk, and on a corrupt disk if there is no other replica; the error is
+// then that of the journal, the engine, a record or consensus.
+func Open(cfg Config) (*Replica, error) {
+	cfg.Incarnation = max(cfg.Incarnation, 1)
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	if cfg.Design != ResetRecord && !cfg.Defects.Has(defect.SyncRetried) { // that one's engine fences itself
+	if !cfg.design().FencesSyncs && !cfg.defectTrustSyncRetry() {
 		cfg.FS = durable.Fence(cfg.FS)
 	}
-	err := cfg.findMember()
-	if sealed, e := cfg.isSealed(); e != nil {
+	s := startup{cfg: cfg, dir: cfg.directory()}
+	return s.open()
+}
+
+// startup opens a replica. A running replica uses it too, when it switches data directories.
+type startup struct {
+	cfg   Config
+	dir   datadir.Dir
+	cause startupCause
+}
+
+// startupCause is what led to a startup, as far as the report and the trace show it.
+type startupCause struct {
+	suspect      error // why the previous member was renounced
+	baseSnapshot bool  // a base that starts from a snapshot was just copied
+}
+
+// restart returns a startup on r's directory.
+func (r *Replica) restart() startup {
+	return startup{cfg: r.cfg, dir: r.dir, cause: startupCause{suspect: r.cause.suspect}}
+}
+
+func (s *startup) open() (*Replica, error) {
+	r, err := s.recover()
+	if err != nil {
+		return nil, s.cfg.fatal(err)
+	}
+	return r, nil
+}
+
+// recover chooses the mode in which the replica starts.
+func (s *startup) recover() (r *Replica, err error) {
+	err = s.dir.Load()
+	if sealed, e := s.dir.Sealed(); e != nil {
 		err = e
 	} else if sealed {
-		return openSealed(cfg, err)
+		return s.openSealed(err)
 	}
-	if err == nil && cfg.Base != nil {
-		var whole bool
-		if _, whole, err = cfg.readBase(); err == nil && !whole {
-			r, err := openCopying(cfg)
-			if err != nil {
-				return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(err))
-			}
-			return r, nil
+	if err == nil && s.cfg.Base != nil {
+		var complete bool
+		if _, complete, err = s.dir.ReadBase(); err == nil && !complete {
+			return s.openCopying()
 		}
 	}
 	if err == nil {
-		err = cfg.Damaged
+		err = s.cfg.Damaged
 	}
 	if err == nil {
-		var r *Replica
-		if r, err = openMember(cfg); err == nil {
+		if r, err = s.openMember(); err == nil {
 			return r, nil
 		}
 	}
-	var stateless *StatelessError
-	if errors.As(err, &stateless) && !stateless.Used {
-		// A member that is new has got no state yet.
-		return openCopying(cfg)
+	if stateless, ok := errors.AsType[*StatelessError](err); ok && !stateless.Used {
+		return s.openCopying() // a new member that has not received its snapshot yet
 	}
-	var unclean *UncleanError
-	if cfg.Volatile() && errors.As(err, &unclean) {
-		if err = cfg.beginSequence(); err == nil {
-			var r *Replica
-			if r, err = openMember(cfg); err == nil {
-				return r, nil
-			}
+	if s.cfg.Volatile() && is[*UncleanError](err) {
+		if err := s.restartOpNumbers(); err != nil {
+			return nil, fmt.Errorf("restart op numbers after a power loss: %w", err)
 		}
+		return s.openMember()
 	}
-	if !suspicious(err) || cfg.Design == ResetRecord {
-		return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(err))
+	if !suspicious(err) || !s.cfg.design().Rejoins {
+		return nil, err
 	}
-	e, home, unread := cfg.evidence()
-	if unread != nil {
-		return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(unread))
-	}
-	if len(cfg.Members) == 1 && !e.Intact {
-		return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(errors.Join(err, cfg.damage())))
-	}
-	cfg.Logger.Warn("member is suspect", "replica", cfg.ID, "partition", cfg.Partition, "member", cfg.member.ID, "error", err)
-	if e := cfg.renounce(e, home); e != nil {
-		return nil, fmt.Errorf("replica %d: renounce a member: %w", cfg.ID, stopped(errors.Join(e, err)))
-	}
-	cfg.suspect = err
-	open := openMember
-	if cfg.Base != nil {
-		good, err := cfg.baseIsGood()
-		if err != nil {
-			return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(err))
-		}
-		if !good {
-			open = openCopying
-		}
-	}
-	r, err := open(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(err))
-	}
-	return r, nil
+	return s.openNewMember(err)
 }
 
-// openMember boots the member that the configuration names. If it cannot be, nothing is
-// left open.
-func openMember(cfg Config) (_ *Replica, err error) {
-	r := &Replica{cfg: cfg, log: cfg.Logger, waiting: map[uint64]uint64{}, joining: cfg.member.Joining}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, r.Release())
+// restartOpNumbers is how a volatile replica recovers from a power loss. The broker that
+// the reset-record design models keeps no journal under such a policy. Messages and
+// bookmarks are lost, only the records of purges remain, and op numbers restart in the same
+// incarnation. That is sound only if the whole group loses power together.
+func (s *startup) restartOpNumbers() error {
+	return s.dir.Wipe(design.ResetFiles, func() error {
+		if s.cfg.Variants.KeepFloor || s.cfg.defectKeepFloor() {
+			return nil
 		}
-	}()
-	id := cfg.identity()
-	if err := cfg.sequenceLost(); err != nil {
-		return nil, err
-	}
-	if r.jr, r.rep.Journal, err = journal.Open(journal.Options{FS: cfg.FS, Dir: cfg.journalDir(), Identity: id, FileBytes: cfg.JournalBytes, Room: cfg.JournalRoom, Defects: cfg.Defects}); err != nil {
-		return nil, err
-	}
-	if err := r.cfg.checkBoot(r.rep.Journal.Frames > 0); err != nil {
-		return nil, err
-	}
-	if err := r.openLine(); err != nil {
-		return nil, err
-	}
-	if r.eng, r.rep.Engine, err = openEngine(&cfg, engine.Options{
-		FS: cfg.FS, Dir: cfg.home(), Identity: id, SegmentBytes: cfg.SegmentBytes, Defects: cfg.Defects, HighestOp: r.lastOp,
-	}); err != nil {
-		return nil, err
-	}
-	if err := r.settleDoubt(); err != nil {
-		return nil, err
-	}
-	r.eng = r.translate(r.eng)
-	f := r.eng.Facts()
-	if f.Front > r.lastOp() && !cfg.Defects.Has(defect.CommitClamped) {
-		return nil, &ForgottenError{Front: f.Front, Last: r.lastOp()}
-	}
-	if err := r.decodeExtra(r.eng.Extra()); err != nil {
-		return nil, err
-	}
-	if r.joining && r.members.Voter(cfg.member.ID) && !r.members.Joint() {
-		// It was taken in by an op that it got as a part of a checkpoint.
-		if err := r.cfg.joined(); err != nil {
+		return design.DropFloor(inspectOptions(&s.dir))
+	})
+}
+
+// openNewMember renounces a suspect member and starts its successor.
+func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
+	// If every acknowledged write was fsynced, a suspect is corrupt and its log is unusable.
+	evidence, old := Evidence{}, s.dir.Member.DataDir
+	if s.cfg.Policy.acksBeforeSync() {
+		if evidence, old, err = s.dir.BestLog(); err != nil {
 			return nil, err
 		}
-		r.joining = false
 	}
-	if err := r.hasState(&f); err != nil {
-		return nil, err
+	if len(s.cfg.Members) == 1 && !evidence.Intact {
+		return nil, errors.Join(suspect, s.dir.FindCorruption())
 	}
-	if err := r.matches(&f); err != nil {
-		return nil, err
+	s.cfg.Logger.Warn("replica may have lost acknowledged writes, rejoining as a new member",
+		"replica", s.cfg.ID, "partition", s.cfg.Partition, "member", s.dir.Member.ID, "error", suspect)
+	if err := s.dir.Renounce(s.cfg.Rand, evidence, old); err != nil {
+		return nil, fmt.Errorf("switch to a new member ID: %w", errors.Join(err, suspect))
 	}
-	r.line.said = f.Applied > r.line.baseLast()
-	// The base was agreed on.
-	r.applied, r.committed = f.Applied, max(f.Applied, r.line.baseLast())
-	r.origin = cfg.Rand.Uint64()
-	r.reads.base = cfg.Rand.Uint64() &^ 0xffffffff
-	r.node, err = consensus.New(consensus.Config{
-		ID: cfg.member.ID, Members: r.members, Log: bootLog{r.jr, r.own(f.Front)}, Applied: r.own(f.Applied), Persisted: cfg.Policy.persisted(), Forgot: r.cfg.forgot, Rand: cfg.Rand,
-		HeartbeatTicks: cfg.HeartbeatTicks, ElectionTicks: cfg.ElectionTicks, Defects: cfg.Defects, Logger: cfg.Logger,
-	})
-	if err != nil {
-		return nil, err
+	s.cause.suspect = suspect
+	if s.cfg.Base != nil {
+		if sufficient, err := s.dir.CheckBase(); err != nil {
+			return nil, err
+		} else if !sufficient {
+			return s.openCopying()
+		}
 	}
-	r.reclaim, r.unlink, r.check = true, r.jr.Reclaimable() || r.baseLeft(), r.rep.Engine.Segments.Unread > 0
-	r.snapshot(f.Applied)
-	if err := r.findStaged(); err != nil {
-		return nil, err
+	return s.openMember()
+}
+
+// newReplica returns the part of a replica that all modes share.
+func (s *startup) newReplica() *Replica {
+	return &Replica{
+		cfg: s.cfg, design: s.cfg.design(), log: s.cfg.Logger, dir: s.dir, cause: s.cause,
+		lineage: &lineage{current: s.cfg.Incarnation}, group: membership{joining: s.dir.Member.Joining},
 	}
-	// A crash may have come between the record of a new member and its first boot.
-	if r.rep.Suspect = cfg.suspect; cfg.suspect != nil || r.joining && r.rep.Journal.Frames == 0 && r.jr.First() == 2 {
-		r.emit(observe.Event{Action: "Rejoin"})
+}
+
+// openMember starts the member that the member record names. On an error it leaves no file open.
+func (s *startup) openMember() (*Replica, error) {
+	r := s.newReplica()
+	for _, stage := range []func() error{r.openStorage, r.validateStorage, r.startConsensus, r.resumeWork} {
+		if err := stage(); err != nil {
+			return nil, errors.Join(err, r.Release())
+		}
 	}
-	r.copiedState()
-	r.booted()
-	r.copiedBegun()
-	if f.Resetting > 0 {
-		r.learnIntent(Intent{Generation: f.Resetting})
-	}
-	r.passLine()
-	r.checkServing()
 	return r, nil
 }
 
-// lastOp is the last op of the line that is stored here.
-func (r *Replica) lastOp() op.Number { return r.jr.Last() + r.line.shift }
-
-// own is the number in this incarnation of an op of the line; that of the bootstrap
-// if it is of an older one.
-func (r *Replica) own(n op.Number) op.Number { return max(n, r.line.baseLast()) - r.line.shift }
-
-// evidence is what the files of the members that this machine was can show, and the
-// home of those that do; those that are kept are known already. Where all is synced
-// before it is acknowledged a suspect is damaged, and what is left of it shows nothing.
-func (c *Config) evidence() (best Evidence, home string, err error) {
-	was := *c
-	home = c.member.Home
-	if !c.Policy.forgetful() {
-		return best, home, nil
-	}
-	homes := []string{home}
-	if home == ownHome { // the record itself may be what is damaged
-		if homes, err = c.allHomes(); err != nil {
-			return best, home, err
+// openStorage opens the journal, the base log and the engine.
+func (r *Replica) openStorage() (err error) {
+	cfg := &r.cfg
+	if cfg.Volatile() {
+		// An interrupted wipe leaves a journal that looks corrupt, so this check comes first.
+		if err := r.dir.CheckShutdown(cfg.BootID); err != nil {
+			return err
 		}
 	}
-	for _, was.member.Home = range homes {
-		e, err := was.showsAt(was.home())
-		if err != nil {
-			return best, home, err
-		}
-		if e.Above(best) {
-			best, home = e, was.member.Home
+	r.jr, r.report.Journal, err = journal.Open(journal.Options{
+		FS: cfg.FS, Dir: r.dir.JournalPath(), Identity: r.dir.Identity, FileBytes: cfg.JournalBytes, Room: cfg.JournalRoom, Defects: cfg.Defects,
+	})
+	if err != nil {
+		return err
+	}
+	if cfg.Policy.acksBeforeSync() {
+		if err := r.dir.RecordBoot(cfg.BootID, r.report.Journal.Frames > 0); err != nil {
+			return err
 		}
 	}
-	return best, home, nil
+	if err := r.openBase(); err != nil {
+		return err
+	}
+	o := r.dir.EngineOptions(r.dir.Member.DataDir)
+	o.HighestOp = r.lastOp
+	if r.eng, r.report.Engine, err = r.design.Storage.Open(o); err != nil {
+		return err
+	}
+	if err := r.dir.VerifyIfFlagged(r.eng); err != nil {
+		return err
+	}
+	if cfg.Base != nil {
+		r.eng = &inheritedEngine{Engine: r.eng, lineage: r.lineage, owner: cfg.Incarnation}
+	}
+	return nil
 }
 
-// ForgottenError means that the disk holds the effect of an op that the journal
-// does not hold: the journal lost what this replica once acknowledged.
-type ForgottenError struct{ Front, Last op.Number }
-
-func (e *ForgottenError) Error() string {
-	return fmt.Sprintf("suspect: op %d is materialized but the journal ends at op %d", e.Front, e.Last)
+// validateStorage restores the state in the checkpoint and checks it against the logs.
+func (r *Replica) validateStorage() error {
+	f := r.eng.Facts()
+	if f.Front > r.lastOp() && !r.defectIgnoreShortJournal() {
+		return &ForgottenError{Front: f.Front, Last: r.lastOp()}
+	}
+	if err := r.restoreExtra(r.eng.Extra()); err != nil {
+		return err
+	}
+	// The op that made this member a voter may have arrived inside a snapshot.
+	if _, err := r.checkJoined(r.group.applied); err != nil {
+		return err
+	}
+	if base := r.lineage.base; base != nil && f.Applied < base.First()-1 {
+		return &StatelessError{Used: r.report.Journal.Frames > 0, Applied: f.Applied, Base: base.First() - 1}
+	}
+	return r.checkMarker(&f)
 }
 
-func isSuspect(err error) bool {
-	var s *consensus.ErrSuspect
-	return errors.As(err, &s)
+func (r *Replica) startConsensus() (err error) {
+	cfg, l, f := &r.cfg, r.lineage, r.eng.Facts()
+	l.announced = f.Applied > l.baseLast()
+	r.applied, r.committed = f.Applied, max(f.Applied, l.baseLast()) // the whole base counts as committed
+	r.proposer = proposer{origin: cfg.Rand.Uint64(), waiting: map[uint64]uint64{}}
+	r.reads.base = cfg.Rand.Uint64() &^ 0xffffffff
+	r.purger = r.design.NewPurger(r.eng, cfg.Defects)
+	r.node, err = consensus.New(consensus.Config{
+		ID: r.dir.Member.ID, Members: r.group.applied, Log: bootLog{r.jr, l.indexOf(f.Front)}, Applied: l.indexOf(f.Applied),
+		Persisted: cfg.Policy.persisted(), Forgot: r.dir.Forgot, Rand: cfg.Rand,
+		HeartbeatTicks: cfg.HeartbeatTicks, ElectionTicks: cfg.ElectionTicks, Defects: cfg.Defects, Logger: cfg.Logger,
+	})
+	return err
 }
 
-// bootLog raises the saved commit to what the disk proves: an op is materialized,
-// and a marker written, only after it was committed.
+// resumeWork schedules what a crash may have interrupted, and traces the startup.
+func (r *Replica) resumeWork() error {
+	f, u := r.eng.Facts(), &r.upkeep
+	u.reclaim, u.unlink, u.verify = true, r.jr.Reclaimable() || r.baseReclaimable(), r.report.Engine.Segments.Unread > 0
+	r.checkpointed(f.Applied)
+	if err := r.findStaged(); err != nil {
+		return err
+	}
+	r.report.Suspect = r.cause.suspect
+	// A crash may have come between the record of a new member and its first startup.
+	unused := r.report.Journal.Frames == 0 && r.jr.First() == journal.Bootstrap+1
+	if r.cause.suspect != nil || r.group.joining && unused {
+		r.emit(observe.Event{Action: "Rejoin"})
+	}
+	r.traceStartup()
+	if f.Resetting > 0 {
+		r.purger.Learn(Intent{Generation: f.Resetting})
+	}
+	r.advanceLineage()
+	r.checkServing()
+	return nil
+}
+
+// bootLog raises the saved commit index to what the engine proves: an op is applied, and a
+// purge marker written, only after the op was committed.
 type bootLog struct {
 	*journal.Journal
 	front op.Number

@@ -39,13 +39,17 @@ func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	c.history(9, 0)
 	cfg := c.replicas[0].cfg
 	c.crash(1, false)
-	cfg.FS = c.disks[0].FS()
-	require.NoError(t, cfg.findMember())
+	openOn := func(loadFrom, fs vfs.FS) (*Replica, error) {
+		cfg.FS = loadFrom
+		s := startup{cfg: cfg, dir: cfg.directory()}
+		require.NoError(t, s.dir.Load())
+		s.cfg.FS, s.dir.FS = fs, fs
+		return s.openMember()
+	}
 	failed := 0
 	for nth := 1; nth <= 30; nth++ {
 		h := &handles{FS: c.disks[0].FS()}
-		cfg.FS = &failingList{h, nth}
-		r, err := openMember(cfg)
+		r, err := openOn(c.disks[0].FS(), &failingList{h, nth})
 		if err == nil { // it can do without
 			require.NotEmpty(t, h.open)
 			err = r.Release()
@@ -59,10 +63,8 @@ func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	require.Greater(t, failed, 3)
 
 	h := &handles{FS: c.disks[0].FS()}
-	cfg.FS = h
 	cfg.BootID++
-	require.NoError(t, cfg.findMember())
-	_, err := openMember(cfg)
+	_, err := openOn(h, h)
 	var unclean *UncleanError
 	require.ErrorAs(t, err, &unclean)
 	require.Empty(t, h.open)
@@ -92,15 +94,19 @@ func TestUnknownBootProvesNothing(t *testing.T) {
 
 // A checkpoint that names a membership which no group can have is damaged.
 func TestUnusableMembershipIsRefused(t *testing.T) {
-	r := &Replica{cfg: Config{Members: []int{1, 2, 3}, Sessions: 4}, line: &line{}}
-	require.NoError(t, r.decodeExtra(nil))
-	r.moved = true
-	good := r.encodeExtra()
-	require.NoError(t, r.decodeExtra(good))
-	r.members.Learners = r.members.Voters[:1]
-	require.ErrorIs(t, r.decodeExtra(r.encodeExtra()), corrupt.ErrCorrupt)
-	r.members.Voters, r.members.Learners = nil, nil
-	require.ErrorIs(t, r.decodeExtra(r.encodeExtra()), corrupt.ErrCorrupt)
+	cfg := Config{Members: []int{1, 2, 3}, Sessions: 4}
+	x, _, err := cfg.decodeExtra(nil)
+	require.NoError(t, err)
+	roundTrip := func() error {
+		_, _, err := cfg.decodeExtra(x.encode())
+		return err
+	}
+	x.full = true
+	require.NoError(t, roundTrip())
+	x.Members.Learners = x.Members.Voters[:1]
+	require.ErrorIs(t, roundTrip(), corrupt.ErrCorrupt)
+	x.Members.Voters, x.Members.Learners = nil, nil
+	require.ErrorIs(t, roundTrip(), corrupt.ErrCorrupt)
 }
 
 // Op numbers begin anew under the same incarnation: what it goes on from stays.

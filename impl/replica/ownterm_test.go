@@ -22,9 +22,9 @@ func TestReadOfALoneLeaderWaitsForItsOwnTerm(t *testing.T) {
 	set := c.rules(1, "fail-before label=segment times=0") // so that it stays so for a while
 	require.NoError(t, c.boot(1))
 	require.Zero(t, c.replicas[0].View().Facts.End, "nothing of it is materialized yet")
-	for !c.replicas[0].leading {
+	for !c.replicas[0].raft.leading {
 		c.step(1, Input{Tick: true})
-		if !c.replicas[0].leading { // its vote for itself must be durable first
+		if !c.replicas[0].raft.leading { // its vote for itself must be durable first
 			c.step(1, Input{Work: true})
 		}
 	}

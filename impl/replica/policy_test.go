@@ -20,7 +20,7 @@ func TestParseDurability(t *testing.T) {
 		require.Equal(t, d, got)
 	}
 	_, err := ParseDurability("eventually")
-	require.ErrorContains(t, err, "want one of [persisted replicated]")
+	require.ErrorContains(t, err, "must be one of persisted, replicated")
 }
 
 // Each replica has synced its journal when it acknowledges an op that is

@@ -1,17 +1,18 @@
 package replica
 
 import (
-	"purgelab/impl/defect"
-	"purgelab/impl/observe"
+	"slices"
+
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
-// A read waits until this leader has proved that it still leads and has
-// materialized every op committed when the read came. Then it goes through three
-// phases, each a step of its own, so that a purge or a deletion may fall between
-// any two of them: plan a range, read it, complete. A read whose era ended, or
-// whose range was deleted, before it completes is planned again, except a poll
-// with auto-commit: its range was fixed when it was applied, so it is Gone.
+// A read waits until the leader has confirmed its leadership (raft's ReadIndex) and has
+// applied every op that was committed when the read arrived. It then passes through three
+// phases, each in a step of its own, so that a purge or a deletion can fall between any
+// two. If one removes the planned range, the read is planned again. An auto-commit poll
+// cannot be, because its range was fixed when its op was applied; it is answered Gone.
 type phase uint8
 
 const (
@@ -22,134 +23,136 @@ const (
 )
 
 type read struct {
-	token uint64
-	req   *op.Request
-	phase phase
-	index op.Number // materialize up to here first
-	era   op.Generation
-	reply op.Reply
-	fixed bool      // the range of an auto-commit poll
-	stale bool      // the request means an incarnation that is over: only that is answered
-	op    op.Number // that it is, 0 for other reads
+	token      uint64
+	req        *op.Request
+	phase      phase
+	index      op.Number     // the op that must be applied first
+	generation op.Generation // in which the range was planned
+	reply      op.Reply
+	op         op.Number // of an auto-commit poll; 0 for other reads
+	stale      bool      // the request targets an earlier incarnation and is only refused
 }
 
-// reads holds the reads in progress. Those that came since the last round wait
-// in fresh; one round of proving leadership serves them all.
+// fixed reports whether the range of the read can no longer change.
+func (rd *read) fixed() bool { return rd.op != 0 }
+
+// reads holds the reads in progress. One round of ReadIndex serves all that arrived since
+// the previous round.
 type reads struct {
-	base, round uint64 // contexts are base+round: base is unique to this boot
-	fresh       []*read
-	rounds      []readRound // asked, not answered
-	active      []*read
+	base, round uint64      // a round's context is base+round; base is unique to this run
+	fresh       []*read     // waiting for the next round
+	rounds      []readRound // requested and not yet confirmed
+	active      []*read     // confirmed
 }
 
 type readRound struct {
 	ctx   uint64
 	reads []*read
-	age   int // ticks since it was asked
+	age   int // ticks since it was requested
 }
 
-// readRetryTicks is after how many ticks a lost round is asked again.
+// readRetryTicks is the age at which a round counts as lost.
 const readRetryTicks = 10
 
 func (q *reads) add(rd *read) { q.active = append(q.active, rd) }
 
-// askReads begins a round for the reads that came since the last one.
-func (r *Replica) askReads() {
-	if len(r.reads.fresh) == 0 {
+// Look starts a read as if this replica had confirmed its leadership and applied every
+// committed op. It is for drivers that replay a behaviour of the specification.
+func (r *Replica) Look(q Request) {
+	r.reads.add(&read{token: q.Token, req: q.Op, phase: planning, index: r.applied})
+}
+
+// beginReadRound requests a round for the reads that arrived since the previous one.
+func (r *Replica) beginReadRound() {
+	q := &r.reads
+	if len(q.fresh) == 0 || r.defectSkipReadIndex() {
 		return
 	}
-	if r.cfg.Defects.Has(defect.StaleRead) {
-		for _, rd := range r.reads.fresh {
-			rd.phase = planning
-			r.reads.add(rd)
-		}
-		r.reads.fresh = nil
-		return
-	}
-	r.reads.round++
-	ctx := r.reads.base + r.reads.round
-	r.reads.rounds = append(r.reads.rounds, readRound{ctx: ctx, reads: r.reads.fresh})
-	r.reads.fresh = nil
+	q.round++
+	ctx := q.base + q.round
+	q.rounds = append(q.rounds, readRound{ctx: ctx, reads: q.fresh})
+	q.fresh = nil
 	if err := r.node.ReadIndex(ctx); err != nil {
-		r.log.Debug("read round refused", "error", err) // the timer asks again
+		r.log.Debug("read index request rejected, will retry", "error", err)
 	}
 }
 
-// readRoundDone moves the reads of a proved round on.
+// readRoundDone activates the reads of a confirmed round.
 func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
-	for i, round := range r.reads.rounds {
+	q := &r.reads
+	for i, round := range q.rounds {
 		if round.ctx != ctx {
 			continue
 		}
 		for _, rd := range round.reads {
 			rd.index, rd.phase = index, planning
-			r.reads.add(rd)
+			q.add(rd)
 		}
-		r.reads.rounds = append(r.reads.rounds[:i], r.reads.rounds[i+1:]...)
+		q.rounds = slices.Delete(q.rounds, i, i+1)
 		return
 	}
 }
 
-// retryReads asks again for rounds that the network lost.
+// retryReads moves the reads of lost rounds to the next round.
 func (r *Replica) retryReads() {
-	for i := 0; i < len(r.reads.rounds); i++ {
-		round := &r.reads.rounds[i]
+	q := &r.reads
+	for i := 0; i < len(q.rounds); i++ {
+		round := &q.rounds[i]
 		if round.age++; round.age >= readRetryTicks {
-			r.reads.fresh = append(r.reads.fresh, round.reads...)
-			r.reads.rounds = append(r.reads.rounds[:i], r.reads.rounds[i+1:]...)
+			q.fresh = append(q.fresh, round.reads...)
+			q.rounds = slices.Delete(q.rounds, i, i+1)
 			i--
 		}
 	}
 }
 
-// failReads refuses the reads of a leadership that ended. Reads change nothing,
-// so the refusal is definite; a poll whose auto-commit was applied is not among
-// those refused, it only reads on.
+// failReads refuses the reads of a former leader. Reads have no effect, so the refusal is
+// definite. A poll whose auto-commit was applied continues.
 func (r *Replica) failReads() {
-	refuse := func(rs []*read) {
-		for _, rd := range rs {
-			r.answer(rd.token, op.Reply{Code: op.NotLeader})
+	q := &r.reads
+	for _, rd := range q.fresh {
+		r.refuse(rd.token, op.NotLeader)
+	}
+	for _, round := range q.rounds {
+		for _, rd := range round.reads {
+			r.refuse(rd.token, op.NotLeader)
 		}
 	}
-	refuse(r.reads.fresh)
-	for _, round := range r.reads.rounds {
-		refuse(round.reads)
-	}
-	r.reads.fresh, r.reads.rounds = nil, nil
-	kept := r.reads.active[:0]
-	for _, rd := range r.reads.active {
-		if rd.fixed {
+	kept := q.active[:0]
+	for _, rd := range q.active {
+		if rd.fixed() {
 			kept = append(kept, rd)
 		} else {
-			refuse([]*read{rd})
+			r.refuse(rd.token, op.NotLeader)
 		}
 	}
-	r.reads.active = kept
+	q.fresh, q.rounds, q.active = nil, nil, kept
 }
 
-// readable tells whether some read can take a step.
-func (r *Replica) readable() bool {
+// hasReadWork reports whether some read can take a step.
+func (r *Replica) hasReadWork() bool {
 	for _, rd := range r.reads.active {
 		if rd.index <= r.applied {
 			return true
 		}
 	}
-	return false
+	return len(r.reads.fresh) > 0
 }
 
-// readStep takes every read that can move one phase further.
+// readStep advances every read that is ready by one phase.
 func (r *Replica) readStep() error {
 	kept := r.reads.active[:0]
 	for i, rd := range r.reads.active {
 		done := false
 		if rd.index <= r.applied {
 			var err error
-			if done, err = r.advanceRead(rd); err != nil && retryable(err) {
-				done, err = r.unreadable(rd, err), nil
-			}
-			if err != nil {
-				r.reads.active = append(kept, r.reads.active[i:]...)
-				return err
+			if done, err = r.advanceRead(rd); err != nil {
+				if !datadir.Retryable(err) {
+					r.reads.active = append(kept, r.reads.active[i:]...)
+					return err
+				}
+				r.readFailed(rd, err)
+				done = true
 			}
 		}
 		if !done {
@@ -161,70 +164,63 @@ func (r *Replica) readStep() error {
 }
 
 func (r *Replica) advanceRead(rd *read) (done bool, err error) {
-	f := r.eng.Facts()
-	switch rd.phase {
-	case planning:
-		if rd.stale {
-			r.answer(rd.token, bounded(f, op.StaleIncarnation))
-			return true, nil
-		}
-		if rd.req.Kind != op.Poll {
-			reply, err := lookUp(r.eng, rd.req)
-			if err != nil {
-				return false, err
-			}
-			if r.cfg.Defects.Has(defect.EndFromRecords) && rd.req.Which == op.LatestOffset && f.Start == f.End && reply.Position.Offset == f.End {
-				reply.Position.Offset = 0
-			}
-			r.served(rd, reply)
-			return true, nil
-		}
-		from, count, refusal, err := plan(r.eng, rd.req)
-		if err != nil {
-			return false, err
-		}
-		if refusal != nil && r.movesBelowStart(rd.req, refusal) {
-			from, count, refusal = f.Start, uint32(min(op.Offset(rd.req.Max), f.End-f.Start)), nil
-		}
-		if refusal != nil {
-			r.served(rd, *refusal)
-			return true, nil
-		}
-		rd.era, rd.reply = f.Generation, op.Reply{Position: position(f, from), Count: count}
-		if rd.phase = reading; count == 0 {
-			r.served(rd, rd.reply)
-			return true, nil
-		}
-
-	case reading:
-		if r.lostRange(rd) {
-			return r.replan(rd), nil
-		}
+	switch {
+	case rd.phase == planning:
+		return r.planRead(rd)
+	case r.lostRange(rd):
+		return r.replan(rd), nil
+	case rd.phase == reading:
 		if rd.reply.Records, err = r.eng.Read(rd.reply.Position.Offset, int(rd.reply.Count)); err != nil {
 			return false, err
 		}
 		rd.phase = completing
+		return false, nil
+	}
+	r.served(rd, rd.reply)
+	return true, nil
+}
 
-	case completing:
-		if r.lostRange(rd) {
-			return r.replan(rd), nil
-		}
-		r.served(rd, rd.reply)
+// planRead chooses the range of a poll. It answers a read that needs no records.
+func (r *Replica) planRead(rd *read) (done bool, err error) {
+	f := r.eng.Facts()
+	if rd.stale {
+		r.answer(rd.token, contract.Refusal(f, op.StaleIncarnation), 0)
 		return true, nil
 	}
-	return false, nil
+	if rd.req.Kind != op.Poll {
+		reply, err := contract.LookUp(r.eng, rd.req)
+		if err != nil {
+			return false, err
+		}
+		r.defectEndFromRecords(rd.req, &reply)
+		r.served(rd, reply)
+		return true, nil
+	}
+	from, count, refusal, err := contract.PlanPoll(r.eng, rd.req)
+	if err != nil {
+		return false, err
+	}
+	if refusal != nil && !r.defectMoveRead(rd.req, refusal, &from, &count) {
+		r.served(rd, *refusal)
+		return true, nil
+	}
+	rd.phase, rd.generation, rd.reply = reading, f.Generation, op.Reply{Position: contract.Position(f, from), Count: count}
+	if count == 0 {
+		r.served(rd, rd.reply)
+	}
+	return count == 0, nil
 }
 
-// lostRange tells whether a purge or a deletion has taken the planned range.
+// lostRange reports whether a purge or a deletion has removed the planned range.
 func (r *Replica) lostRange(rd *read) bool {
 	f := r.eng.Facts()
-	return rd.era != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
+	return rd.generation != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
 }
 
-// replan sends a read back to its first phase; a fixed range is Gone instead.
+// replan returns a read to its first phase, or answers Gone if its range is fixed.
 func (r *Replica) replan(rd *read) (done bool) {
 	rd.reply.Records = nil
-	if !rd.fixed {
+	if !rd.fixed() {
 		rd.phase = planning
 		return false
 	}
@@ -233,20 +229,17 @@ func (r *Replica) replan(rd *read) (done bool) {
 	return true
 }
 
-// served answers a read and reports what the client saw.
+// readFailed ends a read after a disk error. The client of an auto-commit poll gets no
+// answer, so that it retries under the same sequence number and gets the same range.
+func (r *Replica) readFailed(rd *read, err error) {
+	r.warn("failed to read messages", err)
+	if !rd.fixed() {
+		r.refuse(rd.token, op.Transient)
+	}
+}
+
+// served answers a read and traces what the client saw.
 func (r *Replica) served(rd *read, reply op.Reply) {
-	r.answering = rd.op
-	r.answer(rd.token, reply)
-	r.answering = 0
-	if r.cfg.Sink == nil {
-		return
-	}
-	ev := observe.Event{Action: "Answer", Kind: rd.req.Kind.String(), Offset: reply.Position.Offset, Count: int(reply.Count)}
-	if rd.req.Kind == op.GetBookmark || rd.req.Kind == op.Poll && rd.req.Strategy == op.Next {
-		ev.Key = rd.req.Key.String()
-	}
-	if reply.Code != op.OK {
-		ev.Kind = reply.Code.String()
-	}
-	r.emit(ev)
+	r.answer(rd.token, reply, rd.op)
+	r.traceAnswer(rd.req, &reply)
 }

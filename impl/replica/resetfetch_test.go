@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/replica/internal/codec"
 	"purgelab/model/op"
 )
 
@@ -34,7 +35,7 @@ func (c *cluster) alike() {
 		f := r.eng.Facts()
 		records, err := r.eng.Read(f.Start, 1<<20)
 		require.NoError(c.t, err)
-		got := fmt.Sprint(f.Generation, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(r.sessions.encode()))
+		got := fmt.Sprint(f.Generation, f.Start, f.End, f.LastTimestamp, f.Settled, records, r.eng.Bookmarks(), string(codec.Encode(r.sessions.Entries())))
 		if id == 0 {
 			want = got
 		}
@@ -195,7 +196,7 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 				c.pulls()
 				c.learn(9)
 				c.history(4, 0)
-				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].homes })
+				c.reach("there or down", func() bool { return c.replicas[id-1] == nil || c.whole() && !c.replicas[id-1].upkeep.oldDirs })
 			}
 			c.disks[id-1].Arm(nil)
 			installed += c.count(id, "CommitInstall", "")
@@ -212,8 +213,8 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 				f := c.replicas[id-1].eng.Facts()
 				return f.Settled == 9 && f.Applied == c.replicas[c.leader()-1].applied
 			})
-			require.False(t, c.replicas[id-1].cleaning(), *hit)
-			c.reach("reclaimed", func() bool { return !c.replicas[id-1].homes })
+			require.False(t, c.replicas[id-1].purger.Cleaning(), *hit)
+			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
 		}
 	}
 	t.Logf("%d cases, %d installs", cases, installed)
@@ -232,13 +233,13 @@ func TestResetRecordForgetsAnOlderGenerationStaged(t *testing.T) {
 		c.inbox = nil
 		r := c.replicas[id-1]
 		staged := r.staged
-		require.Equal(t, "h1", staged.name)
+		require.Equal(t, "h1", r.dir.Staging)
 		c.step(id, Input{Intents: []Intent{{Generation: 4}}})
-		for c.step(id, Input{Work: true, Job: PurgeOn}); r.purge != nil; {
+		for c.step(id, Input{Work: true, Job: PurgeOn}); r.purger.Running(); {
 			c.step(id, Input{Work: true, Job: PurgeOn})
 		}
 		require.Less(t, r.committed, staged.op)
-		require.Equal(t, "h1", r.staged.name)
+		require.Equal(t, "h1", r.dir.Staging)
 		if boots {
 			c.crash(id, false)
 			require.NoError(t, c.boot(id))
@@ -247,7 +248,7 @@ func TestResetRecordForgetsAnOlderGenerationStaged(t *testing.T) {
 			c.step(id, Input{Tick: true})
 		}
 		require.Empty(t, r.staged)
-		for r.homes {
+		for r.upkeep.oldDirs {
 			c.step(id, Input{Work: true, Job: Clear})
 		}
 		names, err := c.disks[id-1].FS().List("p0")

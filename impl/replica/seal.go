@@ -1,121 +1,90 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/journal"
-	"purgelab/impl/record"
-	"purgelab/impl/vfs"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
-// A sealed replica has stopped for good: its incarnation is to end. That is a record
-// before it says what it holds, so that it never goes on after a restart at which
-// the plane's replica of its machine may not know it yet.
+// When a majority of a partition is suspect, the metadata plane ends its incarnation. Each
+// replica is sealed: it stops for good and reports which log it holds. The seal is durable
+// before that report, so the replica stays stopped after a restart, even if its machine's
+// metadata replica has not yet learned of the seal.
 
-// seal stops this replica. What it will say that it holds it reads from the disk
-// first: the log may be damaged there, and nobody has noticed.
+// Evidence describes the log on a replica's disk: it holds every op up to Last, whose term
+// is Term. Intact is false if there is no usable log.
+type Evidence = datadir.Evidence
+
+// Standing is what the metadata plane needs to know about a replica.
+type Standing struct {
+	// Suspect is true from the loss of a member until its successor has joined. Sealed is
+	// true if the replica has stopped for good.
+	Suspect, Sealed bool
+	// Evidence describes the log that a new incarnation could inherit from this replica.
+	Evidence Evidence
+	// Copied is true if that log was, or may have been, received after a data loss.
+	Copied bool
+	// Of is the incarnation of that log if the replica never got the base of its own
+	// incarnation, and 0 otherwise.
+	Of op.Incarnation
+	// Baseless is true if this machine was the source of the base and has lost it.
+	Baseless bool
+}
+
+// Standing returns the replica's current standing.
+func (r *Replica) Standing() Standing {
+	if r.sealed != nil {
+		s := *r.sealed
+		s.Suspect, s.Sealed = r.group.joining, true
+		return s
+	}
+	s := Standing{Suspect: r.group.joining, Evidence: r.dir.Member.Evidence, Baseless: r.copy != nil && r.copy.baseless}
+	if !r.group.joining && r.jr != nil {
+		s.Evidence = datadir.EvidenceOf(r.jr)
+	}
+	return s
+}
+
+// seal stops the replica for good. It reads its log back from the disk, which may hold a
+// corruption that was not noticed yet.
 func (r *Replica) seal() error {
 	if r.jr != nil {
 		if err := r.jr.Sync(); err != nil {
 			return err
 		}
 	}
-	var err error
-	if r.word, err = r.cfg.lastWord(nil); err != nil {
+	standing, err := r.cfg.survey(&r.dir, nil)
+	if err != nil {
 		return err
 	}
-	if err := record.Write(r.cfg.FS, "replica.seal", r.cfg.Dir+"/sealed", r.cfg.identity(), nil); err != nil {
+	if err := r.dir.Seal(); err != nil {
 		return fmt.Errorf("seal: %w", err)
 	}
 	err = r.Release()
-	r.jr, r.eng, r.sealed = nil, nil, true
+	r.jr, r.eng, r.sealed = nil, nil, &standing
 	return err
 }
 
-// isSealed reads whether the incarnation has ended here.
-func (c *Config) isSealed() (bool, error) {
-	_, answer, err := record.Read(c.FS, c.Dir+"/sealed", c.identity())
-	if answer == record.Damaged {
-		return true, nil // there was one
-	}
-	return answer == record.Value, err
-}
-
-// openSealed is a replica that only tells what it holds. found is what reading the
-// record member came to.
-func openSealed(cfg Config, found error) (*Replica, error) {
-	word, err := cfg.lastWord(found)
+// openSealed returns a replica that only reports its standing. loadErr is the result of
+// loading the member record.
+func (s *startup) openSealed(loadErr error) (*Replica, error) {
+	standing, err := s.cfg.survey(&s.dir, loadErr)
 	if err != nil {
-		return nil, fmt.Errorf("replica %d: %w", cfg.ID, stopped(err))
+		return nil, err
 	}
-	return &Replica{cfg: cfg, log: cfg.Logger, sealed: true, joining: cfg.member.Joining, word: word}, nil
+	r := s.newReplica()
+	r.sealed = &standing
+	return r, nil
 }
 
-// Standing is what the metadata plane must know of a replica.
-type Standing struct {
-	// Suspect: its member lost its memory, and it has not joined again. Sealed: it
-	// has stopped for good. Evidence is what it can show of the log that the group
-	// may have to go on from.
-	Suspect, Sealed bool
-	Evidence        Evidence
-	// Copied: what it can show is only what it has got from others since, or it cannot
-	// tell.
-	Copied bool
-	// Of is the incarnation whose log Evidence is of, if it is an older one: it never
-	// had the base of its own.
-	Of op.Incarnation
-	// Baseless: the log that the incarnation goes on from was here, and is not to be had
-	// any more.
-	Baseless bool
-}
-
-// Standing of this replica.
-func (r *Replica) Standing() Standing {
-	if r.sealed {
-		s := r.word
-		s.Suspect, s.Sealed = r.joining, true
-		return s
+// survey finds the best log on the disk.
+func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error) {
+	var h datadir.Holdings
+	if c.Base == nil {
+		h, err = dir.Survey(loadErr)
+	} else {
+		h, err = dir.SurveyWithPast(loadErr, c.Base.Past)
 	}
-	s := Standing{Suspect: r.joining, Evidence: r.cfg.member.Evidence, Baseless: r.copy != nil && r.copy.baseless}
-	if !r.joining && r.jr != nil {
-		s.Evidence = r.shows()
-	}
-	return s
-}
-
-// shows is what the log of this member shows.
-func (r *Replica) shows() Evidence {
-	last := r.jr.Last()
-	term, err := r.jr.Term(last)
-	return Evidence{Intact: err == nil, Term: term, Last: last}
-}
-
-// showsAt is what the journal in a member's folder shows: nothing if it is damaged or
-// not there. An error means that the disk could not be read, so nobody knows.
-func (c *Config) showsAt(home string) (Evidence, error) {
-	if _, err := c.FS.List(home + "/journal"); err != nil {
-		return Evidence{}, unread(err)
-	}
-	jr, _, err := journal.Open(journal.Options{FS: c.FS, Dir: home + "/journal", Identity: c.identity(), FileBytes: c.JournalBytes})
-	if err != nil {
-		return Evidence{}, unread(err)
-	}
-	defer jr.Close()
-	if good, err := c.stateShown(home, jr); err != nil || !good {
-		return Evidence{}, err
-	}
-	last := jr.Last()
-	term, err := jr.Term(last)
-	return Evidence{Intact: err == nil, Term: term, Last: last}, nil
-}
-
-// unread passes on an error that says nothing about what the disk holds.
-func unread(err error) error {
-	if errors.Is(err, vfs.ErrCrashed) || vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {
-		return err
-	}
-	return nil
+	return Standing{Evidence: h.Evidence, Copied: h.Copied, Of: h.Of}, err
 }

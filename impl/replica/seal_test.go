@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -27,7 +28,7 @@ func TestSealWaitsForTheSync(t *testing.T) {
 		require.NoError(t, err)
 		call := out.Sync
 		require.NotNil(t, call)
-		last := r.shows()
+		last := datadir.EvidenceOf(r.jr)
 		_, err = r.Step(Input{Now: c.now, Seal: true})
 		require.NoError(t, err)
 		require.False(t, r.Standing().Sealed)
@@ -72,7 +73,7 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 	c.crash(id, true)
 	c.append("b", "c")
 	require.NoError(t, c.boot(id))
-	member := c.replicas[id-1].cfg.member.ID
+	member := c.replicas[id-1].dir.Member.ID
 	node := c.replicas[lead-1].node
 	for range 600 { // it asks, and gets nothing of the log
 		c.turn(never, func(m *Message) bool { return m.Raft != nil && m.To == id && m.Raft.GetType() == raftpb.MsgApp })
@@ -90,8 +91,8 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 // what the one before it can show, unless it can show more itself.
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
-	cfg := c.replicas[0].cfg
-	require.NoError(t, cfg.renounce(Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
+	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand
+	require.NoError(t, dir.Renounce(rng, Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
 	for _, step := range []struct {
 		shows Evidence
 		home  string
@@ -102,12 +103,12 @@ func TestRenounceKeepsTheBetterLog(t *testing.T) {
 		{Evidence{Intact: true, Term: 2, Last: 8}, "m4", "m4"},
 		{Evidence{Intact: true, Term: 2, Last: 8}, "m5", "m4"},
 	} {
-		require.NoError(t, cfg.renounce(step.shows, step.home))
-		again := cfg
-		require.NoError(t, again.findMember())
-		require.Equal(t, step.kept, again.member.Kept, step.home)
+		require.NoError(t, dir.Renounce(rng, step.shows, step.home))
+		again := dir
+		require.NoError(t, again.Load())
+		require.Equal(t, step.kept, again.Member.Kept, step.home)
 	}
-	require.Equal(t, Evidence{Intact: true, Term: 2, Last: 8}, cfg.member.Evidence)
-	_, err := c.disks[0].FS().List("p0/" + cfg.member.Home)
+	require.Equal(t, Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.Evidence)
+	_, err := c.disks[0].FS().List("p0/" + dir.Member.DataDir)
 	require.NoError(t, err)
 }

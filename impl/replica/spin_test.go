@@ -44,9 +44,9 @@ func TestReconcilerDoesNotSpin(t *testing.T) {
 				k.step(l, Input{Tick: true})
 				k.step(l, Input{Intents: []Intent{c.in}}) // told again
 			}
-			require.True(t, r.leading)
+			require.True(t, r.raft.leading)
 			require.EqualValues(t, c.proposed, r.jr.Last()-last)
-			require.Len(t, r.intents, 1, "and it is not forgotten")
+			require.Len(t, r.purger.Intents(), 1, "and it is not forgotten")
 		})
 	}
 }

@@ -21,8 +21,8 @@ func TestTooLargeIsTold(t *testing.T) {
 	var out bytes.Buffer
 	r.log = hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn})
 	told := func(reason transfer.Reason) int {
-		require.NoError(t, r.notOffered(&transfer.Refusal{Reason: reason, What: "bytes of the manifest", Want: 1, Got: 2}))
-		return strings.Count(out.String(), "transfer not offered")
+		require.NoError(t, r.cannotOffer(&transfer.Refusal{Reason: reason, What: "bytes of the manifest", Want: 1, Got: 2}))
+		return strings.Count(out.String(), "cannot offer a snapshot")
 	}
 	require.Equal(t, 0, told(transfer.Behind))
 	require.Equal(t, 1, told(transfer.TooLarge))

@@ -6,64 +6,57 @@ import (
 	"purgelab/model/op"
 )
 
-// View is what may be read from a replica without changing it: for the named
-// invariants, the report, and whoever waits for a group to come to rest.
+// View is a read-only summary of a replica, for invariants, reports and drivers that wait
+// for a group to become idle.
 type View struct {
-	ID      int
-	Member  uint64 // the member of the group that this replica is
-	Joining bool   // and it is not a voter yet
-	Home    string // of its files; another one after an install
-	// Sealed: it has stopped for good. Copying: it has no base yet. Then the rest is
-	// empty. Base is the last op of the incarnations before this one, 1 if there is
-	// none; ops are counted along the line of all of them.
-	Incarnation     op.Incarnation
+	ID          int
+	Member      uint64 // member ID in the raft group
+	Joining     bool   // the member is not a voter yet
+	Home        string // name of the active data directory; an install changes it
+	Incarnation op.Incarnation
+	// Sealed is true if the replica has stopped for good, and Copying if it has no base yet.
+	// In both cases Home and the fields below are zero.
 	Sealed, Copying bool
-	Base            op.Number
-	Role            consensus.Role
-	Term            uint64
-	Committed       op.Number
-	Last            op.Number // end of the journal
-	Serving         bool
-	Purging         bool
-	Facts           engine.Facts
-	// Offers is the op as of which it offers a state, the lowest one if there are several;
-	// 0: it offers none.
+	// Base is the last op of the earlier incarnations, or 1 if there are none. Op numbers
+	// count on across incarnations.
+	Base      op.Number
+	Role      consensus.Role
+	Term      uint64
+	Committed op.Number
+	Last      op.Number // end of the journal
+	Serving   bool
+	Purging   bool
+	Facts     engine.Facts
+	// Offers is the op of the oldest snapshot on offer, or 0.
 	Offers op.Number
-	// Kept: of one that joins, the last op that the disk shows of the member that it was
-	// before; 0: none.
+	// Kept is the last op in the kept log of the renounced member, or 0.
 	Kept op.Number
-	// Agreeing: there is work of consensus to be done. Syncing: the next of it is a sync.
+	// Agreeing is true if consensus has work to do, and Syncing if that work is an fsync.
 	Agreeing, Syncing bool
-	// Idle: nothing is left to do until the next input, or after a pause.
+	// Idle is true if no work is ready or waiting for a retry.
 	Idle bool
 }
 
-// View reads the replica.
+// View returns a summary of the replica.
 func (r *Replica) View() View {
-	if r.sealed || r.copy != nil {
-		return View{ID: r.cfg.ID, Member: r.cfg.member.ID, Incarnation: r.cfg.Incarnation, Joining: r.joining, Sealed: r.sealed, Copying: r.copy != nil}
+	v := View{ID: r.cfg.ID, Member: r.dir.Member.ID, Incarnation: r.cfg.Incarnation, Joining: r.group.joining, Sealed: r.sealed != nil, Copying: r.copy != nil}
+	if !r.running() {
+		return v
 	}
 	st := r.node.Status()
-	var offers op.Number
-	if r.sender != nil {
-		offers, _ = r.sender.Lowest()
+	v.Home, v.Base = r.dir.Member.DataDir, r.lineage.baseLast()
+	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, r.lineage.opOf(st.Commit), r.lastOp()
+	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
+	v.Offers, _ = r.offers.lowest()
+	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
+		v.Kept = r.lineage.opOf(e.Last)
 	}
-	return View{
-		ID: r.cfg.ID, Member: r.cfg.member.ID, Home: r.cfg.member.Home, Incarnation: r.cfg.Incarnation, Base: r.line.baseLast(), Joining: r.joining, Kept: r.kept(),
-		Role: st.Role, Term: st.Term, Committed: st.Commit + r.line.shift, Last: r.lastOp(),
-		Agreeing: r.hasConsensusWork(), Syncing: r.stage == written && r.batch.MustSync, Serving: r.serving, Purging: r.purge != nil, Facts: r.eng.Facts(), Offers: offers, Idle: !r.hasWork() && r.pause == 0 && r.later == 0 && r.cleanLater == 0,
-	}
+	v.Agreeing, v.Syncing = r.hasConsensusWork(), r.raft.stage == written && r.raft.batch.MustSync
+	v.Idle = !r.hasWork() && !r.sched.delayed()
+	return v
 }
 
-// kept is the last op of what is kept of the member before.
-func (r *Replica) kept() op.Number {
-	if e := r.cfg.member.Evidence; r.joining && e.Intact {
-		return e.Last + r.line.shift
-	}
-	return 0
-}
-
-// Bookmarks of the current era, sorted by key.
+// Bookmarks returns the bookmarks of the current generation, sorted by key.
 func (r *Replica) Bookmarks() []engine.BookmarkEntry {
 	if r.eng == nil {
 		return nil
@@ -71,7 +64,7 @@ func (r *Replica) Bookmarks() []engine.BookmarkEntry {
 	return r.eng.Bookmarks()
 }
 
-// Records reads materialized records, for comparison with other replicas.
+// Records reads applied records, for comparison with other replicas.
 func (r *Replica) Records(from op.Offset, max int) ([]op.Record, error) {
 	if r.eng == nil {
 		return nil, nil

@@ -239,6 +239,7 @@ func (x *machine) rest(t require.TestingT) {
 
 // matrix counts its cases.
 type matrix struct {
+	stride         int // if not 0, only one in so many first faults is tried
 	calls          int
 	first, second  map[kind]int
 	pairs          int // of crashes
@@ -289,7 +290,10 @@ func (m *matrix) run(t *testing.T) {
 	calls := slices.Clone(base.disk.Calls())
 	m.calls = len(calls)
 	n, pairs := 0, 0
-	for _, p := range points(calls) {
+	for k, p := range points(calls) {
+		if m.stride > 0 && k%m.stride != 0 {
+			continue
+		}
 		images := []crashfs.Image{nil}
 		for i := 0; i < len(images); i++ {
 			if m.limit > 0 && len(m.reds) >= m.limit {
@@ -354,6 +358,9 @@ func TestEveryCrashPoint(t *testing.T) {
 
 func everyCrashPoint(t *testing.T, l layout, b before) {
 	m := &matrix{l: l, before: b, every: *every, crashes: *crashes}
+	if testing.Short() {
+		m.stride, m.every, m.crashes = 5, min(m.every, 101), min(m.crashes, 101)
+	}
 	m.run(t)
 	t.Logf("onto %s: %d disk calls; %d cases of one fault, %d of two; of these two crashes %d, one in %d; red %d", b, m.calls, total(m.first), total(m.second), m.pairs, m.crashes, len(m.reds))
 	for _, k := range kinds {

@@ -122,7 +122,11 @@ func TestRandomTransfers(t *testing.T) {
 				require.Equal(rt, append([]engine.BookmarkEntry{}, from.Bookmarks()...), append([]engine.BookmarkEntry{}, e.Bookmarks()...))
 				moved++
 			})
-			require.Greater(t, moved, 50)
+			least := 50
+			if testing.Short() {
+				least /= 5 // as rapid divides the number of cases
+			}
+			require.Greater(t, moved, least)
 		})
 	}
 }

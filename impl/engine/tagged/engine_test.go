@@ -72,11 +72,11 @@ func TestScriptWithoutCrash(t *testing.T) {
 // lets the process or the power fail, opens, compares, goes on to the end, and
 // compares again.
 func TestEveryCrashPoint(t *testing.T) {
-	draws := uint64(3)
+	draws, intervals := uint64(3), []int{3, 7}
 	if testing.Short() {
-		draws = 1
+		draws, intervals = 1, intervals[1:]
 	}
-	for _, every := range []int{3, 7} {
+	for _, every := range intervals {
 		total := crashRun(t, crash{every: every})
 		require.Greater(t, total, 80)
 		for point := 1; point <= 2*total; point++ {
@@ -94,7 +94,7 @@ func TestCrashDuringRecovery(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	runs := 2500
 	if testing.Short() {
-		runs = 1500
+		runs = 300
 	}
 	for range runs {
 		crashRun(t, crash{

@@ -1,0 +1,313 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/journal"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/transfer"
+	"purgelab/model/op"
+)
+
+// A replica of a new incarnation first copies its base (lineage.go). The machine that holds
+// the chosen log copies it locally. The others fetch it from any machine that has finished.
+// Package datadir describes the files and what a crash leaves of them.
+
+// Base names the log that an incarnation inherits.
+type Base struct {
+	// From is the latest earlier incarnation that started. Its log up to op Last, of term
+	// Term, is on Machine. Machine is 0 if no log survived.
+	From    op.Incarnation
+	Machine int
+	Term    uint64
+	Last    op.Number
+	// Forced is true if an operator did not wait for all machines to report.
+	Forced bool
+	// Past lists the earlier incarnations, latest first. From is one of them.
+	Past []Past
+}
+
+// Past is an earlier Incarnation and the path, Dir, that its replica has on this disk if it
+// exists.
+type Past = datadir.Past
+
+// BasePart carries the entries of the base that start at op From. Without Segments it is a
+// request for them. If First is above op 2, the sender has only a snapshot of the ops below it.
+type BasePart struct {
+	From     op.Number
+	First    op.Number
+	Segments []wireSpan
+	Entries  []raftlog.Entry
+}
+
+// wireSpan is a datadir.Span in a message.
+type wireSpan datadir.Span
+
+const (
+	baseRequestTicks = 15 // before an unanswered request goes to the next machine
+	baseRequestTries = 3  // unanswered requests per machine before the base counts as lost
+)
+
+// baseCopy is the state of a replica that is copying its base.
+type baseCopy struct {
+	log    *journal.Journal // the base log
+	spans  []datadir.Span   // nil until they are known
+	source *datadir.Source  // the chosen log, if it is on this machine
+
+	turn       int  // selects the machine to ask next
+	delay      int  // ticks until the next request
+	unanswered int  // requests since the last answer
+	baseless   bool // the chosen log was on this machine and is lost, and no other has a copy
+
+	// The snapshot that a compacted base starts from; see base_snapshot.go.
+	pull         *transfer.Pull
+	pullFrom     int  // machine that sends it; 0 if none was chosen or it is local
+	pullTries    int  // unanswered requests to that machine
+	snapshotOnly bool // the base log is complete, but the snapshot went with a renounced member
+	haveSnapshot bool
+
+	intents []Intent // learned during the copy
+}
+
+// openCopying begins or resumes the copy of the base.
+func (s *startup) openCopying() (*Replica, error) {
+	if err := s.dir.CheckOwner(); err != nil {
+		return nil, err
+	}
+	r := s.newReplica()
+	r.copy = &baseCopy{}
+	for _, stage := range []func() error{r.openBaseLog, r.findSource, r.beginLocalSnapshot} {
+		if err := stage(); err != nil {
+			_ = r.copy.close() // err is the cause
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+func (r *Replica) openBaseLog() (err error) {
+	c := r.copy
+	if c.spans, c.snapshotOnly, err = r.dir.ReadBase(); err != nil {
+		return err
+	}
+	c.log, err = r.dir.OpenBaseLog()
+	if errors.Is(err, corrupt.ErrCorrupt) && !c.snapshotOnly {
+		r.warn("partial copy of the inherited log is corrupt, starting over", err)
+		c.log, err = r.dir.ResetBaseLog()
+	}
+	return err
+}
+
+// findSource opens the local source of the base, if there is one. If it is corrupt, the
+// replica turns to the other machines.
+func (r *Replica) findSource() (err error) {
+	c, base := r.copy, r.cfg.Base
+	switch {
+	case c.snapshotOnly:
+		c.source, err = r.dir.OpenKept(c.spans)
+	case base.Machine == 0:
+		c.spans = []datadir.Span{{Incarnation: base.From, Last: journal.Bootstrap, Agreed: journal.Bootstrap}}
+	case base.Machine == r.cfg.ID:
+		if c.source, err = r.openChosenLog(); err == nil {
+			c.spans = c.source.Spans
+		} else if len(r.cfg.Members) == 1 {
+			return err
+		}
+	}
+	return datadir.IOError(err)
+}
+
+func (r *Replica) openChosenLog() (*datadir.Source, error) {
+	base := r.cfg.Base
+	i := slices.IndexFunc(base.Past, func(p Past) bool { return p.Incarnation == base.From })
+	if i < 0 {
+		return nil, fmt.Errorf("base: incarnation %d has no directory", base.From)
+	}
+	dir := r.dir.Past(base.Past[i])
+	return dir.OpenSource(Evidence{Intact: true, Term: base.Term, Last: base.Last})
+}
+
+// missing returns the next op to copy, and whether anything is left to copy.
+func (c *baseCopy) missing() (next op.Number, more bool) {
+	next = c.log.Last() + 1
+	if c.snapshotOnly {
+		return next, !c.haveSnapshot
+	}
+	return next, c.spans == nil || next <= c.spans[len(c.spans)-1].Last
+}
+
+func (c *baseCopy) hasWork() bool {
+	_, more := c.missing()
+	return !more || c.source != nil || c.pull != nil && c.pull.Left() == 0
+}
+
+// stepCopy processes an input while the base is incomplete.
+func (r *Replica) stepCopy(in *Input) error {
+	c, m := r.copy, in.Message
+	next, more := c.missing()
+	switch {
+	case in.Request != nil:
+		r.out.Answers = append(r.out.Answers, Answer{Token: in.Request.Token, Reply: op.Reply{Code: op.NotReady}})
+	case in.Intents != nil:
+		c.intents = append(c.intents, in.Intents...)
+	case in.Tick && c.source == nil && more:
+		r.tickCopy(next)
+	case in.Work && c.pull != nil:
+		return r.baseSnapshotStep()
+	case in.Work && c.source != nil && more:
+		es, err := c.source.Entries(next, applyBytes)
+		if err != nil {
+			return err
+		}
+		return c.log.Append(nil, es)
+	case in.Work && !more:
+		return r.finishCopy()
+	case m == nil || m.Incarnation != r.cfg.Incarnation:
+	case m.Transfer != nil:
+		return r.receiveBaseSnapshot(m)
+	case m.Base != nil && m.Base.Segments != nil && m.Base.From == next && more && c.pull == nil && !c.snapshotOnly:
+		return r.receiveBasePart(m.From, m.Base)
+	}
+	return nil
+}
+
+// tickCopy repeats an unanswered request, usually to another machine.
+func (r *Replica) tickCopy(next op.Number) {
+	c := r.copy
+	if c.delay--; c.delay > 0 {
+		return
+	}
+	c.unanswered++
+	c.baseless = r.cfg.Base.Machine == r.cfg.ID && c.unanswered > baseRequestTries*len(r.cfg.Members)
+	if c.pullTries++; c.pullFrom != 0 && c.pullTries > fetchTries {
+		c.abandonPull()
+	}
+	if c.pullFrom == 0 && c.snapshotOnly {
+		c.pullFrom, c.pullTries = r.nextPeer(), 0
+	}
+	if c.pullFrom != 0 {
+		r.requestBaseSnapshot()
+	} else {
+		c.pullTries = 0
+		r.requestBasePart(next)
+	}
+}
+
+func (r *Replica) requestBasePart(from op.Number) {
+	r.copy.delay = baseRequestTicks
+	r.send(r.nextPeer(), Message{Base: &BasePart{From: from}})
+}
+
+// nextPeer returns the machine that has the chosen log, and then the others in turn.
+func (r *Replica) nextPeer() int {
+	c := r.copy
+	at := slices.Index(r.cfg.Members, r.cfg.Base.Machine)
+	to := r.cfg.Members[(max(at, 0)+c.turn)%len(r.cfg.Members)]
+	c.turn++
+	switch {
+	case to == r.cfg.ID && (c.snapshotOnly || r.cfg.Base.Machine == r.cfg.ID):
+		return r.nextPeer()
+	case to == r.cfg.ID:
+		return r.cfg.Base.Machine
+	}
+	return to
+}
+
+// sendBasePart answers a machine that is copying the base.
+func (r *Replica) sendBasePart(to int, from op.Number) (err error) {
+	l, p := r.lineage, &BasePart{From: from}
+	for _, s := range l.spans {
+		p.Segments = append(p.Segments, wireSpan(s))
+	}
+	if l.base != nil {
+		if p.First = l.base.First(); p.First <= from && from <= l.baseLast() {
+			if p.Entries, err = l.base.Entries(from, l.baseLast()+1, applyBytes); err != nil {
+				return err
+			}
+		}
+	}
+	if p.Segments != nil {
+		r.send(to, Message{Base: p})
+	}
+	return nil
+}
+
+func (r *Replica) receiveBasePart(from int, p *BasePart) error {
+	c := r.copy
+	c.spans, c.unanswered, c.baseless = nil, 0, false
+	for _, s := range p.Segments {
+		c.spans = append(c.spans, datadir.Span(s))
+	}
+	if p.From < p.First { // the sender has compacted these ops
+		if !c.needsSnapshot() {
+			return r.restartCopy()
+		}
+		c.pullFrom, c.pullTries = from, 0
+		r.requestBaseSnapshot()
+		return nil
+	}
+	if len(p.Entries) > 0 {
+		if err := c.log.Append(nil, p.Entries); err != nil {
+			return err
+		}
+		c.turn-- // ask the same machine again
+	}
+	if next, more := c.missing(); more {
+		r.requestBasePart(next)
+	}
+	return nil
+}
+
+// restartCopy discards a partial copy that no machine can continue.
+func (r *Replica) restartCopy() (err error) {
+	c := r.copy
+	c.abandonPull()
+	if err := c.log.Close(); err != nil {
+		return err
+	}
+	if c.log, err = r.dir.ResetBaseLog(); err != nil {
+		return fmt.Errorf("base: restart the copy: %w", err)
+	}
+	return nil
+}
+
+// finishCopy makes the base durable and starts the replica.
+func (r *Replica) finishCopy() error {
+	c := r.copy
+	if err := c.log.Sync(); err != nil {
+		return err
+	}
+	if !c.snapshotOnly {
+		if err := r.dir.CompleteBase(c.spans); err != nil {
+			return err
+		}
+	}
+	r.out.Synced = true
+	s := r.restart()
+	s.cause.baseSnapshot = c.log.First() > journal.Bootstrap+1
+	if err := c.close(); err != nil {
+		return err
+	}
+	next, err := s.openMember()
+	if err != nil {
+		return err
+	}
+	next.purger.Learn(c.intents...)
+	r.replaceWith(next)
+	return nil
+}
+
+// close closes the files of the copy.
+func (c *baseCopy) close() error {
+	c.abandonPull()
+	err := c.source.Close()
+	if c.log != nil {
+		err = errors.Join(err, c.log.Close())
+	}
+	c.log, c.source = nil, nil
+	return err
+}

@@ -1,0 +1,190 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/journal"
+	"purgelab/impl/observe"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/transfer"
+)
+
+// If the chosen log was compacted, the base is a snapshot and the ops after it. The machine
+// that holds the log copies its last checkpoint into the new data directory, and then the
+// ops above it. The others fetch a checkpoint from any machine that has the base, and then
+// the ops up to the end of the base. That checkpoint may already include ops of the new
+// incarnation; the base log is then empty, and the journal starts after the checkpoint.
+
+// needsSnapshot reports whether the copy could still start from a snapshot.
+func (c *baseCopy) needsSnapshot() bool {
+	if c.snapshotOnly {
+		return !c.haveSnapshot
+	}
+	return c.log.First() == journal.Bootstrap+1 && c.log.Last() == journal.Bootstrap
+}
+
+// beginLocalSnapshot begins to copy the checkpoint of the local source, if it needs one.
+func (r *Replica) beginLocalSnapshot() error {
+	c := r.copy
+	if c.source == nil || c.source.Snapshot == nil || !c.needsSnapshot() {
+		return nil
+	}
+	m := &transfer.Manifest{Term: c.source.Term, Point: *c.source.Snapshot.Point()}
+	if !c.snapshotOnly {
+		if err := r.adopt(m); err != nil {
+			return err
+		}
+	}
+	return r.beginBasePull(m)
+}
+
+// adopt relabels a snapshot of an earlier incarnation as one of this incarnation, with the
+// initial membership.
+func (r *Replica) adopt(m *transfer.Manifest) error {
+	p := &m.Point
+	p.Incarnation = r.cfg.Incarnation
+	p.Bookmarks = slices.Clone(p.Bookmarks)
+	for i := range p.Bookmarks {
+		p.Bookmarks[i].Position.Incarnation = r.cfg.Incarnation
+	}
+	x, _, err := r.cfg.decodeExtra(p.Extra)
+	if err != nil {
+		return err
+	}
+	x.Members, x.full = r.cfg.initialMembers(), true
+	p.Extra = x.encode()
+	return nil
+}
+
+// beginBasePull begins to write a snapshot into the active data directory, which is unused.
+func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
+	if err := datadir.RemoveAll(r.dir.FS, r.dir.JournalPath()); err != nil {
+		return err
+	}
+	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: journal.Bootstrap, Agrees: r.design.LogsPurges, Defects: r.cfg.Defects}
+	r.copy.pull, err = transfer.Begin(r.pullOptions(r.dir.Member.DataDir), m, own)
+	return err
+}
+
+// baseSnapshotStep copies a chunk of a local snapshot, or takes a step of writing its
+// bookmarks and checkpoint. After the last step it starts the logs above the snapshot.
+func (r *Replica) baseSnapshotStep() error {
+	c := r.copy
+	if c.source != nil {
+		if more, err := c.pull.Move(c.source.Snapshot, max(r.cfg.Transfer.ChunkBytes, transfer.DefaultChunkBytes)); more || err != nil {
+			return err
+		}
+	}
+	done, _, err := c.pull.Step()
+	if err != nil || !done {
+		return err
+	}
+	r.out.Synced = true
+	m := c.pull.Manifest()
+	c.pull.Close()
+	c.pull = nil
+	n, last := m.Point.Applied, c.spans[len(c.spans)-1].Last
+	if n > last {
+		index := n - datadir.Shift(c.spans)
+		if err := journal.Begin(r.dir.FS, r.dir.JournalPath(), r.dir.Identity, index, m.Term, raftlog.State{Term: m.Term, Commit: index}); err != nil {
+			return err
+		}
+	}
+	c.haveSnapshot = true
+	if c.snapshotOnly {
+		return nil
+	}
+	if err := c.log.Close(); err != nil {
+		return err
+	}
+	if err := r.dir.BeginBaseLog(min(n, last), m.Term); err != nil {
+		return err
+	}
+	c.log, err = r.dir.OpenBaseLog()
+	return err
+}
+
+// requestBaseSnapshot requests the manifest, or the chunks that have not arrived.
+func (r *Replica) requestBaseSnapshot() {
+	c := r.copy
+	c.delay = baseRequestTicks
+	q := &transfer.Request{}
+	if c.pull != nil {
+		if q = c.pull.Ask(true); q == nil {
+			return
+		}
+	}
+	r.sendBaseRequest(q)
+}
+
+// sendBaseRequest sends a request whose empty BasePart marks it as part of a copy of the base.
+func (r *Replica) sendBaseRequest(q *transfer.Request) {
+	r.copy.delay = baseRequestTicks
+	r.send(r.copy.pullFrom, Message{Member: r.dir.Member.ID, Transfer: &transfer.Message{Request: q}, Base: &BasePart{}})
+}
+
+// receiveBaseSnapshot handles a message of a state transfer during the copy.
+func (r *Replica) receiveBaseSnapshot(m *Message) error {
+	c, t := r.copy, m.Transfer
+	if t.Request != nil { // this replica has nothing to offer yet
+		r.emitCopying(refusalEvent(transfer.Recovering))
+		return nil
+	}
+	if m.From != c.pullFrom {
+		return nil
+	}
+	switch {
+	case t.Offer != nil && c.pull == nil && t.CheckOffer() != nil:
+		return r.basePullFailed(t.CheckOffer())
+	case t.Offer != nil && c.pull == nil && c.snapshotOnly && t.Offer.Point.Applied < c.log.First()-1:
+		c.abandonPull() // the ops between the snapshot and the base log are missing
+	case t.Offer != nil && c.pull == nil && c.needsSnapshot():
+		if err := r.beginBasePull(t.Offer); err != nil {
+			return r.basePullFailed(err)
+		}
+		p := &t.Offer.Point
+		r.emitCopying(observe.Event{Action: "StageManifest", Op: p.Applied, Term: t.Offer.Term, Kind: "begun", Generation: p.Generation, Boundary: p.Boundary})
+	case t.Chunk != nil && c.pull != nil:
+		stored, err := c.pull.Take(t.Chunk)
+		if err != nil {
+			return r.basePullFailed(err)
+		}
+		if stored {
+			c.pullTries, c.unanswered, c.baseless = 0, 0, false
+		}
+	case t.Drop != nil && c.pull != nil && t.Drop.Offer == c.pull.Manifest().ID():
+		c.abandonPull()
+	}
+	if c.pull != nil {
+		if q := c.pull.Ask(false); q != nil {
+			r.sendBaseRequest(q)
+		}
+	}
+	return nil
+}
+
+// basePullFailed handles a refusal. A disk error stops the replica.
+func (r *Replica) basePullFailed(err error) error {
+	reason, ok := transfer.Refused(err)
+	if !ok {
+		return err
+	}
+	r.logError(hclog.Debug, "refused a snapshot of the inherited log", err)
+	r.emitCopying(refusalEvent(reason))
+	if !reason.Again() {
+		r.copy.abandonPull()
+	}
+	return nil
+}
+
+// abandonPull ends the transfer of a snapshot. What it stored stays.
+func (c *baseCopy) abandonPull() {
+	if c.pull != nil {
+		c.pull.Close()
+		c.pull = nil
+	}
+	c.pullFrom = 0
+}

@@ -1,0 +1,185 @@
+package replica
+
+import (
+	"fmt"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/replica/internal/session"
+	"purgelab/model/op"
+)
+
+// upkeep is the background work on the disk: checkpoints and what they allow to be removed.
+type upkeep struct {
+	checkpoint         engine.Task // in progress; nil if none is
+	checkpointOp       op.Number   // last op that it covers
+	opsSinceCheckpoint int         // ops applied since the last checkpoint began
+	durable            op.Number   // last op that a durable checkpoint covers
+
+	// Each flag says that there may be work of one kind.
+	reclaim bool // remove purged or deleted data
+	compact bool // compact the journal
+	unlink  bool // remove files that compaction left behind
+	oldDirs bool // remove data directories that are no longer in use
+	verify  bool // verify messages that startup did not read
+}
+
+func (r *Replica) checkpointDue() bool {
+	return r.upkeep.opsSinceCheckpoint >= r.cfg.CheckpointOps && r.canSyncForCheckpoint() && r.purger.CanCheckpoint()
+}
+
+// beginCheckpoint begins a checkpoint of the applied state.
+func (r *Replica) beginCheckpoint() error {
+	if err := r.syncBeforeCheckpoint(r.applied); err != nil {
+		return err
+	}
+	u := &r.upkeep
+	u.checkpoint, u.checkpointOp, u.opsSinceCheckpoint = r.eng.Checkpoint(r.extra().encode()), r.applied, 0
+	return nil
+}
+
+func (r *Replica) checkpointStep() error {
+	u := &r.upkeep
+	done, action, err := u.checkpoint.Step()
+	if err != nil {
+		return r.retryUpkeep(err)
+	}
+	r.out.Synced = true
+	if done {
+		u.checkpoint, u.reclaim = nil, true
+		r.checkpointed(u.checkpointOp)
+		r.emit(observe.Event{Action: action, Op: u.checkpointOp})
+	}
+	return nil
+}
+
+// checkpointed notes that the state as of op n is durable.
+func (r *Replica) checkpointed(n op.Number) {
+	r.upkeep.durable = n
+	r.scheduleCompaction()
+}
+
+// checkpointNeedsSync reports whether a checkpoint could be ahead of the durable journal
+// and replace a part of it. A new incarnation starts from a log, so it could not use a
+// checkpoint whose last op is missing from that log.
+func (r *Replica) checkpointNeedsSync() bool {
+	return r.cfg.Compact.On() && r.cfg.Policy.acksBeforeSync()
+}
+
+// canSyncForCheckpoint is false if syncBeforeCheckpoint could overlap the caller's fsync.
+func (r *Replica) canSyncForCheckpoint() bool {
+	return r.raft.stage != syncing || !r.checkpointNeedsSync()
+}
+
+// syncBeforeCheckpoint makes the journal durable up to op n, if a checkpoint needs that.
+func (r *Replica) syncBeforeCheckpoint(n op.Number) error {
+	if !r.checkpointNeedsSync() || r.jr.Synced() >= r.lineage.indexOf(n) {
+		return nil
+	}
+	r.out.Synced = true
+	return r.jr.Sync()
+}
+
+// reclaimStep removes one file or directory of purged or deleted data.
+func (r *Replica) reclaimStep() error {
+	did, err := r.eng.Reclaim()
+	if err != nil {
+		return r.retryUpkeep(err)
+	}
+	r.upkeep.reclaim = did.More
+	if did.Folder || did.Segment {
+		r.emit(observe.Event{Action: "Reclaim", Generation: did.Generation, Offset: did.Lowest})
+	}
+	return nil
+}
+
+// removeOldDirStep removes one file of a data directory that is no longer in use.
+func (r *Replica) removeOldDirStep() error {
+	done, err := r.dir.RemoveUnused()
+	if done {
+		r.upkeep.oldDirs = false
+		r.emit(observe.Event{Action: "ReclaimOld"})
+	}
+	return r.retryUpkeep(err)
+}
+
+// verifyStep verifies some of the messages that startup did not read.
+func (r *Replica) verifyStep() error {
+	more, err := r.eng.Check()
+	if err != nil {
+		return r.retryUpkeep(err)
+	}
+	r.upkeep.verify = more
+	return nil
+}
+
+// extra is the replica's own part of a checkpoint. It has two encodings. The short one is
+// Sessions alone, a CBOR array or null, and is used while the membership is the initial one
+// and there is no base. The full one is fullExtraMark followed by this struct.
+type extra struct {
+	_        struct{} `cbor:",toarray"`
+	Sessions []*session.Entry
+	Members  consensus.Membership
+	Starts   []incarnationStart
+	Agreed   *op.Position
+
+	full bool
+}
+
+// fullExtraMark is CBOR's undefined.
+const fullExtraMark = 0xf7
+
+func (r *Replica) extra() *extra {
+	return &extra{
+		Sessions: r.sessions.Entries(), Members: r.group.applied, Starts: r.lineage.starts, Agreed: r.lineage.agreed,
+		full: r.group.changed || len(r.lineage.spans) > 0,
+	}
+}
+
+// restoreExtra sets the sessions, the membership and the lineage from a checkpoint.
+func (r *Replica) restoreExtra(b []byte) error {
+	x, sessions, err := r.cfg.decodeExtra(b)
+	if err != nil {
+		return err
+	}
+	r.sessions, r.group.applied, r.group.changed = sessions, x.Members, x.full
+	r.lineage.restore(x.Starts, x.Agreed)
+	return nil
+}
+
+func (x *extra) encode() []byte {
+	if !x.full {
+		return codec.Encode(x.Sessions)
+	}
+	return append([]byte{fullExtraMark}, codec.Encode(x)...)
+}
+
+// decodeExtra parses and validates either encoding. b is empty before the first checkpoint.
+func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
+	x := &extra{}
+	var err error
+	if len(b) > 0 && b[0] == fullExtraMark {
+		if err = codec.Decode(b[1:], x); err == nil {
+			if err = x.Members.Check(); err != nil {
+				err = fmt.Errorf("%w: %w", corrupt.ErrCorrupt, err)
+			}
+		}
+		x.full = true
+	} else {
+		x.Members = c.initialMembers()
+		if len(b) > 0 {
+			err = codec.Decode(b, &x.Sessions)
+		}
+	}
+	var sessions *session.Table
+	if err == nil {
+		sessions, err = session.Restore(x.Sessions, c.Sessions)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("decode the sessions and members of a checkpoint: %w", err)
+	}
+	return x, sessions, nil
+}

@@ -1,0 +1,104 @@
+package replica
+
+import (
+	"math/rand/v2"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/defect"
+	"purgelab/impl/observe"
+	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// Config identifies a replica and sets its behaviour. A tick is a call of Step with
+// Input.Tick.
+type Config struct {
+	ID        int   // number of the machine, from 1
+	Members   []int // all machines of the partition, including ID
+	Partition op.Partition
+	// Incarnation of the partition; 0 means 1. Messages and requests of any other
+	// incarnation have no effect.
+	Incarnation op.Incarnation
+	Cluster     uint64
+	Design      Design
+	FS          vfs.FS
+	Dir         string // this replica's directory on FS; it must exist
+	// BootID identifies the machine's current boot. It changes after a power loss and at
+	// no other time. 0 means unknown, so that any restart may have been a power loss.
+	BootID uint64
+	// Damaged, if not nil, is the corruption that stopped the previous run of this replica.
+	Damaged error
+	// Base, if not nil, names the log that this incarnation inherits.
+	Base *Base
+
+	HeartbeatTicks, ElectionTicks int
+	// CheckpointOps is the number of ops applied between checkpoints.
+	CheckpointOps int
+	// Sessions limits the session table; the least recently used session is evicted.
+	Sessions int
+	// Plane is true if a metadata plane delivers every intent. A conditional intent is
+	// then not learned from the client that waits for it, because the client may arrive
+	// before a lower intent that must be settled first.
+	Plane bool
+	// Hold makes a leader delay appends and changes of bookmarks while a purge is
+	// outstanding, so that they do not pile up in the log. It is not needed for safety.
+	Hold bool
+	// Variants of the design.
+	Variants Variants
+	// Policy says what is fsynced before it is acknowledged.
+	Policy Policy
+	// SyncBeside hands journal fsyncs to the caller (Output.Sync), so that the replica can
+	// take other steps while the disk is busy.
+	SyncBeside bool
+	// Compact says when the journal drops ops that a checkpoint covers. A replica that
+	// needs such ops gets a snapshot instead, within the limits of Transfer.
+	Compact  Compaction
+	Transfer TransferOptions
+	// SegmentBytes and JournalBytes are the sizes at which files roll. JournalRoom
+	// preallocates journal files at that size.
+	SegmentBytes, JournalBytes int
+	JournalRoom                bool
+
+	Rand    *rand.Rand // for election timeouts and the IDs of this run
+	Sink    observe.Sink
+	Defects defect.Set
+	Logger  hclog.Logger
+}
+
+// Compaction says when the journal drops ops that a checkpoint covers. The zero value
+// means never.
+type Compaction struct {
+	// The journal is compacted once it holds more than Ops ops or Bytes bytes; 0 is no limit.
+	Ops   int
+	Bytes int64
+	// Keep is the number of ops kept below the checkpoint, for replicas that lag slightly.
+	Keep int
+}
+
+// On reports whether the journal is ever compacted.
+func (c *Compaction) On() bool { return c.Ops > 0 || c.Bytes > 0 }
+
+// TransferOptions limit a state transfer; see package transfer.
+type TransferOptions struct {
+	// ChunkBytes is the size of a chunk, Window the number of chunks requested at a time,
+	// and Budget the number of bytes sent per tick.
+	ChunkBytes, Window, Budget int
+}
+
+// Volatile reports whether op numbers restart when the group loses power.
+func (c *Config) Volatile() bool { return !c.design().Rejoins && c.Policy.acksBeforeSync() }
+
+func (c *Config) identity() record.Identity {
+	return record.Identity{Cluster: c.Cluster, Partition: c.Partition, Replica: uint32(c.ID), Incarnation: max(c.Incarnation, 1)}
+}
+
+// directory returns the replica's directory, not yet loaded.
+func (c *Config) directory() datadir.Dir {
+	return datadir.Dir{Options: datadir.Options{
+		FS: c.FS, Path: c.Dir, Identity: c.identity(), JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
+		OpenEngine: c.design().Storage.Open, Defects: c.Defects,
+	}}
+}

@@ -1,0 +1,198 @@
+package replica
+
+import (
+	"math"
+	"slices"
+
+	"purgelab/impl/defect"
+	"purgelab/impl/engine"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/session"
+	"purgelab/impl/transfer"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect. Every hook does nothing,
+// or returns false, unless its defect is switched on.
+
+// Requests.
+
+// defectIgnoreIncarnation serves a request for an earlier incarnation.
+func (r *Replica) defectIgnoreIncarnation() bool { return r.cfg.Defects.Has(defect.IncarnationIgnored) }
+
+// defectMishandleHeld reorders or drops the held requests before they are proposed.
+func (r *Replica) defectMishandleHeld() {
+	switch p := &r.proposer; r.cfg.Defects {
+	case defect.HeldReordered:
+		slices.Reverse(p.held)
+	case defect.HeldDropped:
+		p.held = p.held[:0]
+	}
+}
+
+// defectDecideEarly stores in the command what two defects decide at proposal: the offset of
+// an append, or the offset after the last message of an auto-commit poll.
+func (r *Replica) defectDecideEarly(c *command) {
+	if r.cfg.Defects == 0 {
+		return
+	}
+	switch c.Request.Kind {
+	case op.Append:
+		c.Hint = r.eng.Facts().End
+	case op.Poll:
+		if from, count, refusal, err := contract.PlanPoll(r.eng, &c.Request); err == nil && refusal == nil && count > 0 {
+			c.Hint = from + op.Offset(count)
+		}
+	}
+}
+
+// Applying ops.
+
+// defectExecuteRetry executes a retry of a session's last mutation again.
+func (r *Replica) defectExecuteRetry(s session.Status) bool {
+	return s == session.Retry && r.cfg.Defects.Has(defect.RepeatExecuted)
+}
+
+// defectAlterMutation falsifies the reply or the effect of op n.
+func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, eff *engine.Effect) {
+	d := r.cfg.Defects
+	if d == 0 {
+		return
+	}
+	req, replayed := &c.Request, c.Origin != r.proposer.origin
+	store := func(o op.Offset) engine.Effect {
+		return engine.Effect{Kind: engine.Store, Key: req.Key, Position: contract.Position(r.eng.Facts(), o)}
+	}
+	switch {
+	case d == defect.OffsetAtProposal && req.Kind == op.Append:
+		reply.Position.Offset = c.Hint
+	case d == defect.StaleAutoCommit && req.Kind == op.Poll && reply.Code == op.OK && c.Hint > 0:
+		*eff = store(c.Hint - 1)
+	case d == defect.BookmarkUnbounded && reply.Code == op.InvalidOffset:
+		*reply, *eff = op.Reply{}, store(req.At.Offset)
+	case d == defect.StartNotStored && eff.Kind == engine.Advance,
+		d == defect.StartNotReplayed && eff.Kind == engine.Advance && replayed,
+		d == defect.DeletionNotReplayed && eff.Kind == engine.Delete && replayed,
+		d == defect.BoundaryOutlives && r.belowInheritedBoundary(n):
+		*eff = engine.Effect{}
+	}
+}
+
+// belowInheritedBoundary wrongly compares the raft index of op n with the boundary of a purge
+// of an earlier incarnation.
+func (r *Replica) belowInheritedBoundary(n op.Number) bool {
+	b, l := r.eng.Facts().Boundary, r.lineage
+	return n > l.baseLast() && b <= l.baseLast() && l.indexOf(n) <= b
+}
+
+// defectLoseSessions clears the session table when a purge starts.
+func (r *Replica) defectLoseSessions() {
+	if r.cfg.Defects.Has(defect.SessionsLostAtPurge) && r.purger.Running() {
+		r.sessions = session.NewTable(r.cfg.Sessions)
+	}
+}
+
+// defectOvertakePurge applies committed ops before the purge that precedes them.
+func (r *Replica) defectOvertakePurge() bool {
+	return r.purger.DefectPostponed() && r.applied < r.committed
+}
+
+// defectCompactPastCheckpoint treats every applied op as checkpointed.
+func (r *Replica) defectCompactPastCheckpoint() {
+	if r.cfg.Defects.Has(defect.CompactPastCheckpoint) {
+		r.checkpointed(r.applied)
+	}
+}
+
+// Reads.
+
+// defectSkipReadIndex activates the new reads without confirming leadership.
+func (r *Replica) defectSkipReadIndex() bool {
+	if !r.cfg.Defects.Has(defect.StaleRead) {
+		return false
+	}
+	for _, rd := range r.reads.fresh {
+		rd.phase = planning
+		r.reads.add(rd)
+	}
+	r.reads.fresh = nil
+	return true
+}
+
+// defectEndFromRecords reports 0 as the latest offset of an empty partition.
+func (r *Replica) defectEndFromRecords(req *op.Request, reply *op.Reply) {
+	if !r.cfg.Defects.Has(defect.EndFromRecords) || req.Which != op.LatestOffset {
+		return
+	}
+	if f := r.eng.Facts(); f.Start == f.End && reply.Position.Offset == f.End {
+		reply.Position.Offset = 0
+	}
+}
+
+// defectMoveRead replaces the refusal of a poll below the start offset with a range at the start.
+func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Offset, count *uint32) bool {
+	belowStart := req.Strategy == op.AtOffset && refusal.Code == op.OffsetOutOfRange && req.At.Offset < refusal.Start
+	if !belowStart || !r.cfg.Defects.Has(defect.ReadMoved) {
+		return false
+	}
+	*from, *count = refusal.Start, uint32(min(op.Offset(req.Max), refusal.End-refusal.Start))
+	return true
+}
+
+// Recovery.
+
+// defectTrustSyncRetry allows a failed fsync of a directory to be retried.
+func (c *Config) defectTrustSyncRetry() bool { return c.Defects.Has(defect.SyncRetried) }
+
+// defectKeepFloor keeps the floor when op numbers restart.
+func (c *Config) defectKeepFloor() bool { return c.Defects.Has(defect.FloorKeptAcrossSequences) }
+
+// defectIgnoreShortJournal starts a member whose journal lacks ops that it has applied.
+func (r *Replica) defectIgnoreShortJournal() bool { return r.cfg.Defects.Has(defect.CommitClamped) }
+
+// defectJoinOnce never repeats a Join.
+func (r *Replica) defectJoinOnce() {
+	if r.cfg.Defects.Has(defect.JoinOnce) {
+		r.group.joinDelay = math.MaxInt
+	}
+}
+
+// State transfer.
+
+// defectOfferStaleState offers the last checkpoint as the state of the last committed op.
+func (r *Replica) defectOfferStaleState(state *engine.Engine, standing *transfer.Standing) {
+	if r.cfg.Defects.Has(defect.EmptyLeaderOverwrites) && r.applied < r.committed {
+		*state, standing.Applied = mislabeledEngine{r.eng, r.committed}, r.committed
+	}
+}
+
+type mislabeledEngine struct {
+	engine.Engine
+	applied op.Number
+}
+
+func (e mislabeledEngine) Export() (engine.Export, error) {
+	x, err := e.Engine.Export()
+	if err == nil {
+		x.Point().Applied = e.applied
+	}
+	return x, err
+}
+
+// defectKeepStaleFetch continues to fetch a snapshot that is no longer offered.
+func (r *Replica) defectKeepStaleFetch() bool { return r.cfg.Defects.Has(defect.StalePullKept) }
+
+// defectCompareWithApplied compares a snapshot with the last applied op, not the last committed one.
+func (r *Replica) defectCompareWithApplied(own *transfer.Own) {
+	if r.cfg.Defects.Has(defect.JournaledOpsDropped) {
+		own.Committed = r.applied
+	}
+}
+
+// defectIgnoreJournal accepts a snapshot whose last op is already in the journal.
+func (r *Replica) defectIgnoreJournal() bool {
+	return r.cfg.Defects.Has(defect.OlderOfferAccepted, defect.JournaledOpsDropped)
+}
+
+// defectSkipFinalCheck installs a snapshot that became obsolete while it was fetched.
+func (r *Replica) defectSkipFinalCheck() bool { return r.cfg.Defects.Has(defect.PurgeRacesInstall) }

@@ -1,0 +1,123 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine/tagged"
+	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// A replica responds to a disk error according to what failed:
+//
+//	applying an op, or a step of a purge,   It retries after a delay, writing to a new
+//	a checkpoint or a removal               file. Consensus continues meanwhile.
+//	a read for a client                     It tells the client to retry.
+//	a journal write, or any fsync that      It stops with a *DiskError. The machine must
+//	leaves durability unknown               reboot to drop its page cache.
+//	a checksum or consistency check         It stops with a *corrupt.Error and sets a flag
+//	                                        that forces a full scan at the next startup.
+
+// DiskError stops a replica after a disk error that leaves it unknown what is durable. The
+// machine must reboot before the replica is opened again. A restarted process could read
+// from the page cache what a failed fsync has lost, and acknowledge it.
+type DiskError struct{ Err error }
+
+func (e *DiskError) Error() string { return fmt.Sprintf("disk failed: %v", e.Err) }
+
+func (e *DiskError) Unwrap() error { return e.Err }
+
+// asDiskError wraps err in a *DiskError if it is an I/O error.
+func asDiskError(err error) error {
+	if vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {
+		return &DiskError{err}
+	}
+	return err
+}
+
+// fatal returns the error with which the replica stops.
+func (c *Config) fatal(err error) error { return fmt.Errorf("replica %d: %w", c.ID, asDiskError(err)) }
+
+// retryTicks is the delay before a failed step is retried.
+const retryTicks = 10
+
+// retryLater sets a delay of the scheduler if err permits a retry, and returns err otherwise.
+func (r *Replica) retryLater(delay *int, err error) error {
+	if err == nil || !datadir.Retryable(err) {
+		return err
+	}
+	r.warn("disk I/O failed, will retry", err)
+	*delay = retryTicks
+	return nil
+}
+
+func (r *Replica) retryUpkeep(err error) error { return r.retryLater(&r.sched.upkeepDelay, err) }
+
+// flagCorruption forces a full scan at the next startup if err is a corruption. If the flag
+// cannot be written, the background scan finds the corruption again.
+func (r *Replica) flagCorruption(err error) {
+	if r.eng == nil || !errors.Is(err, corrupt.ErrCorrupt) {
+		return
+	}
+	if err := r.dir.FlagCorruption(); err != nil {
+		r.warn("failed to write the corruption flag", err)
+	}
+}
+
+// The following errors, like UnmatchedError, make a member suspect: it may have lost writes
+// that it acknowledged.
+type (
+	// UncleanError means that the machine may have lost power while the member was running
+	// under a policy that acknowledges writes before it fsyncs them. Boot and Was are the
+	// IDs of the current and the earlier boot.
+	UncleanError = datadir.UncleanError
+	// LostError means that the disk of the given Machine was replaced or wiped.
+	LostError = datadir.LostError
+)
+
+// ForgottenError means that the engine holds the effect of an op that is missing from the
+// journal.
+type ForgottenError struct{ Front, Last op.Number }
+
+func (e *ForgottenError) Error() string {
+	return fmt.Sprintf("suspect: op %d was applied, but the journal ends at op %d", e.Front, e.Last)
+}
+
+// RemovedError means that a member was removed from the group before it became a voter.
+type RemovedError struct{ Member uint64 }
+
+func (e *RemovedError) Error() string {
+	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
+}
+
+// StatelessError means that the base starts from a snapshot that the data directory does
+// not hold. Used says whether the member's journal was ever written.
+type StatelessError struct {
+	Used          bool
+	Applied, Base op.Number
+}
+
+func (e *StatelessError) Error() string {
+	return fmt.Sprintf("suspect: the inherited log needs a checkpoint of op %d, but the local checkpoint is of op %d", e.Base, e.Applied)
+}
+
+// suspicious reports whether a startup error means that the member must be renounced.
+// Another replica's disk is refused instead, and an unreadable disk is tried again.
+func suspicious(err error) bool {
+	if is[*record.ForeignError](err) {
+		return false
+	}
+	return errors.Is(err, corrupt.ErrCorrupt) ||
+		is[*UncleanError](err) || is[*LostError](err) || is[*ForgottenError](err) || is[*RemovedError](err) ||
+		is[*StatelessError](err) || is[*UnmatchedError](err) || is[*tagged.MarkerMismatchError](err) || is[*consensus.ErrSuspect](err)
+}
+
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}

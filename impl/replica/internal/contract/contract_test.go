@@ -1,0 +1,29 @@
+package contract
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/engine"
+	"purgelab/model/op"
+)
+
+// A bookmark beyond the end should not exist. If one does, its poll is empty.
+func TestPlanAboveTheEnd(t *testing.T) {
+	_, n, refusal, err := PlanPoll(above{}, &op.Request{Kind: op.Poll, Strategy: op.Next, Max: 5})
+	require.NoError(t, err)
+	require.Nil(t, refusal)
+	require.Zero(t, n)
+}
+
+// above is an empty partition with a bookmark at 7.
+type above struct{}
+
+func (above) Facts() engine.Facts { return engine.Facts{Incarnation: 1} }
+
+func (above) Bookmark(op.Key) (op.Position, bool) {
+	return op.Position{Incarnation: 1, Offset: 7}, true
+}
+
+func (above) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, error) { return 0, 0, false, nil }

@@ -1,0 +1,87 @@
+package datadir
+
+import (
+	"errors"
+
+	"purgelab/impl/journal"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/record"
+	"purgelab/model/op"
+)
+
+// The base is the log that a new incarnation inherits. A replica copies it before it
+// takes part in consensus, and makes it durable in this order:
+//
+//	a snapshot in the data directory   only if the inherited log was compacted
+//	<dir>/base-log/                    a journal of the inherited ops above the snapshot
+//	<dir>/base                         the spans; the copy is complete once this exists
+//
+// A crash leaves a partial copy, which is resumed. A corrupt partial copy is
+// discarded, since the replica has not promised anything yet.
+
+// Span is the part of the base that one incarnation wrote. Op numbers in a base count
+// on across incarnations.
+type Span struct {
+	_           struct{} `cbor:",toarray"`
+	Incarnation op.Incarnation
+	// Last is the last op of the span. Agreed is the last op that its source knew to be
+	// committed.
+	Last, Agreed op.Number
+}
+
+// Shift returns what to add to a raft index of the incarnation that follows the spans
+// to get its op number. Index 1, the bootstrap, maps to the last op of the base.
+func Shift(spans []Span) op.Number {
+	if len(spans) == 0 {
+		return 0
+	}
+	return spans[len(spans)-1].Last - journal.Bootstrap
+}
+
+func (d *Dir) baseFile() string    { return d.Path + "/base" }
+func (d *Dir) baseLogPath() string { return d.Path + "/base-log" }
+
+// ReadBase returns the spans of the base. complete is false if there is no base record.
+func (d *Dir) ReadBase() (spans []Span, complete bool, err error) {
+	answer, err := d.readRecord(d.baseFile(), &spans)
+	return spans, answer == record.Value, err
+}
+
+// CompleteBase writes the base record. The base log must be complete and fsynced.
+func (d *Dir) CompleteBase(spans []Span) error {
+	return d.writeRecord("replica.base", d.baseFile(), spans)
+}
+
+// OpenBaseLog opens the base log, and creates it if it does not exist.
+func (d *Dir) OpenBaseLog() (*journal.Journal, error) { return d.openJournal(d.baseLogPath()) }
+
+// ResetBaseLog discards a partial copy. Recreating the directory makes the removal durable.
+func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
+	if err := RemoveAll(d.FS, d.baseLogPath()); err != nil {
+		return nil, err
+	}
+	return d.OpenBaseLog()
+}
+
+// BeginBaseLog makes the empty, closed base log start after op n of the given term.
+func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
+	return journal.Begin(d.FS, d.baseLogPath(), d.Identity, n, term, raftlog.State{Term: term, Commit: n})
+}
+
+// CheckBase reports whether a new member can rebuild its state from the base alone.
+// It cannot if the base starts from a snapshot, which was in the renounced data
+// directory. A corrupt base is removed, so that it is copied again.
+func (d *Dir) CheckBase() (sufficient bool, err error) {
+	_, complete, err := d.ReadBase()
+	if err == nil && complete {
+		var jr *journal.Journal
+		if jr, err = d.OpenBaseLog(); err == nil {
+			return jr.First() == journal.Bootstrap+1, jr.Close()
+		}
+	}
+	if IOError(err) != nil {
+		return false, err
+	}
+	// No fsync is needed: if the files reappear, they are found to be corrupt again.
+	return false, errors.Join(RemoveAll(d.FS, d.baseFile()), RemoveAll(d.FS, d.baseLogPath()))
+}

@@ -1,0 +1,144 @@
+// Package datadir manages the directory of one replica in one incarnation. It knows
+// which files exist and in which order they become durable; it knows nothing of
+// consensus or clients.
+//
+//	<dir>/member      this replica's member ID and its data directory      member.go
+//	<dir>/sealed      flag: the incarnation has ended                      flags.go
+//	<dir>/base        the spans of the log inherited from earlier          base.go
+//	<dir>/base-log/   incarnations, and its ops
+//	<dir>/            data directory of the first member
+//	<dir>/m<id>/      data directory of a member that replaced it
+//	<dir>/h<n>/       data directory filled by a state transfer            staging.go
+//
+// A data directory holds:
+//
+//	journal/          the raft log
+//	boot              the last machine boot, and whether shutdown was clean   flags.go
+//	doubt             flag: corruption was seen, so verify all at startup     flags.go
+//	...               the files of the engine
+//
+// One data directory is active: the one that the member record names. Replacing that
+// record switches directories atomically, which is how a replica installs a snapshot
+// or becomes a new member. A crash leaves either the old state or the new one.
+// Directories that the record does not name are removed later.
+//
+// When a partition loses its majority, inspect.go reports which log a directory
+// still holds, and source.go opens that log so that the next incarnation can copy it.
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/defect"
+	"purgelab/impl/engine"
+	"purgelab/impl/journal"
+	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/vfs"
+)
+
+// Options say where a replica's directory is and how its files are opened.
+type Options struct {
+	FS vfs.FS
+	// Path of the directory, which exists.
+	Path string
+	// Identity is written to every file, so that another replica's disk is detected.
+	Identity                   record.Identity
+	JournalBytes, SegmentBytes int
+	OpenEngine                 func(engine.Options) (engine.Engine, engine.Report, error)
+	Defects                    defect.Set
+}
+
+// Dir is a replica's directory. It holds no open files and may be copied.
+type Dir struct {
+	Options
+	// Member is the member record as last loaded or written.
+	Member Member
+	// Staging is the name of the data directory that a state transfer is filling, if any.
+	Staging string
+	// Forgot is true if the member may have lost acknowledged writes and runs only
+	// because of a defect.
+	Forgot bool
+}
+
+// Root is the name of the first member's data directory: the replica's directory itself.
+const Root = "."
+
+// ActivePath returns the path of the active data directory.
+func (d *Dir) ActivePath() string { return d.path(d.Member.DataDir) }
+
+// JournalPath returns the path of the active journal.
+func (d *Dir) JournalPath() string { return d.journalPath(d.Member.DataDir) }
+
+// EngineOptions returns the options for an engine in the named data directory.
+func (d *Dir) EngineOptions(name string) engine.Options {
+	return engine.Options{FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, Defects: d.Defects}
+}
+
+func (d *Dir) path(name string) string {
+	if name == Root {
+		return d.Path
+	}
+	return d.Path + "/" + name
+}
+
+func (d *Dir) journalPath(name string) string { return d.path(name) + "/journal" }
+
+// openJournal opens a journal other than the running replica's own.
+func (d *Dir) openJournal(path string) (*journal.Journal, error) {
+	jr, _, err := journal.Open(journal.Options{FS: d.FS, Dir: path, Identity: d.Identity, FileBytes: d.JournalBytes})
+	return jr, err
+}
+
+// Retryable reports whether err is a disk error after which nothing has changed, so
+// that the failed step may be taken again.
+func Retryable(err error) bool {
+	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
+}
+
+// IOError returns err if the disk could not be read, so that its contents are
+// unknown. It returns nil for errors that describe the contents, such as a missing
+// or corrupt file.
+func IOError(err error) error {
+	if errors.Is(err, vfs.ErrCrashed) || vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {
+		return err
+	}
+	return nil
+}
+
+// RemoveAll removes a file or a directory tree if it exists. It does not fsync.
+func RemoveAll(fs vfs.FS, path string) error {
+	path = strings.TrimSuffix(path, "/")
+	if names, err := fs.List(path); err == nil {
+		for _, name := range names {
+			if err := RemoveAll(fs, path+"/"+name); err != nil {
+				return err
+			}
+		}
+	}
+	if err := fs.Remove("replica.member.remove", path); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// readRecord decodes a record into v if the answer is record.Value.
+func (d *Dir) readRecord(file string, v any) (record.Answer, error) {
+	b, answer, err := record.Read(d.FS, file, d.Identity)
+	if answer != record.Value {
+		return answer, err
+	}
+	if err := cbor.Unmarshal(b, v); err != nil {
+		return answer, fmt.Errorf("%s: %w: %w", file, corrupt.ErrCorrupt, err)
+	}
+	return answer, nil
+}
+
+func (d *Dir) writeRecord(label vfs.Label, file string, v any) error {
+	return record.Write(d.FS, label, file, d.Identity, codec.Encode(v))
+}

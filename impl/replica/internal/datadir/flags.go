@@ -1,0 +1,154 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/record"
+	"purgelab/impl/vfs"
+)
+
+// bootRecord detects a power loss. It exists only under a durability policy that
+// acknowledges writes before it fsyncs them. Boot is the ID of the machine boot in
+// which the member last ran; 0 means unknown and equals no other boot.
+type bootRecord struct {
+	_     struct{} `cbor:",toarray"`
+	Boot  uint64
+	Clean bool // the member fsynced everything and stopped
+}
+
+// UncleanError means that the machine may have lost power while the member was
+// running under a policy that acknowledges writes before it fsyncs them.
+type UncleanError struct{ Boot, Was uint64 }
+
+func (e *UncleanError) Error() string {
+	return fmt.Sprintf("suspect: the machine rebooted (boot %d, now %d) without a clean shutdown, so acknowledged writes may be lost", e.Was, e.Boot)
+}
+
+func (d *Dir) bootFile() string { return d.ActivePath() + "/boot" }
+
+// CheckShutdown returns an *UncleanError if the boot record shows that the member was
+// still running when an earlier boot ended. It writes nothing.
+func (d *Dir) CheckShutdown(boot uint64) error {
+	var was bootRecord
+	answer, err := d.readRecord(d.bootFile(), &was)
+	if answer != record.Value || err != nil {
+		return err
+	}
+	return d.checkClean(was, boot)
+}
+
+// RecordBoot is CheckShutdown followed by a record of the current boot. used says
+// whether the member's journal was ever written; if so, a missing record is unclean.
+func (d *Dir) RecordBoot(boot uint64, used bool) error {
+	now := bootRecord{Boot: boot}
+	var was bootRecord
+	switch answer, err := d.readRecord(d.bootFile(), &was); answer {
+	case record.Value:
+		if err != nil || was == now && boot != 0 {
+			return err
+		}
+		if err := d.checkClean(was, boot); err != nil {
+			return err
+		}
+	case record.Absent:
+		if used {
+			return &UncleanError{boot, 0}
+		}
+	default:
+		return err
+	}
+	return d.writeRecord("replica.boot", d.bootFile(), &now)
+}
+
+func (d *Dir) checkClean(was bootRecord, boot uint64) error {
+	if was.Clean || was.Boot == boot && boot != 0 || d.defectIgnorePowerLoss() {
+		return nil
+	}
+	return &UncleanError{boot, was.Boot}
+}
+
+// RecordShutdown records that everything the member acknowledged is durable.
+func (d *Dir) RecordShutdown(boot uint64) error {
+	return d.writeRecord("replica.stop", d.bootFile(), &bootRecord{Boot: boot, Clean: true})
+}
+
+// Wipe empties the active data directory after an unclean shutdown, except for the
+// member record, the base and the files named in keep. It then calls finish, and
+// removes the boot record last: until that is gone, CheckShutdown keeps failing and the
+// next startup wipes again.
+func (d *Dir) Wipe(keep []string, finish func() error) error {
+	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
+	path := d.ActivePath()
+	entries, err := d.FS.List(path)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if slices.Contains(keep, entry) {
+			continue
+		}
+		if err := RemoveAll(d.FS, path+"/"+entry); err != nil {
+			return err
+		}
+	}
+	if err := d.FS.SyncDir("replica.sequence.dirsync", path); err != nil {
+		return err
+	}
+	if err := finish(); err != nil {
+		return err
+	}
+	if err := RemoveAll(d.FS, d.bootFile()); err != nil {
+		return err
+	}
+	return d.FS.SyncDir("replica.sequence.dirsync", path)
+}
+
+func (d *Dir) corruptionFlag() string { return d.ActivePath() + "/doubt" }
+
+// FlagCorruption makes the next startup verify every message. Startup normally trusts
+// the messages that a checkpoint covers and leaves them to a background scan.
+func (d *Dir) FlagCorruption() error {
+	return record.Write(d.FS, "replica.doubt", d.corruptionFlag(), d.Identity, nil)
+}
+
+// VerifyIfFlagged verifies every message of e if the corruption flag is set. It clears
+// the flag if they are intact, which happens after a transient read error.
+func (d *Dir) VerifyIfFlagged(e engine.Engine) error {
+	_, answer, err := record.Read(d.FS, d.corruptionFlag(), d.Identity)
+	if answer != record.Value && answer != record.Damaged {
+		return err
+	}
+	if err := verify(e); err != nil {
+		return err
+	}
+	if err := d.FS.Remove("replica.doubt.remove", d.corruptionFlag()); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// verify reads all messages that the engine did not read when it was opened.
+func verify(e engine.Engine) error {
+	for {
+		if more, err := e.Check(); !more || err != nil {
+			return err
+		}
+	}
+}
+
+// Seal records that the incarnation has ended on this machine.
+func (d *Dir) Seal() error {
+	return record.Write(d.FS, "replica.seal", d.Path+"/sealed", d.Identity, nil)
+}
+
+// Sealed reports whether Seal was called. A corrupt flag counts as set.
+func (d *Dir) Sealed() (bool, error) {
+	_, answer, err := record.Read(d.FS, d.Path+"/sealed", d.Identity)
+	if answer == record.Damaged {
+		return true, nil
+	}
+	return answer == record.Value, err
+}

@@ -1,0 +1,240 @@
+package datadir
+
+import (
+	"errors"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/journal"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// Evidence describes the log that a data directory holds: every op up to Last, whose
+// term is Term. Intact is false if the log is missing or unusable.
+type Evidence struct {
+	_      struct{} `cbor:",toarray"`
+	Intact bool
+	Term   uint64
+	Last   op.Number
+}
+
+// Above reports whether e is more up to date than o, in the sense of raft's elections.
+func (e Evidence) Above(o Evidence) bool {
+	if e.Intact != o.Intact {
+		return e.Intact
+	}
+	return e.Term > o.Term || e.Term == o.Term && e.Last > o.Last
+}
+
+// EvidenceOf describes an open journal.
+func EvidenceOf(jr *journal.Journal) Evidence {
+	last := jr.Last()
+	term, err := jr.Term(last)
+	return Evidence{Intact: err == nil, Term: term, Last: last}
+}
+
+// Past is an earlier incarnation, and the path that its replica's directory has on this
+// disk if it exists.
+type Past struct {
+	Incarnation op.Incarnation
+	Dir         string
+}
+
+// Past returns the directory of an earlier incarnation, not yet loaded.
+func (d *Dir) Past(p Past) Dir {
+	o := d.Options
+	o.Path, o.Identity.Incarnation = p.Dir, p.Incarnation
+	return Dir{Options: o}
+}
+
+// inspect describes the log in a data directory. A missing or corrupt log is no
+// evidence; an error means that the disk could not be read.
+func (d *Dir) inspect(name string) (Evidence, error) {
+	if _, err := d.FS.List(d.journalPath(name)); err != nil {
+		return Evidence{}, IOError(err)
+	}
+	jr, err := d.openJournal(d.journalPath(name))
+	if err != nil {
+		return Evidence{}, IOError(err)
+	}
+	defer jr.Close()
+	if ok, err := d.hasSnapshot(name, jr); err != nil || !ok {
+		return Evidence{}, err
+	}
+	return EvidenceOf(jr), nil
+}
+
+// hasSnapshot reports whether a data directory holds an intact checkpoint of the ops
+// that were compacted out of its journal or its base.
+func (d *Dir) hasSnapshot(name string, jr *journal.Journal) (bool, error) {
+	spans, complete, err := d.ReadBase()
+	if err != nil {
+		return false, IOError(err)
+	}
+	compacted, shift := op.Number(0), Shift(spans)
+	if complete {
+		if compacted, err = journal.Begins(d.FS, d.baseLogPath(), d.Identity); err != nil {
+			return false, IOError(err)
+		}
+	}
+	if jr.First() > journal.Bootstrap+1 {
+		compacted = jr.First() - 1 + shift
+	}
+	if compacted <= journal.Bootstrap {
+		return true, nil
+	}
+	e, err := d.openVerified(name, jr.Last()+shift)
+	if err != nil {
+		return false, IOError(err)
+	}
+	defer e.Close()
+	return e.Facts().Applied >= compacted, nil
+}
+
+// openVerified opens the engine in a data directory whose log ends at op last, and
+// verifies every message.
+func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
+	o := d.EngineOptions(name)
+	o.Defects, o.HighestOp = 0, func() op.Number { return last }
+	e, _, err := d.OpenEngine(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := verify(e); err != nil {
+		e.Close()
+		return nil, err
+	}
+	return e, nil
+}
+
+// FindCorruption returns the first corruption in the active data directory, or nil.
+func (d *Dir) FindCorruption() error {
+	jr, err := d.openJournal(d.JournalPath())
+	if err == nil {
+		defer jr.Close()
+		var e engine.Engine
+		if e, err = d.openVerified(d.Member.DataDir, jr.Last()); err == nil {
+			e.Close()
+		}
+	}
+	if errors.Is(err, corrupt.ErrCorrupt) {
+		return err
+	}
+	return nil
+}
+
+// BestLog describes the log of the member that is about to be renounced, and names its
+// data directory. If Member names Root, the member record itself may have been
+// unreadable, so every data directory is inspected.
+func (d *Dir) BestLog() (best Evidence, name string, err error) {
+	name = d.Member.DataDir
+	candidates := []string{name}
+	if name == Root {
+		if candidates, err = d.dataDirs(); err != nil {
+			return best, name, err
+		}
+	}
+	for _, candidate := range candidates {
+		e, err := d.inspect(candidate)
+		if err != nil {
+			return best, name, err
+		}
+		if e.Above(best) {
+			best, name = e, candidate
+		}
+	}
+	return best, name, nil
+}
+
+// Holdings is the best log that a machine can contribute to a new incarnation.
+type Holdings struct {
+	Evidence Evidence
+	// Copied is true if the log was, or may have been, received from other replicas
+	// after a data loss. It then proves nothing about what this machine acknowledged.
+	Copied bool
+	// Of is the incarnation of the log if that is an earlier one, and 0 otherwise.
+	Of op.Incarnation
+}
+
+// Survey finds the best log of this incarnation. loadErr is the result of Load. If the
+// member record is corrupt, every data directory is inspected.
+func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
+	var lost *LostError
+	if errors.As(loadErr, &lost) {
+		return h, nil
+	}
+	if loadErr == nil && d.Member.Kept != "" {
+		e, err := d.inspect(d.Member.Kept)
+		if err != nil {
+			return h, err
+		}
+		if e == d.Member.Evidence { // not corrupted since it was renounced
+			h.Evidence = e
+		}
+	}
+	candidates := []string{d.Member.DataDir}
+	if loadErr != nil {
+		if candidates, err = d.dataDirs(); err != nil {
+			return h, err
+		}
+	}
+	for _, name := range candidates {
+		e, err := d.inspect(name)
+		if err != nil {
+			return h, err
+		}
+		if e.Above(h.Evidence) {
+			h.Copied = loadErr != nil || d.Member.Joining && !h.Evidence.Intact
+			h.Evidence = e
+		}
+	}
+	return h, nil
+}
+
+// SurveyWithPast is Survey for an incarnation that has a base; past lists the earlier
+// incarnations, latest first.
+//
+// A machine keeps their directories until it has copied the base. If the source of the
+// base is lost before anyone has a copy, the incarnation is sealed without having
+// started, and each machine reports the latest log that it did hold. The next
+// incarnation gets directories of its own, so it never mixes parts of two logs.
+func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
+	_, complete, err := d.ReadBase()
+	switch {
+	case complete && err == nil:
+		return d.Survey(loadErr)
+	case IOError(err) != nil:
+		return Holdings{}, err
+	}
+	// A machine that cannot tell whether it had this base cannot tell what it acknowledged.
+	uncertain := err != nil || loadErr != nil || d.Member.Joining
+	for _, p := range past {
+		was := d.Past(p)
+		loadErr := was.Load()
+		if IOError(loadErr) != nil {
+			return Holdings{}, loadErr
+		}
+		if started, err := was.started(); err != nil {
+			return Holdings{}, err
+		} else if started {
+			h, err := was.Survey(loadErr)
+			if err != nil || h.Evidence.Intact {
+				h.Of, h.Copied = p.Incarnation, h.Copied || uncertain
+				return h, err
+			}
+		}
+		uncertain = uncertain || errors.Is(loadErr, corrupt.ErrCorrupt) || was.Member.Joining
+	}
+	return Holdings{}, nil
+}
+
+// started reports whether the directory holds a replica, as opposed to an unfinished
+// copy of a base.
+func (d *Dir) started() (bool, error) {
+	if _, complete, err := d.ReadBase(); complete || err != nil {
+		return complete, IOError(err)
+	}
+	_, err := d.FS.List(d.baseLogPath())
+	return errors.Is(err, vfs.ErrNotExist), IOError(err)
+}

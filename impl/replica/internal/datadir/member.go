@@ -1,0 +1,137 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"purgelab/impl/record"
+)
+
+// Member is the member record. A member is an identity in the raft group. A replica
+// that cannot prove that it still holds every write that it acknowledged must not
+// vote or acknowledge under that identity again, so it renounces it and joins the
+// group as a new member with an empty log.
+type Member struct {
+	_ struct{} `cbor:",toarray"`
+	// ID has the machine's number in its low byte. The ID of a machine's first member
+	// is the machine's number.
+	ID uint64
+	// DataDir is the name of the active data directory.
+	DataDir string
+	// Kept is the data directory of a renounced member, or empty. It is kept until
+	// this member is a voter, because a new incarnation may need its log.
+	Kept string
+	// Joining is true until this member is a voter.
+	Joining bool
+	// Evidence describes the log in Kept.
+	Evidence Evidence
+}
+
+// MachineOf returns the number of the machine that a member runs on.
+func MachineOf(member uint64) int { return int(member & 0xff) }
+
+// LostError means that the member record is missing, so the disk was replaced or wiped.
+type LostError struct{ Machine int }
+
+func (e *LostError) Error() string {
+	return fmt.Sprintf("suspect: the disk of machine %d has no member record; it was replaced or wiped", e.Machine)
+}
+
+func (d *Dir) memberFile() string { return d.Path + "/member" }
+
+func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica), DataDir: Root} }
+
+func (d *Dir) writeMember() error { return d.writeRecord("replica.member", d.memberFile(), &d.Member) }
+
+// Format writes the record of the first member unless a record exists. It is called
+// only when a replica is created, so a disk without a record is not the replica's own.
+func (d *Dir) Format() error {
+	_, answer, err := record.Read(d.FS, d.memberFile(), d.Identity)
+	if answer != record.Absent {
+		return err
+	}
+	d.Member = d.firstMember()
+	return d.writeMember()
+}
+
+// Load reads the member record. If that fails, Member describes the first member. A
+// missing record is a *LostError.
+func (d *Dir) Load() error {
+	d.Member = d.firstMember()
+	answer, err := d.readRecord(d.memberFile(), &d.Member)
+	if answer != record.Absent {
+		return err
+	}
+	if d.defectIgnoreLostDisk() {
+		return nil
+	}
+	if err := d.CheckOwner(); err != nil {
+		return err
+	}
+	return &LostError{int(d.Identity.Replica)}
+}
+
+// CheckOwner returns a *record.ForeignError if the active data directory holds the
+// journal of another replica. A replacement disk is not always empty.
+func (d *Dir) CheckOwner() error {
+	if _, err := d.FS.List(d.JournalPath()); err != nil {
+		return IOError(err)
+	}
+	jr, err := d.openJournal(d.JournalPath())
+	if err == nil {
+		return jr.Close()
+	}
+	var foreign *record.ForeignError
+	if errors.As(err, &foreign) {
+		return err
+	}
+	return IOError(err)
+}
+
+// Renounce switches to a new, joining member with an empty data directory. It keeps
+// the data directory named old, whose log e describes, unless the directory that is
+// already kept holds at least as much.
+func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
+	was := d.Member
+	next := Member{Joining: true, Kept: old, Evidence: e}
+	if was.Kept != "" && !e.Above(was.Evidence) {
+		next.Kept, next.Evidence = was.Kept, was.Evidence
+	}
+	for next.ID = was.ID; next.ID == was.ID; {
+		next.ID = uint64(rng.Uint32()>>8)<<8 | uint64(d.Identity.Replica)
+	}
+	next.DataDir = fmt.Sprintf("m%x", next.ID)
+	d.Member = next
+	if err := RemoveAll(d.FS, d.ActivePath()); err != nil {
+		return err
+	}
+	if err := d.FS.Mkdir("replica.member.mkdir", d.ActivePath()); err != nil {
+		return err
+	}
+	if err := d.FS.SyncDir("replica.member.mkdir.dirsync", d.Path); err != nil {
+		return err
+	}
+	return d.writeMember()
+}
+
+// MarkJoined records that the member is a voter and removes the files of earlier members.
+func (d *Dir) MarkJoined() error {
+	d.Member.Joining, d.Member.Kept, d.Member.Evidence = false, "", Evidence{}
+	if err := d.writeMember(); err != nil {
+		return err
+	}
+	names, err := d.FS.List(d.Path)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if d.inUse(name) {
+			continue
+		}
+		if err := RemoveAll(d.FS, d.Path+"/"+name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

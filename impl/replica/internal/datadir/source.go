@@ -1,0 +1,163 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/journal"
+	"purgelab/impl/raftlog"
+	"purgelab/model/op"
+)
+
+// Source is a local log, with its own base, from which a base is copied.
+type Source struct {
+	// Spans describe the base that the copy will be.
+	Spans []Span
+	// Snapshot is the last checkpoint if the log was compacted, and nil otherwise. Term
+	// is the term of its last op.
+	Snapshot engine.Export
+	Term     uint64
+
+	base, jr *journal.Journal
+	shift    op.Number // from an index of jr to an op number
+	eng      engine.Engine
+}
+
+// OpenSource opens the log that the metadata plane chose as the base of the next
+// incarnation. d is the directory of that log's incarnation, and want describes it.
+func (d *Dir) OpenSource(want Evidence) (*Source, error) {
+	var candidates []string
+	switch err := d.Load(); {
+	case err == nil:
+		candidates = []string{d.Member.DataDir, d.Member.Kept}
+	case errors.Is(err, corrupt.ErrCorrupt):
+		if candidates, err = d.dataDirs(); err != nil {
+			return nil, err
+		}
+	default:
+		return nil, err
+	}
+	for _, name := range candidates {
+		if name == "" {
+			continue
+		}
+		found, err := d.inspect(name)
+		if err != nil {
+			return nil, err
+		}
+		if found != want {
+			continue
+		}
+		s := &Source{}
+		if err := s.open(d, name); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+		return s, nil
+	}
+	return nil, fmt.Errorf("base: %s has no log of incarnation %d that ends at op %d of term %d", d.Path, d.Identity.Incarnation, want.Last, want.Term)
+}
+
+func (s *Source) open(d *Dir, name string) error {
+	spans, complete, err := d.ReadBase()
+	if err != nil {
+		return err
+	}
+	if complete {
+		if s.base, err = d.OpenBaseLog(); err != nil {
+			return err
+		}
+		s.shift = Shift(spans)
+	}
+	if s.jr, err = d.openJournal(d.journalPath(name)); err != nil {
+		return err
+	}
+	own := Span{Incarnation: d.Identity.Incarnation, Last: s.jr.Last() + s.shift, Agreed: min(s.jr.State().Commit, s.jr.Last()) + s.shift}
+	d.defectAgreeToTheEnd(&own)
+	if s.first() > journal.Bootstrap+1 {
+		if err := s.openSnapshot(d, name); err != nil {
+			return fmt.Errorf("base: open the checkpoint of incarnation %d: %w", own.Incarnation, err)
+		}
+		own.Agreed = max(own.Agreed, s.Snapshot.Point().Applied) // applied ops were committed
+	}
+	s.Spans = append(spans, own)
+	return nil
+}
+
+// OpenKept opens the checkpoint of the renounced member, or returns nil if there is
+// none. That member's log may lack acknowledged ops, but its checkpoint is safe to use
+// because it holds only committed ones. spans are those of the base.
+func (d *Dir) OpenKept(spans []Span) (*Source, error) {
+	name := d.Member.Kept
+	if name == "" {
+		return nil, nil
+	}
+	if found, err := d.inspect(name); err != nil || !found.Intact {
+		return nil, err
+	}
+	s := &Source{Spans: slices.Clone(spans), shift: Shift(spans)}
+	var err error
+	if s.jr, err = d.openJournal(d.journalPath(name)); err == nil {
+		err = s.openSnapshot(d, name)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// first returns the op from which the log is contiguous.
+func (s *Source) first() op.Number {
+	if s.base != nil && s.jr.First() == journal.Bootstrap+1 && s.base.Last() >= s.base.First() {
+		return s.base.First()
+	}
+	return s.jr.First() + s.shift
+}
+
+func (s *Source) openSnapshot(d *Dir, name string) (err error) {
+	if s.eng, err = d.openVerified(name, s.jr.Last()+s.shift); err != nil {
+		return err
+	}
+	if s.Snapshot, err = s.eng.Export(); err != nil {
+		return err
+	}
+	s.Term = 1
+	if n := s.Snapshot.Point().Applied; n > s.shift+journal.Bootstrap {
+		s.Term, err = s.jr.Term(n - s.shift)
+	}
+	return err
+}
+
+// Entries returns at least one entry, and about maxBytes at most, starting at op from.
+func (s *Source) Entries(from op.Number, maxBytes int) ([]raftlog.Entry, error) {
+	if last := s.shift + 1; from <= last && s.base != nil {
+		return s.base.Entries(from, last+1, maxBytes)
+	}
+	es, err := s.jr.Entries(from-s.shift, s.jr.Last()+1, maxBytes)
+	es = slices.Clone(es)
+	for i := range es {
+		es[i].Op += s.shift
+	}
+	return es, err
+}
+
+// Close closes the files of s, which may be nil or partly open.
+func (s *Source) Close() (err error) {
+	if s == nil {
+		return nil
+	}
+	if s.Snapshot != nil {
+		s.Snapshot.Release()
+	}
+	if s.eng != nil {
+		s.eng.Close()
+	}
+	for _, jr := range []*journal.Journal{s.base, s.jr} {
+		if jr != nil {
+			err = errors.Join(err, jr.Close())
+		}
+	}
+	return err
+}

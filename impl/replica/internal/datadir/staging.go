@@ -1,0 +1,169 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"purgelab/impl/journal"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/transfer"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// A state transfer replaces the active data directory in these steps:
+//
+//	BeginStaging        choose a directory h<n>, which package transfer then fills
+//	BeginStagedJournal  create its journal, which starts after the snapshot
+//	SwitchToStaged      replace the member record: this commits the install
+//	RemoveUnused        remove the old directory, one file per call
+
+// transferNumber returns n for the name of a directory h<n>.
+func transferNumber(name string) (n uint64, ok bool) {
+	digits, ok := strings.CutPrefix(strings.TrimSuffix(name, "/"), "h")
+	n, err := strconv.ParseUint(digits, 10, 64)
+	return n, ok && err == nil
+}
+
+// FromTransfer reports whether a state transfer created the named data directory.
+func FromTransfer(name string) bool {
+	_, ok := transferNumber(name)
+	return ok
+}
+
+// dataDirName reports whether an entry of the replica's directory is a data directory,
+// and returns its name.
+func dataDirName(entry string) (name string, ok bool) {
+	name, isDir := strings.CutSuffix(entry, "/")
+	return name, isDir && (FromTransfer(name) || strings.HasPrefix(name, "m") && name != "marker")
+}
+
+// dataDirs lists every data directory on the disk, starting with Root.
+func (d *Dir) dataDirs() ([]string, error) {
+	entries, err := d.FS.List(d.Path)
+	if IOError(err) != nil {
+		return nil, err
+	}
+	names := []string{Root}
+	for _, entry := range entries {
+		if name, ok := dataDirName(entry); ok {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// inUse reports whether an entry of the replica's directory must be kept.
+func (d *Dir) inUse(entry string) bool {
+	if strings.HasPrefix(entry, "member") || strings.HasPrefix(entry, "base") || entry == "sealed" {
+		return true
+	}
+	if name, ok := dataDirName(entry); ok {
+		return name == d.Member.DataDir || name == d.Member.Kept || name == d.Staging
+	}
+	return d.Member.DataDir == Root || d.Member.Kept == Root
+}
+
+// BeginStaging prepares the staging directory for a transfer. With resume it reuses
+// Staging; otherwise it sets Staging to an unused name.
+func (d *Dir) BeginStaging(resume bool) error {
+	if !resume {
+		entries, err := d.FS.List(d.Path)
+		if err != nil {
+			return err
+		}
+		last := uint64(0)
+		for _, entry := range entries {
+			if n, ok := transferNumber(entry); ok {
+				last = max(last, n)
+			}
+		}
+		d.Staging = fmt.Sprintf("h%d", last+1)
+	}
+	return d.cleanStaging()
+}
+
+// cleanStaging durably removes the journal and the boot record from the staging
+// directory. The directory may have been active before, and the remains of its
+// journal must not become part of the new one.
+func (d *Dir) cleanStaging() error {
+	path := d.path(d.Staging)
+	entries, err := d.FS.List(path)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return nil
+	}
+	removed := false
+	for _, entry := range entries {
+		if entry == "journal/" || strings.HasPrefix(entry, "boot") {
+			removed = true
+			err = errors.Join(err, RemoveAll(d.FS, path+"/"+entry))
+		}
+	}
+	if err == nil && removed {
+		err = d.FS.SyncDir("transfer.home.clean", path)
+	}
+	return err
+}
+
+// BeginStagedJournal creates a journal in the staging directory that starts after op
+// n of the given term and holds the raft state.
+func (d *Dir) BeginStagedJournal(n op.Number, term uint64, state raftlog.State) error {
+	return journal.Begin(d.FS, d.journalPath(d.Staging), d.Identity, n, term, state)
+}
+
+// SwitchToStaged makes the staging directory the active one and returns the Dir that
+// describes the result. After an error it is unknown which directory is active, so the
+// replica must stop.
+func (d *Dir) SwitchToStaged() (Dir, error) {
+	next := *d
+	next.Member.DataDir, next.Staging = d.Staging, ""
+	return next, next.writeMember()
+}
+
+// Leftovers is what earlier state transfers left on the disk.
+type Leftovers struct {
+	// Any is true if a transfer created any directory that is still there.
+	Any bool
+	// Manifest, if not nil, describes the snapshot in the latest unfinished transfer,
+	// whose directory is Name.
+	Manifest *transfer.Manifest
+	Name     string
+}
+
+// FindLeftovers looks for a transfer that can be resumed.
+func (d *Dir) FindLeftovers() (found Leftovers, err error) {
+	entries, err := d.FS.List(d.Path)
+	if err != nil {
+		return found, err
+	}
+	last := uint64(0)
+	for _, entry := range entries {
+		name := strings.TrimSuffix(entry, "/")
+		n, ok := transferNumber(name)
+		found.Any = found.Any || ok
+		if ok && n > last && name != d.Member.DataDir && name != d.Member.Kept {
+			found.Name, last = name, n
+		}
+	}
+	if found.Name != "" {
+		found.Manifest, err = transfer.Staged(d.FS, d.path(found.Name), d.Identity)
+	}
+	return found, err
+}
+
+// RemoveUnused removes one file or empty directory that is no longer in use. done is
+// true if there was none.
+func (d *Dir) RemoveUnused() (done bool, err error) {
+	entries, err := d.FS.List(d.Path)
+	if err != nil {
+		return false, err
+	}
+	for _, entry := range entries {
+		if !d.inUse(entry) {
+			return false, transfer.ReclaimOne(d.FS, d.Path+"/"+entry)
+		}
+	}
+	return true, nil
+}

@@ -1,0 +1,31 @@
+package design
+
+import (
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// Advance returns the design in which a purge moves the start offset to the end
+// offset. Such a purge is an ordinary mutation (contract.Mutate): it needs no intent
+// and no durable steps, and the generation stays 0.
+func Advance() Design {
+	return Design{
+		Traits:  Traits{LogsPurges: true, Rejoins: true},
+		Storage: taggedStorage{},
+		rules:   advance{},
+	}
+}
+
+// advance differs from ordered in that it never hands a purge to the Purger.
+type advance struct{ ordered }
+
+func (advance) admit(*Purger, *op.Request) Admission { return Accept }
+
+func (advance) route(*Purger, op.Number, *op.Request) Route { return Execute }
+
+// describeBoot adds the lowest stored offset, which shows how much of the deleted
+// data has been reclaimed.
+func (advance) describeBoot(_ *Purger, e *observe.Event, found *engine.Report, _ op.Number) {
+	e.Offset = found.Segments.Lowest
+}

@@ -1,0 +1,74 @@
+// Package design holds everything in which the three purge designs differ
+// (docs/purge.md). Each design is one file:
+//
+//	ordered.go      A purge is an op of the log. Its op number is the boundary, the
+//	                same on every replica. Offsets restart at 0.
+//	resetrecord.go  Each replica purges on its own when it learns of the intent. Its
+//	                boundary is the end of its own journal. Offsets restart at 0.
+//	advance.go      A purge deletes all records, like any other deletion. Offsets
+//	                continue.
+//
+// A Design is stateless: it selects a storage engine, a few traits and the rules of
+// a purge. A Purger (purger.go) runs those rules for one replica. It tracks the
+// purge intents that the metadata plane has committed, the clients that wait for
+// them and the purge in progress, and it acts on the replica only through Host.
+//
+//	intent ─ Learn ─ Reconcile ─┬─ ordered: propose, commit, Apply ─┬─ Step ... ─ Answer
+//	                            └─ reset-record: start at once ─────┘
+package design
+
+import (
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// Design is one way to purge a partition.
+type Design struct {
+	Traits
+	Storage Storage
+	rules   rules
+}
+
+// Traits are the properties of a design that matter outside a purge.
+type Traits struct {
+	// UsesIntents is true if purges are numbered by the metadata plane.
+	UsesIntents bool
+	// LogsPurges is true if a purge is an op of the log. Replicas that applied the
+	// same ops then have the same state, and a purge marker must match the log.
+	LogsPurges bool
+	// Rejoins is true if a replica that may have lost acknowledged writes rejoins
+	// the group as a new member. Otherwise it refuses to start, or, after a power
+	// loss under a policy that does not fsync, it restarts its op numbers.
+	Rejoins bool
+	// FencesSyncs is true if the engine itself decides whether a failed fsync of a
+	// directory stops the replica.
+	FencesSyncs bool
+	// TracesPending is true if the specification of the design models ops before
+	// they commit, so that journal writes and held requests are trace events.
+	TracesPending bool
+}
+
+// Storage is the engine that a design stores messages and bookmarks in.
+type Storage interface {
+	// Open recovers the engine in a data directory.
+	Open(engine.Options) (engine.Engine, engine.Report, error)
+	// Import writes a snapshot into a data directory.
+	Import(engine.ImportOptions, *engine.Point) engine.Import
+	// Proved lists the bytes whose corruption the engine must detect.
+	Proved(engine.Options) ([]corrupt.Span, error)
+}
+
+// rules are what a design contributes to a Purger. Each is documented at the Purger
+// method that calls it.
+type rules interface {
+	admit(p *Purger, req *op.Request) Admission
+	reconcile(p *Purger, h Host)
+	route(p *Purger, n op.Number, req *op.Request) Route
+	step(p *Purger, h Host) (Progress, error)
+	cleaning(p *Purger) bool
+	canServe(p *Purger) bool
+	canCheckpoint(p *Purger) bool
+	describeBoot(p *Purger, e *observe.Event, found *engine.Report, journalEnd op.Number)
+}

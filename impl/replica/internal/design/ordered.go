@@ -1,0 +1,137 @@
+package design
+
+import (
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/tagged"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/model/op"
+)
+
+// Ordered returns the design of spec/Ordered.tla. The leader proposes a purge op for
+// each intent. A replica starts the purge when it has applied every earlier op, and
+// applies no later op until the purge is complete.
+func Ordered() Design {
+	return Design{
+		Traits:  Traits{UsesIntents: true, LogsPurges: true, Rejoins: true},
+		Storage: taggedStorage{},
+		rules:   ordered{},
+	}
+}
+
+type ordered struct{}
+
+func (ordered) admit(_ *Purger, req *op.Request) Admission {
+	if req.Kind == op.Purge {
+		return Await
+	}
+	return Accept
+}
+
+// reconcile makes the leader propose the next intent, one proposal at a time. If the
+// proposal is dropped or the leader changes, the intent is proposed again.
+//
+// Of consecutive unconditional intents only the highest is proposed, because its
+// purge settles the others. A conditional intent is proposed by itself, and only
+// after its predecessor is settled. Otherwise a failed condition would settle a
+// lower unconditional intent without a purge.
+//
+// A new leader does not wait until it has applied its log, so it may propose a purge
+// that is already there. Apply ignores the duplicate.
+func (ordered) reconcile(p *Purger, h Host) {
+	if !h.Leading() || p.proposal != 0 && !p.defectProposeAgain() {
+		return
+	}
+	in := p.intents[0]
+	if in.Expected != nil && in.Previous > p.eng.Facts().Settled {
+		return // its predecessor is not known here yet
+	}
+	for _, next := range p.intents[1:] {
+		if in.Expected != nil || next.Expected != nil {
+			break
+		}
+		in = next
+	}
+	if n, err := h.ProposePurge(in); err == nil {
+		p.proposal = n
+	}
+}
+
+func (ordered) route(_ *Purger, _ op.Number, req *op.Request) Route {
+	if req.Kind == op.Purge {
+		return Purge
+	}
+	return Execute
+}
+
+// Apply handles the committed purge op n. proposal is its number if this replica
+// proposed it since it started, and 0 otherwise.
+//
+// A purge of a settled generation is a duplicate and changes nothing. A purge whose
+// condition fails only settles its intent. Any other purge starts here, and op n
+// counts as applied when its last step is done.
+func (p *Purger) Apply(h Host, n op.Number, req *op.Request, proposal uint64) error {
+	f := p.eng.Facts()
+	if proposal == p.proposal {
+		p.proposal = 0
+	}
+	if req.Intent <= f.Settled && !p.defectRepeatPurge() {
+		return h.Materialize(n, engine.Effect{}, "PurgeDuplicate")
+	}
+	if contract.CheckExpected(f, req) != nil {
+		if err := h.Materialize(n, engine.Effect{Kind: engine.Settle, Settled: req.Intent}, "PurgeDuplicate"); err != nil {
+			return err
+		}
+		p.AnswerSettled(h, n)
+		return nil
+	}
+	p.running = &purge{generation: req.Intent, boundary: n}
+	return p.defectPostponePurge(h)
+}
+
+// step takes PurgeBegin, PurgeSwitch or PurgeComplete. A step that fails is retried.
+func (ordered) step(p *Purger, h Host) (Progress, error) {
+	run := p.running
+	if run.task == nil {
+		if err := h.SyncJournal(run.boundary); err != nil {
+			return Progress{}, err
+		}
+		p.defectMoveBoundary()
+		run.task = p.eng.Purge(run.boundary, run.generation, h.CheckpointExtra())
+	}
+	done, action, err := run.task.Step()
+	if err != nil {
+		return Progress{}, err
+	}
+	if done {
+		p.running = nil
+	}
+	if action != "" {
+		h.Emit(observe.Event{Action: action, Op: run.boundary, Generation: run.generation})
+	}
+	return Progress{Done: done, Boundary: run.boundary}, nil
+}
+
+func (ordered) cleaning(*Purger) bool      { return false }
+func (ordered) canServe(*Purger) bool      { return true }
+func (ordered) canCheckpoint(*Purger) bool { return true }
+
+func (ordered) describeBoot(*Purger, *observe.Event, *engine.Report, op.Number) {}
+
+// taggedStorage keeps each generation in a directory of its own.
+type taggedStorage struct{}
+
+func (taggedStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
+	e, report, err := tagged.Open(o)
+	if err != nil {
+		return nil, report, err // not a typed nil
+	}
+	return e, report, nil
+}
+
+func (taggedStorage) Import(o engine.ImportOptions, p *engine.Point) engine.Import {
+	return tagged.Import(o, p)
+}
+
+func (taggedStorage) Proved(o engine.Options) ([]corrupt.Span, error) { return tagged.Proved(o) }

@@ -1,0 +1,226 @@
+package design
+
+import (
+	"slices"
+
+	"purgelab/impl/defect"
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/model/op"
+)
+
+// Intent is a purge that the metadata plane has committed. The partition must
+// eventually settle it: apply it, apply a later one, or find that its condition fails.
+type Intent struct {
+	Generation op.Generation
+	// Previous is the preceding intent of this partition; 0 if there is none or it is
+	// not known.
+	Previous op.Generation
+	// Expected, if not nil, is the end position that the partition must have.
+	Expected *op.Position
+}
+
+// Host is the replica, as far as a purge needs it.
+type Host interface {
+	// Leading reports whether the replica is the leader.
+	Leading() bool
+	// ProposePurge proposes a purge op and returns the number of the proposal. After
+	// an error the proposal has no effect.
+	ProposePurge(Intent) (uint64, error)
+	// Materialize applies the effect of op n and traces it as the given action.
+	Materialize(n op.Number, eff engine.Effect, action observe.Action) error
+	// JournalEnd is the last op in the local journal, committed or not.
+	JournalEnd() op.Number
+	// SyncJournal makes the journal durable up to op n if compaction requires that.
+	SyncJournal(n op.Number) error
+	// CheckpointExtra is the replica's own part of a checkpoint.
+	CheckpointExtra() []byte
+	// Answer replies to a client. n is the op that caused the reply, or 0.
+	Answer(token uint64, reply op.Reply, n op.Number)
+	// Emit records a trace event.
+	Emit(observe.Event)
+}
+
+// Purger carries out the purges of one replica.
+type Purger struct {
+	rules   rules
+	eng     engine.Engine
+	defects defect.Set
+
+	intents  []Intent // unsettled, by ascending generation
+	waiters  []waiter
+	proposal uint64 // number of this leader's purge proposal until it is applied; else 0
+	running  *purge // nil if no purge is in progress
+}
+
+// waiter is a client that waits for an intent to be settled.
+type waiter struct {
+	token  uint64
+	intent op.Generation
+}
+
+// purge is a purge in progress.
+type purge struct {
+	generation op.Generation
+	boundary   op.Number
+	task       engine.Task // nil before the first durable step
+	postponed  bool        // see defects.go
+}
+
+// NewPurger returns the purger of a replica that stores its state in eng.
+func (d *Design) NewPurger(eng engine.Engine, defects defect.Set) *Purger {
+	return &Purger{rules: d.rules, eng: eng, defects: defects}
+}
+
+// Learn adds intents. It ignores those that are already known or settled.
+func (p *Purger) Learn(intents ...Intent) {
+	for _, in := range intents {
+		if in.Generation <= p.eng.Facts().Settled {
+			continue
+		}
+		i := len(p.intents)
+		for i > 0 && p.intents[i-1].Generation > in.Generation {
+			i--
+		}
+		if i == 0 || p.intents[i-1].Generation != in.Generation {
+			p.intents = slices.Insert(p.intents, i, in)
+		}
+	}
+}
+
+// Intents returns the unsettled intents by ascending generation.
+func (p *Purger) Intents() []Intent { return p.intents }
+
+// Reconcile forgets settled intents and starts work on the next one. The replica
+// calls it after every input.
+func (p *Purger) Reconcile(h Host) {
+	if len(p.intents) == 0 {
+		return
+	}
+	settled := p.eng.Facts().Settled
+	for len(p.intents) > 0 && p.intents[0].Generation <= settled {
+		p.intents = p.intents[1:]
+	}
+	if len(p.intents) > 0 && p.running == nil {
+		p.rules.reconcile(p, h)
+	}
+}
+
+// Admission says what a leader does with a client's request.
+type Admission uint8
+
+const (
+	// Accept handles the request normally.
+	Accept Admission = iota
+	// Await makes the client wait for its intent; see Purger.Await.
+	Await
+	// Hold keeps the request out of the log until no purge is outstanding.
+	Hold
+	// RetryLater refuses the request for now.
+	RetryLater
+	// Unsupported refuses a request that the design cannot implement.
+	Unsupported
+)
+
+// Admit decides what the leader does with a well-formed request.
+func (p *Purger) Admit(req *op.Request) Admission { return p.rules.admit(p, req) }
+
+// Await answers the client once the intent is settled, which it may be already.
+func (p *Purger) Await(h Host, token uint64, intent op.Generation) {
+	p.waiters = append(p.waiters, waiter{token, intent})
+	p.AnswerSettled(h, 0)
+}
+
+// AnswerSettled answers every client whose intent is settled; n is the op that
+// settled it. An intent that a later purge superseded succeeds under its own
+// generation. An intent that was settled without a purge failed its condition, or
+// that of a later intent.
+func (p *Purger) AnswerSettled(h Host, n op.Number) {
+	f := p.eng.Facts()
+	kept := p.waiters[:0]
+	for _, w := range p.waiters {
+		if w.intent > f.Settled {
+			kept = append(kept, w)
+			continue
+		}
+		reply := op.Reply{Position: op.Position{Incarnation: f.Incarnation, Generation: w.intent}}
+		if w.intent > f.Generation {
+			reply = contract.Refusal(f, op.Mismatch)
+		}
+		h.Answer(w.token, reply, n)
+	}
+	p.waiters = kept
+}
+
+// BecomeLeader is called when the replica wins an election.
+func (p *Purger) BecomeLeader() { p.defectForgetIntents() }
+
+// StepDown is called when the replica stops leading. Its proposal may be lost, so
+// it may propose again later. Waiting clients get no answer: their intents stay
+// committed, so the outcome is unknown.
+func (p *Purger) StepDown() {
+	p.waiters = nil
+	if !p.defectKeepProposal() {
+		p.proposal = 0
+	}
+}
+
+// Route says how a committed op is applied.
+type Route uint8
+
+const (
+	// Execute applies the op to the current generation.
+	Execute Route = iota
+	// Purge passes the op to Purger.Apply.
+	Purge
+	// Filter applies the op to the purged generation; see Purger.ExecuteFiltered.
+	Filter
+	// Block leaves the op, and all after it, until the purge in progress completes.
+	Block
+)
+
+// Route decides how the committed op n is applied. An entry without a request, such
+// as a change of membership, passes the zero Request.
+func (p *Purger) Route(n op.Number, req *op.Request) Route { return p.rules.route(p, n, req) }
+
+// Progress is the result of a step of a purge.
+type Progress struct {
+	// Done is true if the purge is complete. The replica then calls AnswerSettled.
+	Done bool
+	// Boundary is the op number of the completed purge. If the design logs purges,
+	// that op is now applied and a durable checkpoint covers it.
+	Boundary op.Number
+}
+
+// Step takes the next durable step of the purge in progress. After a disk error that
+// permits a retry, Step may be called again.
+func (p *Purger) Step(h Host) (Progress, error) { return p.rules.step(p, h) }
+
+// Running reports whether a purge is in progress.
+func (p *Purger) Running() bool { return p.running != nil }
+
+// Started reports whether the purge in progress has begun its durable steps.
+func (p *Purger) Started() bool { return p.running != nil && p.running.task != nil }
+
+// Outstanding reports whether a purge is in progress or proposed by this leader.
+func (p *Purger) Outstanding() bool { return p.proposal != 0 || p.running != nil }
+
+// Cleaning reports whether the purge in progress has only bookmarks left to remove.
+// Ops are applied between the steps of that phase.
+func (p *Purger) Cleaning() bool { return p.running != nil && p.rules.cleaning(p) }
+
+// Exclusive reports whether a purge is in progress that no op may overtake.
+func (p *Purger) Exclusive() bool { return p.running != nil && !p.running.postponed && !p.Cleaning() }
+
+// CanServe reports whether a replica that has just started may serve clients, as far
+// as purges are concerned.
+func (p *Purger) CanServe() bool { return p.running == nil && p.rules.canServe(p) }
+
+// CanCheckpoint reports whether a checkpoint could capture the applied state now.
+func (p *Purger) CanCheckpoint() bool { return p.rules.canCheckpoint(p) }
+
+// DescribeBoot adds the fields that this design's specification needs to a Boot event.
+func (p *Purger) DescribeBoot(e *observe.Event, found *engine.Report, journalEnd op.Number) {
+	p.rules.describeBoot(p, e, found, journalEnd)
+}

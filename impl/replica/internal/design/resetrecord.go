@@ -1,0 +1,216 @@
+package design
+
+import (
+	"errors"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/flat"
+	"purgelab/impl/observe"
+	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/model/op"
+)
+
+// ResetRecord returns the design in which no op of the log marks a purge. Each
+// replica purges when it learns of the intent, and takes the last op of its own
+// journal, committed or not, as the boundary, which this design calls the floor.
+//
+// Ops at or below the floor are filtered. They count as executed in the purged
+// generation, so they have no visible effect, and their clients are answered as if
+// the purge had come right after them.
+//
+// A purge first resets the messages and then cleans up the bookmarks. Appends
+// continue during the cleanup; changes of bookmarks wait for it. A purge that fails
+// is restarted from its beginning, and the engine skips what is already done. A
+// client is told that the purge is applied when the leader has completed its own.
+//
+// taggedBookmarks and retrySync select the variants of flat.Options.
+func ResetRecord(taggedBookmarks, retrySync bool) Design {
+	return Design{
+		Traits:  Traits{UsesIntents: true, FencesSyncs: true, TracesPending: true},
+		Storage: flatStorage{taggedBookmarks, retrySync},
+		rules:   resetRecord{},
+	}
+}
+
+type resetRecord struct{}
+
+// admit keeps changes of bookmarks out of the log during a purge. Those of a session
+// are held in order. Auto-commit polls and changes without a session are refused.
+func (resetRecord) admit(p *Purger, req *op.Request) Admission {
+	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark
+	switch {
+	case req.Kind == op.Purge && req.Expected != nil:
+		return Unsupported // each replica would evaluate the condition at a different op
+	case req.Kind == op.Purge:
+		return Await
+	case p.running == nil:
+		return Accept
+	case req.Kind == op.Poll && req.AutoCommit && !p.defectCommitDuringCleanup():
+		return RetryLater
+	case changesBookmark && req.Session == 0:
+		return RetryLater
+	case changesBookmark:
+		return Hold
+	}
+	return Accept
+}
+
+// reconcile starts the purge of the highest intent, on leaders and followers alike.
+func (resetRecord) reconcile(p *Purger, _ Host) {
+	p.running = &purge{generation: p.intents[len(p.intents)-1].Generation}
+}
+
+// route filters ops at or below the floor, and blocks a change of a bookmark that was
+// already in the log when the cleanup began.
+func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
+	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark ||
+		req.Kind == op.Poll && !p.defectCommitDuringCleanup()
+	switch {
+	case req.Kind == op.Purge:
+		return Purge // only in a log that the ordered design wrote
+	case n <= p.eng.Facts().Boundary:
+		return Filter
+	case changesBookmark && p.Cleaning():
+		return Block
+	}
+	return Execute
+}
+
+// step takes the next of the steps that package flat lists.
+func (resetRecord) step(p *Purger, h Host) (Progress, error) {
+	run := p.running
+	if run.task == nil {
+		if err := h.SyncJournal(run.boundary); err != nil {
+			return Progress{}, err
+		}
+		run.boundary = h.JournalEnd()
+		if f := p.eng.Facts(); f.Pending != nil && f.Generation == run.generation {
+			h.Emit(observe.Event{Action: "RetryPurge"})
+		}
+		run.task = p.eng.Purge(run.boundary, run.generation, h.CheckpointExtra())
+	}
+	done, action, err := run.task.Step()
+	if err != nil {
+		run.task = nil // restart the purge
+		if datadir.Retryable(err) {
+			h.Emit(failureEvent(err, run.generation))
+		}
+		return Progress{}, err
+	}
+	if done {
+		p.running = nil
+	}
+	if action != "" {
+		floor := run.boundary
+		if f := p.eng.Facts(); f.Generation == run.generation {
+			floor = f.Boundary // a restarted purge keeps its first floor
+		}
+		h.Emit(observe.Event{Action: action, Op: floor, Generation: run.generation})
+	}
+	return Progress{Done: done, Boundary: run.boundary}, nil
+}
+
+func failureEvent(err error, g op.Generation) observe.Event {
+	switch {
+	case errors.Is(err, record.ErrNotSynced):
+		return observe.Event{Action: "RecordNotSynced", Generation: g}
+	case errors.Is(err, engine.ErrNotSynced):
+		return observe.Event{Action: "SyncFails"}
+	}
+	return observe.Event{Action: "StepFails"}
+}
+
+func (resetRecord) cleaning(p *Purger) bool { return p.eng.Facts().Pending != nil }
+
+// canServe waits for every known intent, because no op of the log will carry it out.
+func (resetRecord) canServe(p *Purger) bool {
+	n := len(p.intents)
+	return n == 0 || p.intents[n-1].Generation <= p.eng.Facts().Settled
+}
+
+// canCheckpoint lets a purge finish first, even one that waits after a failure. It
+// also waits until replay has reached what the disk holds, because the file of a
+// bookmark that is ahead may no longer hold the version as of an earlier op.
+func (resetRecord) canCheckpoint(p *Purger) bool {
+	if p.running != nil {
+		return false
+	}
+	f := p.eng.Facts()
+	return f.Applied >= f.Front
+}
+
+func (resetRecord) describeBoot(p *Purger, e *observe.Event, _ *engine.Report, journalEnd op.Number) {
+	e.Last, e.Resetting = journalEnd, p.eng.Facts().Resetting
+}
+
+// ExecuteFiltered returns the reply and the effect of a mutation at or below the
+// floor. ok is false if the reply depends on purged messages; the mutation then has
+// no effect and its client must retry.
+func (p *Purger) ExecuteFiltered(req *op.Request, stamp op.Timestamp) (reply op.Reply, eff engine.Effect, ok bool) {
+	reply, eff, err := contract.Mutate(purgedGeneration{p.eng.Facts()}, req, stamp)
+	return reply, eff, err == nil
+}
+
+// purgedGeneration is the state below the floor: offsets and bookmarks, but no
+// messages. Every checkpoint keeps it until the floor is applied, so that every
+// replay gives the same replies. errPurged is its only error.
+type purgedGeneration struct{ facts engine.Facts }
+
+var errPurged = errors.New("cannot look up a timestamp in a purged generation")
+
+func (g purgedGeneration) Facts() engine.Facts {
+	f := g.facts
+	f.Generation, f.Start, f.End = f.Previous.Generation, f.Previous.Start, f.Previous.End
+	return f
+}
+
+func (g purgedGeneration) Bookmark(k op.Key) (op.Position, bool) {
+	for _, b := range g.facts.Previous.Bookmarks {
+		if b.Key == k {
+			return b.Position, true
+		}
+	}
+	return op.Position{}, false
+}
+
+func (g purgedGeneration) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, error) {
+	if p := g.facts.Previous; p.Start < p.End {
+		return 0, 0, false, errPurged
+	}
+	return 0, 0, false, nil
+}
+
+// flatStorage keeps one directory of segments and one file per bookmark.
+type flatStorage struct{ tagged, retrySync bool }
+
+func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
+	e, report, err := flat.Open(flat.Options{Options: o, Tagged: s.tagged, RetrySync: s.retrySync})
+	if err != nil {
+		return nil, report, err // not a typed nil
+	}
+	return e, report, nil
+}
+
+func (s flatStorage) Import(o engine.ImportOptions, p *engine.Point) engine.Import {
+	return flat.Importer(s.tagged)(o, p)
+}
+
+func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
+	return flat.Proved(flat.Options{Options: o, Tagged: s.tagged})
+}
+
+// ResetFiles are the records that ResetRecord keeps when op numbers restart.
+var ResetFiles = []string{"purge.reset", "purge.gen"}
+
+// DropFloor clears the floor of ResetRecord when op numbers restart. A floor that
+// was kept would filter the new ops that reuse the numbers below it. The engine must
+// be closed.
+func DropFloor(o engine.Options) error { return flat.DropFloor(flat.Options{Options: o}) }
+
+// PurgedTo returns the generation in the reset record of ResetRecord, or 0.
+func PurgedTo(o engine.Options) (op.Generation, error) {
+	return flat.PurgedTo(flat.Options{Options: o})
+}

@@ -1,0 +1,117 @@
+// Package session makes client retries idempotent.
+//
+// A client registers a session and numbers its mutations. The table remembers the
+// number and the reply of each session's last mutation, so a retry gets the
+// original reply and is not executed again. The records of a poll are not kept: a
+// retried poll reads the same range again, or finds that it is gone.
+//
+// The table is replicated state. Only committed ops change it, in log order, so
+// every replica holds the same table and evicts the same sessions. It is stored in
+// checkpoints, travels in snapshots and survives purges.
+package session
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/model/op"
+)
+
+// Entry is one session, in the form that checkpoints store.
+type Entry struct {
+	_        struct{} `cbor:",toarray"`
+	ID       op.Session
+	Sequence op.Sequence // of the last mutation; 0 before the first
+	Reply    op.Reply    // to the last mutation
+	LastUsed op.Number   // op of the last mutation, or of the registration
+}
+
+// Table holds a bounded number of sessions.
+type Table struct {
+	limit   int
+	entries []*Entry // in order of registration
+	byID    map[op.Session]*Entry
+}
+
+// NewTable returns an empty table for at most limit sessions.
+func NewTable(limit int) *Table {
+	return &Table{limit: limit, byID: map[op.Session]*Entry{}}
+}
+
+// Restore rebuilds a table from the result of Entries.
+func Restore(entries []*Entry, limit int) (*Table, error) {
+	t := NewTable(limit)
+	t.entries = entries
+	for i, e := range entries {
+		if e == nil {
+			return nil, fmt.Errorf("session table: entry %d is null", i)
+		}
+		t.byID[e.ID] = e
+	}
+	return t, nil
+}
+
+// Entries returns the sessions in order of registration. The caller must not modify
+// them.
+func (t *Table) Entries() []*Entry { return t.entries }
+
+// Register opens a session whose ID is the op number n. If the table is full, it
+// evicts the least recently used session, which takes time linear in the limit.
+func (t *Table) Register(n op.Number) op.Session {
+	if len(t.entries) >= t.limit {
+		oldest := 0
+		for i, e := range t.entries {
+			if e.LastUsed < t.entries[oldest].LastUsed {
+				oldest = i
+			}
+		}
+		delete(t.byID, t.entries[oldest].ID)
+		t.entries = slices.Delete(t.entries, oldest, oldest+1)
+	}
+	e := &Entry{ID: op.Session(n), LastUsed: n}
+	t.entries = append(t.entries, e)
+	t.byID[e.ID] = e
+	return e.ID
+}
+
+// Status says whether a request may be executed.
+type Status uint8
+
+const (
+	// Fresh requests are executed. A request without a session is always fresh.
+	Fresh Status = iota
+	// Retry is a repeat of the session's last mutation.
+	Retry
+	// Rejected requests name an unknown session or an old sequence number.
+	Rejected
+)
+
+// Check classifies a mutation. Unless it is Fresh, the mutation must not be executed
+// and its client gets the returned reply.
+func (t *Table) Check(req *op.Request) (Status, op.Reply) {
+	if req.Session == 0 {
+		return Fresh, op.Reply{}
+	}
+	var reply op.Reply
+	switch e := t.byID[req.Session]; {
+	case e == nil:
+		reply.Code = op.SessionExpired
+	case req.Sequence < e.Sequence:
+		reply.Code = op.StaleSequence
+	case req.Sequence == e.Sequence:
+		return Retry, e.Reply
+	default:
+		return Fresh, op.Reply{}
+	}
+	if req.Kind == op.DeleteRecords {
+		reply.Position.Offset = -1
+	}
+	return Rejected, reply
+}
+
+// Record remembers the reply to a mutation that was executed as op n.
+func (t *Table) Record(n op.Number, req *op.Request, reply op.Reply) {
+	if e := t.byID[req.Session]; e != nil {
+		e.Sequence, e.Reply, e.LastUsed = req.Sequence, reply, n
+	}
+}

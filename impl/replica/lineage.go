@@ -1,0 +1,213 @@
+package replica
+
+import (
+	"fmt"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/journal"
+	"purgelab/impl/observe"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/model/op"
+)
+
+// A new incarnation inherits one log of the previous incarnation, its base. Raft indexes
+// restart, but the applied state stays, so op numbers count on across incarnations:
+//
+//	raft index in incarnation 1   2 .. B1
+//	raft index in incarnation 2            2    .. B2
+//	op number                     2 .. B1  B1+1 .. B1+B2-1
+//
+// Consensus and the journal use raft indexes. Everything else uses op numbers, so no number
+// on an engine's disk is used twice. Ops that were lost with the previous incarnation cannot
+// be confused with new ones, because every replica copies the whole base from the one machine
+// that the metadata plane chose. In the first incarnation the two numberings are equal.
+
+// lineage relates the current incarnation to the earlier ones.
+type lineage struct {
+	spans []datadir.Span   // of the base, one per earlier incarnation
+	base  *journal.Journal // ops of the base; nil if there are none
+	shift op.Number        // op number minus raft index
+
+	// As of the last applied op.
+	current   op.Incarnation     // the incarnation that wrote that op
+	starts    []incarnationStart // one per span that is completely applied
+	agreed    *op.Position       // Agreed of the next start, once it is known
+	announced bool               // the start of this replica's own incarnation was traced
+}
+
+// incarnationStart records that an incarnation inherited the messages below Agreed unchanged.
+type incarnationStart struct {
+	_           struct{} `cbor:",toarray"`
+	Incarnation op.Incarnation
+	Agreed      op.Position
+}
+
+// baseLast returns the last op of the base, or the bootstrap op if there is none.
+func (l *lineage) baseLast() op.Number { return journal.Bootstrap + l.shift }
+
+// opOf converts a raft index to an op number.
+func (l *lineage) opOf(index op.Number) op.Number { return index + l.shift }
+
+// indexOf converts an op number to a raft index. Ops of the base map to the bootstrap.
+func (l *lineage) indexOf(n op.Number) op.Number { return max(n, l.baseLast()) - l.shift }
+
+// restore sets the applied part from a checkpoint.
+func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
+	l.starts, l.agreed = starts, agreed
+	if len(starts) > 0 {
+		l.current = starts[len(starts)-1].Incarnation
+	}
+}
+
+// stillValid reports whether a position names the same message in generation g of the current
+// incarnation. Every incarnation since must have started in that generation and inherited it.
+func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
+	first := l.current
+	if len(l.spans) > 0 {
+		first = l.spans[0].Incarnation
+	}
+	if p.Generation != g || p.Incarnation > l.current || p.Incarnation < first {
+		return false
+	}
+	for _, s := range l.starts {
+		if s.Incarnation > p.Incarnation && (s.Agreed.Generation != p.Generation || s.Agreed.Offset <= p.Offset) {
+			return false
+		}
+	}
+	return true
+}
+
+// openBase loads the base at startup, if this incarnation has one.
+func (r *Replica) openBase() error {
+	if r.cfg.Base == nil {
+		return nil
+	}
+	spans, complete, err := r.dir.ReadBase()
+	if err != nil {
+		return err
+	}
+	if !complete {
+		return fmt.Errorf("%s: the base record is missing", r.cfg.Dir)
+	}
+	l := r.lineage
+	l.spans, l.shift, l.current = spans, datadir.Shift(spans), spans[0].Incarnation
+	if l.shift > 0 {
+		l.base, err = r.dir.OpenBaseLog()
+	}
+	return err
+}
+
+// lastOp returns the last op that is stored here.
+func (r *Replica) lastOp() op.Number { return r.lineage.opOf(r.jr.Last()) }
+
+// entries reads at least one committed entry of the ops in [from, to).
+func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
+	l := r.lineage
+	if last := l.baseLast(); from <= last && l.base != nil {
+		return l.base.Entries(from, min(to, last+1), applyBytes)
+	}
+	es, err := r.jr.Entries(from-l.shift, to-l.shift, applyBytes)
+	if l.shift > 0 {
+		for i := range es {
+			es[i].Op += l.shift
+		}
+	}
+	return es, err
+}
+
+// advanceLineage moves on to the next incarnation when the last op of a span is applied.
+func (r *Replica) advanceLineage() {
+	l := r.lineage
+	for k := len(l.starts); k < len(l.spans); k++ {
+		s, f := l.spans[k], r.eng.Facts()
+		if l.agreed == nil && r.applied >= s.Agreed {
+			l.agreed = &op.Position{Incarnation: s.Incarnation, Generation: f.Generation, Offset: f.End}
+		}
+		if r.applied < s.Last {
+			return
+		}
+		next := r.cfg.Incarnation
+		if k+1 < len(l.spans) {
+			next = l.spans[k+1].Incarnation
+		}
+		l.starts = append(l.starts, incarnationStart{Incarnation: next, Agreed: *l.agreed})
+		l.current, l.agreed = next, nil
+		if s.Last < l.baseLast() {
+			r.traceStart(&l.starts[k])
+		}
+	}
+}
+
+// announceIncarnation traces the start of this replica's incarnation, and of any empty ones
+// before it, when n is its first op. That op is committed, so a majority has the base. Until
+// then the incarnation could still end without having served anyone.
+func (r *Replica) announceIncarnation(n op.Number) {
+	l := r.lineage
+	if l.announced || n <= l.baseLast() {
+		return
+	}
+	l.announced = true
+	for k := range l.spans {
+		if l.spans[k].Last == l.baseLast() {
+			r.traceStart(&l.starts[k])
+		}
+	}
+}
+
+func (r *Replica) traceStart(s *incarnationStart) {
+	kind := ""
+	if s.Incarnation == r.cfg.Incarnation && r.cfg.Base.Forced {
+		kind = "forced"
+	}
+	r.emit(observe.Event{Action: "NewIncarnation", Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
+}
+
+// inheritedEngine presents an engine as being in the incarnation that wrote the last applied
+// op. On the disk, everything carries the incarnation of the replica, owner.
+type inheritedEngine struct {
+	engine.Engine
+	lineage *lineage
+	owner   op.Incarnation
+}
+
+// Facts implements engine.Engine.
+func (e *inheritedEngine) Facts() engine.Facts {
+	f := e.Engine.Facts()
+	f.Incarnation = e.lineage.current
+	return f
+}
+
+// Bookmark implements engine.Engine.
+func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
+	p, ok := e.Engine.Bookmark(k)
+	if ok {
+		p.Incarnation = e.lineage.current
+	}
+	return p, ok
+}
+
+// Bookmarks implements engine.Engine.
+func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
+	all := e.Engine.Bookmarks()
+	for i := range all {
+		all[i].Position.Incarnation = e.lineage.current
+	}
+	return all
+}
+
+// Apply implements engine.Engine.
+func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
+	if eff.Kind == engine.Store {
+		eff.Position.Incarnation = e.owner
+	}
+	return e.Engine.Apply(n, eff)
+}
+
+var _ contract.Inherited = (*inheritedEngine)(nil)
+
+// StillValid implements contract.Inherited.
+func (e *inheritedEngine) StillValid(p op.Position) bool {
+	return e.lineage.stillValid(p, e.Facts().Generation)
+}

@@ -1,0 +1,175 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/model/op"
+)
+
+// A machine whose member was renounced rejoins the group as a new member:
+//
+//	joiner                       leader
+//	  ── Join, repeatedly ──────►  adds the member as a learner
+//	  ◄──────── the log ─────────
+//	                               when it has every committed op, one joint change makes
+//	                               it a voter and removes the machine's old member
+//	  applies that change
+//
+// During the joint change a decision needs a majority of both the old and the new voters.
+// The old member never speaks again, so it acts like a replica that is down.
+//
+// A delayed Join of a member that was itself renounced can displace the current learner. A
+// removed member is never admitted again: the leader echoes its Join, and the joiner
+// becomes yet another member.
+
+// changeTimeoutTicks is how long a leader waits for a change of membership that it proposed.
+const changeTimeoutTicks = 200
+
+// membership is the replica's view of its group.
+type membership struct {
+	applied consensus.Membership // as of the last applied op; checkpoints store it
+	changed bool                 // applied may differ from Config.Members
+	ahead   []consensus.Changed  // changes that are in force but not yet applied
+
+	// On a joiner.
+	joining      bool // this member is not a voter yet
+	joinDelay    int  // ticks until the next Join
+	joinAttempts int
+
+	// On a leader: ticks for which a proposed change may still take effect.
+	changeTicks int
+}
+
+// advanceTo updates the applied membership after op n.
+func (g *membership) advanceTo(n op.Number) {
+	for len(g.ahead) > 0 && g.ahead[0].Op <= n {
+		g.applied, g.ahead, g.changed = g.ahead[0].Members, g.ahead[1:], true
+	}
+}
+
+// initialMembers returns the first member of each machine.
+func (c *Config) initialMembers() (m consensus.Membership) {
+	for _, id := range c.Members {
+		m.Voters = append(m.Voters, uint64(id))
+	}
+	return m
+}
+
+func (r *Replica) tickMembership() {
+	r.group.changeTicks = max(0, r.group.changeTicks-1)
+	if r.group.joining {
+		r.joinGroup()
+	}
+}
+
+// joinGroup sends a Join to every other machine, with backoff, since there may be no leader.
+func (r *Replica) joinGroup() {
+	g := &r.group
+	if g.joinDelay--; g.joinDelay > 0 {
+		return
+	}
+	g.joinDelay = consensus.JoinPause(g.joinAttempts)
+	g.joinAttempts++
+	r.defectJoinOnce()
+	for _, to := range r.cfg.Members {
+		if to != r.cfg.ID {
+			r.send(to, Message{Join: r.dir.Member.ID})
+		}
+	}
+}
+
+// receiveJoin handles another machine's Join, or the echo of this replica's own.
+func (r *Replica) receiveJoin(id uint64) error {
+	if datadir.MachineOf(id) != r.cfg.ID {
+		r.admitMember(id)
+		return nil
+	}
+	if !r.group.joining || id != r.dir.Member.ID {
+		return nil
+	}
+	if r.raft.stage == syncing {
+		return nil // the journal is in use; the next Join is echoed too
+	}
+	r.abandonFetch()
+	if err := r.Release(); err != nil {
+		return err
+	}
+	s := r.restart()
+	s.cfg.Damaged = &RemovedError{id}
+	next, err := s.open()
+	if err != nil {
+		return err
+	}
+	next.cfg.Damaged = nil
+	if next.running() {
+		next.purger.Learn(r.purger.Intents()...)
+	}
+	r.replaceWith(next)
+	return nil
+}
+
+// admitMember proposes the next change for a joining member, unless one is in progress.
+func (r *Replica) admitMember(id uint64) {
+	now := r.node.Members()
+	if !r.readyToLead() {
+		return
+	}
+	machine := datadir.MachineOf(id)
+	if slices.Contains(now.Gone, id) {
+		r.send(machine, Message{Join: id})
+		return
+	}
+	if r.group.changeTicks > 0 || now.Joint() || now.Voter(id) {
+		return
+	}
+	c := consensus.Change{Add: id, Learner: !now.Has(id)}
+	if !c.Learner {
+		if match, ok := r.node.Match(id); !ok || match < r.node.Status().Commit {
+			return
+		}
+	}
+	for _, old := range slices.Concat(now.Voters, now.Learners) {
+		// The machine's old voter stays until the new member becomes one.
+		if datadir.MachineOf(old) == machine && old != id && !(c.Learner && now.Voter(old)) {
+			c.Remove = append(c.Remove, old)
+		}
+	}
+	if err := r.node.ProposeChange(c); err != nil {
+		r.log.Debug("membership change rejected", "error", err)
+		return
+	}
+	r.group.changeTicks = changeTimeoutTicks
+}
+
+// membershipChanged handles the changes that have just come into force.
+func (r *Replica) membershipChanged(changes []consensus.Changed) error {
+	for _, ch := range changes {
+		ch.Op = r.lineage.opOf(ch.Op)
+		r.group.ahead, r.group.changeTicks = append(r.group.ahead, ch), 0
+		r.emit(observe.Event{Action: "ChangeMembers", Op: ch.Op, Count: len(ch.Members.Voters)})
+		joined, err := r.checkJoined(ch.Members)
+		if err != nil {
+			return err
+		}
+		if joined {
+			r.emit(observe.Event{Action: "Joined", Op: ch.Op})
+		}
+	}
+	return nil
+}
+
+// checkJoined ends the join if m makes this member a voter.
+func (r *Replica) checkJoined(m consensus.Membership) (joined bool, err error) {
+	if !r.group.joining || !m.Voter(r.dir.Member.ID) || m.Joint() {
+		return false, nil
+	}
+	if err := r.dir.MarkJoined(); err != nil {
+		return false, fmt.Errorf("record that member %x has joined: %w", r.dir.Member.ID, err)
+	}
+	r.group.joining = false
+	return true, nil
+}

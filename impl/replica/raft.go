@@ -1,0 +1,171 @@
+package replica
+
+import (
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/observe"
+	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/datadir"
+)
+
+// raftState is the replica's side of consensus.
+type raftState struct {
+	// At most one batch is between Ready and Advance.
+	batch consensus.Batch
+	stage stage
+	// The term and the role as of the end of the previous step.
+	term    uint64
+	leading bool
+}
+
+// stage says how far the current batch has come.
+type stage uint8
+
+const (
+	idle    stage = iota // there is no batch
+	written              // it is in the journal, not yet fsynced
+	syncing              // the caller is running Output.Sync
+)
+
+func (r *Replica) receiveRaft(m *Message) {
+	// A message that raft rejects, from an unknown sender for example, is not an error of
+	// this replica.
+	if err := r.node.Step(m.Raft); err != nil {
+		r.log.Debug("rejected a raft message", "from", m.From, "error", err)
+	}
+	if o, ok := r.node.Offered(); ok {
+		r.offered(o.From)
+	}
+}
+
+func (r *Replica) sendRaft(ms []*raftpb.Message) {
+	for _, m := range ms {
+		r.send(datadir.MachineOf(m.GetTo()), Message{Raft: m})
+	}
+}
+
+func (r *Replica) hasConsensusWork() bool {
+	return r.raft.stage == written || r.raft.stage == idle && r.node.HasReady()
+}
+
+// consensusStage moves a batch from Ready to Advance in two stages. The first writes it
+// and sends the messages that promise nothing. The second fsyncs it and sends the votes
+// and acknowledgements. One fsync covers the whole batch (group commit).
+func (r *Replica) consensusStage() error {
+	if r.raft.stage == idle {
+		return r.writeBatch()
+	}
+	if r.raft.batch.MustSync {
+		if err := r.jr.Sync(); err != nil {
+			return err
+		}
+		r.out.Synced = true
+	}
+	return r.endBatch()
+}
+
+func (r *Replica) writeBatch() error {
+	b, ok := r.node.Ready()
+	if !ok {
+		return nil
+	}
+	r.raft.batch = b
+	if b.State != nil || len(b.Entries) > 0 {
+		if err := r.jr.Append(b.State, b.Entries); err != nil {
+			return err
+		}
+		if err := r.jr.Append(b.After, nil); err != nil {
+			return err
+		}
+		r.traceJournal(b.Entries)
+	}
+	r.sendRaft(b.Early)
+	switch {
+	case !b.MustSync:
+		return r.endBatch()
+	case r.cfg.SyncBeside:
+		r.raft.stage, r.out.Sync = syncing, r.jr.BeginSync()
+		r.commitEarlier()
+	default:
+		r.raft.stage = written
+	}
+	return nil
+}
+
+// commitEarlier hands over the committed entries that earlier batches made durable, so
+// that they can be applied during the fsync. It stops at a change of membership, which
+// takes effect only after the fsync.
+func (r *Replica) commitEarlier() {
+	b := &r.raft.batch
+	for i := range b.Committed {
+		e := &b.Committed[i]
+		if e.Type == raftlog.ConfChange || len(b.Entries) > 0 && e.Op >= b.Entries[0].Op {
+			return
+		}
+		r.committed = r.lineage.opOf(e.Op)
+	}
+}
+
+// synced continues after the caller has run Output.Sync.
+func (r *Replica) synced(err error) error {
+	if r.raft.stage != syncing {
+		panic("replica: received Input.Sync, but no fsync was requested")
+	}
+	if err := r.jr.EndSync(err); err != nil {
+		return err
+	}
+	r.sched.localTurn = false // the disk is idle, so the next batch goes first
+	return r.endBatch()
+}
+
+// endBatch sends the messages that waited for the fsync and hands over what is committed.
+func (r *Replica) endBatch() error {
+	b := r.raft.batch
+	r.raft.stage, r.raft.batch = idle, consensus.Batch{}
+	r.sendRaft(b.Late)
+	if n := len(b.Committed); n > 0 {
+		r.committed = r.lineage.opOf(b.Committed[n-1].Op)
+	}
+	for _, rd := range b.Reads {
+		r.readRoundDone(rd.Ctx, r.lineage.opOf(rd.Index))
+	}
+	return r.membershipChanged(r.node.Advance())
+}
+
+// followRole reacts to a change of term or role. A former leader drops its pending
+// proposals without an answer, because their outcome is unknown.
+func (r *Replica) followRole() {
+	st := r.node.Status()
+	leading := st.Role == consensus.Leader
+	if st.Term == r.raft.term && leading == r.raft.leading {
+		return
+	}
+	if leading {
+		r.purger.BecomeLeader()
+		r.emit(observe.Event{Action: "BecomeLeader", Term: st.Term})
+	}
+	if r.raft.leading {
+		r.proposer.forget()
+		r.purger.StepDown()
+		r.failReads()
+		r.refuseHeld()
+		r.withdrawOffers()
+	}
+	r.raft.term, r.raft.leading, r.group.changeTicks = st.Term, leading, 0
+}
+
+// readyToLead reports whether this leader has applied an entry of its own term. Only
+// then does it know everything that was committed before.
+func (r *Replica) readyToLead() bool {
+	own := r.node.Status().OwnTermEntry
+	return r.raft.leading && own > 0 && r.applied >= r.lineage.opOf(own)
+}
+
+// DropProposals makes this replica drop every proposal and call dropped for each, until
+// it is called with nil. See consensus.Node.DropProposals.
+func (r *Replica) DropProposals(dropped func()) {
+	if r.node != nil {
+		r.node.DropProposals(dropped)
+	}
+}

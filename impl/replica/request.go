@@ -1,0 +1,161 @@
+package replica
+
+import (
+	"purgelab/impl/replica/internal/design"
+	"purgelab/model/op"
+)
+
+// proposer tracks the mutations that this replica has accepted as leader.
+type proposer struct {
+	origin  uint64            // random ID of this run of the replica, in every proposal
+	counter uint64            // number of the last proposal
+	waiting map[uint64]uint64 // proposal number -> client's token, for the current term
+	pending []proposal        // proposals of the current term that are not applied, in order
+	held    []Request         // not proposed until the outstanding purge is over
+}
+
+// forget drops the proposals of a term that has ended.
+func (p *proposer) forget() { p.waiting, p.pending = map[uint64]uint64{}, nil }
+
+// takeWaiter returns the token of the client that waits here for c, and forgets it.
+func (p *proposer) takeWaiter(c *command) (token uint64, ok bool) {
+	if c.Origin != p.origin {
+		return 0, false
+	}
+	token, ok = p.waiting[c.Number]
+	delete(p.waiting, c.Number)
+	return token, ok
+}
+
+// request refuses a client's request or starts work on it.
+func (r *Replica) request(q Request) {
+	switch {
+	case q.Incarnation > r.cfg.Incarnation || r.applied < r.lineage.baseLast():
+		// The request targets a newer incarnation, or the base is not applied yet.
+		r.refuse(q.Token, op.NotReady)
+	case !r.raft.leading:
+		r.refuse(q.Token, op.NotLeader)
+	case !r.serving || r.stuck():
+		r.refuse(q.Token, op.NotReady)
+	case q.Incarnation != 0 && q.Incarnation < r.cfg.Incarnation && !r.defectIgnoreIncarnation():
+		// The refusal reports the current offsets, so it is a linearizable read.
+		r.reads.fresh = append(r.reads.fresh, &read{token: q.Token, req: q.Op, stale: true})
+	case !r.valid(q.Op):
+		reply := op.Reply{Code: op.BadRequest}
+		if q.Op.Kind == op.DeleteRecords {
+			reply.Position.Offset = -1
+		}
+		r.answer(q.Token, reply, 0)
+	default:
+		r.admit(q)
+	}
+}
+
+// valid reports whether a request is well formed.
+func (r *Replica) valid(req *op.Request) bool {
+	byIntent := req.Kind == op.Purge && r.design.UsesIntents
+	if (req.Session == 0) != (req.Sequence == 0) && req.Mutates() && req.Kind != op.Register && !byIntent {
+		return false
+	}
+	switch req.Kind {
+	case op.Append:
+		return len(req.Payloads) > 0
+	case op.Poll:
+		return req.Max > 0
+	case op.Purge:
+		return req.Intent > 0 || !byIntent
+	case op.Register, op.StoreBookmark, op.DeleteBookmark, op.GetBookmark, op.ListOffsets, op.DeleteRecords:
+		return true
+	}
+	return false
+}
+
+// admit handles a well-formed request as the purge design says.
+func (r *Replica) admit(q Request) {
+	switch admission := r.purger.Admit(q.Op); {
+	case admission == design.Unsupported:
+		r.refuse(q.Token, op.PolicyViolation)
+	case admission == design.RetryLater:
+		r.refuse(q.Token, op.Transient)
+	case admission == design.Await:
+		r.awaitPurge(q)
+	case !q.Op.Mutates():
+		r.reads.fresh = append(r.reads.fresh, &read{token: q.Token, req: q.Op})
+	case admission == design.Hold || r.holdOption(q.Op):
+		r.hold(q)
+	default:
+		r.proposeFor(q)
+	}
+}
+
+// holdOption reports whether Config.Hold delays a mutation. Mutations would follow the
+// outstanding purge in the log anyway, but a purge can be slow and they would pile up.
+func (r *Replica) holdOption(req *op.Request) bool {
+	if !r.cfg.Hold || !r.purger.Outstanding() {
+		return false
+	}
+	switch req.Kind {
+	case op.Append, op.StoreBookmark, op.DeleteBookmark, op.Poll:
+		return true
+	}
+	return false
+}
+
+// hold keeps a mutation out of the log until release.
+func (r *Replica) hold(q Request) {
+	r.proposer.held = append(r.proposer.held, q)
+	r.traceHeld("Hold", q)
+}
+
+// release proposes the held mutations, in order, once no purge is outstanding. It runs
+// before the next purge is proposed, so that no client waits for more than one.
+func (r *Replica) release() {
+	p := &r.proposer
+	if len(p.held) == 0 || r.purger.Outstanding() {
+		return
+	}
+	r.defectMishandleHeld()
+	for _, q := range p.held {
+		r.traceHeld("Release", q)
+		r.proposeFor(q)
+	}
+	p.held = p.held[:0]
+}
+
+// refuseHeld answers the held mutations of a former leader. They were never proposed.
+func (r *Replica) refuseHeld() {
+	for _, q := range r.proposer.held {
+		r.traceHeld("Refuse", q)
+		r.refuse(q.Token, op.NotLeader)
+	}
+	r.proposer.held = nil
+}
+
+// proposeFor proposes a client's mutation. The client is answered when it is applied.
+func (r *Replica) proposeFor(q Request) {
+	n, err := r.propose(q.Op)
+	if err != nil {
+		r.refuse(q.Token, op.Transient)
+		return
+	}
+	r.proposer.waiting[n] = q.Token
+}
+
+// propose hands a request to consensus and returns the number of the proposal. After an
+// error the request has no effect.
+func (r *Replica) propose(req *op.Request) (uint64, error) {
+	p := &r.proposer
+	p.counter++
+	c := &command{Origin: p.origin, Number: p.counter, Time: op.Timestamp(r.now), Request: *req}
+	c.Request.Incarnation = 0 // it is either this one or unspecified
+	r.defectDecideEarly(c)
+	data := encodeCommand(c)
+	if r.cfg.Policy.of(req) == Replicated {
+		data = append([]byte{replicatedMark}, data...)
+	}
+	if err := r.node.Propose(data); err != nil {
+		return 0, err
+	}
+	p.pending = append(p.pending, proposal{data, c})
+	return p.counter, nil
+}

@@ -1,0 +1,218 @@
+package replica
+
+import "purgelab/model/op"
+
+// scheduler decides which piece of disk work comes next.
+type scheduler struct {
+	localTurn bool // local work goes before the next stage of consensus
+	opsTurn   bool // alternates between ops and the steps of a bookmark cleanup
+
+	// Ticks to wait after a disk error before applying or purging, before the next step of
+	// a bookmark cleanup, and before upkeep or the install of a snapshot.
+	applyDelay, cleanupDelay, upkeepDelay int
+
+	// stalledTicks counts how long committed ops have waited with stalledAt applied.
+	stalledTicks int
+	stalledAt    op.Number
+}
+
+// stuckTimeouts is how many election timeouts a leader may go without applying a committed op.
+const stuckTimeouts = 4
+
+// tickScheduler counts down the delays. A leader that cannot apply what it commits
+// abstains, so that another replica takes over.
+func (r *Replica) tickScheduler() {
+	s := &r.sched
+	s.applyDelay, s.cleanupDelay, s.upkeepDelay = max(0, s.applyDelay-1), max(0, s.cleanupDelay-1), max(0, s.upkeepDelay-1)
+	if r.applied == r.committed || r.applied != s.stalledAt {
+		s.stalledTicks, s.stalledAt = 0, r.applied
+	} else {
+		s.stalledTicks++
+	}
+	r.node.Abstain(r.stuck())
+}
+
+// stuck reports whether committed ops have been waiting for too long.
+func (r *Replica) stuck() bool { return r.sched.stalledTicks >= stuckTimeouts*r.cfg.ElectionTicks }
+
+func (s *scheduler) delayed() bool {
+	return s.applyDelay > 0 || s.cleanupDelay > 0 || s.upkeepDelay > 0
+}
+
+func (r *Replica) hasWork() bool {
+	switch {
+	case r.sealed != nil:
+		return false
+	case r.copy != nil:
+		return r.copy.hasWork()
+	}
+	return r.hasConsensusWork() || r.hasLocalWork() || r.hasReadWork()
+}
+
+func (r *Replica) hasLocalWork() bool {
+	return r.canApply() || r.canUpkeep() || r.canInstall() || r.offers.hasChunk()
+}
+
+// canApply reports whether an op can be applied or a purge can take a step.
+func (r *Replica) canApply() bool {
+	if r.sched.applyDelay > 0 {
+		return false
+	}
+	return r.hasOps() || r.purger.Running() && r.sched.cleanupDelay == 0 && (r.purger.Started() || r.canSyncForCheckpoint())
+}
+
+func (r *Replica) canUpkeep() bool {
+	u := &r.upkeep
+	return r.sched.upkeepDelay == 0 &&
+		(u.checkpoint != nil || u.reclaim || u.compact || u.unlink || u.oldDirs || u.verify || r.checkpointDue())
+}
+
+func (r *Replica) canInstall() bool {
+	return r.fetched() && r.sched.upkeepDelay == 0 && r.raft.stage == idle
+}
+
+// work does one stage of consensus or one piece of local work, alternating if both are
+// ready, and then advances the reads.
+func (r *Replica) work() error {
+	r.beginReadRound()
+	consensusWork, localWork := r.hasConsensusWork(), r.hasLocalWork()
+	var err error
+	if consensusWork && !(localWork && r.sched.localTurn) {
+		r.sched.localTurn = true
+		err = r.consensusStage()
+	} else if localWork {
+		r.sched.localTurn = false
+		err = r.localStep()
+	}
+	if err != nil {
+		return err
+	}
+	return r.readStep()
+}
+
+// localStep does the most urgent piece of local work. Work that has begun is finished
+// first: a checkpoint before a purge, and a purge before the ops that follow it.
+func (r *Replica) localStep() error {
+	u := &r.upkeep
+	switch {
+	case r.canInstall():
+		return r.installStep()
+	case u.checkpoint != nil && r.sched.upkeepDelay == 0:
+		if err := r.checkpointStep(); err != nil || r.sched.upkeepDelay > 0 {
+			return err
+		}
+		if !r.purger.Running() && r.canApply() {
+			return r.applyStep(applyBatch) // ops may be applied between the steps of a checkpoint
+		}
+	case r.canApply():
+		switch {
+		case !r.purger.Running() || r.defectOvertakePurge():
+			return r.applyStep(applyBatch)
+		case r.purger.Cleaning():
+			return r.cleanOrApply()
+		}
+		return r.exclusivePurgeStep()
+	case r.offers.hasChunk():
+		return r.sendChunk()
+	case r.sched.upkeepDelay > 0:
+	case r.checkpointDue():
+		return r.beginCheckpoint()
+	case u.compact || u.unlink:
+		return r.compactStep()
+	case u.oldDirs:
+		return r.removeOldDirStep()
+	case u.reclaim:
+		return r.reclaimStep()
+	case u.verify:
+		return r.verifyStep()
+	}
+	return nil
+}
+
+func (r *Replica) applyStep(ops int) error { return r.retryLater(&r.sched.applyDelay, r.applyOps(ops)) }
+
+// exclusivePurgeStep takes a step of a purge that ops wait for. It abandons a checkpoint
+// that is waiting after a disk error.
+func (r *Replica) exclusivePurgeStep() error {
+	r.upkeep.checkpoint = nil
+	return r.retryLater(&r.sched.applyDelay, r.purgeStep())
+}
+
+// cleanOrApply alternates between the steps of a bookmark cleanup and applying ops. A
+// failed step of the cleanup does not delay the ops.
+func (r *Replica) cleanOrApply() error {
+	s := &r.sched
+	s.opsTurn = !s.opsTurn
+	if r.hasOps() && (s.opsTurn || s.cleanupDelay > 0) {
+		return r.applyStep(applyBatch)
+	}
+	if s.cleanupDelay > 0 {
+		return nil
+	}
+	return r.retryLater(&s.cleanupDelay, r.purgeStep())
+}
+
+// Job is one kind of disk work. A driver that replays a behaviour of the specification
+// names the job that comes next, instead of leaving the choice to the replica.
+type Job uint8
+
+const (
+	// NextJob lets the replica choose.
+	NextJob Job = iota
+	// Agree takes a stage of consensus.
+	Agree
+	// ApplyOne applies the next committed op, or starts the purge that it asks for.
+	ApplyOne
+	// PurgeOn takes the next step of the purge in progress.
+	PurgeOn
+	// Save takes a step of the checkpoint in progress, or begins one.
+	Save
+	// Remove removes one file or directory of purged or deleted data.
+	Remove
+	// ReadOn advances the reads by one phase.
+	ReadOn
+	// Stage takes a step of writing a fetched snapshot, without installing it.
+	Stage
+	// Install is Stage, and installs the snapshot once it is complete.
+	Install
+	// Clear removes one file of a data directory that is no longer in use.
+	Clear
+	// Give sends a requested chunk of an offered snapshot.
+	Give
+	// Trim compacts the journal as far as checkpoints and offers allow, or removes a file
+	// that compaction left behind.
+	Trim
+)
+
+// do does one piece of the given job, if any is ready.
+func (r *Replica) do(j Job) error {
+	u := &r.upkeep
+	switch {
+	case j == Agree && r.hasConsensusWork():
+		return r.consensusStage()
+	case j == ApplyOne && r.hasOps():
+		return r.applyStep(1)
+	case j == PurgeOn && r.purger.Running():
+		return r.exclusivePurgeStep()
+	case j == Save && u.checkpoint != nil:
+		return r.checkpointStep()
+	case j == Save && r.purger.CanCheckpoint():
+		return r.beginCheckpoint()
+	case j == Remove:
+		return r.reclaimStep()
+	case j == ReadOn:
+		return r.readStep()
+	case j == Stage && r.fetched():
+		_, err := r.stageStep()
+		return err
+	case j == Install && r.fetched() && r.raft.stage == idle:
+		return r.installStep()
+	case j == Clear && u.oldDirs:
+		return r.removeOldDirStep()
+	case j == Give && r.offers.hasChunk():
+		return r.sendChunk()
+	case j == Trim && (u.compact || u.unlink):
+		return r.compactStep()
+	}
+	return nil
+}

@@ -1,0 +1,351 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/record"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/segment"
+	"purgelab/impl/transfer"
+	"purgelab/model/op"
+)
+
+// This file is the receiving side of a state transfer (package transfer). It runs when the
+// leader has compacted the ops that this replica needs next.
+//
+//	leader                         this replica
+//	  ── raft's snapshot offer ──►
+//	  ◄─ request for a manifest ──   repeated until it is answered
+//	  ── manifest ───────────────►   refuses it, or begins a staging directory
+//	  ◄─ request for chunks ──────
+//	  ── chunks ─────────────────►   stores them, writes the rest, and installs
+//	  ◄─ drop ────────────────────   the leader releases the checkpoint
+//
+// Until the install, this replica is a normal member with its old log and state. It votes,
+// and it may catch up in another way, so the snapshot is checked again before the install.
+//
+// The install creates a journal that starts after the snapshot and holds this member's term
+// and vote, and then switches data directories. Both happen in one step, so that no vote is
+// cast in between. The replica then starts again from the new directory.
+
+const (
+	fetchTicks = 15 // between two unanswered requests
+	fetchTries = 12 // unanswered requests until the fetch is abandoned
+)
+
+// fetch is a snapshot offer that this replica is working on.
+type fetch struct {
+	from  uint64         // the member that made the offer
+	delay int            // ticks until the next request
+	tries int            // requests since the last answer
+	pull  *transfer.Pull // nil until a manifest is accepted
+}
+
+// staged describes the snapshot in the staging directory. It outlives a fetch, so that the
+// next one can resume.
+type staged struct {
+	op         op.Number
+	generation op.Generation
+}
+
+// offered handles raft's offer of a snapshot.
+func (r *Replica) offered(from uint64) {
+	if r.fetch != nil && r.fetch.from == from {
+		return
+	}
+	r.abandonFetch()
+	r.fetch = &fetch{from: from}
+	r.requestMissing()
+}
+
+// requestMissing requests the manifest, or the chunks that have not arrived.
+func (r *Replica) requestMissing() {
+	f := r.fetch
+	q := &transfer.Request{}
+	if f.pull != nil {
+		if q = f.pull.Ask(true); q == nil {
+			return // everything has arrived
+		}
+	}
+	f.tries++
+	r.sendFetchRequest(datadir.MachineOf(f.from), q)
+}
+
+// requestNext requests the next window of chunks if the current one is complete.
+func (r *Replica) requestNext(to int) {
+	if q := r.fetch.pull.Ask(false); q != nil {
+		r.sendFetchRequest(to, q)
+	}
+}
+
+func (r *Replica) sendFetchRequest(to int, q *transfer.Request) {
+	r.fetch.delay = fetchTicks
+	r.sendTransfer(to, &transfer.Message{Request: q})
+}
+
+// abandonFetch ends the fetch, if there is one. What it stored stays for the next.
+func (r *Replica) abandonFetch() {
+	f := r.fetch
+	r.fetch = nil
+	if f != nil && f.pull != nil {
+		f.pull.Close()
+		r.emit(observe.Event{Action: "DropTransfer", Op: f.pull.Manifest().Point.Applied})
+	}
+}
+
+// abandonStaleFetch ends the fetch of a snapshot that is no longer offered.
+func (r *Replica) abandonStaleFetch() {
+	if !r.defectKeepStaleFetch() {
+		r.abandonFetch()
+	}
+}
+
+// tickFetch repeats unanswered requests. It abandons the fetch if the sender stays silent or
+// no longer leads, and discards a staged snapshot that has become obsolete.
+func (r *Replica) tickFetch() {
+	f := r.fetch
+	if f == nil {
+		if r.staged != nil && r.obsolete(r.staged) {
+			r.discardStaged()
+		}
+		return
+	}
+	if lead := r.node.Status().Leader; lead != 0 && lead != f.from || f.tries >= fetchTries {
+		r.abandonStaleFetch()
+		return
+	}
+	if f.delay--; f.delay <= 0 {
+		r.requestMissing()
+	}
+}
+
+// receiveTransfer handles a message of a state transfer, on either side.
+func (r *Replica) receiveTransfer(m *Message) error {
+	t, f := m.Transfer, r.fetch
+	switch {
+	case t.Request != nil:
+		return r.serveSnapshot(m, t.Request)
+	case t.Drop != nil && r.offers.holds(m.Member, t.Drop.Offer):
+		r.offerInstalled(m.Member)
+	case f == nil || m.Member != f.from:
+	case t.Drop != nil:
+		if f.pull != nil && t.Drop.Offer == f.pull.Manifest().ID() { // the sender withdrew it
+			r.abandonStaleFetch()
+			r.offered(m.Member)
+		}
+	case t.Offer != nil && f.pull == nil:
+		f.tries = 0
+		if err := t.CheckOffer(); err != nil {
+			return r.fetchFailed(err)
+		}
+		if err := r.beginPull(t.Offer); err != nil {
+			return r.fetchFailed(err)
+		}
+	case t.Chunk != nil && f.pull != nil:
+		stored, err := f.pull.Take(t.Chunk)
+		if err != nil {
+			return r.fetchFailed(err)
+		}
+		if stored {
+			f.tries = 0
+		}
+		r.requestNext(m.From)
+	}
+	return nil
+}
+
+// otherIncarnation drops a message of another incarnation. The refusal of a snapshot is traced.
+func (r *Replica) otherIncarnation(m *Message) {
+	r.log.Debug("dropped a message of another incarnation", "from", m.From, "incarnation", m.Incarnation)
+	if t := m.Transfer; t != nil && t.Offer != nil && t.CheckOffer() == nil {
+		own := r.ownState()
+		if reason, ok := transfer.Refused(own.Fresh(t.Offer)); ok {
+			r.emit(refusalEvent(reason))
+		}
+	}
+}
+
+// ownState is the state that a manifest is compared with.
+func (r *Replica) ownState() transfer.Own {
+	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.committed, Facts: r.eng.Facts(), Agrees: r.design.LogsPurges, Defects: r.cfg.Defects}
+	r.defectCompareWithApplied(&own)
+	return own
+}
+
+// checkFresh refuses a snapshot that is not ahead of this replica. It also refuses one whose
+// last op is in the journal, even uncommitted: installing it would discard later entries that
+// this replica may have acknowledged.
+func (r *Replica) checkFresh(m *transfer.Manifest) error {
+	own := r.ownState()
+	if err := own.Fresh(m); err != nil || r.defectIgnoreJournal() {
+		return err
+	}
+	if held := r.heldUpTo(m); held >= m.Point.Applied {
+		return &transfer.Refusal{
+			Reason: transfer.NotAbove, What: fmt.Sprintf("last op of the snapshot (term %d)", m.Term),
+			Want: fmt.Sprintf("an op beyond the local log, which ends at %d", held), Got: m.Point.Applied,
+		}
+	}
+	return nil
+}
+
+// heldUpTo returns the end of the local log if that holds the last op of the snapshot, and
+// the last committed op otherwise.
+func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
+	n := m.Point.Applied - r.lineage.shift
+	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {
+		return r.lastOp()
+	}
+	return r.committed
+}
+
+// beginPull accepts a manifest. It reuses the staging directory of an earlier fetch.
+func (r *Replica) beginPull(m *transfer.Manifest) error {
+	if err := r.checkFresh(m); err != nil {
+		return err
+	}
+	if _, _, err := r.cfg.decodeExtra(m.Point.Extra); err != nil {
+		return &transfer.Refusal{Reason: transfer.Contradiction, What: "metadata of the snapshot", Want: "sessions and members", Got: err}
+	}
+	resume := r.staged != nil
+	r.staged = &staged{m.Point.Applied, m.Point.Generation}
+	if err := r.dir.BeginStaging(resume); err != nil {
+		return err
+	}
+	p, err := transfer.Begin(r.pullOptions(r.dir.Staging), m, r.ownState())
+	if err != nil {
+		return err
+	}
+	r.fetch.pull = p
+	kind, peer := "begun", datadir.MachineOf(r.fetch.from)
+	if resume && p.Left() < m.Bytes()-segment.FirstByte {
+		kind = "resumed"
+	}
+	r.emit(observe.Event{
+		Action: "StageManifest", Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary,
+		Kind: kind, Count: int(p.Left()), Last: r.heldUpTo(m), Key: r.dir.Staging, Peer: peer,
+	})
+	r.requestNext(peer)
+	return nil
+}
+
+// pullOptions returns the options for writing a snapshot into the named data directory.
+func (r *Replica) pullOptions(dataDir string) transfer.PullOptions {
+	return transfer.PullOptions{Engine: r.dir.EngineOptions(dataDir), Import: r.design.Storage.Import, Window: r.cfg.Transfer.Window}
+}
+
+// fetchFailed handles a refusal or a disk error. After a disk error the staging directory is
+// discarded, and the replica stops if it is unknown what is durable.
+func (r *Replica) fetchFailed(err error) error {
+	if reason, ok := transfer.Refused(err); ok {
+		r.logError(hclog.Debug, "refused a snapshot", err)
+		r.emit(refusalEvent(reason))
+		if !reason.Again() {
+			r.abandonFetch()
+		}
+		return nil
+	}
+	r.abandonFetch()
+	r.discardStaged()
+	return r.retryUpkeep(err)
+}
+
+// obsolete reports whether this replica has reached the op of a snapshot, or a later generation.
+func (r *Replica) obsolete(s *staged) bool {
+	return r.committed >= s.op || r.eng.Facts().Generation > s.generation
+}
+
+func (r *Replica) discardStaged() { r.staged, r.dir.Staging, r.upkeep.oldDirs = nil, "", true }
+
+// findStaged looks at startup for a partial snapshot that is still useful.
+func (r *Replica) findStaged() error {
+	found, err := r.dir.FindLeftovers()
+	if err != nil {
+		return err
+	}
+	r.upkeep.oldDirs = r.cfg.Compact.On() || found.Any
+	if m := found.Manifest; m != nil {
+		if s := (&staged{m.Point.Applied, m.Point.Generation}); !r.obsolete(s) {
+			r.staged, r.dir.Staging = s, found.Name
+		}
+	}
+	return nil
+}
+
+// fetched reports whether all messages of a snapshot have arrived.
+func (r *Replica) fetched() bool {
+	return r.fetch != nil && r.fetch.pull != nil && r.fetch.pull.Left() == 0
+}
+
+// stageStep takes one step of writing the bookmarks and the checkpoint of a fetched snapshot.
+func (r *Replica) stageStep() (done bool, err error) {
+	done, action, err := r.fetch.pull.Step()
+	if err != nil {
+		return false, r.fetchFailed(err)
+	}
+	r.out.Synced = true
+	if action != "" {
+		r.emit(observe.Event{Action: action, Op: r.fetch.pull.Manifest().Point.Applied})
+	}
+	return done, nil
+}
+
+// installStep is stageStep, followed by the install once the snapshot is complete.
+func (r *Replica) installStep() error {
+	if done, err := r.stageStep(); !done || err != nil || r.raft.stage != idle {
+		return err
+	}
+	m := r.fetch.pull.Manifest()
+	if err := r.checkFresh(m); err != nil && !r.defectSkipFinalCheck() {
+		r.discardStaged()
+		return r.fetchFailed(err)
+	}
+	return r.install(m)
+}
+
+// install switches to the staging directory and starts from it. Once the switch has begun,
+// any error stops the replica, and the next startup finds out which directory is active.
+func (r *Replica) install(m *transfer.Manifest) error {
+	f, held := r.fetch, r.heldUpTo(m)
+	state := r.jr.State()
+	state.Commit = m.Point.Applied - r.lineage.shift
+	if m.Term > state.Term { // it cannot have voted in a term that it has not seen
+		state.Term, state.Vote = m.Term, 0
+	}
+	f.pull.Close()
+	err := r.dir.BeginStagedJournal(state.Commit, m.Term, state)
+	if errors.Is(err, record.ErrNotSynced) {
+		return err
+	} else if err != nil {
+		return r.fetchFailed(err)
+	}
+	s := startup{cfg: r.cfg}
+	if s.dir, err = r.dir.SwitchToStaged(); err != nil {
+		return fmt.Errorf("install the snapshot of op %d: %w", m.Point.Applied, err)
+	}
+	if err := r.Release(); err != nil {
+		return err
+	}
+	var startupEvents eventBuffer // they follow CommitInstall in the trace
+	if r.cfg.Sink != nil {
+		s.cfg.Sink = &startupEvents
+	}
+	next, err := s.openMember()
+	if err != nil {
+		return fmt.Errorf("open the installed snapshot of op %d: %w", m.Point.Applied, err)
+	}
+	next.report.Suspect, next.cfg.Sink, next.upkeep.oldDirs = r.report.Suspect, r.cfg.Sink, true
+	next.purger.Learn(r.purger.Intents()...)
+	r.replaceWith(next)
+	r.emit(observe.Event{Action: "CommitInstall", Op: m.Point.Applied, Term: m.Term, Last: held, Key: r.dir.Member.DataDir})
+	for _, e := range startupEvents {
+		e.Time = r.now
+		r.cfg.Sink.Observe(e)
+	}
+	r.sendTransfer(datadir.MachineOf(f.from), &transfer.Message{Drop: &transfer.Drop{Offer: m.ID()}})
+	return nil
+}

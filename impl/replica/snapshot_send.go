@@ -1,0 +1,199 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/transfer"
+	"purgelab/model/op"
+)
+
+// This file is the sending side of a state transfer. The leader offers its last durable
+// checkpoint to a member that needs compacted ops, and sends the messages in chunks, within
+// a budget per tick. It keeps the checkpoint, and the log above it, until that member has
+// installed the snapshot and caught up.
+
+// idleTicks is how long an offer or a part of the log is kept for a member that makes no progress.
+const idleTicks = 2 * fetchTicks * fetchTries
+
+// offers is what this replica keeps for members that fell behind.
+type offers struct {
+	sender       *transfer.Sender // nil before the first request
+	catchingUp   []catchUp
+	warnedTooBig bool // "too large" was logged since the last successful offer
+}
+
+// catchUp is a member that has installed a snapshot and now needs the log above it.
+type catchUp struct {
+	member uint64
+	has    op.Number // last raft index that it holds
+	behind op.Number // smallest distance to the end of the log so far
+	left   int       // ticks until it is given up, unless that distance shrinks
+}
+
+func (o *offers) hasChunk() bool { return o.sender != nil && o.sender.Work() }
+
+// lowest returns the op of the oldest snapshot on offer.
+func (o *offers) lowest() (n op.Number, ok bool) {
+	if o.sender == nil {
+		return 0, false
+	}
+	return o.sender.Lowest()
+}
+
+// holds reports whether the offer with that ID is the current one for a member.
+func (o *offers) holds(member, id uint64) bool {
+	if o.sender == nil {
+		return false
+	}
+	m := o.sender.Manifest(member)
+	return m != nil && m.ID() == id
+}
+
+func (r *Replica) sendTransfer(to int, m *transfer.Message) {
+	r.send(to, Message{Member: r.dir.Member.ID, Transfer: m})
+}
+
+// serveSnapshot answers a member's request for a manifest or for chunks.
+//
+// Only a leader that is up to date serves, with one exception: any replica that has the base
+// serves one that is copying it. The checkpoint holds only committed ops, and the copier
+// promises nothing beyond the base.
+func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
+	o, member, committed := &r.offers, from.Member, op.Number(0)
+	state, standing := r.eng, r.senderStanding()
+	r.defectOfferStaleState(&state, &standing)
+	if forBase := from.Base != nil && len(r.lineage.spans) > 0; !forBase {
+		committed = r.committed
+		if o.sender == nil || !o.sender.Holds(member) {
+			if err := standing.Check(); err != nil {
+				return r.cannotOffer(err)
+			}
+		}
+		if !r.raft.leading {
+			return nil
+		}
+	}
+	r.node.Fetching(member)
+	if o.sender == nil {
+		o.sender = transfer.NewSender(transfer.SenderOptions{
+			ChunkBytes: r.cfg.Transfer.ChunkBytes, Budget: r.cfg.Transfer.Budget, IdleTicks: idleTicks, Defects: r.cfg.Defects,
+		})
+	}
+	if q.Offer != 0 {
+		if m := o.sender.Request(member, q); m != nil {
+			r.sendTransfer(from.From, m)
+		}
+		return nil
+	}
+	m := o.sender.Manifest(member)
+	if m == nil {
+		var err error
+		if m, err = o.sender.Offer(member, state, r.termOf); err != nil {
+			return r.cannotOffer(err)
+		}
+		o.warnedTooBig = false
+		r.emit(observe.Event{Action: "OfferTransfer", Op: m.Point.Applied, Term: m.Term, Generation: m.Point.Generation, Boundary: m.Point.Boundary, Last: committed})
+	}
+	r.sendTransfer(from.From, &transfer.Message{Offer: m, ID: m.ID()})
+	return nil
+}
+
+// senderStanding says whether this replica may offer a snapshot. It need not have committed
+// an op of its own term: it may need the receiver for that, and the checkpoint holds only
+// ops that were committed earlier.
+func (r *Replica) senderStanding() transfer.Standing {
+	return transfer.Standing{Suspect: r.group.joining, Serving: r.serving, Applied: r.applied, Must: r.committed}
+}
+
+func (r *Replica) termOf(n op.Number) (uint64, error) { return r.jr.Term(r.lineage.indexOf(n)) }
+
+// cannotOffer handles a failed offer. If only a suitable checkpoint is missing, it schedules one.
+func (r *Replica) cannotOffer(err error) error {
+	reason, refused := transfer.Refused(err)
+	if !refused && !errors.Is(err, engine.ErrNoPoint) {
+		return r.retryUpkeep(err)
+	}
+	level := hclog.Debug
+	if reason == transfer.TooLarge && !r.offers.warnedTooBig { // no member can catch up until it shrinks
+		level, r.offers.warnedTooBig = hclog.Warn, true
+	}
+	r.logError(level, "cannot offer a snapshot", err)
+	if u := &r.upkeep; refused {
+		r.emit(refusalEvent(reason))
+	} else if u.checkpoint == nil {
+		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
+	}
+	return nil
+}
+
+func (r *Replica) sendChunk() error {
+	to, m, err := r.offers.sender.Next()
+	if err != nil {
+		return r.retryUpkeep(err)
+	}
+	if m != nil {
+		r.node.Fetching(to)
+		r.sendTransfer(datadir.MachineOf(to), m)
+	}
+	return nil
+}
+
+// offerInstalled drops the offer of a member that has installed it.
+func (r *Replica) offerInstalled(member uint64) {
+	o := &r.offers
+	if r.raft.leading {
+		has := r.lineage.indexOf(o.sender.Manifest(member).Point.Applied)
+		o.catchingUp = slices.DeleteFunc(o.catchingUp, func(x catchUp) bool { return x.member == member })
+		o.catchingUp = append(o.catchingUp, catchUp{member: member, has: has, behind: r.jr.Last() - has, left: idleTicks})
+	}
+	o.sender.Drop(member)
+	r.scheduleCompaction()
+	r.node.Fetched(member, true)
+}
+
+// tickOffers drops the offers that no member is fetching.
+func (r *Replica) tickOffers() {
+	if r.offers.sender == nil {
+		return
+	}
+	r.tickCatchUp()
+	for _, to := range r.offers.sender.Tick() {
+		r.node.Fetched(to, false)
+		r.scheduleCompaction()
+	}
+}
+
+// tickCatchUp stops keeping the log for a member that has reached the last checkpoint. It
+// also gives up on one that is down or slower than the log grows, which would otherwise
+// block compaction forever.
+func (r *Replica) tickCatchUp() {
+	var rest []catchUp
+	for _, x := range r.offers.catchingUp {
+		match, ok := r.node.Match(x.member)
+		x.has = max(x.has, match)
+		if behind := r.jr.Last() - x.has; behind < x.behind {
+			x.behind, x.left = behind, idleTicks
+		}
+		caughtUp := ok && match >= r.lineage.indexOf(r.upkeep.durable)
+		if x.left--; !caughtUp && x.left > 0 {
+			rest = append(rest, x)
+		}
+		r.scheduleCompaction()
+	}
+	r.offers.catchingUp = rest
+}
+
+// withdrawOffers drops all offers of a former leader.
+func (r *Replica) withdrawOffers() {
+	if o := &r.offers; o.sender != nil {
+		o.sender.Close()
+		o.sender, o.catchingUp = nil, nil
+		r.scheduleCompaction()
+	}
+}

@@ -1,0 +1,181 @@
+package replica
+
+import (
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/transfer"
+	"purgelab/model/op"
+)
+
+// Input is exactly one of: a tick, a message, a request, the intents known to the
+// metadata plane, the order to seal, permission to do one piece of disk work, or the
+// result of an fsync.
+type Input struct {
+	Now     int64 // milliseconds; never decreases
+	Tick    bool
+	Message *Message
+	Request *Request
+	Intents []Intent
+	// Seal ends the incarnation on this replica.
+	Seal bool
+	Work bool
+	Job  Job // the kind of Work; by default the replica chooses
+	Sync *SyncResult
+}
+
+// Output is what the caller must do after a step. Its slices are valid until the next
+// step.
+type Output struct {
+	Messages []Message
+	Answers  []Answer
+	// Work asks for another Step with Input.Work, after a delay that models the disk.
+	// Synced is true if this step called fsync.
+	Work, Synced bool
+	// Sync, if not nil, fsyncs the journal. The caller runs it, possibly concurrently with
+	// other steps, and passes the result as Input.Sync. Nothing that depends on the fsync
+	// is sent before then. It is set only with Config.SyncBeside, and one at a time.
+	Sync func() error
+}
+
+// SyncResult is the result of Output.Sync.
+type SyncResult struct{ Err error }
+
+// Message is sent from one replica to another. Raft must not be modified after sending.
+type Message struct {
+	From, To    int
+	Partition   op.Partition
+	Incarnation op.Incarnation
+	Raft        *raftpb.Message
+	// Join, if not 0, is the member ID with which the sender asks to join. A leader echoes
+	// it to say that this member was removed.
+	Join uint64
+	// Base is a part of the base, or a request for one.
+	Base *BasePart
+	// Transfer is a message of a state transfer, sent by the member with ID Member.
+	Member   uint64
+	Transfer *transfer.Message
+}
+
+// Request is a client's operation. Token is the caller's name for it.
+type Request struct {
+	Token uint64
+	// Incarnation that the client addresses; 0 means any.
+	Incarnation op.Incarnation
+	Op          *op.Request
+}
+
+// Answer is the reply to the request with that token. Leader is a hint, 0 if unknown. Op
+// is the op number of the mutation that is answered, and 0 for other answers.
+type Answer struct {
+	Token  uint64
+	Reply  op.Reply
+	Leader int
+	Op     op.Number
+}
+
+// Intent is a purge that the metadata plane has committed and that this partition must
+// eventually settle. It has the purge's Generation, the Previous intent's generation (0
+// if there is none or it is unknown) and, for a conditional purge, the Expected position.
+type Intent = design.Intent
+
+// Step processes one input. After an error the replica must be opened again; everything
+// that it acknowledged is on its disk.
+func (r *Replica) Step(in Input) (out Output, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			out, err = Output{}, r.cfg.fatal(consensus.Recovered(r.node, v))
+		}
+	}()
+	r.now = in.Now
+	r.out = Output{Messages: r.out.Messages[:0], Answers: r.out.Answers[:0]}
+	if err := r.dispatch(&in); err != nil {
+		r.flagCorruption(err)
+		return Output{}, r.cfg.fatal(err)
+	}
+	if r.running() {
+		r.followRole()
+		r.release()
+		r.purger.Reconcile(purgeHost{r})
+	}
+	r.out.Work = r.hasWork()
+	return r.out, nil
+}
+
+// running reports whether the replica is neither sealed nor copying its base.
+func (r *Replica) running() bool { return r.sealed == nil && r.copy == nil }
+
+func (r *Replica) dispatch(in *Input) error {
+	switch {
+	case r.sealed != nil:
+	case in.Seal && r.raft.stage == syncing:
+		r.ending = true // the result of the fsync decides what the log holds
+	case in.Seal:
+		return r.seal()
+	case r.copy != nil:
+		return r.stepCopy(in)
+	case in.Tick:
+		r.tick()
+	case in.Message != nil:
+		return r.receive(in.Message)
+	case in.Request != nil:
+		r.request(*in.Request)
+	case in.Intents != nil:
+		r.purger.Learn(in.Intents...)
+	case in.Work && in.Job != NextJob:
+		return r.do(in.Job)
+	case in.Work:
+		return r.work()
+	case in.Sync != nil:
+		if err := r.synced(in.Sync.Err); err != nil || !r.ending {
+			return err
+		}
+		return r.seal()
+	}
+	return nil
+}
+
+func (r *Replica) receive(m *Message) error {
+	switch {
+	case m.Incarnation != r.cfg.Incarnation:
+		r.otherIncarnation(m)
+	case m.Transfer != nil:
+		return r.receiveTransfer(m)
+	case m.Base != nil:
+		if m.Base.Segments == nil {
+			return r.sendBasePart(m.From, m.Base.From)
+		}
+	case m.Join != 0:
+		return r.receiveJoin(m.Join)
+	default:
+		r.receiveRaft(m)
+	}
+	return nil
+}
+
+func (r *Replica) tick() {
+	r.tickScheduler()
+	r.node.Tick()
+	r.retryReads()
+	r.tickMembership()
+	r.defectCompactPastCheckpoint()
+	r.tickFetch()
+	r.tickOffers()
+}
+
+// send addresses m to a machine and adds it to the output.
+func (r *Replica) send(to int, m Message) {
+	m.From, m.To, m.Partition, m.Incarnation = r.cfg.ID, to, r.cfg.Partition, r.cfg.Incarnation
+	r.out.Messages = append(r.out.Messages, m)
+}
+
+// answer replies to a client. n is the op of the mutation that is answered, or 0.
+func (r *Replica) answer(token uint64, reply op.Reply, n op.Number) {
+	leader := datadir.MachineOf(r.node.Status().Leader)
+	r.out.Answers = append(r.out.Answers, Answer{Token: token, Reply: reply, Leader: leader, Op: n})
+}
+
+// refuse answers a request that had no effect.
+func (r *Replica) refuse(token uint64, code op.Code) { r.answer(token, op.Reply{Code: code}, 0) }
