@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"purgelab/impl/vfs"
-	"purgelab/model/op"
 )
 
 // Capture is the log as it was when a checkpoint began.
@@ -128,31 +127,4 @@ func (l *Log) Reclaim(keep uint32) (bool, error) {
 		return true, nil
 	}
 	return false, nil
-}
-
-// Overwrite changes a bookmark in the table alone, as if the op that set it had
-// set another one. It exists for a defect.
-func (l *Log) Overwrite(k op.Key, p op.Position) {
-	if i, ok := l.find(k); ok {
-		l.table[i].Position = p
-	}
-}
-
-// Adopt puts the bookmarks of an older generation's log, those of ops above its
-// checkpoint included, into the table as if they were of generation g. It exists
-// for the defect that forgets to ask.
-func (l *Log) Adopt(old *Log, g op.Generation) {
-	for _, f := range old.ahead {
-		if f.flags&tombstone != 0 {
-			old.unset(f.Key)
-		} else {
-			old.set(f.Entry)
-		}
-	}
-	for _, e := range old.table {
-		if _, ok := l.find(e.Key); !ok {
-			e.Position.Generation = g
-			l.set(e)
-		}
-	}
 }

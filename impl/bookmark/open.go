@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/framed"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
@@ -121,7 +120,7 @@ func (l *Log) take(f frame) {
 	if !covered {
 		l.ahead = append(l.ahead, f)
 		l.lastOp, l.dirty = f.Op, true
-		if !l.o.Defects.Has(defect.FutureBookmarks) {
+		if !l.defectExposeUnreplayed() {
 			return
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/raftlog"
 	"purgelab/model/op"
 )
@@ -97,11 +96,9 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	}
 	b.MustSync = b.State != nil && promises || b.After != nil || n.anyPersisted(b.Entries)
 	n.noteOffers(rd.Messages)
-	if n.defects.Has(defect.NoFirstEntry) {
-		n.withholdFirst(rd.Messages)
-	}
-	n.carried = n.defects.Has(defect.AckCarried) && n.carriedOver(rd.Entries)
-	if b.Early, b.Late = n.split(n.mute(rd.Messages)); n.silent() {
+	n.defectWithholdFirstEntry(rd.Messages)
+	n.defectNoteCarried(rd.Entries)
+	if b.Early, b.Late = n.split(n.defectMute(rd.Messages)); n.silent() {
 		b.Early = nil
 	}
 	for _, r := range rd.ReadStates {
@@ -219,9 +216,9 @@ func (n *Node) partition(ms []*raftpb.Message) (early, late []*raftpb.Message) {
 func (n *Node) late(t raftpb.MessageType) bool {
 	switch t {
 	case raftpb.MsgAppResp:
-		return !n.defects.Has(defect.AckBeforeSync) && !n.carried
+		return !n.defectAckEarly()
 	case raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
-		return !n.defects.Has(defect.VoteBeforeSync)
+		return !n.defectVoteEarly()
 	}
 	return false
 }

@@ -136,7 +136,7 @@ func New(c Config) (n *Node, err error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	state, applied, err := bootState(c.Log, c.Applied, c.Defects.Has(defect.CommitClamped))
+	state, applied, err := c.bootState()
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func New(c Config) (n *Node, err error) {
 		defects:   c.Defects,
 		members:   c.Members,
 		persisted: c.Persisted,
-		forgot:    c.Forgot && c.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped),
+		forgot:    c.defectRunsAsSuspect(),
 		hard:      state,
 		saved:     state,
 	}
@@ -185,7 +185,8 @@ func New(c Config) (n *Node, err error) {
 }
 
 // bootState is the hard state and the applied op that raft starts from.
-func bootState(log raftlog.Log, applied op.Number, clamp bool) (raftlog.State, op.Number, error) {
+func (c *Config) bootState() (raftlog.State, op.Number, error) {
+	log, applied := c.Log, c.Applied
 	base, last := log.First()-1, log.Last()
 	state := log.State()
 	if state == (raftlog.State{}) && last == base && base <= 1 {
@@ -200,9 +201,7 @@ func bootState(log raftlog.Log, applied op.Number, clamp bool) (raftlog.State, o
 		return state, 0, &ErrSuspect{What: "the applied op, below the first op stored", Have: uint64(applied), Want: uint64(base)}
 	}
 	applied = max(applied, base)
-	if clamp {
-		applied, state.Commit = min(applied, last), min(state.Commit, last)
-	}
+	c.defectClampCommit(&applied, &state.Commit)
 	state.Commit = max(state.Commit, applied)
 	if state.Commit > last {
 		return state, 0, &ErrSuspect{What: "the last op, below what was committed", Have: uint64(last), Want: uint64(state.Commit)}

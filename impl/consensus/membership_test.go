@@ -35,7 +35,7 @@ func TestWhatSuspectsSay(t *testing.T) {
 	said := func(d defect.Set, forgot bool) []raftpb.MessageType {
 		n := &Node{defects: d, forgot: forgot}
 		var out []raftpb.MessageType
-		for _, m := range n.mute([]*raftpb.Message{{Type: raftpb.MsgAppResp.Enum()}, {Type: raftpb.MsgVoteResp.Enum()}, {Type: raftpb.MsgApp.Enum()}}) {
+		for _, m := range n.defectMute([]*raftpb.Message{{Type: raftpb.MsgAppResp.Enum()}, {Type: raftpb.MsgVoteResp.Enum()}, {Type: raftpb.MsgApp.Enum()}}) {
 			out = append(out, m.GetType())
 		}
 		return out

@@ -114,7 +114,7 @@ func (n *Node) Tick() {
 	}
 	n.elapsed++
 	switch {
-	case n.elapsed >= n.timeout && !n.abstains && !(n.forgot && n.defects.Has(defect.SuspectAcks)):
+	case n.elapsed >= n.timeout && !n.abstains && !n.defectOnlyAcks():
 		n.redraw()
 		_ = n.raw.Campaign() // its error is always nil; what it cannot do it skips silently
 		n.changed()
@@ -140,9 +140,7 @@ func (n *Node) Step(m *raftpb.Message) error {
 			return err
 		}
 	}
-	if n.defects.Has(defect.AnyoneLeads) {
-		flatter(m)
-	}
+	n.defectIgnoreCandidateLog(m)
 	votedFor := n.vote
 	if n.term != term {
 		votedFor = raft.None // a vote of another term

@@ -243,7 +243,7 @@ func (j *Journal) EndSync(err error) error { return j.noteSync(err) }
 
 func (j *Journal) sync(label vfs.Label) error {
 	err := j.file.Sync(label)
-	if err != nil && j.o.Defects.Has(defect.SyncRetried) {
+	if err != nil && j.defectRetrySync() {
 		err = j.file.Sync(label)
 	}
 	return j.noteSync(err)
@@ -289,7 +289,7 @@ func (j *Journal) roll() error {
 	if err := f.Sync("journal.roll.sync"); err != nil {
 		return fmt.Errorf("journal: begin %s: %w", name, err)
 	}
-	if !j.o.Defects.Has(defect.JournalRollNoDirSync) {
+	if !j.defectSkipDirSync() {
 		if err := j.o.FS.SyncDir("journal.roll.dirsync", j.o.Dir); err != nil {
 			return fmt.Errorf("journal: begin %s: %w", name, err)
 		}

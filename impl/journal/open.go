@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/framed"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/record"
@@ -204,7 +203,7 @@ func (j *Journal) settle() error {
 	if err := j.o.FS.SyncDir("journal.open.dirsync", j.o.Dir); err != nil {
 		return fmt.Errorf("journal: open: %w", err)
 	}
-	if j.o.Defects.Has(defect.RecoveredNotSynced) {
+	if j.defectTrustRecovered() {
 		return j.noteSync(nil)
 	}
 	known := j.seq == 0 || j.proved

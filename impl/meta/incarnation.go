@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/impl/defect"
 	"purgelab/model/op"
 )
 
@@ -158,7 +157,7 @@ func (s *State) begin(p *Partition, forced bool) {
 			continue
 		}
 		answered++
-		if x := p.Standings[i]; x.Evidence.Intact && !(x.Suspect && s.defects.Has(defect.SuspectsUnheard)) {
+		if x := p.Standings[i]; x.Evidence.Intact && !s.defectIgnoreSuspect(&x) {
 			if !x.Copied {
 				shown++
 			}
@@ -167,8 +166,8 @@ func (s *State) begin(p *Partition, forced bool) {
 			}
 		}
 	}
-	enough := answered == len(s.machines) || s.defects.Has(defect.TwoIncarnations)
-	few := 2*shown <= len(s.machines) && !s.defects.Has(defect.FewShown)
+	enough := answered == len(s.machines) || s.defectBeginEarly()
+	few := 2*shown <= len(s.machines) && !s.defectBeginWithMinority()
 	if !forced && (!enough || few) {
 		return
 	}
@@ -182,10 +181,7 @@ func (s *State) begin(p *Partition, forced bool) {
 func (s *State) standing(r *Request) Result {
 	p, refusal := s.existing(r)
 	if p == nil {
-		if s.beginsAgain(r) {
-			p = s.Partition(r.Partition)
-			p.Source = Source{From: p.Source.From, Machine: r.Standing.Machine, Term: r.Standing.Evidence.Term, Last: r.Standing.Evidence.Last}
-		}
+		s.defectBeginAgain(r)
 		return refusal
 	}
 	if r.Kind == SealPartition {
@@ -194,12 +190,4 @@ func (s *State) standing(r *Request) Result {
 		s.report(p, *r.Standing)
 	}
 	return p.result()
-}
-
-// beginsAgain: a defect takes a late report of more for a reason to begin again.
-func (s *State) beginsAgain(r *Request) bool {
-	p := s.Partition(r.Partition)
-	return s.defects.Has(defect.TwoIncarnations) && r.Kind == ReportStanding && r.Standing.Sealed &&
-		p != nil && !p.Deleted && p.Incarnation == r.Incarnation+1 && p.Incarnation > p.First &&
-		r.Standing.Evidence.above(Evidence{Intact: true, Term: p.Source.Term, Last: p.Source.Last})
 }

@@ -10,7 +10,6 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/journal"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
@@ -92,7 +91,7 @@ func (c *Config) findMember() error {
 	file := c.Dir + "/member"
 	b, answer, err := record.Read(c.FS, file, c.identity())
 	switch {
-	case answer == record.Absent && c.Defects.Has(defect.PlaneForgets):
+	case answer == record.Absent && c.defectIgnoreLostDisk():
 		return Format(*c)
 	case answer == record.Absent:
 		return &LostError{c.ID}

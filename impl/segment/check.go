@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/model/op"
 )
 
@@ -21,7 +20,7 @@ type checking struct {
 // Check reads a part of the files that Open did not read, in order, each once; more
 // tells whether anything is left.
 func (l *Log) Check() (more bool, err error) {
-	if len(l.unread) == 0 || l.o.Defects.Has(defect.ChecksumIgnored) {
+	if len(l.unread) == 0 || l.defectIgnoreChecksums() {
 		return false, nil
 	}
 	f := l.unread[0]

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
@@ -208,7 +207,7 @@ func (in *Intake) write(from int64) error {
 
 // sync makes the present piece durable and turns to the next.
 func (in *Intake) sync() error {
-	if !in.o.Defects.Has(defect.InstallBeforeSync) {
+	if !in.defectSkipSync() {
 		if err := in.h.Sync("transfer.chunk.sync"); err != nil {
 			in.failed = fmt.Errorf("segment: intake %s: %w: %w", in.name(), ErrFailed, err)
 			return in.failed

@@ -7,8 +7,6 @@ import (
 	"sort"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
-	"purgelab/impl/framed"
 	"purgelab/model/op"
 )
 
@@ -122,20 +120,7 @@ func (f *file) beforeTime(ts op.Timestamp) point {
 
 // decode reads the batch at b[0:]; at is its place in file, for errors.
 func (l *Log) decode(file string, at int64, b []byte) (batch, error) {
-	if l.o.Defects.Has(defect.ChecksumIgnored) {
-		b = sealed(b, l.sum)
-	}
-	return decodeBatch(file, at, b, l.sum)
-}
-
-// sealed is the batch at the beginning of b with the checksum that it should have.
-func sealed(b []byte, sum uint32) []byte {
-	if len(b) < batchHeader || int64(leUint32(b[4:])) > int64(len(b)-batchHeader) {
-		return b
-	}
-	c := append([]byte(nil), b[:batchHeader+leUint32(b[4:])]...)
-	framed.Seal(c, batchHeader, batchMagic, sum)
-	return c
+	return decodeBatch(file, at, l.defectRepairChecksum(b), l.sum)
 }
 
 // scan reads and checks batches of a file from a point on, until yield is false

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/model/op"
 )
 
@@ -119,9 +118,7 @@ func (l *Log) whole(f *file) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.o.Defects.Has(defect.ChecksumIgnored) {
-		g.sum = f.sum
-	}
+	l.defectAcceptFileChecksum(g, f)
 	if err := f.is(g.end, g.sum); err != nil {
 		return nil, err
 	}

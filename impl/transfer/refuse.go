@@ -96,7 +96,7 @@ type Own struct {
 func (o *Own) Fresh(m *Manifest) error {
 	p, f := &m.Point, &o.Facts
 	switch {
-	case o.Defects.Has(defect.OlderOfferAccepted):
+	case o.defectAcceptAnyOffer():
 		return nil
 	case p.Incarnation < o.Incarnation:
 		return &Refusal{OlderIncarnation, "incarnation of the offer", o.Incarnation, p.Incarnation}
@@ -104,7 +104,7 @@ func (o *Own) Fresh(m *Manifest) error {
 		return &Refusal{OtherIncarnation, "incarnation of the offer", o.Incarnation, p.Incarnation}
 	case p.Applied <= o.Committed:
 		return &Refusal{NotAbove, "op of the offer", fmt.Sprintf("above %d, which is committed", o.Committed), p.Applied}
-	case p.Generation < f.Generation && !o.Defects.Has(defect.OlderGenerationInstalled):
+	case p.Generation < f.Generation && !o.defectAcceptOlderGeneration():
 		return &Refusal{Rewinds, fmt.Sprintf("generation as of op %d, that of op %d being the lowest", p.Applied, f.Applied), f.Generation, p.Generation}
 	case p.Generation > f.Generation || !o.Agrees:
 		return nil

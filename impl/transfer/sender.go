@@ -68,9 +68,7 @@ func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64,
 		return nil, fmt.Errorf("transfer: offer: %w", err)
 	}
 	m := &Manifest{Point: *held.Point()}
-	if s.o.Defects.Has(defect.SessionsNotTransferred) {
-		m.Point.Extra = nil
-	}
+	s.defectOmitSessions(m)
 	m.Term, err = term(m.Point.Applied)
 	if err == nil {
 		err = m.Check()

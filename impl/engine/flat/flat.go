@@ -35,7 +35,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/purge"
@@ -100,7 +99,7 @@ func Open(o Options) (*Engine, engine.Report, error) {
 	if err != nil {
 		return fail(err)
 	}
-	if done > reset.generation && !o.Defects.Has(defect.DamagedRecordAbsent) {
+	if done > reset.generation && !o.defectIgnoreCorruptRecord() {
 		return fail(&corrupt.Error{File: o.genFile(), What: "generation that is complete", Want: fmt.Sprintf("at most %d, which was reset", reset.generation), Got: done})
 	}
 	// A process crash may have left names that were never synced.
@@ -115,12 +114,7 @@ func Open(o Options) (*Engine, engine.Report, error) {
 		Incarnation: o.Identity.Incarnation, Generation: reset.generation, Boundary: reset.floor, Settled: done,
 		Applied: cp.applied, Start: cp.start, End: cp.end, LastTimestamp: cp.timestamp, Previous: cp.previous,
 	}
-	if o.Defects.Has(defect.FloorNotKept) {
-		f.Boundary = 0
-	}
-	if o.Defects.Has(defect.FloorKeptAcrossIncarnations) {
-		f.Boundary = max(f.Boundary, namesakeFloor(o))
-	}
+	e.defectWrongFloor()
 	if cp.resetting > reset.generation {
 		f.Resetting = cp.resetting
 	}
@@ -241,7 +235,7 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	case engine.Append:
 		err = e.segs.Append(n, f.End, eff.Timestamp, eff.Payloads)
 	case engine.Store, engine.Delete:
-		if f.Pending != nil && !e.o.Defects.Has(defect.CommitDuringCleanup) {
+		if f.Pending != nil && !e.defectCommitDuringCleanup() {
 			panic(fmt.Sprintf("flat: op %d changes a bookmark during a cleanup", n))
 		}
 		v := version{op: n, set: eff.Kind == engine.Store, at: eff.Position}
@@ -313,7 +307,7 @@ func (e *Engine) Close() {
 // resetAlready tells whether the messages of generation g are reset: then a purge
 // of it must not touch them again.
 func (e *Engine) resetAlready(g op.Generation) bool {
-	return e.facts.Generation == g && !e.o.Defects.Has(defect.RetryResetsAgain)
+	return e.facts.Generation == g && !e.defectResetAgain()
 }
 
 // unlinkOne removes one file of a folder; false when it is empty.

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/segment"
-	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )
@@ -40,12 +38,8 @@ func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Impo
 		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{
 			applied: p.Applied, start: p.Start, end: p.End, timestamp: p.Timestamp, marks: uint32(len(p.Bookmarks)), extra: p.Extra, previous: p.Previous,
 		}}
-		if o.Defects.Has(defect.BoundaryNotRebased) && o.Own.Boundary > 0 {
-			m.floor = o.Own.Boundary
-		}
-		if o.Defects.Has(defect.StagedRenameWithoutSync) {
-			m.o.FS = loose{o.FS}
-		}
+		m.defectKeepOwnFloor()
+		m.defectSkipDirSyncs()
 		return m
 	}
 }
@@ -126,9 +120,3 @@ func (m *imported) bookmark(b engine.BookmarkEntry) error {
 	}
 	return nil
 }
-
-// loose is a disk whose folders are not synced. It exists for a defect.
-type loose struct{ vfs.FS }
-
-// SyncDir implements vfs.FS.
-func (loose) SyncDir(vfs.Label, string) error { return nil }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
@@ -68,7 +67,7 @@ func (o *Options) genFile() string        { return o.Dir + "/purge.gen" }
 // read returns nil if there is no record, and refuses one shorter than size.
 func (o *Options) read(file string, size int) ([]byte, error) {
 	b, a, err := record.Read(o.FS, file, o.Identity)
-	if a == record.Damaged && o.Defects.Has(defect.DamagedRecordAbsent) {
+	if a == record.Damaged && o.defectIgnoreCorruptRecord() {
 		return nil, nil
 	}
 	if a == record.Absent || err != nil {

@@ -3,11 +3,9 @@ package flat
 import (
 	"fmt"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/segment"
-	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -133,11 +131,8 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	if !e.resetAlready(g) {
 		t.steps = append(t.steps, (*wipe).frontier, (*wipe).unlinkSegments, (*wipe).syncSegments, (*wipe).record)
 	}
-	if e.o.Defects.Has(defect.CompleteBeforeCleanup) {
-		t.steps = append(t.steps, (*wipe).complete, (*wipe).unlinkBookmarks, (*wipe).syncBookmarks)
-	} else {
-		t.steps = append(t.steps, (*wipe).unlinkBookmarks, (*wipe).syncBookmarks, (*wipe).complete)
-	}
+	t.steps = append(t.steps, (*wipe).unlinkBookmarks, (*wipe).syncBookmarks, (*wipe).complete)
+	t.defectCompleteFirst()
 	return t
 }
 
@@ -181,9 +176,7 @@ func (t *wipe) syncSegments() (bool, observe.Action, error) {
 // record is the point of no return: the era changes with it.
 func (t *wipe) record() (bool, observe.Action, error) {
 	e, f := t.e, &t.e.facts
-	if e.o.Defects.Has(defect.AdvancedOnFailure) {
-		f.Generation = t.reset.generation
-	}
+	t.defectAdvanceEarly()
 	segs, _, err := e.openSegments(t.cp)
 	if err != nil {
 		return false, "", err
@@ -204,15 +197,10 @@ func (t *wipe) record() (bool, observe.Action, error) {
 	return true, "ResetRecord", nil
 }
 
-// ignores tells whether a defect passes over the failure of a disk.
-func (t *wipe) ignores(d defect.Set, err error) bool {
-	return err != nil && t.e.o.Defects.Has(d) && vfs.Failed(err)
-}
-
 func (t *wipe) unlinkBookmarks() (bool, observe.Action, error) {
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {
 		more, err := t.e.unlinkOne("purge.bookmark.unlink", t.e.o.bookmarks(kind))
-		if t.ignores(defect.UnlinkFailureIgnored, err) {
+		if t.defectIgnoreUnlinkError(err) {
 			continue
 		}
 		if more || err != nil {
@@ -223,9 +211,9 @@ func (t *wipe) unlinkBookmarks() (bool, observe.Action, error) {
 }
 
 func (t *wipe) syncBookmarks() (bool, observe.Action, error) {
-	if !t.e.o.Defects.Has(defect.BookmarkNoDirSync) {
+	if !t.defectSkipDirSync() {
 		err := t.o.FS.SyncDir("purge.bookmark.dirsync", t.e.o.bookmarks(t.kind))
-		if err != nil && !t.ignores(defect.DirsyncFailureIgnored, err) {
+		if err != nil && !t.defectIgnoreDirSyncError(err) {
 			return false, "", fmt.Errorf("%w: %w", engine.ErrNotSynced, err)
 		}
 	}
@@ -238,7 +226,7 @@ func (t *wipe) syncBookmarks() (bool, observe.Action, error) {
 
 func (t *wipe) complete() (bool, observe.Action, error) {
 	e, f := t.e, &t.e.facts
-	if err := writeGen(t.o, t.reset.generation); err != nil && !t.ignores(defect.CompletionFailureIgnored, err) {
+	if err := writeGen(t.o, t.reset.generation); err != nil && !t.defectIgnoreCompletionError(err) {
 		return false, "", err
 	}
 	f.Settled, f.Pending = t.reset.generation, nil

@@ -37,7 +37,6 @@ import (
 
 	"purgelab/impl/bookmark"
 	"purgelab/impl/corrupt"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/purge"
 	"purgelab/impl/segment"
@@ -63,8 +62,8 @@ type Engine struct {
 
 // Facts as of Applied.
 func (e *Engine) Facts() engine.Facts {
-	if e.o.Defects.Has(defect.EarliestFromRecords) {
-		return earliestStored(e)
+	if e.defectStartFromRecords() {
+		return e.factsFromRecords()
 	}
 	return e.facts
 }
@@ -137,9 +136,7 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 		return fmt.Errorf("engine: apply op %d: %w", n, err)
 	}
 	f.Take(n, eff)
-	if eff.Kind == engine.Advance {
-		deleteWrongly(e)
-	}
+	e.defectDeleteTooMuch(eff.Kind)
 	return nil
 }
 
@@ -147,11 +144,11 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 // one, a segment below the checkpointed start, or a bookmark log that was
 // rewritten.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
-	if !e.unclaimed || leavesLeftovers(e) {
+	if !e.unclaimed || e.defectKeepLeftovers() {
 		return engine.Reclaimed{}, nil
 	}
 	more := engine.Reclaimed{More: true}
-	if e.facts.Pending == nil && !keepsOlder(e) {
+	if e.facts.Pending == nil && !e.defectKeepOldGenerations() {
 		gens, err := purge.Folders(e.o.FS, e.o.Dir)
 		if err != nil {
 			return more, err

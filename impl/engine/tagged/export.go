@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"purgelab/impl/bookmark"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/segment"
 )
@@ -34,13 +33,11 @@ func (e *Engine) Export() (engine.Export, error) {
 		return nil, fmt.Errorf("%w: the start of the checkpoint of op %d is %d, and now %d", engine.ErrNoPoint, cp.Applied, cp.Start, e.facts.Start)
 	}
 	marks, err := bookmark.Table(bookmarkOptions(e.o, cp))
+	if err == nil {
+		marks, err = e.defectAddOldBookmarks(marks)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("engine: export: %w", err)
-	}
-	if e.o.Defects.Has(defect.OldGenerationBookmarksTransferred) {
-		if marks, err = withOlder(e, marks); err != nil {
-			return nil, fmt.Errorf("engine: export: %w", err)
-		}
 	}
 	x := &export{e: e, pieces: pieces, files: segment.NewReader(segmentOptions(e.o, cp)), point: engine.Point{
 		Incarnation: e.o.Identity.Incarnation, Generation: cp.Generation, Settled: cp.Settled, Boundary: cp.Boundary,
@@ -62,9 +59,7 @@ func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	if g := x.e.facts.Generation; g != x.point.Generation {
 		return nil, fmt.Errorf("%w: generation %d as of op %d, it is %d now", engine.ErrGone, x.point.Generation, x.point.Applied, g)
 	}
-	if x.e.o.Defects.Has(defect.DeletedTravels) {
-		start = 0
-	}
+	x.defectSendDeleted(&start)
 	return x.files.Read(x.pieces[piece], start, at, max)
 }
 

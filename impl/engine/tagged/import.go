@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"purgelab/impl/bookmark"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/purge"
@@ -87,6 +86,7 @@ func (m *imported) bookmarks() (bool, error) {
 		return false, err
 	}
 	m.cp.Bookmarks = c
+	m.defectKeepOwnBoundary()
 	m.next = (*imported).names
 	return false, nil
 }
@@ -95,7 +95,7 @@ func (m *imported) bookmarks() (bool, error) {
 // crash leaves of a home, its checkpoint speaks of no file that is not there. No boot sees
 // that, since the home has no name yet, and the crash points of an install pass without it.
 func (m *imported) names() (bool, error) {
-	if !m.loose() {
+	if !m.defectSkipDirSyncs() {
 		if err := m.o.FS.SyncDir("transfer.names", m.folder()); err != nil {
 			return false, err
 		}
@@ -105,7 +105,7 @@ func (m *imported) names() (bool, error) {
 }
 
 func (m *imported) checkpoint() (bool, error) {
-	if err := m.write("transfer.checkpoint", checkpointFile(m.o.Dir, m.p.Generation), m.boundary().encode()); err != nil {
+	if err := m.write("transfer.checkpoint", checkpointFile(m.o.Dir, m.p.Generation), m.cp.encode()); err != nil {
 		return false, err
 	}
 	m.next = (*imported).marker
@@ -113,24 +113,12 @@ func (m *imported) checkpoint() (bool, error) {
 }
 
 func (m *imported) marker() (bool, error) {
-	x := engine.Marker{State: purge.Complete, Generation: m.p.Generation, Incarnation: m.p.Incarnation, Boundary: m.boundary().Boundary}
+	x := engine.Marker{State: purge.Complete, Generation: m.p.Generation, Incarnation: m.p.Incarnation, Boundary: m.cp.Boundary}
 	return true, m.write("transfer.marker", purge.File(m.o.Dir), x.Encode())
 }
 
-// boundary is the checkpoint with the boundary that counts here.
-func (m *imported) boundary() *checkpoint {
-	cp := m.cp
-	if m.o.Defects.Has(defect.BoundaryNotRebased) && m.o.Own.Boundary > 0 {
-		cp.Boundary = m.o.Own.Boundary
-	}
-	return &cp
-}
-
-// loose: what is renamed is not made durable.
-func (m *imported) loose() bool { return m.o.Defects.Has(defect.StagedRenameWithoutSync) }
-
 func (m *imported) write(label vfs.Label, file string, value []byte) error {
-	if m.loose() {
+	if m.defectSkipDirSyncs() {
 		return record.Replace(m.o.FS, label, file, m.o.Identity, value)
 	}
 	return record.Write(m.o.FS, label, file, m.o.Identity, value)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"purgelab/impl/bookmark"
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/purge"
 	"purgelab/impl/segment"
@@ -43,32 +42,19 @@ func Open(o engine.Options) (*Engine, engine.Report, error) {
 	if err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
-	replayAll := o.Defects.Has(defect.ReplayBelowBoundary) && m.State == purge.Complete
-	if replayAll {
-		if cp, err = forget(o, cp); err != nil {
-			return nil, r, fmt.Errorf("engine: open: %w", err)
-		}
-	}
 	segs, marks, sr, br, err := openGeneration(o, &cp)
 	if err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
 	r.Segments, r.Bookmarks = sr, br
-	if o.Defects.Has(defect.BookmarkGenerationIgnored) {
-		if err := loadOlderBookmarks(o, present, marks); err != nil {
-			return nil, r, fmt.Errorf("engine: open: %w", err)
-		}
-	}
-	if o.Defects.Has(defect.NamesakeBookmarks) {
-		loadNamesakes(o, cp.Applied, marks)
+	if err := defectLoadOldBookmarks(o, &cp, marks); err != nil {
+		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
 	e := &Engine{o: o, segs: segs, marks: marks, unclaimed: true}
 	e.facts.Incarnation = o.Identity.Incarnation
 	e.use(&cp)
 	e.mark = segs.Found()
-	if replayAll {
-		e.skip = 0
-	}
+	e.defectReplayPurgedOps(m)
 	if m.State == purge.Begun {
 		e.facts.Pending = &m
 	}
@@ -101,20 +87,7 @@ func bootCheckpoint(o engine.Options, g op.Generation, m engine.Marker) (checkpo
 	if err := o.FS.SyncDir("engine.open.dirsync", folder); err != nil {
 		return cp, err
 	}
-	return cp, nil
-}
-
-// forget is a defect: a complete marker stops nothing, so the generation is
-// filled anew from the first op of the journal on.
-func forget(o engine.Options, cp checkpoint) (checkpoint, error) {
-	if err := purge.MakeFolder(o.FS, o.Dir, cp.Generation); err != nil {
-		return cp, err
-	}
-	cp = checkpoint{
-		Generation: cp.Generation, Settled: cp.Settled, Boundary: cp.Boundary, Applied: engine.Bootstrap,
-		Bookmarks: bookmark.Capture{Number: 1},
-	}
-	return cp, writeCheckpoint(o.FS, "engine.open.forget", o.Dir, o.Identity, &cp)
+	return defectDiscardCheckpoint(o, cp, m)
 }
 
 // openGeneration opens what a checkpoint speaks of.
@@ -155,35 +128,4 @@ func (e *Engine) use(cp *checkpoint) {
 	f.Applied, f.Start, f.End, f.LastTimestamp = cp.Applied, cp.Start, cp.End, cp.Timestamp
 	f.Pending = nil
 	e.skip = cp.Boundary
-}
-
-// loadOlderBookmarks is a defect: bookmarks of older generations whose folders
-// are still there appear in this one.
-func loadOlderBookmarks(o engine.Options, present op.Generation, into *bookmark.Log) error {
-	gens, err := purge.Folders(o.FS, o.Dir)
-	if err != nil {
-		return err
-	}
-	for _, g := range gens {
-		if g >= present {
-			break
-		}
-		cp, found, err := readCheckpoint(o.FS, o.Dir, o.Identity, g)
-		if err != nil {
-			return err
-		}
-		if !found {
-			cp = checkpoint{Bookmarks: bookmark.Capture{Number: 1}}
-		}
-		old, _, err := bookmark.Open(bookmark.Options{
-			FS: o.FS, Dir: purge.Folder(o.Dir, g), Identity: o.Identity, Generation: g,
-			Number: cp.Bookmarks.Number, Length: cp.Bookmarks.Length, Applied: cp.Applied,
-		})
-		if err != nil {
-			continue // its removal had begun
-		}
-		into.Adopt(old, present)
-		old.Close()
-	}
-	return nil
 }

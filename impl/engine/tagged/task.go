@@ -3,7 +3,6 @@ package tagged
 import (
 	"fmt"
 
-	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/purge"
@@ -39,9 +38,7 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 		Start: f.Start, End: f.End, Timestamp: f.LastTimestamp, Bookmarks: e.marks.Capture(), Extra: extra,
 	}
 	t.mark = e.segs.Mark()
-	if e.o.Defects.Has(defect.CheckpointBeforeSync) {
-		t.next = (*Task).syncBookmarks
-	}
+	t.defectSkipMessageSync()
 	e.task = t
 	return t
 }
@@ -121,9 +118,7 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	}
 	t := &Task{e: e, next: (*Task).begin}
 	t.marker = engine.Marker{State: purge.Begun, Generation: g, Before: f.Generation, Incarnation: f.Incarnation, Boundary: n}
-	if e.o.Defects.Has(defect.LocalBoundary) {
-		t.marker.Boundary = max(n, e.o.HighestOp())
-	}
+	t.defectLocalBoundary()
 	t.cp = checkpoint{
 		Generation: g, Settled: max(f.Settled, g), Boundary: t.marker.Boundary, Applied: n,
 		Timestamp: f.LastTimestamp, Extra: extra,
@@ -141,9 +136,7 @@ func (t *Task) begin() (bool, observe.Action, error) {
 	e.facts.Pending = &pending
 	e.facts.Front = max(e.facts.Front, pending.Boundary)
 	t.next = (*Task).change
-	if e.o.Defects.Has(defect.CompleteEarly) {
-		t.next = (*Task).completeEarly
-	}
+	t.defectCompleteEarly()
 	return false, "PurgeBegin", nil
 }
 
@@ -172,9 +165,7 @@ func (t *Task) complete() (bool, observe.Action, error) {
 	if err := e.writeMarker(m); err != nil {
 		segs.Close()
 		marks.Close()
-		if e.o.Defects.Has(defect.CompletionStartedOver) {
-			t.next = (*Task).change
-		}
+		t.defectStartOver()
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)
 	}
 	e.Close()
@@ -190,7 +181,7 @@ func (t *Task) complete() (bool, observe.Action, error) {
 
 // writeMarker makes a marker durable.
 func (e *Engine) writeMarker(m engine.Marker) error {
-	if e.o.Defects.Has(defect.MarkerNoDirSync) {
+	if e.defectSkipMarkerDirSync() {
 		return purge.WriteLoose(e.o.FS, e.o.Dir, e.o.Identity, m)
 	}
 	return purge.Write(e.o.FS, e.o.Dir, e.o.Identity, m)

@@ -1,0 +1,36 @@
+package bookmark
+
+import (
+	"purgelab/impl/defect"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect.
+
+// defectExposeUnreplayed loads bookmarks of ops above the checkpoint before they are replayed.
+func (l *Log) defectExposeUnreplayed() bool { return l.o.Defects.Has(defect.FutureBookmarks) }
+
+// Overwrite changes a bookmark in memory only. It exists for a defect of the engine.
+func (l *Log) Overwrite(k op.Key, p op.Position) {
+	if i, ok := l.find(k); ok {
+		l.table[i].Position = p
+	}
+}
+
+// Adopt adds the bookmarks of another log, including those above its checkpoint, as if they
+// were of generation g. It exists for defects of the engine.
+func (l *Log) Adopt(old *Log, g op.Generation) {
+	for _, f := range old.ahead {
+		if f.flags&tombstone != 0 {
+			old.unset(f.Key)
+		} else {
+			old.set(f.Entry)
+		}
+	}
+	for _, e := range old.table {
+		if _, ok := l.find(e.Key); !ok {
+			e.Position.Generation = g
+			l.set(e)
+		}
+	}
+}

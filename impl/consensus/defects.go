@@ -1,0 +1,86 @@
+package consensus
+
+import (
+	"math"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"purgelab/impl/defect"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect.
+
+// Raft's own rules. The library has no switches for them, so the defects edit its messages.
+
+// defectIgnoreCandidateLog makes the log of every candidate look up to date.
+func (n *Node) defectIgnoreCandidateLog(m *raftpb.Message) {
+	if !n.defects.Has(defect.AnyoneLeads) {
+		return
+	}
+	if t := m.GetType(); t == raftpb.MsgVote || t == raftpb.MsgPreVote {
+		m.LogTerm = proto.Uint64(math.MaxUint64)
+	}
+}
+
+// defectWithholdFirstEntry removes the first entry of the leader's term from the messages
+// that end with it.
+func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
+	if !n.defects.Has(defect.NoFirstEntry) {
+		return
+	}
+	for _, m := range ms {
+		if k := len(m.Entries) - 1; k >= 0 && op.Number(m.Entries[k].GetIndex()) == n.ownTerm {
+			m.Entries = m.Entries[:k]
+		}
+	}
+}
+
+// Promises before the fsync.
+
+// defectNoteCarried marks a batch that starts with an entry of an earlier term for defectAckEarly.
+func (n *Node) defectNoteCarried(es []*raftpb.Entry) {
+	n.carried = n.defects.Has(defect.AckCarried) && len(es) > 0 && es[0].GetTerm() < n.term
+}
+
+// defectAckEarly sends the acknowledgements of the current batch before its fsync.
+func (n *Node) defectAckEarly() bool { return n.carried || n.defects.Has(defect.AckBeforeSync) }
+
+// defectVoteEarly sends votes before the fsync.
+func (n *Node) defectVoteEarly() bool { return n.defects.Has(defect.VoteBeforeSync) }
+
+// A member that may have lost acknowledged writes, which must not run at all.
+
+// defectRunsAsSuspect reports whether such a member runs anyway.
+func (c *Config) defectRunsAsSuspect() bool {
+	return c.Forgot && c.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped)
+}
+
+// defectClampCommit lowers the applied and the committed op to the end of the log.
+func (c *Config) defectClampCommit(applied, commit *op.Number) {
+	if c.Defects.Has(defect.CommitClamped) {
+		*applied, *commit = min(*applied, c.Log.Last()), min(*commit, c.Log.Last())
+	}
+}
+
+// defectOnlyAcks reports whether the member acknowledges but takes no part in elections.
+func (n *Node) defectOnlyAcks() bool { return n.forgot && n.defects.Has(defect.SuspectAcks) }
+
+// defectMute limits the member to one kind of promise, so that each defect breaks one rule:
+// it only votes, or it only acknowledges.
+func (n *Node) defectMute(ms []*raftpb.Message) []*raftpb.Message {
+	if !n.forgot {
+		return ms
+	}
+	return slices.DeleteFunc(slices.Clone(ms), func(m *raftpb.Message) bool {
+		switch m.GetType() {
+		case raftpb.MsgAppResp:
+			return n.defects.Has(defect.SuspectVotes)
+		case raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
+			return n.defectOnlyAcks()
+		}
+		return false
+	})
+}

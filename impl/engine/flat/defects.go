@@ -1,0 +1,105 @@
+package flat
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/impl/defect"
+	"purgelab/impl/vfs"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect.
+
+// Startup.
+
+// defectIgnoreCorruptRecord treats a corrupt record as missing.
+func (o *Options) defectIgnoreCorruptRecord() bool { return o.Defects.Has(defect.DamagedRecordAbsent) }
+
+// defectWrongFloor forgets the floor, or takes that of a deleted partition of the same name.
+func (e *Engine) defectWrongFloor() {
+	switch e.o.Defects {
+	case defect.FloorNotKept:
+		e.facts.Boundary = 0
+	case defect.FloorKeptAcrossIncarnations:
+		e.facts.Boundary = max(e.facts.Boundary, deletedPartitionFloor(e.o))
+	}
+}
+
+// deletedPartitionFloor returns the highest floor of the earlier incarnations, whose
+// directories are <dir> for the first and <dir>-i<number> for the others.
+func deletedPartitionFloor(o Options) (highest op.Number) {
+	first, _, _ := strings.Cut(o.Dir, "-i")
+	for i := o.Identity.Incarnation - 1; i > 0; i-- {
+		if o.Identity.Incarnation, o.Dir = i, first; i > 1 {
+			o.Dir = fmt.Sprintf("%s-i%d", first, i)
+		}
+		if r, err := readReset(&o); err == nil {
+			highest = max(highest, r.floor)
+		}
+	}
+	return highest
+}
+
+// Purges.
+
+// defectResetAgain resets the messages again when only the cleanup of a purge is left.
+func (e *Engine) defectResetAgain() bool { return e.o.Defects.Has(defect.RetryResetsAgain) }
+
+// defectCommitDuringCleanup allows a bookmark to be stored during the cleanup.
+func (e *Engine) defectCommitDuringCleanup() bool { return e.o.Defects.Has(defect.CommitDuringCleanup) }
+
+// defectCompleteFirst moves the completion before the two steps of the cleanup.
+func (t *wipe) defectCompleteFirst() {
+	if t.e.o.Defects.Has(defect.CompleteBeforeCleanup) {
+		t.steps = append(t.steps[:len(t.steps)-3], (*wipe).complete, (*wipe).unlinkBookmarks, (*wipe).syncBookmarks)
+	}
+}
+
+// defectAdvanceEarly advances the generation before the reset record is written.
+func (t *wipe) defectAdvanceEarly() {
+	if t.e.o.Defects.Has(defect.AdvancedOnFailure) {
+		t.e.facts.Generation = t.reset.generation
+	}
+}
+
+// defectSkipDirSync does not make the unlinks of bookmarks durable.
+func (t *wipe) defectSkipDirSync() bool { return t.e.o.Defects.Has(defect.BookmarkNoDirSync) }
+
+func (t *wipe) defectIgnoreUnlinkError(err error) bool {
+	return t.ignores(defect.UnlinkFailureIgnored, err)
+}
+
+func (t *wipe) defectIgnoreDirSyncError(err error) bool {
+	return t.ignores(defect.DirsyncFailureIgnored, err)
+}
+
+func (t *wipe) defectIgnoreCompletionError(err error) bool {
+	return t.ignores(defect.CompletionFailureIgnored, err)
+}
+
+// ignores reports whether err is an I/O error and defect d is switched on.
+func (t *wipe) ignores(d defect.Set, err error) bool {
+	return err != nil && t.e.o.Defects.Has(d) && vfs.Failed(err)
+}
+
+// Snapshots.
+
+// defectKeepOwnFloor installs a snapshot with the receiver's floor.
+func (m *imported) defectKeepOwnFloor() {
+	if m.o.Defects.Has(defect.BoundaryNotRebased) && m.own.Boundary > 0 {
+		m.floor = m.own.Boundary
+	}
+}
+
+// defectSkipDirSyncs writes a snapshot without any fsync of a directory.
+func (m *imported) defectSkipDirSyncs() {
+	if m.o.Defects.Has(defect.StagedRenameWithoutSync) {
+		m.o.FS = noDirSync{m.o.FS}
+	}
+}
+
+type noDirSync struct{ vfs.FS }
+
+// SyncDir implements vfs.FS.
+func (noDirSync) SyncDir(vfs.Label, string) error { return nil }

@@ -1,0 +1,57 @@
+package meta
+
+import (
+	"slices"
+
+	"purgelab/impl/defect"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect.
+
+// defectIgnoreLostDisk formats a replaced disk and continues as the first member.
+func (c *Config) defectIgnoreLostDisk() bool { return c.Defects.Has(defect.PlaneForgets) }
+
+// defectRepeatIntent executes a retried purge command again.
+func (s *State) defectRepeatIntent(r *Request) bool {
+	return s.defects.Has(defect.IntentRepeated) && r.Kind == PurgePartition
+}
+
+// defectFailTogether reports the first failure of a topic purge for every partition.
+func (s *State) defectFailTogether(results []Result) {
+	if !s.defects.Has(defect.TopicFailsTogether) {
+		return
+	}
+	if i := slices.IndexFunc(results, func(r Result) bool { return r.Code != op.OK }); i >= 0 {
+		code := results[i].Code
+		for k := range results {
+			results[k] = Result{Partition: results[k].Partition, Code: code}
+		}
+	}
+}
+
+// defectIgnoreSuspect disregards the log of a suspect when a base is chosen.
+func (s *State) defectIgnoreSuspect(x *Standing) bool {
+	return x.Suspect && s.defects.Has(defect.SuspectsUnheard)
+}
+
+// defectBeginWithMinority begins an incarnation although a majority of the logs is lost.
+func (s *State) defectBeginWithMinority() bool { return s.defects.Has(defect.FewShown) }
+
+// defectBeginEarly begins an incarnation before every machine has reported.
+func (s *State) defectBeginEarly() bool { return s.defects.Has(defect.TwoIncarnations) }
+
+// defectBeginAgain replaces the base of an incarnation that began early when a better log is
+// reported.
+func (s *State) defectBeginAgain(r *Request) {
+	if !s.defectBeginEarly() || r.Kind != ReportStanding || !r.Standing.Sealed {
+		return
+	}
+	p, e := s.Partition(r.Partition), r.Standing.Evidence
+	if p == nil || p.Deleted || p.Incarnation != r.Incarnation+1 || p.Incarnation <= p.First {
+		return
+	}
+	if e.above(Evidence{Intact: true, Term: p.Source.Term, Last: p.Source.Last}) {
+		p.Source = Source{From: p.Source.From, Machine: r.Standing.Machine, Term: e.Term, Last: e.Last}
+	}
+}
