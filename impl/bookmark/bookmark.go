@@ -60,7 +60,7 @@ const (
 )
 
 // ErrFailed means that a sync failed; the log must be opened anew.
-var ErrFailed = fmt.Errorf("bookmark: stopped after a failed step: %w", vfs.ErrUnsure)
+var ErrFailed = fmt.Errorf("bookmark: unusable after an I/O error: %w", vfs.ErrUnsure)
 
 // Entry is one bookmark and the op that set it.
 type Entry struct {
@@ -155,7 +155,7 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 // to n which the log has not.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
-		return &corrupt.Error{File: l.name(l.number), What: "op of a bookmark", Want: fmt.Sprintf("above %d, which stored nothing", n), Got: l.ahead[0].Op}
+		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}
 	}
 	return nil
 }
@@ -280,7 +280,7 @@ func (l *Log) decode(at int64, b []byte, seq uint32) (frame, error) {
 		return frame{}, &corrupt.Error{File: l.name(l.number), Offset: at + off, What: what, Want: want, Got: got}
 	}
 	if len(b) < frameSize {
-		return bad(0, "bookmark frame bytes", frameSize, len(b))
+		return bad(0, "bookmark frame size", frameSize, len(b))
 	}
 	stored := binary.LittleEndian.Uint32(b)
 	if crc := crc32.Update(l.sum, framed.Castagnoli, b[4:frameSize]); crc != stored {

@@ -33,7 +33,7 @@ func Open(o Options) (*Log, Report, error) {
 	h, b, err := framed.ReadFile(o.FS, name)
 	if errors.Is(err, vfs.ErrNotExist) {
 		if o.Length > 0 {
-			return nil, r, &corrupt.Error{File: name, What: "bookmark log bytes", Want: o.Length, Got: "no file"}
+			return nil, r, &corrupt.Error{File: name, What: "bookmark log size", Want: o.Length, Got: "no file"}
 		}
 		return l, r, nil
 	}
@@ -74,7 +74,7 @@ func Open(o Options) (*Log, Report, error) {
 		l.take(f)
 	}
 	if l.size < o.Length {
-		return nil, r, &corrupt.Error{File: name, Offset: l.size, What: "bookmark log bytes", Want: o.Length, Got: l.size}
+		return nil, r, &corrupt.Error{File: name, Offset: l.size, What: "bookmark log size", Want: o.Length, Got: l.size}
 	}
 	r.Frames = int(l.frames())
 	return l, r, nil

@@ -24,7 +24,7 @@ func Table(o Options) ([]Entry, error) {
 		return nil, err
 	}
 	if int64(len(b)) < o.Length {
-		return nil, &corrupt.Error{File: l.name(o.Number), Offset: int64(len(b)), What: "bookmark log bytes", Want: o.Length, Got: len(b)}
+		return nil, &corrupt.Error{File: l.name(o.Number), Offset: int64(len(b)), What: "bookmark log size", Want: o.Length, Got: len(b)}
 	}
 	for l.size = fileHeader; l.size < o.Length; {
 		f, err := l.decode(l.size, b[l.size:], l.frames()+1)

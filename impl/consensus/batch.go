@@ -61,7 +61,7 @@ func (n *Node) HasReady() bool {
 // followed by Advance before the next.
 func (n *Node) Ready() (Batch, bool) {
 	if n.out {
-		panic("consensus: Ready before the last batch was advanced")
+		panic("consensus: Ready called before Advance of the previous batch")
 	}
 	for n.HasReady() {
 		n.out, n.ready = true, false
@@ -76,7 +76,7 @@ func (n *Node) Ready() (Batch, bool) {
 // batch is raft's Ready in our terms; some: it asks for anything.
 func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	if !raft.IsEmptySnap(rd.Snapshot) {
-		panic(fmt.Sprintf("consensus: raft restores a snapshot of op %d", rd.Snapshot.GetMetadata().GetIndex()))
+		panic(fmt.Sprintf("consensus: raft unexpectedly restored a snapshot of op %d", rd.Snapshot.GetMetadata().GetIndex()))
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		hs := rd.HardState
@@ -117,7 +117,7 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 // membership among them take effect now, and are told.
 func (n *Node) Advance() []Changed {
 	if !n.out {
-		panic("consensus: Advance without a batch")
+		panic("consensus: Advance called without a batch")
 	}
 	n.out = false
 	changed := n.applyChanges()

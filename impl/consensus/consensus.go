@@ -115,17 +115,17 @@ type ErrSuspect struct {
 }
 
 func (e *ErrSuspect) Error() string {
-	return fmt.Sprintf("consensus: suspect member: %s is %d, want at least %d", e.What, e.Have, e.Want)
+	return fmt.Sprintf("consensus: member may have lost acknowledged writes: %s is %d, expected at least %d", e.What, e.Have, e.Want)
 }
 
 func (c *Config) validate() error {
 	switch {
 	case c.ID == 0 || len(c.Members.Voters) == 0:
-		return fmt.Errorf("consensus: member %d of the voters %v: want a number, and some", c.ID, c.Members.Voters)
+		return fmt.Errorf("consensus: the member ID must be non-zero and the voters non-empty (ID %d, voters %v)", c.ID, c.Members.Voters)
 	case c.Log == nil || c.Rand == nil:
-		return errors.New("consensus: a log and a source of randomness are needed")
+		return errors.New("consensus: Config.Log and Config.Rand must be set")
 	case c.HeartbeatTicks < 1 || c.ElectionTicks < 2*c.HeartbeatTicks || c.ElectionTicks%c.HeartbeatTicks != 0:
-		return fmt.Errorf("consensus: election timeout %d: want a multiple of the heartbeat interval %d, at least twice it", c.ElectionTicks, c.HeartbeatTicks)
+		return fmt.Errorf("consensus: election timeout %d must be a multiple of the heartbeat interval %d, and at least twice as long", c.ElectionTicks, c.HeartbeatTicks)
 	}
 	return nil
 }
@@ -198,16 +198,16 @@ func (c *Config) bootState() (raftlog.State, op.Number, error) {
 	}
 	// Op 1 has no effect to keep, so having applied nothing is having applied it.
 	if base > 1 && applied < base {
-		return state, 0, &ErrSuspect{What: "the applied op, below the first op stored", Have: uint64(applied), Want: uint64(base)}
+		return state, 0, &ErrSuspect{What: "the last applied op of a compacted log", Have: uint64(applied), Want: uint64(base)}
 	}
 	applied = max(applied, base)
 	c.defectClampCommit(&applied, &state.Commit)
 	state.Commit = max(state.Commit, applied)
 	if state.Commit > last {
-		return state, 0, &ErrSuspect{What: "the last op, below what was committed", Have: uint64(last), Want: uint64(state.Commit)}
+		return state, 0, &ErrSuspect{What: "the last op of the log", Have: uint64(last), Want: uint64(state.Commit)}
 	}
 	if state.Term < lastTerm {
-		return state, 0, &ErrSuspect{What: "the saved term, below the last op's", Have: state.Term, Want: lastTerm}
+		return state, 0, &ErrSuspect{What: "the saved term", Have: state.Term, Want: lastTerm}
 	}
 	return state, applied, nil
 }

@@ -64,15 +64,15 @@ func (m *Membership) Check() error {
 	t := tracker.MakeProgressTracker(1, 0)
 	cfg, _, err := confchange.Restore(confchange.Changer{Tracker: t, LastIndex: 1}, m.toRaft())
 	if err != nil {
-		return fmt.Errorf("membership of voters %x: %w", m.Voters, err)
+		return fmt.Errorf("invalid membership with voters %x: %w", m.Voters, err)
 	}
 	t.Config = cfg
 	is := membership(t.ConfState())
 	if len(is.Voters) == 0 {
-		return errors.New("membership without voters")
+		return errors.New("membership has no voters")
 	}
 	if err := is.toRaft().Equivalent(m.toRaft()); err != nil {
-		return fmt.Errorf("membership of voters %x: %w", m.Voters, err)
+		return fmt.Errorf("invalid membership with voters %x: %w", m.Voters, err)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (n *Node) applyChanges() []Changed {
 	for _, e := range n.changes {
 		v2 := &raftpb.ConfChangeV2{}
 		if err := proto.Unmarshal(e.Data, v2); err != nil {
-			panic(fmt.Sprintf("consensus: change of membership at op %d: %v", e.Op, err))
+			panic(fmt.Sprintf("consensus: invalid membership change at op %d: %v", e.Op, err))
 		}
 		gone := slices.Clip(n.members.Gone)
 		for _, c := range v2.GetChanges() {

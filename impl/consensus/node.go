@@ -130,7 +130,7 @@ func (n *Node) Tick() {
 func (n *Node) Step(m *raftpb.Message) error {
 	from, term := m.GetFrom(), m.GetTerm()
 	if !crossesNetwork(m.GetType()) || m.GetTo() != n.id || from == n.id || from == 0 || term == 0 || !n.mayBe(m) {
-		return fmt.Errorf("%w: %v of term %d from %d to %d at %d", ErrRefused, m.GetType(), term, from, m.GetTo(), n.id)
+		return fmt.Errorf("%w: %v of term %d from member %d to member %d, received by member %d", ErrRefused, m.GetType(), term, from, m.GetTo(), n.id)
 	}
 	if n.acksNothing(m) {
 		return nil
@@ -227,7 +227,7 @@ func (n *Node) Propose(data ...[]byte) error {
 	es := make([]*raftpb.Entry, len(data))
 	for i, d := range data {
 		if len(d) == 0 {
-			panic("consensus: an empty proposal looks like raft's own entry")
+			panic("consensus: cannot propose empty data, which raft reserves for its own entries")
 		}
 		es[i] = &raftpb.Entry{Data: d}
 	}

@@ -104,7 +104,7 @@ func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	meta := m.GetSnapshot().GetMetadata()
 	o := Offer{From: m.GetFrom(), Op: op.Number(meta.GetIndex()), Term: meta.GetTerm()}
 	if o.Op == 0 || o.Term == 0 || !named(meta.GetConfState(), n.id) {
-		return false, fmt.Errorf("%w: an offer of op %d, term %d, to the voters %v: want an op, and member %d", ErrRefused, o.Op, o.Term, meta.GetConfState().GetVoters(), n.id)
+		return false, fmt.Errorf("%w: snapshot offer (op %d, term %d, voters %v) names no op or does not include member %d", ErrRefused, o.Op, o.Term, meta.GetConfState().GetVoters(), n.id)
 	}
 	if n.holds(o) {
 		return true, nil

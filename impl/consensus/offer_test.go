@@ -158,7 +158,7 @@ func TestBeginsAboveTheFirstOp(t *testing.T) {
 	_, err := New(c)
 	var suspect *ErrSuspect
 	require.ErrorAs(t, err, &suspect)
-	require.Equal(t, ErrSuspect{What: "the applied op, below the first op stored", Have: 69, Want: 70}, *suspect)
+	require.Equal(t, ErrSuspect{What: "the last applied op of a compacted log", Have: 69, Want: 70}, *suspect)
 
 	s := newStorage(log, log.state, Membership{Voters: []uint64{1}, Learners: []uint64{4}})
 	snap, err := s.Snapshot()

@@ -10,7 +10,6 @@ package defect
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Set is the defect that is switched on. The zero value is no defect.
@@ -71,7 +70,7 @@ func Names() []string {
 func Parse(name string) (Set, error) {
 	d, ok := Lookup(name)
 	if !ok && name != "" {
-		return 0, fmt.Errorf("defect %q: want one of %s", name, strings.Join(Names(), ", "))
+		return 0, fmt.Errorf("unknown defect %q; `purgelab defects` lists them", name)
 	}
 	return d.Defect, nil
 }

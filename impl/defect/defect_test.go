@@ -21,7 +21,7 @@ func TestSwitches(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, none)
 	_, err = Parse("no-such")
-	require.ErrorContains(t, err, `defect "no-such": want one of ack-before-sync, `)
+	require.ErrorContains(t, err, `unknown defect "no-such"`)
 }
 
 func TestCatalog(t *testing.T) {

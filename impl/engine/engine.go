@@ -51,7 +51,7 @@ const Bootstrap op.Number = 1
 
 // ErrNotSynced: a step of a purge synced a folder from which files were unlinked,
 // and the sync failed.
-var ErrNotSynced = errors.New("unlinked, not known to be durable")
+var ErrNotSynced = errors.New("files were unlinked, but the directory fsync failed")
 
 // Engine is one partition on one disk. It is not safe for concurrent use.
 type Engine interface {
@@ -183,7 +183,7 @@ func (f *Facts) Take(n op.Number, eff Effect) {
 		f.LastTimestamp = eff.Timestamp
 	case Advance:
 		if eff.Start < f.Start || eff.Start > f.End {
-			panic(fmt.Sprintf("engine: advance to %d outside of %d to %d", eff.Start, f.Start, f.End))
+			panic(fmt.Sprintf("engine: new start offset %d is outside the range %d to %d", eff.Start, f.Start, f.End))
 		}
 		f.Start = eff.Start
 	case Settle:
@@ -234,5 +234,5 @@ type Effect struct {
 type RangeError struct{ From, Start, End op.Offset }
 
 func (e *RangeError) Error() string {
-	return fmt.Sprintf("engine: read offset %d: want %d to %d", e.From, e.Start, e.End)
+	return fmt.Sprintf("engine: offset %d is outside the range %d to %d", e.From, e.Start, e.End)
 }

@@ -16,7 +16,7 @@ type LayoutError struct {
 }
 
 func (e *LayoutError) Error() string {
-	return fmt.Sprintf("engine: %s is the record of a purge in another layout: want none of %s", e.File, e.Layout)
+	return fmt.Sprintf("engine: %s belongs to the %s storage layout; the directory was written by another purge design", e.File, e.Layout)
 }
 
 // RefuseLayout is a *LayoutError if one of the files, which are those of a layout,

@@ -11,7 +11,7 @@ import (
 
 // ErrNoPoint: there is no durable state that could be exported now. It is worth
 // asking again after the next checkpoint.
-var ErrNoPoint = errors.New("engine: nothing to export")
+var ErrNoPoint = errors.New("engine: no checkpoint is usable as a snapshot")
 
 // ErrGone: what was exported is purged, or deleted, since then.
 var ErrGone = segment.ErrGone
@@ -77,7 +77,7 @@ type PointError struct {
 }
 
 func (e *PointError) Error() string {
-	return fmt.Sprintf("engine: state of a transfer contradicts itself: %s: want %v, got %v", e.What, e.Want, e.Got)
+	return fmt.Sprintf("engine: inconsistent snapshot: %s: expected %v, got %v", e.What, e.Want, e.Got)
 }
 
 // Check refuses a point that contradicts itself.
@@ -95,11 +95,11 @@ func (p *Point) Check() error {
 	case p.Generation == 0 && p.Boundary != 0:
 		return bad("boundary of generation 0", 0, p.Boundary)
 	case p.Settled < p.Generation:
-		return bad("purge that is settled", fmt.Sprintf("at least %d", p.Generation), p.Settled)
+		return bad("last settled generation", fmt.Sprintf("at least %d", p.Generation), p.Settled)
 	case p.Start < 0 || p.Start > p.End:
-		return bad("start", fmt.Sprintf("0 to the end %d", p.End), p.Start)
+		return bad("start", fmt.Sprintf("0 to the end offset %d", p.End), p.Start)
 	case p.Timestamp < 0:
-		return bad("time of the last message", "at least 0", p.Timestamp)
+		return bad("timestamp of the last message", "at least 0", p.Timestamp)
 	}
 	if err := p.checkPieces(); err != nil {
 		return err
@@ -113,12 +113,12 @@ func (p *Point) checkPieces() error {
 	}
 	if p.Start == p.End {
 		if len(p.Pieces) > 0 {
-			return &PointError{fmt.Sprintf("pieces of no message, start %d and end %d", p.Start, p.End), 0, len(p.Pieces)}
+			return &PointError{fmt.Sprintf("piece count of an empty snapshot (start %d, end %d)", p.Start, p.End), 0, len(p.Pieces)}
 		}
 		return nil
 	}
 	if len(p.Pieces) == 0 {
-		return &PointError{fmt.Sprintf("pieces of messages %d to %d", p.Start, p.End-1), "at least 1", 0}
+		return &PointError{fmt.Sprintf("piece count for offsets %d to %d", p.Start, p.End-1), "at least 1", 0}
 	}
 	for i, x := range p.Pieces {
 		switch {

@@ -44,7 +44,7 @@ func SealHeader(b []byte, at int) []byte {
 // kind of file, for the error, which is a *corrupt.Error.
 func CheckHeader(file, what string, b []byte, size int, magic uint32) error {
 	if len(b) < size {
-		return &corrupt.Error{File: file, What: what + " header bytes", Want: size, Got: len(b)}
+		return &corrupt.Error{File: file, What: what + " header size", Want: size, Got: len(b)}
 	}
 	if m := binary.LittleEndian.Uint32(b); m != magic {
 		return &corrupt.Error{File: file, What: what + " magic", Want: magic, Got: m}
@@ -73,7 +73,7 @@ func checksum(f []byte, sum uint32) uint32 {
 // *corrupt.Error.
 func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) ([]byte, error) {
 	if len(b) < fixed {
-		return nil, &corrupt.Error{File: file, Offset: at, What: what + " header bytes", Want: fixed, Got: len(b)}
+		return nil, &corrupt.Error{File: file, Offset: at, What: what + " header size", Want: fixed, Got: len(b)}
 	}
 	if m := binary.LittleEndian.Uint32(b); m != magic {
 		return nil, &corrupt.Error{File: file, Offset: at, What: what + " magic", Want: magic, Got: m}

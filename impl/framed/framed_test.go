@@ -43,7 +43,7 @@ func TestDamageOneByte(t *testing.T) {
 	require.ErrorContains(t, err, "corrupt: x.log at byte 108: test frame checksum: want ")
 	_, err = Check("x.log", "test frame", 100, f[:26], 20, magic, sum)
 	require.EqualError(t, err, "corrupt: x.log at byte 104: test frame length: want at most 6, got 7")
-	require.EqualError(t, CheckHeader("x.log", "test", head[:5], len(head), magic), "corrupt: x.log at byte 0: test header bytes: want 10, got 5")
+	require.EqualError(t, CheckHeader("x.log", "test", head[:5], len(head), magic), "corrupt: x.log at byte 0: test header size: want 10, got 5")
 }
 
 // TestCut: what was cut off does not come back with a power loss.

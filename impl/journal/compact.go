@@ -68,7 +68,7 @@ func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, 
 		return firstStart, false, err
 	}
 	if len(b) != startBytes {
-		return start{}, false, &corrupt.Error{File: startFile(dir), What: "bytes of the journal's start", Want: startBytes, Got: len(b)}
+		return start{}, false, &corrupt.Error{File: startFile(dir), What: "size of the journal start record", Want: startBytes, Got: len(b)}
 	}
 	at := func(i int) uint64 { return binary.LittleEndian.Uint64(b[4+8*i:]) }
 	s = start{
@@ -76,7 +76,7 @@ func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, 
 		state: raftlog.State{Term: at(4), Vote: at(5), Commit: op.Number(at(6))},
 	}
 	if s.last < s.op {
-		return start{}, false, &corrupt.Error{File: startFile(dir), What: "last op at the journal's start", Want: fmt.Sprintf("at least %d", s.op), Got: s.last}
+		return start{}, false, &corrupt.Error{File: startFile(dir), What: "last op in the journal start record", Want: fmt.Sprintf("at least %d", s.op), Got: s.last}
 	}
 	return s, true, nil
 }
@@ -197,11 +197,11 @@ func (j *Journal) Reclaim() (more bool, err error) {
 // in dir, or one that Begin made before and that nothing was appended to.
 func Begin(fs vfs.FS, dir string, id record.Identity, n op.Number, term uint64, state raftlog.State) error {
 	if err := durable.Mkdir(fs, "journal.begin", dir); err != nil {
-		return fmt.Errorf("journal: begin above op %d: %w", n, err)
+		return fmt.Errorf("journal: create after op %d: %w", n, err)
 	}
 	s := start{number: 1, op: n, term: term, last: n, state: state}
 	if err := record.Write(fs, "journal.begin", startFile(dir), id, s.encode()); err != nil {
-		return fmt.Errorf("journal: begin above op %d: %w", n, err)
+		return fmt.Errorf("journal: create after op %d: %w", n, err)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func TestCompactWhereOpsWereDropped(t *testing.T) {
 		require.NoError(t, f.Truncate("t", j.size-1))
 		_, _, err = Open(Options{FS: c.FS(), Dir: "p0/journal", Identity: me})
 		require.ErrorIs(t, err, ErrCorrupt)
-		require.ErrorContains(t, err, fmt.Sprintf("entry after the start of the journal: want %d, got none", last-2))
+		require.ErrorContains(t, err, fmt.Sprintf("first entry of the journal: want %d, got none", last-2))
 	}
 }
 

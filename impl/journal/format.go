@@ -123,13 +123,13 @@ func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation
 	// reported as damage all the same, never read beyond.
 	body := b[frameHeader:]
 	if len(body) < 1 {
-		return bad(frameHeader, "journal frame body bytes", "at least 1", len(body))
+		return bad(frameHeader, "journal frame body size", "at least 1", len(body))
 	}
 	flags := body[0]
 	body = body[1:]
 	if flags&hasState != 0 {
 		if len(body) < stateBytes {
-			return bad(frameHeader, "journal frame state bytes", stateBytes, len(body))
+			return bad(frameHeader, "size of the raft state in a journal frame", stateBytes, len(body))
 		}
 		f.hasState = true
 		f.state = raftlog.State{
@@ -140,23 +140,23 @@ func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation
 		body = body[stateBytes:]
 	}
 	if len(body) < 4 {
-		return bad(frameHeader, "journal frame count bytes", 4, len(body))
+		return bad(frameHeader, "size of the entry count in a journal frame", 4, len(body))
 	}
 	f.count = int(binary.LittleEndian.Uint32(body))
 	f.body = body[4:]
 	rest := f.body
 	for i := 0; i < f.count; i++ {
 		if len(rest) < entryHeader {
-			return bad(frameHeader, "journal entry header bytes", entryHeader, len(rest))
+			return bad(frameHeader, "journal entry header size", entryHeader, len(rest))
 		}
 		n := int64(binary.LittleEndian.Uint32(rest[9:]))
 		if int64(len(rest)-entryHeader) < n {
-			return bad(frameHeader, "journal entry data bytes", n, len(rest)-entryHeader)
+			return bad(frameHeader, "journal entry data size", n, len(rest)-entryHeader)
 		}
 		rest = rest[entryHeader+n:]
 	}
 	if len(rest) != 0 {
-		return bad(frameHeader, "journal frame bytes after entries", 0, len(rest))
+		return bad(frameHeader, "trailing bytes in a journal frame", 0, len(rest))
 	}
 	return f, nil
 }

@@ -67,7 +67,7 @@ var ErrCorrupt = corrupt.ErrCorrupt
 
 // ErrFailed means that a sync failed before. The journal must be opened anew:
 // a repeated sync may lie.
-var ErrFailed = errors.New("journal: stopped after a failed sync")
+var ErrFailed = errors.New("journal: unusable after a failed fsync")
 
 // Bootstrap is the op that begins the log; it has no entry.
 const Bootstrap op.Number = 1
@@ -153,7 +153,7 @@ func (j *Journal) Term(n op.Number) (uint64, error) {
 		return j.baseTerm, nil
 	}
 	if n < j.base || n > j.Last() {
-		return 0, fmt.Errorf("journal: term of op %d: have %d to %d", n, j.base, j.Last())
+		return 0, fmt.Errorf("journal: term of op %d: outside the stored range %d to %d", n, j.base, j.Last())
 	}
 	return j.index[n-j.base-1].term, nil
 }
@@ -172,9 +172,9 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 	}
 	for i := range entries {
 		if e := &entries[i]; i == 0 && (e.Op < j.First() || e.Op > j.Last()+1) {
-			return fmt.Errorf("journal: append op %d: want %d to %d", e.Op, j.First(), j.Last()+1)
+			return fmt.Errorf("journal: cannot append op %d: expected an op from %d to %d", e.Op, j.First(), j.Last()+1)
 		} else if i > 0 && e.Op != entries[0].Op+op.Number(i) {
-			return fmt.Errorf("journal: append op %d: want %d", e.Op, entries[0].Op+op.Number(i))
+			return fmt.Errorf("journal: cannot append op %d: expected op %d", e.Op, entries[0].Op+op.Number(i))
 		}
 	}
 	j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, state, entries)

@@ -13,7 +13,7 @@ import (
 
 // A disk that says it wrote, and did not, or elsewhere, or wrong, is found out by
 // the next boot if a later frame speaks of what is missing; if it was the last
-// frame, what it held is gone without a word. See docs/disks.md.
+// frame, what it held is gone without a word. See docs/recovery.md.
 func TestDiskThatLies(t *testing.T) {
 	const frames = 6
 	for _, rule := range []string{"drop-write", "misdirect by=4096", "misdirect by=-7", "bit-flip op=write at=70 bit=2", "bit-flip op=write at=3", "bit-flip op=write at=20 bit=7"} {

@@ -82,7 +82,7 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 		}
 	}
 	if len(j.index) > 0 && j.index[0].file == 0 {
-		return &corrupt.Error{File: j.name(from.number), What: "entry after the start of the journal", Want: from.op + 1, Got: "none"}
+		return &corrupt.Error{File: j.name(from.number), What: "first entry of the journal", Want: from.op + 1, Got: "none"}
 	}
 	r.Files, r.Frames, r.Entries = len(j.files), j.seq, len(j.index)
 	return j.settle()
@@ -157,7 +157,7 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	}
 	if head.firstSeq != j.seq+1 {
 		// The file before lost whole frames from its end.
-		return &corrupt.Error{File: name, Offset: 28, What: "journal first frame", Want: j.seq + 1, Got: head.firstSeq}
+		return &corrupt.Error{File: name, Offset: 28, What: "first frame number of a journal file", Want: j.seq + 1, Got: head.firstSeq}
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 // replay takes one frame in.
 func (j *Journal) replay(name string, at int64, f *frame) error {
 	if f.count > 0 && (f.first < j.First() || f.first > j.Last()+1) {
-		return &corrupt.Error{File: name, Offset: at + 32, What: "journal first op of a frame", Want: fmt.Sprintf("%d to %d", j.First(), j.Last()+1), Got: f.first}
+		return &corrupt.Error{File: name, Offset: at + 32, What: "first op of a journal frame", Want: fmt.Sprintf("%d to %d", j.First(), j.Last()+1), Got: f.first}
 	}
 	f.entries(func(i int, e raftlog.Entry) {
 		j.add(e.Op, ref{term: e.Term, at: uint32(at), file: j.number, inner: uint32(i)})

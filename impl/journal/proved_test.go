@@ -11,7 +11,7 @@ import (
 
 // Damage to every proved byte is refused. Damage to the last frame, which nothing
 // proves, is taken for a torn write: what it held is gone without a word. That is
-// what docs/disks.md says, and why term, vote and the newest entries rely on the
+// what docs/recovery.md says, and why term, vote and the newest entries rely on the
 // disk to keep what it has synced.
 func TestDamageToWhatIsProved(t *testing.T) {
 	d := crashfs.New()

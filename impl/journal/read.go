@@ -50,7 +50,7 @@ func (j *Journal) drop(k int) {
 // of its header in a frame. Callers must not change the data.
 func (j *Journal) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, error) {
 	if lo < j.First() || hi > j.Last()+1 || lo >= hi {
-		return nil, fmt.Errorf("journal: entries %d to %d: have %d to %d", lo, hi, j.First(), j.Last()+1)
+		return nil, fmt.Errorf("journal: entries %d to %d: outside the stored range %d to %d", lo, hi, j.First(), j.Last()+1)
 	}
 	out := make([]raftlog.Entry, 0, min(hi-lo, 64))
 	size := 0

@@ -114,10 +114,10 @@ func TestIntactButWrong(t *testing.T) {
 	}{
 		"another number": {[][]byte{file(2, 1, frame(1, 0, 2))}, "journal file number: want 1, got 2"},
 		"frames missing between files": {[][]byte{file(1, 1, frame(1, 0, 2)), file(2, 3, frame(3, 2, 4))},
-			"journal first frame: want 2, got 3"},
+			"first frame number of a journal file: want 2, got 3"},
 		"a frame twice":     {[][]byte{file(1, 1, frame(1, 0, 2), frame(1, 0, 2), frame(3, 2, 3))}, "journal frame sequence: want 2, got 1"},
-		"ops missing":       {[][]byte{file(1, 1, frame(1, 0, 5))}, "journal first op of a frame: want 2 to 2, got 5"},
-		"before the log":    {[][]byte{file(1, 1, frame(1, 0, 1))}, "journal first op of a frame: want 2 to 2, got 1"},
+		"ops missing":       {[][]byte{file(1, 1, frame(1, 0, 5))}, "first op of a journal frame: want 2 to 2, got 5"},
+		"before the log":    {[][]byte{file(1, 1, frame(1, 0, 1))}, "first op of a journal frame: want 2 to 2, got 1"},
 		"a file is missing": {[][]byte{file(1, 1, frame(1, 0, 2)), nil, file(3, 2, frame(2, 1, 3))}, "journal file number: want 2, got 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -149,15 +149,15 @@ func TestIntactButWrong(t *testing.T) {
 func TestBodiesWithoutShape(t *testing.T) {
 	count := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	for want, body := range map[string][]byte{
-		"body bytes: want at least 1, got 0":     nil,
-		"state bytes: want 24, got 3":            {hasState, 1, 2, 3},
-		"count bytes: want 4, got 2":             {0, 1, 2},
-		"entry header bytes: want 13, got 0":     append([]byte{0}, count(1)...),
-		"entry data bytes: want 200, got 0":      append(append([]byte{0}, count(1)...), 0, 0, 0, 0, 0, 0, 0, 0, 0, 200, 0, 0, 0),
-		"bytes after entries: want 0, got 2":     append(append([]byte{0}, count(0)...), 7, 7),
-		"frame incarnation: want 1, got 5":       append([]byte{0}, count(0)...),
-		"entry header bytes: want 13, got 12":    append(append([]byte{0}, count(1)...), make([]byte, 12)...),
-		"frame length: want at most 5, got 1005": append([]byte{0}, count(0)...),
+		"body size: want at least 1, got 0":                nil,
+		"raft state in a journal frame: want 24, got 3":    {hasState, 1, 2, 3},
+		"entry count in a journal frame: want 4, got 2":    {0, 1, 2},
+		"entry header size: want 13, got 0":                append([]byte{0}, count(1)...),
+		"entry data size: want 200, got 0":                 append(append([]byte{0}, count(1)...), 0, 0, 0, 0, 0, 0, 0, 0, 0, 200, 0, 0, 0),
+		"trailing bytes in a journal frame: want 0, got 2": append(append([]byte{0}, count(0)...), 7, 7),
+		"frame incarnation: want 1, got 5":                 append([]byte{0}, count(0)...),
+		"entry header size: want 13, got 12":               append(append([]byte{0}, count(1)...), make([]byte, 12)...),
+		"frame length: want at most 5, got 1005":           append([]byte{0}, count(0)...),
 	} {
 		f := append(make([]byte, frameHeader), body...)
 		inc := uint32(1)

@@ -153,7 +153,7 @@ func encode(c *command) []byte {
 func decode(n op.Number, data []byte) (*command, error) {
 	c := new(command)
 	if err := cbor.Unmarshal(data, c); err != nil {
-		return nil, fmt.Errorf("op %d: command: %w: %w", n, corrupt.ErrCorrupt, err)
+		return nil, fmt.Errorf("decode the command of op %d: %w: %w", n, corrupt.ErrCorrupt, err)
 	}
 	return c, nil
 }

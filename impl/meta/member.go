@@ -60,7 +60,7 @@ type memberRecord struct {
 type LostError struct{ ID int }
 
 func (e *LostError) Error() string {
-	return fmt.Sprintf("suspect: the disk of replica %d is not the one that it had", e.ID)
+	return fmt.Sprintf("suspect: the disk of replica %d has no member record; it was replaced or wiped", e.ID)
 }
 
 // Format makes the disk of a replica of a plane that is being created. It is called
@@ -116,7 +116,7 @@ func (c *Config) writeMember() error {
 type RemovedError struct{ Member uint64 }
 
 func (e *RemovedError) Error() string {
-	return fmt.Sprintf("suspect: member %x was removed while it joined", e.Member)
+	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
 // suspicious tells whether an error of a boot means that the memory of the member is
@@ -281,7 +281,7 @@ func (m *Machine) changed(list []consensus.Changed) error {
 	for _, ch := range list {
 		if m.Joining() && ch.Members.Voter(m.cfg.member.ID) && !ch.Members.Joint() {
 			if err := m.cfg.joined(); err != nil {
-				return fmt.Errorf("member %d joined: %w", m.cfg.member.ID, err)
+				return fmt.Errorf("record that member %x has joined: %w", m.cfg.member.ID, err)
 			}
 		}
 	}

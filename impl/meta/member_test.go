@@ -173,7 +173,7 @@ func TestRefusedDisks(t *testing.T) {
 	p.emptied(1)
 	var lost *LostError
 	require.ErrorAs(t, open(p, 1), &lost)
-	require.ErrorContains(t, lost, "the disk of replica 1 is not the one that it had")
+	require.ErrorContains(t, lost, "the disk of replica 1 has no member record; it was replaced or wiped")
 
 	p = newPlane(t, 3, 1)
 	p.caller()

@@ -173,7 +173,7 @@ func Open(cfg Config) (*Machine, error) {
 		return nil, fmt.Errorf("meta %d: %w", cfg.ID, err)
 	}
 	if e := cfg.renounce(); e != nil {
-		return nil, fmt.Errorf("meta %d: renounce a member: %w", cfg.ID, errors.Join(e, err))
+		return nil, fmt.Errorf("meta %d: switch to a new member ID: %w", cfg.ID, errors.Join(e, err))
 	}
 	m, e := openMember(cfg)
 	if e != nil {

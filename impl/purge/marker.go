@@ -94,7 +94,7 @@ func Read(fs vfs.FS, dir string, id record.Identity) (Marker, error) {
 		return Marker{}, fmt.Errorf("purge: marker: %w", err)
 	}
 	if len(b) != markerBytes {
-		return Marker{}, &corrupt.Error{File: File(dir), What: "marker bytes", Want: markerBytes, Got: len(b)}
+		return Marker{}, &corrupt.Error{File: File(dir), What: "marker size", Want: markerBytes, Got: len(b)}
 	}
 	m := Marker{
 		State:       State(b[0]),
@@ -160,22 +160,22 @@ func Folders(fs vfs.FS, dir string) ([]op.Generation, error) {
 func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
 	folder := Folder(dir, g)
 	if err := fs.Mkdir("purge.switch.mkdir", folder); err != nil {
-		return fmt.Errorf("purge: switch to g%d: %w", g, err)
+		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	names, err := fs.List(folder)
 	if err != nil {
-		return fmt.Errorf("purge: switch to g%d: %w", g, err)
+		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	for _, name := range names {
 		if err := fs.Remove("purge.switch.clear", folder+"/"+name); err != nil {
-			return fmt.Errorf("purge: switch to g%d: %w", g, err)
+			return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 		}
 	}
 	if err := fs.SyncDir("purge.switch.clear-sync", folder); err != nil {
-		return fmt.Errorf("purge: switch to g%d: %w", g, err)
+		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	if err := fs.SyncDir("purge.switch.dirsync", dir); err != nil {
-		return fmt.Errorf("purge: switch to g%d: %w", g, err)
+		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func RemoveSome(fs vfs.FS, dir string, g op.Generation) (gone bool, err error) {
 	folder := Folder(dir, g)
 	names, err := fs.List(folder)
 	if err != nil {
-		return false, fmt.Errorf("purge: reclaim g%d: %w", g, err)
+		return false, fmt.Errorf("purge: reclaim generation %d: %w", g, err)
 	}
 	if len(names) > 0 {
 		err = fs.Remove("purge.reclaim.file", folder+"/"+names[0])
@@ -194,7 +194,7 @@ func RemoveSome(fs vfs.FS, dir string, g op.Generation) (gone bool, err error) {
 		err = fs.Remove("purge.reclaim.folder", folder)
 	}
 	if err != nil {
-		return false, fmt.Errorf("purge: reclaim g%d: %w", g, err)
+		return false, fmt.Errorf("purge: reclaim generation %d: %w", g, err)
 	}
 	return len(names) == 0, nil
 }

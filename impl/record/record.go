@@ -98,7 +98,7 @@ type ForeignError struct {
 }
 
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("record: %s belongs to another replica: want %v, got %v", e.File, e.Want, e.Got)
+	return fmt.Sprintf("record: %s belongs to another replica: expected %v, found %v", e.File, e.Want, e.Got)
 }
 
 const (
@@ -125,7 +125,7 @@ func Span(file string, value []byte) corrupt.Span {
 }
 
 // ErrNotSynced: the new record is in place, and the sync of its directory failed.
-var ErrNotSynced = errors.New("in place, not known to be durable")
+var ErrNotSynced = errors.New("the file was renamed into place, but the directory fsync failed")
 
 // Write replaces the record at path by value, durably. Its calls carry label
 // with one of the endings .discard, .create, .write, .sync, .rename, .dirsync.
@@ -194,7 +194,7 @@ func Read(fs vfs.FS, file string, want Identity) ([]byte, Answer, error) {
 // Decode takes the bytes of a record apart; file is for the error.
 func Decode(file string, b []byte) (Identity, []byte, error) {
 	if len(b) < headerSize {
-		return Identity{}, nil, &corrupt.Error{File: file, What: "record header bytes", Want: headerSize, Got: len(b)}
+		return Identity{}, nil, &corrupt.Error{File: file, What: "record header size", Want: headerSize, Got: len(b)}
 	}
 	if m := binary.LittleEndian.Uint32(b); m != magic {
 		return Identity{}, nil, &corrupt.Error{File: file, What: "record magic", Want: uint32(magic), Got: m}

@@ -35,7 +35,7 @@ func TestFiveAnswers(t *testing.T) {
 	require.Equal(t, Foreign, a)
 	var foreign *ForeignError
 	require.ErrorAs(t, err, &foreign)
-	require.Equal(t, "record: m belongs to another replica: want 7/p1/r2/i2, got 7/p1/r2/i1", err.Error())
+	require.Equal(t, "record: m belongs to another replica: expected 7/p1/r2/i2, found 7/p1/r2/i1", err.Error())
 
 	f, err := fs.Open("m")
 	require.NoError(t, err)

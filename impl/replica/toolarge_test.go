@@ -21,13 +21,13 @@ func TestTooLargeIsTold(t *testing.T) {
 	var out bytes.Buffer
 	r.log = hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn})
 	told := func(reason transfer.Reason) int {
-		require.NoError(t, r.cannotOffer(&transfer.Refusal{Reason: reason, What: "bytes of the manifest", Want: 1, Got: 2}))
+		require.NoError(t, r.cannotOffer(&transfer.Refusal{Reason: reason, What: "manifest size in bytes", Want: 1, Got: 2}))
 		return strings.Count(out.String(), "cannot offer a snapshot")
 	}
 	require.Equal(t, 0, told(transfer.Behind))
 	require.Equal(t, 1, told(transfer.TooLarge))
 	require.Equal(t, 1, told(transfer.TooLarge))
-	require.Contains(t, out.String(), "bytes of the manifest: want 1, got 2")
+	require.Contains(t, out.String(), "manifest size in bytes: expected 1, got 2")
 
 	id := c.leader()%3 + 1
 	c.crash(id, false)

@@ -79,10 +79,10 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 // is checks what the file after f says of f against what was read.
 func (f *file) is(end op.Offset, sum uint32) error {
 	if end != f.end {
-		return &corrupt.Error{File: f.name, Offset: f.size, What: "end of the messages", Want: f.end, Got: end}
+		return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: f.end, Got: end}
 	}
 	if sum != f.sum {
-		return &corrupt.Error{File: f.name, What: "checksum of the file", Want: f.sum, Got: sum}
+		return &corrupt.Error{File: f.name, What: "file checksum", Want: f.sum, Got: sum}
 	}
 	return nil
 }

@@ -154,16 +154,16 @@ func parseBatch(file string, at int64, b []byte) (batch, error) {
 	rest := x.body
 	for range x.count {
 		if len(rest) < 4 {
-			return bad(batchHeader, "payload length bytes", 4, len(rest))
+			return bad(batchHeader, "size of a payload length field", 4, len(rest))
 		}
 		n := int64(binary.LittleEndian.Uint32(rest))
 		if int64(len(rest)-4) < n {
-			return bad(batchHeader, "payload bytes", n, len(rest)-4)
+			return bad(batchHeader, "payload size", n, len(rest)-4)
 		}
 		rest = rest[4+n:]
 	}
 	if len(rest) != 0 {
-		return bad(batchHeader, "batch bytes after payloads", 0, len(rest))
+		return bad(batchHeader, "trailing bytes in a batch", 0, len(rest))
 	}
 	return x, nil
 }

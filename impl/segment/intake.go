@@ -144,7 +144,7 @@ func (in *Intake) Take(data []byte) error {
 		return &corrupt.Error{File: in.o.Dir, What: "bytes after the last piece", Want: 0, Got: len(data)}
 	}
 	if len(data) == 0 {
-		return &corrupt.Error{File: in.name(), Offset: in.size, What: "bytes of the piece that came", Want: "at least 1", Got: 0}
+		return &corrupt.Error{File: in.name(), Offset: in.size, What: "bytes received for the piece", Want: "at least 1", Got: 0}
 	}
 	p := &in.pieces[in.at]
 	was := *in

@@ -60,7 +60,7 @@ func (l *Log) open(r *Report) error {
 	l.below = append(l.below, bases[:first]...)
 	bases = bases[first:]
 	if o.Start < o.End && (len(bases) == 0 || bases[0] > o.Start) {
-		e := &corrupt.Error{File: l.name(o.Start), What: "segment that holds the start", Want: fmt.Sprintf("base at most %d", o.Start), Got: "none"}
+		e := &corrupt.Error{File: l.name(o.Start), What: "segment that holds the start offset", Want: fmt.Sprintf("base at most %d", o.Start), Got: "none"}
 		if len(bases) > 0 {
 			e.Got = bases[0]
 		}
@@ -143,7 +143,7 @@ func (l *Log) finish(r *Report, torn *corrupt.Error, rest []op.Offset) error {
 	if k := len(l.files); k > 0 && l.files[k-1].end < l.o.End {
 		f := l.files[k-1]
 		if f.end < l.needed {
-			return &corrupt.Error{File: f.name, Offset: f.size, What: "end of the messages", Want: l.o.End, Got: f.end}
+			return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: l.o.End, Got: f.end}
 		}
 		for _, f := range l.files {
 			l.below = append(l.below, f.base)

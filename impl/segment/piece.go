@@ -76,7 +76,7 @@ func NewReader(o Options) *Reader {
 }
 
 // ErrGone: what is to be read was deleted.
-var ErrGone = errors.New("segment: messages are deleted")
+var ErrGone = errors.New("segment: the messages were deleted")
 
 // Read returns whole batches of s from byte at on, as they travel: as many as fit
 // max bytes, but at least one. The bytes are the caller's. It is ErrGone if one of their
@@ -84,7 +84,7 @@ var ErrGone = errors.New("segment: messages are deleted")
 // then.
 func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, error) {
 	gone := func(o op.Offset) error {
-		return fmt.Errorf("%w: read of piece %d from offset %d: the start is %d", ErrGone, s.Base, o, start)
+		return fmt.Errorf("%w: read of piece %d from offset %d: the start offset is %d", ErrGone, s.Base, o, start)
 	}
 	if s.End <= start {
 		return nil, gone(s.Base)
@@ -102,7 +102,7 @@ func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, err
 func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
 	rest := fileHeader + s.head
 	if at < fileHeader || at >= s.Size || at > fileHeader && at < rest {
-		return nil, fmt.Errorf("segment: read of piece %d from byte %d: want %d, or %d to %d", s.Base, at, int64(fileHeader), rest, s.Size-1)
+		return nil, fmt.Errorf("segment: read of piece %d from byte %d: expected byte %d, or %d to %d", s.Base, at, int64(fileHeader), rest, s.Size-1)
 	}
 	if err := r.open(s.file); err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (r *Reader) head(s *Source) ([]byte, error) {
 		return nil, err
 	}
 	if x.base >= s.Base || x.end() <= s.Base || s.cut+x.size != s.rest {
-		return nil, &corrupt.Error{File: r.name, Offset: s.cut + 24, What: "batch base", Want: fmt.Sprintf("below %d, in it", s.Base), Got: x.base}
+		return nil, &corrupt.Error{File: r.name, Offset: s.cut + 24, What: "batch base", Want: fmt.Sprintf("a batch that begins below offset %d and contains it", s.Base), Got: x.base}
 	}
 	return x.from(s.Base), nil
 }
@@ -189,7 +189,7 @@ func (r *Reader) bytes(at int64, n int) ([]byte, error) {
 	b := make([]byte, n)
 	if got, err := r.h.ReadAt(b, at); got < n {
 		if err == io.EOF {
-			return nil, &corrupt.Error{File: r.name, Offset: at, What: "bytes of the piece", Want: n, Got: got}
+			return nil, &corrupt.Error{File: r.name, Offset: at, What: "piece size", Want: n, Got: got}
 		}
 		return nil, fmt.Errorf("segment: read %s: %w", r.name, err)
 	}
@@ -212,14 +212,14 @@ func travelling(file string, at int64, b []byte) (batch, error) {
 	}
 	switch {
 	case len(b) < batchHeader:
-		return bad(0, "bytes of a batch on its way", batchHeader, len(b))
+		return bad(0, "header size of a transferred batch", batchHeader, len(b))
 	case leUint32(b) != batchMagic:
-		return bad(0, "magic of a batch on its way", uint32(batchMagic), leUint32(b))
+		return bad(0, "magic of a transferred batch", uint32(batchMagic), leUint32(b))
 	case leUint32(b[8:]) != 0:
-		return bad(8, "checksum of a batch on its way", 0, leUint32(b[8:]))
+		return bad(8, "checksum of a transferred batch", 0, leUint32(b[8:]))
 	}
 	if length := int64(binary.LittleEndian.Uint32(b[4:])); length > int64(len(b)-batchHeader) {
-		return bad(4, "length of a batch on its way", fmt.Sprintf("at most %d", len(b)-batchHeader), length)
+		return bad(4, "length of a transferred batch", fmt.Sprintf("at most %d", len(b)-batchHeader), length)
 	} else if x, err := parseBatch(file, at, b[:batchHeader+length]); err != nil {
 		return batch{}, err
 	} else {

@@ -42,7 +42,7 @@ func (l *Log) Read(from, limit op.Offset, max int) ([]op.Record, error) {
 		}
 	}
 	if len(out) < max {
-		return nil, fmt.Errorf("segment: read offset %d: want %d records, got %d", from, max, len(out))
+		return nil, fmt.Errorf("segment: read offset %d: expected %d records, found %d", from, max, len(out))
 	}
 	return out, nil
 }
@@ -66,7 +66,7 @@ func (l *Log) FirstAt(ts op.Timestamp, start, limit op.Offset) (op.Offset, op.Ti
 			err = l.indexed(f)
 		}
 		if err != nil {
-			return 0, 0, false, fmt.Errorf("segment: find time %d: %w", ts, err)
+			return 0, 0, false, fmt.Errorf("segment: look up timestamp %d: %w", ts, err)
 		}
 		var at op.Offset
 		var got op.Timestamp
@@ -144,7 +144,7 @@ func (l *Log) scan(f *file, from point, yield func(*batch) bool) error {
 			switch {
 			case n == len(more)-have:
 			case err == io.EOF:
-				return &corrupt.Error{File: f.name, Offset: at + int64(have), What: "bytes of the file", Want: f.size, Got: at + int64(have+n)}
+				return &corrupt.Error{File: f.name, Offset: at + int64(have), What: "file size", Want: f.size, Got: at + int64(have+n)}
 			default:
 				return fmt.Errorf("%s: %w", f.name, err)
 			}

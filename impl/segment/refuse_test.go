@@ -66,8 +66,8 @@ func TestAppendsThatDoNotFit(t *testing.T) {
 	l, _, err := Open(options(newDisk(t).FS()))
 	require.NoError(t, err)
 	require.NoError(t, l.Append(2, 0, 5, payloads(2, 2)))
-	require.ErrorContains(t, l.Append(2, 2, 5, payloads(2, 2)), "append op 2 again, the log holds op 2")
-	require.ErrorContains(t, l.Append(3, 3, 5, payloads(3, 1)), "at offset 3, time 5, to a log that ends at 2, time 5")
+	require.ErrorContains(t, l.Append(2, 2, 5, payloads(2, 2)), "cannot append op 2: the log already holds op 2")
+	require.ErrorContains(t, l.Append(3, 3, 5, payloads(3, 1)), "offset 3, timestamp 5) to a log with end offset 2 and last timestamp 5")
 	require.Error(t, l.Append(3, 2, 4, payloads(3, 1)), "an older time")
 	require.Error(t, l.Append(3, 2, 5, nil), "no message")
 	require.NoError(t, l.Append(3, 2, 5, payloads(3, 1)))
@@ -97,8 +97,8 @@ func TestIntactButWrong(t *testing.T) {
 		"a hole":                    {0, file(0, batch(2, 0, 2), batch(3, 3, 1)), "batch base: want 2, got 3"},
 		"across the end":            {0, file(0, batch(2, 0, 2), batch(3, 2, 3)), "batch end: want at most 4, got 5"},
 		"of an op that comes later": {0, file(0, batch(9, 0, 4)), "batch op: want at most 5, got 9"},
-		"the start is missing":      {2, file(2, batch(3, 2, 2)), "segment that holds the start: want base at most 0, got 2"},
-		"the end is missing":        {0, file(0, batch(2, 0, 2)), "end of the messages: want 4, got 2"},
+		"the start is missing":      {2, file(2, batch(3, 2, 2)), "segment that holds the start offset: want base at most 0, got 2"},
+		"the end is missing":        {0, file(0, batch(2, 0, 2)), "end offset: want 4, got 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDisk(t)
@@ -123,9 +123,9 @@ func TestIntactButWrong(t *testing.T) {
 // and nothing is read beyond it.
 func TestPayloadsWithoutShape(t *testing.T) {
 	for want, body := range map[string][]byte{
-		"payload length bytes: want 4, got 2":       {1, 0},
-		"payload bytes: want 9, got 1":              {9, 0, 0, 0, 'x'},
-		"batch bytes after payloads: want 0, got 1": {1, 0, 0, 0, 'x', 'y'},
+		"size of a payload length field: want 4, got 2": {1, 0},
+		"payload size: want 9, got 1":                   {9, 0, 0, 0, 'x'},
+		"trailing bytes in a batch: want 0, got 1":      {1, 0, 0, 0, 'x', 'y'},
 	} {
 		b := append(make([]byte, batchHeader), body...)
 		binary.LittleEndian.PutUint32(b[12:], 1)
@@ -152,7 +152,7 @@ func TestFilesThatFail(t *testing.T) {
 		require.NoError(t, l.Append(n, op.Offset(n-2)*3, 5, payloads(n, 3)))
 	}
 	_, err = l.Read(30, 40, 9)
-	require.ErrorContains(t, err, "segment: read offset 30: want 9 records, got 3")
+	require.ErrorContains(t, err, "segment: read offset 30: expected 9 records, found 3")
 	r = faultfs.New(faultfs.FailBefore)
 	r.Label = "segment.reclaim"
 	set.Add(r)

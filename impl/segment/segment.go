@@ -77,7 +77,7 @@ const (
 )
 
 // ErrFailed means that a step failed in a way that leaves the file unknown.
-var ErrFailed = fmt.Errorf("segment: stopped after a failed step: %w", vfs.ErrUnsure)
+var ErrFailed = fmt.Errorf("segment: unusable after an I/O error: %w", vfs.ErrUnsure)
 
 // Options of Open.
 type Options struct {
@@ -172,7 +172,7 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 		return l.match(n)
 	}
 	if base != l.end || ts < l.ts || len(payloads) == 0 {
-		return fmt.Errorf("segment: append op %d: %d messages at offset %d, time %d, to a log that ends at %d, time %d", n, len(payloads), base, ts, l.end, l.ts)
+		return fmt.Errorf("segment: cannot append op %d (%d messages, offset %d, timestamp %d) to a log with end offset %d and last timestamp %d", n, len(payloads), base, ts, l.end, l.ts)
 	}
 	var f *file
 	if k := len(l.files); k > 0 {
@@ -243,7 +243,7 @@ func (f *file) note(offset op.Offset, ts op.Timestamp, every int) {
 // match compares the batch in l.buf with the one that the disk holds for op n.
 func (l *Log) match(n op.Number) error {
 	if len(l.ahead) == 0 {
-		return fmt.Errorf("segment: append op %d again, the log holds op %d", n, l.lastOp)
+		return fmt.Errorf("segment: cannot append op %d: the log already holds op %d", n, l.lastOp)
 	}
 	a := l.ahead[0]
 	if a.op != n {
@@ -261,7 +261,7 @@ func (l *Log) match(n op.Number) error {
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].op <= n {
 		a := l.ahead[0]
-		return &corrupt.Error{File: a.file, Offset: a.at + 16, What: "op of a batch", Want: fmt.Sprintf("above %d, which stored nothing", n), Got: a.op}
+		return &corrupt.Error{File: a.file, Offset: a.at + 16, What: "op of a batch", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: a.op}
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 			return out, true, nil
 		}
 	}
-	panic(fmt.Sprintf("segment: no file begins at %d, where that of the checkpoint did", m.last.Base))
+	panic(fmt.Sprintf("segment: the last file of the checkpoint, with base offset %d, is missing", m.last.Base))
 }
 
 // above makes p, which is f or its beginning, begin at start.

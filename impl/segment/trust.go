@@ -35,7 +35,7 @@ func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) 
 		}
 	}
 	if want := (first.f.number + uint32(k)) & numberMask; last.f.number != want {
-		return nil, &corrupt.Error{File: last.f.name, Offset: 49, What: fmt.Sprintf("number of the file, %d after number %d", k, first.f.number), Want: want, Got: last.f.number}
+		return nil, &corrupt.Error{File: last.f.name, Offset: 49, What: fmt.Sprintf("sequence number of the file (%d files after number %d)", k, first.f.number), Want: want, Got: last.f.number}
 	}
 	for i, base := range bases[:k] {
 		l.files = append(l.files, &file{name: l.name(base), base: base, end: bases[i+1], trusted: true})
@@ -74,7 +74,7 @@ func (l *Log) learn(f *file) error {
 			return err
 		}
 		if g.end != f.end {
-			return &corrupt.Error{File: f.name, Offset: size, What: "end of the messages", Want: f.end, Got: g.end}
+			return &corrupt.Error{File: f.name, Offset: size, What: "end offset", Want: f.end, Got: g.end}
 		}
 		f.number, f.size, f.sum, f.op, f.ts, f.index = x.number, g.size, g.sum, g.op, g.ts, g.index
 	}
@@ -133,7 +133,7 @@ func (l *Log) read(f *file, size int64) (*file, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.name, err)
 		}
-		return nil, &corrupt.Error{File: f.name, Offset: got, What: "bytes of the file", Want: size, Got: got}
+		return nil, &corrupt.Error{File: f.name, Offset: got, What: "file size", Want: size, Got: got}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.name, err)

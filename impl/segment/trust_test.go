@@ -256,7 +256,7 @@ func TestFileThatSaysWrong(t *testing.T) {
 		want   string
 	}{
 		"as it is":         {func(*summary) {}, 1, ""},
-		"another checksum": {func(s *summary) { s.sum++ }, 1, "checksum of the file"},
+		"another checksum": {func(s *summary) { s.sum++ }, 1, "file checksum"},
 		"another file":     {func(s *summary) { s.base = 3 }, 1, ""},
 		"another length":   {func(s *summary) { s.size-- }, 1, ""},
 		"a later op":       {func(s *summary) { s.op = 6 }, 1, ""},

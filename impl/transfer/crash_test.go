@@ -239,7 +239,7 @@ func (x *machine) rest(t require.TestingT) {
 
 // matrix counts its cases.
 type matrix struct {
-	stride         int // if not 0, only one in so many first faults is tried
+	stride         int // if not 0, only one in so many first faults of each kind is tried
 	calls          int
 	first, second  map[kind]int
 	pairs          int // of crashes
@@ -290,8 +290,9 @@ func (m *matrix) run(t *testing.T) {
 	calls := slices.Clone(base.disk.Calls())
 	m.calls = len(calls)
 	n, pairs := 0, 0
-	for k, p := range points(calls) {
-		if m.stride > 0 && k%m.stride != 0 {
+	seen := map[kind]int{}
+	for _, p := range points(calls) {
+		if seen[p.kind]++; m.stride > 0 && (seen[p.kind]-1)%m.stride != 0 {
 			continue
 		}
 		images := []crashfs.Image{nil}

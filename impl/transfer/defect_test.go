@@ -75,7 +75,7 @@ func TestOlderOfferAccepted(t *testing.T) {
 			if d == 0 {
 				why, _ := Refused(err)
 				require.Equal(t, NotAbove, why)
-				require.EqualError(t, err, "transfer: refused, not-above: op of the offer: want above 34, which is committed, got 34")
+				require.EqualError(t, err, "transfer: refused, not-above: last op of the snapshot: expected above the committed op 34, got 34")
 			} else {
 				require.NoError(t, err)
 			}

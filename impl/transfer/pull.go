@@ -136,7 +136,7 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 }
 
 // ErrMissing: messages are not all there.
-var ErrMissing = errors.New("transfer: not all messages are there")
+var ErrMissing = errors.New("transfer: the snapshot is incomplete")
 
 // Step takes the next step of writing the rest, once no message is missing. After the
 // last one the home can be opened, and its record written. An error ends the pull, as
@@ -148,7 +148,7 @@ func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	case p.sealed:
 		return true, "", nil
 	case p.Left() > 0:
-		return false, "", fmt.Errorf("%w: %d bytes", ErrMissing, p.Left())
+		return false, "", fmt.Errorf("%w: %d bytes are missing", ErrMissing, p.Left())
 	case p.seal == nil:
 		p.seal = p.imp.Seal()
 	}

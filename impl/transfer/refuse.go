@@ -37,7 +37,8 @@ var Reasons = []Reason{Suspect, Recovering, Behind, TooLarge, OlderIncarnation, 
 // Again tells the refusals of a single message: what was meant is worth asking for again.
 func (r Reason) Again() bool { return r == AnotherOffer || r == WrongChecksum || r == WrongChunk }
 
-// Refusal says which two values disagree.
+// Refusal says why a snapshot is not sent or not accepted. Want and Got are the two values
+// that disagree, or nil if What is the whole explanation.
 type Refusal struct {
 	Reason    Reason
 	What      string
@@ -45,7 +46,10 @@ type Refusal struct {
 }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("transfer: refused, %s: %s: want %v, got %v", r.Reason, r.What, r.Want, r.Got)
+	if r.Want == nil && r.Got == nil {
+		return fmt.Sprintf("transfer: refused, %s: %s", r.Reason, r.What)
+	}
+	return fmt.Sprintf("transfer: refused, %s: %s: expected %v, got %v", r.Reason, r.What, r.Want, r.Got)
 }
 
 // Refused tells whether err is a refusal, and why. Other errors are of a disk.
@@ -69,11 +73,11 @@ type Standing struct {
 func (s Standing) Check() error {
 	switch {
 	case s.Suspect:
-		return &Refusal{Suspect, "standing of the sender", "a member that remembers", "a suspect"}
+		return &Refusal{Reason: Suspect, What: "cannot send a snapshot: this replica may have lost acknowledged writes"}
 	case !s.Serving:
-		return &Refusal{Recovering, "standing of the sender", "serving", "in recovery"}
+		return &Refusal{Reason: Recovering, What: "cannot send a snapshot: this replica is still recovering"}
 	case s.Applied < s.Must:
-		return &Refusal{Behind, "op that the sender has applied", s.Must, s.Applied}
+		return &Refusal{Behind, "last op applied by the sender", s.Must, s.Applied}
 	}
 	return nil
 }
@@ -99,21 +103,21 @@ func (o *Own) Fresh(m *Manifest) error {
 	case o.defectAcceptAnyOffer():
 		return nil
 	case p.Incarnation < o.Incarnation:
-		return &Refusal{OlderIncarnation, "incarnation of the offer", o.Incarnation, p.Incarnation}
+		return &Refusal{OlderIncarnation, "incarnation of the snapshot", o.Incarnation, p.Incarnation}
 	case p.Incarnation > o.Incarnation:
-		return &Refusal{OtherIncarnation, "incarnation of the offer", o.Incarnation, p.Incarnation}
+		return &Refusal{OtherIncarnation, "incarnation of the snapshot", o.Incarnation, p.Incarnation}
 	case p.Applied <= o.Committed:
-		return &Refusal{NotAbove, "op of the offer", fmt.Sprintf("above %d, which is committed", o.Committed), p.Applied}
+		return &Refusal{NotAbove, "last op of the snapshot", fmt.Sprintf("above the committed op %d", o.Committed), p.Applied}
 	case p.Generation < f.Generation && !o.defectAcceptOlderGeneration():
-		return &Refusal{Rewinds, fmt.Sprintf("generation as of op %d, that of op %d being the lowest", p.Applied, f.Applied), f.Generation, p.Generation}
+		return &Refusal{Rewinds, fmt.Sprintf("generation of the snapshot of op %d, which must not be below that of the local op %d", p.Applied, f.Applied), f.Generation, p.Generation}
 	case p.Generation > f.Generation || !o.Agrees:
 		return nil
 	case p.Boundary != f.Boundary:
 		return &Refusal{Rewinds, fmt.Sprintf("boundary of generation %d", p.Generation), f.Boundary, p.Boundary}
 	case p.Start < f.Start:
-		return &Refusal{Rewinds, fmt.Sprintf("start as of op %d", p.Applied), fmt.Sprintf("at least %d", f.Start), p.Start}
+		return &Refusal{Rewinds, fmt.Sprintf("start offset of the snapshot of op %d", p.Applied), fmt.Sprintf("at least %d", f.Start), p.Start}
 	case p.End < f.End:
-		return &Refusal{Rewinds, fmt.Sprintf("end as of op %d", p.Applied), fmt.Sprintf("at least %d", f.End), p.End}
+		return &Refusal{Rewinds, fmt.Sprintf("end offset of the snapshot of op %d", p.Applied), fmt.Sprintf("at least %d", f.End), p.End}
 	}
 	return nil
 }
@@ -150,7 +154,7 @@ func (m *Manifest) bytes() int {
 // Check refuses a manifest that is too large, or contradicts itself.
 func (m *Manifest) Check() error {
 	if n := m.bytes(); n > MaxManifest {
-		return &Refusal{TooLarge, "bytes of the manifest", fmt.Sprintf("at most %d", MaxManifest), n}
+		return &Refusal{TooLarge, "manifest size in bytes", fmt.Sprintf("at most %d", MaxManifest), n}
 	}
 	if m.Term == 0 {
 		return &Refusal{Contradiction, fmt.Sprintf("term of op %d", m.Point.Applied), "at least 1", 0}
@@ -165,7 +169,7 @@ func (m *Manifest) Check() error {
 // check refuses a chunk of another offer, or one that was changed on its way.
 func (c *Chunk) check(offer uint64) error {
 	if c.Offer != offer {
-		return &Refusal{AnotherOffer, "offer of the chunk", fmt.Sprintf("%016x", offer), fmt.Sprintf("%016x", c.Offer)}
+		return &Refusal{AnotherOffer, "snapshot ID of the chunk", fmt.Sprintf("%016x", offer), fmt.Sprintf("%016x", c.Offer)}
 	}
 	if sum := c.checksum(); sum != c.Sum {
 		return &Refusal{WrongChecksum, fmt.Sprintf("checksum of the chunk at byte %d of piece %d", c.At, c.Piece), sum, c.Sum}

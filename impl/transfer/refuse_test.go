@@ -33,37 +33,37 @@ func sound() *Manifest {
 func TestContradictions(t *testing.T) {
 	require.NoError(t, sound().Check())
 	for want, change := range map[string]func(*engine.Point){
-		"incarnation: want at least 1, got 0":  func(p *engine.Point) { p.Incarnation = 0 },
-		"op: want at least 1, got 0":           func(p *engine.Point) { p.Applied = 0 },
-		"boundary: want at most op 30, got 31": func(p *engine.Point) { p.Boundary = 31 },
-		"generation before the boundary: want below 3, got 3": func(p *engine.Point) {
+		"incarnation: expected at least 1, got 0":  func(p *engine.Point) { p.Incarnation = 0 },
+		"op: expected at least 1, got 0":           func(p *engine.Point) { p.Applied = 0 },
+		"boundary: expected at most op 30, got 31": func(p *engine.Point) { p.Boundary = 31 },
+		"generation before the boundary: expected below 3, got 3": func(p *engine.Point) {
 			p.Boundary, p.Start, p.End, p.Pieces, p.Bookmarks, p.Previous.Generation = 31, 0, 0, nil, nil, 3
 		},
-		"boundary of generation 0: want 0, got 17":                            func(p *engine.Point) { p.Generation = 0 },
-		"purge that is settled: want at least 3, got 2":                       func(p *engine.Point) { p.Settled = 2 },
-		"start: want 0 to the end 12, got 13":                                 func(p *engine.Point) { p.Start = 13 },
-		"start: want 0 to the end 12, got -1":                                 func(p *engine.Point) { p.Start = -1 },
-		"time of the last message: want at least 0, got -1":                   func(p *engine.Point) { p.Timestamp = -1 },
-		"pieces of no message, start 12 and end 12: want 0, got 2":            func(p *engine.Point) { p.Start = 12 },
-		"pieces of messages 5 to 11: want at least 1, got 0":                  func(p *engine.Point) { p.Pieces = nil },
-		"base of piece 0: want the start 5, got 6":                            func(p *engine.Point) { p.Pieces[0].Base = 6 },
-		"base of piece 0: want the start 5, got 4":                            func(p *engine.Point) { p.Pieces[0].Base = 4 },
-		"base of piece 1: want 8, got 9":                                      func(p *engine.Point) { p.Pieces[1].Base = 9 },
-		"base of piece 1: want 8, got 7":                                      func(p *engine.Point) { p.Pieces[1].Base = 7 },
-		"end of piece 0: want 6 to 12, got 5":                                 func(p *engine.Point) { p.Pieces[0].End = 5 },
-		"end of piece 1: want 9 to 12, got 13":                                func(p *engine.Point) { p.Pieces[1].End = 13 },
-		"end of piece 1: want 12, got 11":                                     func(p *engine.Point) { p.Pieces[1].End = 11 },
-		"end of piece 0: want 12, got 8":                                      func(p *engine.Point) { p.Pieces = p.Pieces[:1] },
-		"size of piece 1: want above 76, got 76":                              func(p *engine.Point) { p.Pieces[1].Size = 76 },
-		"kind of bookmark consumer-1: want 0 or 1, got 7":                     func(p *engine.Point) { p.Bookmarks[0].Key.Kind = 7 },
-		"order of bookmark consumer-1: want above group-1, got consumer-1":    func(p *engine.Point) { slices.Reverse(p.Bookmarks) },
-		"order of bookmark consumer-1: want above consumer-1, got consumer-1": func(p *engine.Point) { p.Bookmarks[1].Key = p.Bookmarks[0].Key },
-		"era of bookmark consumer-1: want i2:g3, got i2:g2":                   func(p *engine.Point) { p.Bookmarks[0].Position.Generation = 2 },
-		"era of bookmark group-1: want i2:g3, got i1:g3":                      func(p *engine.Point) { p.Bookmarks[1].Position.Incarnation = 1 },
-		"offset of bookmark group-1: want 0 to 11, got 12":                    func(p *engine.Point) { p.Bookmarks[1].Position.Offset = 12 },
-		"offset of bookmark group-1: want 0 to 11, got -1":                    func(p *engine.Point) { p.Bookmarks[1].Position.Offset = -1 },
-		"op of bookmark consumer-1: want 18 to 30, got 17":                    func(p *engine.Point) { p.Bookmarks[0].Op = 17 },
-		"op of bookmark group-1: want 18 to 30, got 31":                       func(p *engine.Point) { p.Bookmarks[1].Op = 31 },
+		"boundary of generation 0: expected 0, got 17":                            func(p *engine.Point) { p.Generation = 0 },
+		"last settled generation: expected at least 3, got 2":                     func(p *engine.Point) { p.Settled = 2 },
+		"start: expected 0 to the end offset 12, got 13":                          func(p *engine.Point) { p.Start = 13 },
+		"start: expected 0 to the end offset 12, got -1":                          func(p *engine.Point) { p.Start = -1 },
+		"timestamp of the last message: expected at least 0, got -1":              func(p *engine.Point) { p.Timestamp = -1 },
+		"piece count of an empty snapshot (start 12, end 12): expected 0, got 2":  func(p *engine.Point) { p.Start = 12 },
+		"piece count for offsets 5 to 11: expected at least 1, got 0":             func(p *engine.Point) { p.Pieces = nil },
+		"base of piece 0: expected the start 5, got 6":                            func(p *engine.Point) { p.Pieces[0].Base = 6 },
+		"base of piece 0: expected the start 5, got 4":                            func(p *engine.Point) { p.Pieces[0].Base = 4 },
+		"base of piece 1: expected 8, got 9":                                      func(p *engine.Point) { p.Pieces[1].Base = 9 },
+		"base of piece 1: expected 8, got 7":                                      func(p *engine.Point) { p.Pieces[1].Base = 7 },
+		"end of piece 0: expected 6 to 12, got 5":                                 func(p *engine.Point) { p.Pieces[0].End = 5 },
+		"end of piece 1: expected 9 to 12, got 13":                                func(p *engine.Point) { p.Pieces[1].End = 13 },
+		"end of piece 1: expected 12, got 11":                                     func(p *engine.Point) { p.Pieces[1].End = 11 },
+		"end of piece 0: expected 12, got 8":                                      func(p *engine.Point) { p.Pieces = p.Pieces[:1] },
+		"size of piece 1: expected above 76, got 76":                              func(p *engine.Point) { p.Pieces[1].Size = 76 },
+		"kind of bookmark consumer-1: expected 0 or 1, got 7":                     func(p *engine.Point) { p.Bookmarks[0].Key.Kind = 7 },
+		"order of bookmark consumer-1: expected above group-1, got consumer-1":    func(p *engine.Point) { slices.Reverse(p.Bookmarks) },
+		"order of bookmark consumer-1: expected above consumer-1, got consumer-1": func(p *engine.Point) { p.Bookmarks[1].Key = p.Bookmarks[0].Key },
+		"era of bookmark consumer-1: expected i2:g3, got i2:g2":                   func(p *engine.Point) { p.Bookmarks[0].Position.Generation = 2 },
+		"era of bookmark group-1: expected i2:g3, got i1:g3":                      func(p *engine.Point) { p.Bookmarks[1].Position.Incarnation = 1 },
+		"offset of bookmark group-1: expected 0 to 11, got 12":                    func(p *engine.Point) { p.Bookmarks[1].Position.Offset = 12 },
+		"offset of bookmark group-1: expected 0 to 11, got -1":                    func(p *engine.Point) { p.Bookmarks[1].Position.Offset = -1 },
+		"op of bookmark consumer-1: expected 18 to 30, got 17":                    func(p *engine.Point) { p.Bookmarks[0].Op = 17 },
+		"op of bookmark group-1: expected 18 to 30, got 31":                       func(p *engine.Point) { p.Bookmarks[1].Op = 31 },
 	} {
 		m := sound()
 		change(&m.Point)
@@ -81,7 +81,7 @@ func TestContradictions(t *testing.T) {
 	}
 	m := sound()
 	m.Term = 0
-	require.EqualError(t, m.Check(), "transfer: refused, contradiction: term of op 30: want at least 1, got 0")
+	require.EqualError(t, m.Check(), "transfer: refused, contradiction: term of op 30: expected at least 1, got 0")
 }
 
 // TestFresh: what a receiver has decides what it takes.
@@ -92,17 +92,17 @@ func TestFresh(t *testing.T) {
 		want   string
 	}{
 		{func(o *Own) {}, ""},
-		{func(o *Own) { o.Incarnation = 3 }, "older-incarnation: incarnation of the offer: want 3, got 2"},
-		{func(o *Own) { o.Incarnation = 1 }, "other-incarnation: incarnation of the offer: want 1, got 2"},
-		{func(o *Own) { o.Committed = 30 }, "not-above: op of the offer: want above 30, which is committed, got 30"},
-		{func(o *Own) { o.Committed = 31 }, "not-above: op of the offer: want above 31, which is committed, got 30"},
-		{func(o *Own) { o.Facts.Generation = 4 }, "rewinds: generation as of op 30, that of op 25 being the lowest: want 4, got 3"},
-		{func(o *Own) { o.Facts.Boundary = 18 }, "rewinds: boundary of generation 3: want 18, got 17"},
-		{func(o *Own) { o.Facts.Start = 6 }, "rewinds: start as of op 30: want at least 6, got 5"},
-		{func(o *Own) { o.Facts.End = 13 }, "rewinds: end as of op 30: want at least 13, got 12"},
+		{func(o *Own) { o.Incarnation = 3 }, "older-incarnation: incarnation of the snapshot: expected 3, got 2"},
+		{func(o *Own) { o.Incarnation = 1 }, "other-incarnation: incarnation of the snapshot: expected 1, got 2"},
+		{func(o *Own) { o.Committed = 30 }, "not-above: last op of the snapshot: expected above the committed op 30, got 30"},
+		{func(o *Own) { o.Committed = 31 }, "not-above: last op of the snapshot: expected above the committed op 31, got 30"},
+		{func(o *Own) { o.Facts.Generation = 4 }, "rewinds: generation of the snapshot of op 30, which must not be below that of the local op 25: expected 4, got 3"},
+		{func(o *Own) { o.Facts.Boundary = 18 }, "rewinds: boundary of generation 3: expected 18, got 17"},
+		{func(o *Own) { o.Facts.Start = 6 }, "rewinds: start offset of the snapshot of op 30: expected at least 6, got 5"},
+		{func(o *Own) { o.Facts.End = 13 }, "rewinds: end offset of the snapshot of op 30: expected at least 13, got 12"},
 		{func(o *Own) { o.Facts.Generation, o.Facts.End = 2, 40 }, ""},
 		{func(o *Own) { o.Agrees, o.Facts.End = false, 13 }, ""},
-		{func(o *Own) { o.Agrees, o.Facts.Generation = false, 4 }, "rewinds: generation as of op 30, that of op 25 being the lowest: want 4, got 3"},
+		{func(o *Own) { o.Agrees, o.Facts.Generation = false, 4 }, "rewinds: generation of the snapshot of op 30, which must not be below that of the local op 25: expected 4, got 3"},
 	} {
 		own := Own{Incarnation: 2, Committed: 29, Facts: facts, Agrees: true}
 		c.change(&own)
@@ -120,9 +120,9 @@ func TestStanding(t *testing.T) {
 		standing Standing
 		want     string
 	}{
-		{Standing{Suspect: true, Serving: true, Applied: 34}, "suspect: standing of the sender: want a member that remembers, got a suspect"},
-		{Standing{Applied: 34}, "recovering: standing of the sender: want serving, got in recovery"},
-		{Standing{Serving: true, Applied: 34, Must: 35}, "behind: op that the sender has applied: want 35, got 34"},
+		{Standing{Suspect: true, Serving: true, Applied: 34}, "suspect: cannot send a snapshot: this replica may have lost acknowledged writes"},
+		{Standing{Applied: 34}, "recovering: cannot send a snapshot: this replica is still recovering"},
+		{Standing{Serving: true, Applied: 34, Must: 35}, "behind: last op applied by the sender: expected 35, got 34"},
 	} {
 		require.EqualError(t, c.standing.Check(), "transfer: refused, "+c.want)
 	}
@@ -170,14 +170,14 @@ func TestChunks(t *testing.T) {
 			seal   bool // with a right checksum
 			says   string
 		}{
-			"of another offer":          {func(c *Chunk) { c.Offer++ }, AnotherOffer, true, "offer of the chunk"},
+			"of another offer":          {func(c *Chunk) { c.Offer++ }, AnotherOffer, true, "snapshot ID of the chunk"},
 			"a byte was changed":        {func(c *Chunk) { c.Data[60] ^= 1 }, WrongChecksum, false, "checksum of the chunk"},
 			"its place was changed":     {func(c *Chunk) { c.At += 8 }, WrongChecksum, false, "checksum of the chunk"},
-			"no byte":                   {func(c *Chunk) { c.Data = nil }, WrongChunk, true, "want at least 1, got 0"},
-			"half a batch":              {func(c *Chunk) { c.Data = c.Data[:len(c.Data)-1] }, WrongChunk, true, "length of a batch"},
-			"not a batch":               {func(c *Chunk) { c.Data[0]++ }, WrongChunk, true, "magic of a batch"},
-			"a batch with its checksum": {func(c *Chunk) { c.Data[8] = 1 }, WrongChunk, true, "checksum of a batch"},
-			"no message":                {func(c *Chunk) { c.Data[12] = 0 }, WrongChunk, true, "batch bytes after payloads"},
+			"no byte":                   {func(c *Chunk) { c.Data = nil }, WrongChunk, true, "expected at least 1, got 0"},
+			"half a batch":              {func(c *Chunk) { c.Data = c.Data[:len(c.Data)-1] }, WrongChunk, true, "length of a transferred batch"},
+			"not a batch":               {func(c *Chunk) { c.Data[0]++ }, WrongChunk, true, "magic of a transferred batch"},
+			"a batch with its checksum": {func(c *Chunk) { c.Data[8] = 1 }, WrongChunk, true, "checksum of a transferred batch"},
+			"no message":                {func(c *Chunk) { c.Data[12] = 0 }, WrongChunk, true, "trailing bytes in a batch"},
 			"an op that is over":        {func(c *Chunk) { c.Data[16] = 2 }, WrongChunk, true, "batch op"},
 			"an op beyond the offer's":  {func(c *Chunk) { c.Data[17] = 2 }, WrongChunk, true, "batch op"},
 			"another offset":            {func(c *Chunk) { c.Data[24]++ }, WrongChunk, true, "batch base"},
@@ -349,7 +349,7 @@ func TestTooLarge(t *testing.T) {
 			require.True(t, ok)
 			require.Equal(t, TooLarge, why)
 		}
-		require.ErrorContains(t, m.Check(), "transfer: refused, too-large: bytes of the manifest: want at most 4194304, got 41943")
+		require.ErrorContains(t, m.Check(), "transfer: refused, too-large: manifest size in bytes: expected at most 4194304, got 41943")
 	}
 	e := source(t, layouts[0], 0)
 	finish(t, e.Checkpoint(make([]byte, MaxManifest)))

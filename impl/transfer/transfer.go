@@ -115,7 +115,7 @@ func (m *Manifest) Encode() []byte {
 func DecodeManifest(from string, b []byte) (*Manifest, error) {
 	m := &Manifest{}
 	if err := decMode.Unmarshal(b, m); err != nil {
-		return nil, &corrupt.Error{File: from, What: "manifest of a transfer", Want: "an encoded manifest", Got: err.Error()}
+		return nil, &corrupt.Error{File: from, What: "snapshot manifest", Want: "an encoded manifest", Got: err.Error()}
 	}
 	return m, nil
 }

@@ -61,7 +61,7 @@ func New(replicas int) (*Group, error) {
 		return nil, err
 	}
 	if s := g.nodes[0].raw.BasicStatus(); s.RaftState != raft.StateLeader {
-		return nil, errors.New("barebench: the first member does not lead")
+		return nil, errors.New("barebench: the first member is not the leader")
 	}
 	g.applied = 0
 	return g, nil

@@ -45,7 +45,7 @@ const (
 	isSet       = 1
 )
 
-var errFailed = fmt.Errorf("flat: stopped after a failed sync: %w", vfs.ErrUnsure)
+var errFailed = fmt.Errorf("flat: unusable after a failed fsync: %w", vfs.ErrUnsure)
 
 // version is a bookmark as some op left it.
 type version struct {
@@ -291,7 +291,7 @@ func readMark(o *Options, k op.Key, f *engine.Facts) (vfs.File, []version, error
 		}
 	}
 	if err == nil && n > 2*markBytes {
-		err = &corrupt.Error{File: name, What: "bookmark bytes", Want: 2 * markBytes, Got: "more"}
+		err = &corrupt.Error{File: name, What: "bookmark file size", Want: 2 * markBytes, Got: "more"}
 	}
 	if err != nil {
 		h.Close()

@@ -28,13 +28,13 @@ func (e *Engine) Export() (engine.Export, error) {
 	case err != nil:
 		return nil, fmt.Errorf("flat: export: %w", err)
 	case e.wiping || f.Resetting > 0 || f.Pending != nil:
-		return nil, fmt.Errorf("%w: a purge is under way after generation %d", engine.ErrNoPoint, f.Settled)
+		return nil, fmt.Errorf("%w: a purge is in progress (last completed generation: %d)", engine.ErrNoPoint, f.Settled)
 	case cp.applied <= engine.Bootstrap:
-		return nil, fmt.Errorf("%w: the last checkpoint is of op %d", engine.ErrNoPoint, cp.applied)
+		return nil, fmt.Errorf("%w: no checkpoint after op %d", engine.ErrNoPoint, cp.applied)
 	case !known && cp.start < cp.end:
-		return nil, fmt.Errorf("%w: the checkpoint of op %d lies before op %d on the disk", engine.ErrNoPoint, cp.applied, f.Front)
+		return nil, fmt.Errorf("%w: the checkpoint of op %d is older than op %d, which is already on disk", engine.ErrNoPoint, cp.applied, f.Front)
 	case len(pieces) > 0 && cp.start < f.Start:
-		return nil, fmt.Errorf("%w: the start of the checkpoint of op %d is %d, and now %d", engine.ErrNoPoint, cp.applied, cp.start, f.Start)
+		return nil, fmt.Errorf("%w: records were deleted since the checkpoint of op %d (start offset %d, now %d)", engine.ErrNoPoint, cp.applied, cp.start, f.Start)
 	}
 	x := &export{e: e, wiped: e.wiped, pieces: pieces, files: segment.NewReader(e.o.segmentOptions(*cp)), point: engine.Point{
 		Incarnation: f.Incarnation, Generation: f.Generation, Settled: f.Generation, Boundary: f.Boundary,
@@ -57,10 +57,10 @@ func (x *export) Point() *engine.Point { return &x.point }
 // Read implements engine.Export.
 func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	if x.e.wiped != x.wiped {
-		return nil, fmt.Errorf("%w: generation %d as of op %d", engine.ErrGone, x.point.Generation, x.point.Applied)
+		return nil, fmt.Errorf("%w: generation %d (snapshot of op %d) was purged", engine.ErrGone, x.point.Generation, x.point.Applied)
 	}
 	if piece < 0 || piece >= len(x.pieces) {
-		return nil, fmt.Errorf("flat: export: piece %d: want one of %d", piece, len(x.pieces))
+		return nil, fmt.Errorf("flat: export: piece %d does not exist; the snapshot has %d pieces", piece, len(x.pieces))
 	}
 	return x.files.Read(x.pieces[piece], x.e.facts.Start, at, max)
 }

@@ -100,7 +100,7 @@ func Open(o Options) (*Engine, engine.Report, error) {
 		return fail(err)
 	}
 	if done > reset.generation && !o.defectIgnoreCorruptRecord() {
-		return fail(&corrupt.Error{File: o.genFile(), What: "generation that is complete", Want: fmt.Sprintf("at most %d, which was reset", reset.generation), Got: done})
+		return fail(&corrupt.Error{File: o.genFile(), What: "last completed generation", Want: fmt.Sprintf("at most %d, the last reset generation", reset.generation), Got: done})
 	}
 	// A process crash may have left names that were never synced.
 	for _, d := range []string{o.Dir, o.segments(), o.bookmarks(op.Consumer), o.bookmarks(op.Group)} {
@@ -208,7 +208,7 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
-		panic(fmt.Sprintf("flat: apply op %d after op %d", n, f.Applied))
+		panic(fmt.Sprintf("flat: op %d is out of order; the last applied op is %d", n, f.Applied))
 	}
 	if n <= f.Boundary {
 		switch {

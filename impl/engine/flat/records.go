@@ -74,7 +74,7 @@ func (o *Options) read(file string, size int) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) < size {
-		return nil, &corrupt.Error{File: file, What: "record bytes", Want: fmt.Sprintf("at least %d", size), Got: len(b)}
+		return nil, &corrupt.Error{File: file, What: "record size", Want: fmt.Sprintf("at least %d", size), Got: len(b)}
 	}
 	return b, nil
 }
@@ -108,7 +108,7 @@ func readCheckpoint(o *Options) (checkpoint, error) {
 	}
 	old := int(binary.LittleEndian.Uint32(b[60:]))
 	if have := (len(b) - checkpointBytes) / oldBytes; old > have {
-		return checkpoint{}, &corrupt.Error{File: o.checkpointFile(), Offset: 60, What: "bookmarks of the generation before", Want: fmt.Sprintf("at most %d", have), Got: old}
+		return checkpoint{}, &corrupt.Error{File: o.checkpointFile(), Offset: 60, What: "bookmark count of the previous generation", Want: fmt.Sprintf("at most %d", have), Got: old}
 	}
 	c := checkpoint{
 		applied: op.Number(binary.LittleEndian.Uint64(b)),
@@ -149,7 +149,7 @@ func readReset(o *Options) (reset, error) {
 		return reset{}, err
 	}
 	if i := op.Incarnation(binary.LittleEndian.Uint32(b[4:])); i != o.Identity.Incarnation {
-		return reset{}, &corrupt.Error{File: o.resetFile(), Offset: 4, What: "incarnation of the floor", Want: o.Identity.Incarnation, Got: i}
+		return reset{}, &corrupt.Error{File: o.resetFile(), Offset: 4, What: "incarnation of the purge floor", Want: o.Identity.Incarnation, Got: i}
 	}
 	return reset{generation: op.Generation(binary.LittleEndian.Uint32(b)), floor: op.Number(binary.LittleEndian.Uint64(b[8:]))}, nil
 }

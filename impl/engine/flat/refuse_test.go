@@ -70,19 +70,19 @@ func TestIntactButWrong(t *testing.T) {
 		wrong func(*Options)
 		want  string
 	}{
-		"complete, and not reset": {func(o *Options) { require.NoError(t, writeGen(o, 4)) }, "generation that is complete: want at most 0, which was reset, got 4"},
+		"complete, and not reset": {func(o *Options) { require.NoError(t, writeGen(o, 4)) }, "last completed generation: want at most 0, the last reset generation, got 4"},
 		"a floor of another incarnation": {func(o *Options) {
 			me := o.Identity
 			b := binary.LittleEndian.AppendUint32(nil, 1)
 			b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(b, 2), 9)
 			put(o, o.resetFile(), record.Encode(me, b))
-		}, "incarnation of the floor: want 1, got 2"},
+		}, "incarnation of the purge floor: want 1, got 2"},
 		"bookmarks of the era before that are not there": {func(o *Options) {
 			b := make([]byte, checkpointBytes)
 			binary.LittleEndian.PutUint32(b[60:], 9)
 			put(o, o.checkpointFile(), record.Encode(o.Identity, b))
-		}, "bookmarks of the generation before: want at most 0, got 9"},
-		"a short record":     {func(o *Options) { put(o, o.genFile(), record.Encode(o.Identity, []byte{1})) }, "record bytes: want at least 4, got 1"},
+		}, "bookmark count of the previous generation: want at most 0, got 9"},
+		"a short record":     {func(o *Options) { put(o, o.genFile(), record.Encode(o.Identity, []byte{1})) }, "record size: want at least 4, got 1"},
 		"another's bookmark": {func(o *Options) { mark(o, func(b []byte) { copy(b[4:], other.Append(nil)) }) }, "belongs to another replica"},
 		"no version":         {func(o *Options) { mark(o, func(b []byte) { b[24] = 0 }) }, "bookmarks as of op 4: want 2, got 1"},
 		"too many versions":  {func(o *Options) { mark(o, func(b []byte) { b[24] = 9 }) }, "bookmarks as of op 4: want 2, got 1"},

@@ -43,7 +43,7 @@ func (c *checkpoint) encode() []byte {
 
 func decodeCheckpoint(file string, b []byte) (checkpoint, error) {
 	if len(b) < checkpointBytes {
-		return checkpoint{}, &corrupt.Error{File: file, What: "checkpoint bytes", Want: fmt.Sprintf("at least %d", checkpointBytes), Got: len(b)}
+		return checkpoint{}, &corrupt.Error{File: file, What: "checkpoint size", Want: fmt.Sprintf("at least %d", checkpointBytes), Got: len(b)}
 	}
 	return checkpoint{
 		Generation: op.Generation(binary.LittleEndian.Uint32(b)),

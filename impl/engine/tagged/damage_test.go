@@ -234,10 +234,10 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 func TestRecordsThatAreTooShort(t *testing.T) {
 	v := stopped(t)
 	require.NoError(t, record.Write(v.d.FS(), "t", "p0/gen-2/checkpoint", me, []byte("short")))
-	require.ErrorContains(t, v.open(), "checkpoint bytes: want at least 64, got 5")
+	require.ErrorContains(t, v.open(), "checkpoint size: want at least 64, got 5")
 	v = stopped(t)
 	require.NoError(t, record.Write(v.d.FS(), "t", "p0/marker", me, []byte("short")))
-	require.ErrorContains(t, v.open(), "marker bytes: want 24, got 5")
+	require.ErrorContains(t, v.open(), "marker size: want 24, got 5")
 }
 
 // A step of a purge or a reclaim that cannot read its folder is taken again.

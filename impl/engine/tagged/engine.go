@@ -108,7 +108,7 @@ func (e *MarkerMismatchError) Error() string {
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
-		panic(fmt.Sprintf("engine: apply op %d after op %d", n, f.Applied))
+		panic(fmt.Sprintf("engine: op %d is out of order; the last applied op is %d", n, f.Applied))
 	}
 	if f.Pending != nil && n > f.Pending.Boundary {
 		return &MarkerMismatchError{Want: *f.Pending, Got: n}

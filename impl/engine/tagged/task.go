@@ -114,7 +114,7 @@ func (t *Task) record() (bool, observe.Action, error) {
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	if n != f.Applied+1 && n != f.Applied {
-		panic(fmt.Sprintf("engine: purge at op %d after op %d", n, f.Applied))
+		panic(fmt.Sprintf("engine: purge at op %d is out of order; the last applied op is %d", n, f.Applied))
 	}
 	t := &Task{e: e, next: (*Task).begin}
 	t.marker = engine.Marker{State: purge.Begun, Generation: g, Before: f.Generation, Incarnation: f.Incarnation, Boundary: n}

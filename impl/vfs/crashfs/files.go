@@ -112,7 +112,7 @@ func (f *files) Rename(label vfs.Label, from, to string) error {
 		return f.d.fail(c, vfs.ErrNotExist)
 	}
 	if old := b.lookup(toName); n.dir || old != nil && old.dir {
-		return f.d.fail(c, fmt.Errorf("directories are not renamed or replaced"))
+		return f.d.fail(c, fmt.Errorf("cannot rename or replace a directory"))
 	} else if old == n {
 		return after() // two names of one file: POSIX leaves both
 	}
@@ -263,7 +263,7 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 		return 0, err
 	}
 	if off < 0 {
-		return 0, f.d.fail(Call{Op: "read", Path: f.path}, fmt.Errorf("offset %d", off))
+		return 0, f.d.fail(Call{Op: "read", Path: f.path}, fmt.Errorf("invalid offset %d", off))
 	}
 	if off >= int64(len(f.n.data)) {
 		if len(p) == 0 {
@@ -286,7 +286,7 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 		return 0, err
 	}
 	if off < 0 {
-		return 0, f.d.fail(c, fmt.Errorf("offset %d", off))
+		return 0, f.d.fail(c, fmt.Errorf("invalid offset %d", off))
 	}
 	f.n.write(p, off)
 	if err := after(); err != nil {
@@ -313,7 +313,7 @@ func (f *file) Truncate(label vfs.Label, size int64) error {
 		return err
 	}
 	if size < 0 {
-		return f.d.fail(c, fmt.Errorf("size %d", size))
+		return f.d.fail(c, fmt.Errorf("invalid size %d", size))
 	}
 	f.n.truncate(size)
 	return after()

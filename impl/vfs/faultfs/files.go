@@ -217,7 +217,7 @@ func (f *file) write(label vfs.Label, p []byte, off int64) (int, error) {
 
 // ErrCannotForget is joined to the error of a sync that should have lost its
 // data on a file system that cannot.
-var ErrCannotForget = errors.New("faultfs: the file system below cannot forget what was not synced")
+var ErrCannotForget = errors.New("faultfs: the underlying file system cannot drop unsynced data")
 
 // Sync implements vfs.File.
 func (f *file) Sync(label vfs.Label) error {

@@ -161,7 +161,7 @@ func Parse(line string) (Rule, error) {
 		at += strings.Index(line[at:], w)
 		if i == 0 {
 			if r = New(Action(w)); fits[r.Action] == nil {
-				return bad("action %q: want one of %v", w, Actions)
+				return bad("action %q: must be one of %v", w, Actions)
 			}
 			at += len(w)
 			continue
@@ -172,16 +172,16 @@ func Parse(line string) (Rule, error) {
 		number, least := (*int)(nil), 0
 		switch {
 		case !ok || value == "":
-			return bad("%q: want name=value", w)
+			return bad("%q: must be name=value", w)
 		case name == "op":
 			if r.Op = value; !slices.Contains(fits[r.Action], value) {
-				return bad("op %q: %s wants one of %v", value, r.Action, fits[r.Action])
+				return bad("op %q: %s applies only to %v", value, r.Action, fits[r.Action])
 			}
 		case name == "label":
 			r.Label = value
 		case name == "path":
 			if r.Path = value; !legal(value) {
-				return bad("path %q: want a pattern", value)
+				return bad("path %q: not a valid pattern", value)
 			}
 		case name == "nth":
 			number, least = &r.Nth, 1
@@ -194,18 +194,18 @@ func Parse(line string) (Rule, error) {
 		case name == "bit" && r.Action == BitFlip:
 			number = &r.Bit
 		default:
-			return bad("%q: %s has no such word", name, r.Action)
+			return bad("%q: not an option of %s", name, r.Action)
 		}
 		if number != nil {
 			if notNumber != nil || n < least || name == "bit" && n > 7 {
-				return bad("%s %q: want a number from %d", name, value, least)
+				return bad("%s %q: must be an integer of at least %d", name, value, least)
 			}
 			*number = n
 		}
 		at += len(w)
 	}
 	if r.Action == "" {
-		return bad("want an action, got an empty line")
+		return bad("the rule is empty; it must begin with an action")
 	}
 	return r, nil
 }

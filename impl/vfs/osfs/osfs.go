@@ -22,7 +22,7 @@ func New(root string) (vfs.FS, error) {
 		return nil, fmt.Errorf("osfs: %w", err)
 	}
 	if !st.IsDir() {
-		return nil, fmt.Errorf("osfs: %s is not a folder", root)
+		return nil, fmt.Errorf("osfs: %s is not a directory", root)
 	}
 	return &osFS{root: root}, nil
 }

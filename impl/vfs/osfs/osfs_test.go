@@ -18,7 +18,7 @@ func TestRoot(t *testing.T) {
 	require.ErrorIs(t, err, vfs.ErrNotExist)
 	require.NoError(t, os.WriteFile(filepath.Join(root, "file"), nil, 0o600))
 	_, err = New(filepath.Join(root, "file"))
-	require.ErrorContains(t, err, "is not a folder")
+	require.ErrorContains(t, err, "is not a directory")
 
 	fs, err := New(root)
 	require.NoError(t, err)
