@@ -82,14 +82,14 @@ var orderedRows = []Row{
 	{"PowerLoss", "power loss that keeps the first `s` batches and `b` bookmarks of the live directory, marker `m`, and all directory removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal and old directories survive intact.", takePowerLossOrdered},
 	{"Answer", "run read `q` without confirming leadership", "impl/replica: advanceRead", "Only group models confirm leadership.", takeAnswer},
 	{"CommitElsewhere", "none", "impl/replica: consensusStage", "The op is replicated when the replica applies it.", takeCommitElsewhere},
-	{"Compact", "run journal compaction steps", "impl/replica: trimStep", "Each op has its own journal file, so a new term begins first to roll the last one. The data directory from before an install is not compacted.", takeCompact},
+	{"Compact", "run journal compaction steps", "impl/replica: compactStep", "Each op has its own journal file, so a new term begins first to roll the last one. The data directory from before an install is not compacted.", takeCompact},
 	{"StageManifest", "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that has applied all ops up to `n`.", takeStageManifest},
-	{"RefuseTransfer", "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: fresh", "", takeRefuseTransfer},
+	{"RefuseTransfer", "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "After a boot the offer is repeated first. The same step fsyncs the last chunk; a crash in the next action sees the disk before that fsync.", takeStageChunk},
 	{"SyncPiece", "none", "impl/segment: Intake.sync", "Happens with the last chunk, or with the repeated offer after a boot.", takeSyncPiece},
 	{"StageState", "run staging steps", "impl/engine/tagged: imported", "", takeStageState},
 	{"CommitInstall", "run staging steps and install", "impl/replica: install", "The same step reboots the replica; a power loss in the next action sees the disk before that boot.", takeCommitInstall},
-	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: refused, homeStep", "The replica itself drops a transfer that the log has overtaken.", takeDropTransfer},
+	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "The replica itself drops a transfer that the log has overtaken.", takeDropTransfer},
 }
 
 var advanceRows = []Row{
@@ -103,14 +103,14 @@ var advanceRows = []Row{
 	{"ProcessCrash", "crash the process", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrash},
 	{"PowerLoss", "power loss that keeps the first `s` batches and `b` bookmarks, and all segment removals except those in `back`", "impl/vfs/crashfs: PowerLossKeeping", "The journal survives intact.", takePowerLossAdvance},
 	{"CommitElsewhere", "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
-	{"Compact", "run journal compaction steps", "impl/replica: trimStep", "", takeCompact},
+	{"Compact", "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
 	{"StageManifest", "offer a snapshot at op `n`", "impl/replica: offered, beginPull", "", takeStageManifest},
-	{"RefuseTransfer", "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: fresh", "", takeRefuseTransfer},
+	{"RefuseTransfer", "offer a snapshot at op `n`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "Each chunk is a file that the same step fsyncs; a crash in the next action sees the disk before that fsync.", takeStageChunk},
 	{"SyncPiece", "none", "impl/segment: Intake.sync", "", takeSyncPiece},
 	{"StageState", "run staging steps", "impl/engine/tagged: imported", "", takeStageState},
 	{"CommitInstall", "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
-	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: refused, homeStep", "", takeDropTransfer},
+	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
 }
 
 var resetRows = []Row{
@@ -130,28 +130,28 @@ var resetRows = []Row{
 	{"PurgeComplete", "run purge steps; during a boot, let the boot finish", "impl/engine/flat: wipe.complete", "", takePurgeCompleteReset},
 	{"StepFails", "fail the next step's disk call, run the step", "impl/replica: purgeStep", "A failed fsync stops the replica instead. In counterexamples only.", takeStepFails},
 	{"SyncFails", "fail the next step's directory fsync and lose its changes, run the step", "impl/replica: purgeStep", "Variant retry-sync only; any other replica stops, which is a PowerLoss. In counterexamples only.", takeSyncFails},
-	{"RetryPurge", "none", "impl/replica: retried", "Happens in the next step. In counterexamples only.", takeNothing},
+	{"RetryPurge", "none", "impl/replica: purgeStep", "Happens in the next step. In counterexamples only.", takeNothing},
 	{"Hold", "tick until the replica leads, then submit `o`", "impl/replica: hold", "In counterexamples only.", takeHold},
 	{"Release", "none", "impl/replica: release", "Happens in the last purge step. In counterexamples only.", takeNothing},
 	{"Answer", "run read `q` without confirming leadership", "impl/replica: advanceRead", "Defined in SIMResetRecord, from the contract.", takeAnswer},
 	{"CommitElsewhere", "none", "impl/replica: consensusStage", "As in ordered, like all transfer actions.", takeCommitElsewhere},
-	{"Compact", "run journal compaction steps", "impl/replica: trimStep", "", takeCompact},
+	{"Compact", "run journal compaction steps", "impl/replica: compactStep", "", takeCompact},
 	{"StageManifest", "offer snapshot `x`", "impl/replica: offered, beginPull", "The snapshot comes from a second replica that purged when its journal ended at the floor, then applied all ops up to the offered one.", takeStageManifest},
-	{"RefuseTransfer", "offer snapshot `x`", "impl/transfer: Own.Fresh; impl/replica: fresh", "", takeRefuseTransfer},
+	{"RefuseTransfer", "offer snapshot `x`", "impl/transfer: Own.Fresh; impl/replica: checkFresh", "", takeRefuseTransfer},
 	{"StageChunk", "deliver the requested chunk", "impl/transfer: Pull.Take", "", takeStageChunk},
 	{"SyncPiece", "none", "impl/segment: Intake.sync", "", takeSyncPiece},
 	{"StageState", "run staging steps", "impl/engine/flat: imported", "", takeStageState},
 	{"CommitInstall", "run staging steps and install", "impl/replica: install", "", takeCommitInstall},
-	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: refused, homeStep", "", takeDropTransfer},
+	{"DropTransfer", "fail the transfer's next disk call; remove the staged snapshot", "impl/replica: fetchFailed, removeOldDirStep", "", takeDropTransfer},
 	{"ProcessCrash", "crash the process; during a boot, on the copy of the disk", "impl/vfs/crashfs: ProcessCrash", "", takeProcessCrashReset},
-	{"BeginSequence", "power loss that keeps nothing unsynced; boot until op numbers have restarted", "impl/replica: beginSequence", "Requires the replicated policy for messages and bookmarks. In counterexamples only.", takeBeginSequence},
+	{"BeginSequence", "power loss that keeps nothing unsynced; boot until op numbers have restarted", "impl/replica: restartOpNumbers", "Requires the replicated policy for messages and bookmarks. In counterexamples only.", takeBeginSequence},
 	{"Recreate", "crash the process; create the next incarnation's directory and leave the old one", "impl/replica: Format", "In counterexamples only.", takeRecreate},
 	{"PowerLoss", "power loss that keeps what the next state shows: a prefix of each file, or a removed file", "impl/vfs/crashfs: PowerLossKeeping", "The journal and the records survive intact.", takePowerLossReset},
 }
 
 var logGroupRows = []GroupRow{
 	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before Reconcile.", func(*group, *behaviours.Act) error { return nil }),
-	groupRow("Reconcile", "deliver the intent to the leader, which journals its proposal", "impl/replica: reconcile", "The leader has already proposed an intent that it knew.", takeReconcile),
+	groupRow("Reconcile", "deliver the intent to the leader, which journals its proposal", "impl/replica/internal/design: Reconcile", "The leader has already proposed an intent that it knew.", takeReconcile),
 	groupRow("Propose", "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takePropose),
 	groupRow("Commit", "replicate exactly up to op `n` to every running replica that needs no compacted op; deliver the acknowledgements", "impl/consensus: Ready", "A leader knows the commit index only once an op of its own term commits.", takeCommit),
 	groupRow("BecomeLeader", "replicate exactly the surviving log to replica `r`, then elect it", "impl/consensus: Tick; impl/replica: followRole", "", takeBecomeLeader),
@@ -162,19 +162,19 @@ var logGroupRows = []GroupRow{
 	groupRow("ProcessCrash", "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeGroupCrash),
 	groupRow("PowerLoss", "power loss that keeps nothing unsynced", "impl/vfs/crashfs: PowerLossKeeping", "Of an unsynced journal, the prefix that the model chose survives.", takeGroupPowerLoss),
 	groupRow("Boot", "open replica `r` on its disk", "impl/replica: Open", "It starts from its last checkpoint: the boundary, unless it took one for a snapshot offer.", takeGroupBoot),
-	groupRow("Rejoin", "none if replica `r` lost power under a replicated policy; otherwise replace its disk", "impl/replica: renounce, joinGroup, admitMember", "The replica detects the loss at boot. Three membership ops readmit it: it requests two, and the leader adds the third.", takeRejoin),
+	groupRow("Rejoin", "none if replica `r` lost power under a replicated policy; otherwise replace its disk", "impl/replica: openNewMember, joinGroup, admitMember", "The replica detects the loss at boot. Three membership ops readmit it: it requests two, and the leader adds the third.", takeRejoin),
 	groupRow("NewIncarnation", "boot all stopped replicas, seal them, and let them copy and apply the log that the metadata plane chose", "impl/meta: begin; impl/replica: seal, openCopying", "The implementation has no op for the start of an incarnation. The position up to which a replica claims agreement with the previous incarnation must be committed in the chosen log.", takeNewIncarnation),
 }
 
 var moveGroupRows = []GroupRow{
-	groupRow("OfferTransfer", "checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serve", "The specification has one offer for all followers; the implementation has one per follower.", takeOfferTransfer),
-	groupRow("Compact", "run journal compaction steps", "impl/replica: trimStep", "Only the leader compacts, by whole files, so the active file may still hold op `n`. The driver never replicates an op that the specification has compacted.", takeGroupCompact),
+	groupRow("OfferTransfer", "checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "The specification has one offer for all followers; the implementation has one per follower.", takeOfferTransfer),
+	groupRow("Compact", "run journal compaction steps", "impl/replica: compactStep", "Only the leader compacts, by whole files, so the active file may still hold op `n`. The driver never replicates an op that the specification has compacted.", takeGroupCompact),
 	groupRow("StageManifest", "announce the snapshot to replica `r`, deliver its request and the offer", "impl/replica: offered, beginPull", "The driver sends the raft snapshot message itself, for an op beyond the log of `r`.", takeGroupManifest),
-	groupRow("RefuseTransfer", "as StageManifest, or deliver an offer that replica `s` made in an earlier incarnation", "impl/transfer: Own.Fresh; impl/replica: fresh, otherIncarnation", "", takeGroupRefuse),
-	groupRow("StageChunk", "deliver the requests of replica `r` and the leader's chunks: first all batches but the last, then the last", "impl/transfer: Pull.Take; impl/replica: serveStep", "Everything except messages travels in the offer. After a boot or a leader change the offer is repeated first.", takeGroupChunk),
+	groupRow("RefuseTransfer", "as StageManifest, or deliver an offer that replica `s` made in an earlier incarnation", "impl/transfer: Own.Fresh; impl/replica: checkFresh, otherIncarnation", "", takeGroupRefuse),
+	groupRow("StageChunk", "deliver the requests of replica `r` and the leader's chunks: first all batches but the last, then the last", "impl/transfer: Pull.Take; impl/replica: sendChunk", "Everything except messages travels in the offer. After a boot or a leader change the offer is repeated first.", takeGroupChunk),
 	groupRow("CommitInstall", "run staging steps, install, and notify the leader", "impl/replica: install", "Includes all durable steps and the reboot.", takeGroupInstall),
-	groupRow("DropTransfer", "fail the transfer's next disk call or, if replica `r` caught up from the log, run a staging step or tick; remove the staged snapshot", "impl/replica: refused, tickFetch, homeStep", "", takeGroupDropTransfer),
-	groupRow("DropOffer", "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: stopServing", "A former leader dropped its offer when it stepped down.", takeDropOffer),
+	groupRow("DropTransfer", "fail the transfer's next disk call or, if replica `r` caught up from the log, run a staging step or tick; remove the staged snapshot", "impl/replica: fetchFailed, tickFetch, removeOldDirStep", "", takeGroupDropTransfer),
+	groupRow("DropOffer", "tick until the offer expires", "impl/transfer: Sender.Tick; impl/replica: withdrawOffers", "A former leader dropped its offer when it stepped down.", takeDropOffer),
 }
 
 var resetGroupRows = []GroupRow{
@@ -193,10 +193,10 @@ var resetGroupRows = []GroupRow{
 }
 
 var moveResetRows = []GroupRow{
-	groupRow("OfferTransfer", "release the previous offer; checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serve", "", takeResetOffer),
-	groupRow("StageManifest", "announce the snapshot to replica `r`, deliver its request, the offer and all chunks", "impl/replica: offered, beginPull, serveStep", "The log still has every offered op, so the driver sends the raft snapshot message itself.", takeResetManifest),
+	groupRow("OfferTransfer", "release the previous offer; checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "", takeResetOffer),
+	groupRow("StageManifest", "announce the snapshot to replica `r`, deliver its request, the offer and all chunks", "impl/replica: offered, beginPull, sendChunk", "The log still has every offered op, so the driver sends the raft snapshot message itself.", takeResetManifest),
 	groupRow("CommitInstall", "run staging steps, install, and notify the leader", "impl/replica: install", "", takeGroupInstall),
-	groupRow("DropTransfer", "run staging steps; remove the staged snapshot", "impl/replica: fresh, homeStep", "The receiver has a newer generation and notices just before the install.", takeResetDropTransfer),
+	groupRow("DropTransfer", "run staging steps; remove the staged snapshot", "impl/replica: checkFresh, removeOldDirStep", "The receiver has a newer generation and notices just before the install.", takeResetDropTransfer),
 }
 
 var agreedRows = []GroupRow{
@@ -204,8 +204,8 @@ var agreedRows = []GroupRow{
 	groupRow("Receive", "replicate the next op to replica `r`, which writes it", "impl/replica: consensusStage", "A replica that does not know the term learns and fsyncs it first.", takeReceiveOne),
 	groupRow("SyncJournal", "run the consensus step that fsyncs, or tell replica `r` of a later term", "impl/replica: consensusStage", "Does nothing if a vote, a new term or a boot already synced everything.", takeSyncJournal),
 	groupRow("CommitBy", "deliver acknowledgements of op `n` from the replicas in `by`", "impl/consensus: Ready", "A rebooted replica acknowledges again; if it lost the op, its earlier acknowledgement arrives late. A leader knows the commit index only once an op of its own term commits.", takeCommitBy),
-	groupRow("LosePower", "power loss on replica `r` that keeps the first `n` journaled ops; reboot it", "impl/vfs/crashfs: PowerLossKeeping; impl/replica: renounce", "", takeLosePower),
-	groupRow("ReplaceDisk", "replace the disk of replica `r` and open it", "impl/replica: findMember, renounce", "", takeReplaceDisk),
+	groupRow("LosePower", "power loss on replica `r` that keeps the first `n` journaled ops; reboot it", "impl/vfs/crashfs: PowerLossKeeping; impl/replica: openNewMember", "", takeLosePower),
+	groupRow("ReplaceDisk", "replace the disk of replica `r` and open it", "impl/replica: Open, openNewMember", "", takeReplaceDisk),
 	groupRow("Stop", "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeStop),
 	groupRow("Return", "open replica `r` on its disk", "impl/replica: Open", "", takeReturn),
 	groupRow("Rejoin", "deliver all messages and tick, without elections, until replica `r` is a voter", "impl/replica: joinGroup, admitMember", "AgreedLog does not model the three membership ops that readmit it.", takeAdmission),
