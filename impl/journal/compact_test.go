@@ -68,10 +68,10 @@ func TestCompact(t *testing.T) {
 			require.NoError(t, err)
 			require.EqualValues(t, map[bool]int{true: 1, false: 3}[base <= 25], term)
 			_, err = j.Entries(base, base+1, 1)
-			require.ErrorContains(t, err, fmt.Sprintf("have %d to %d", base+1, last+1))
+			require.ErrorContains(t, err, fmt.Sprintf("outside the stored range %d to %d", base+1, last+1))
 			if base > 1 {
 				_, err = j.Term(base - 1)
-				require.ErrorContains(t, err, fmt.Sprintf("have %d to %d", base, last))
+				require.ErrorContains(t, err, fmt.Sprintf("outside the stored range %d to %d", base, last))
 				require.Less(t, j.Bytes(), before)
 			}
 			reclaimAll(t, j)
