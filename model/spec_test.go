@@ -176,6 +176,10 @@ func TestDriftIsSeen(t *testing.T) {
 		{"MCPartitionFew.cfg", "Partition.tla", "    /\\ q.f = \"store\"\n", "    /\\ q.f = \"store\" /\\ core.start = 0\n"},
 		{"MCPartitionSuccessionFew.cfg", "Contract.tla", `c.began[j].o > p.o`, `c.began[j].o >= p.o`},
 	} {
+		sem := Semantics{}
+		if testing.Short() { // the first drift only, in the smallest model
+			drift.cfg, sem = "MCPartitionContinue.cfg", Semantics{Numbering: Continue}
+		}
 		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(dir, os.DirFS(specDir)))
 		module := tlc.Locate(dir, drift.module)
@@ -183,7 +187,7 @@ func TestDriftIsSeen(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, 1, strings.Count(string(text), drift.rule), drift.rule)
 		require.NoError(t, os.WriteFile(module, []byte(strings.Replace(string(text), drift.rule, drift.other, 1)), 0o644))
-		difference, _, _ := judge(Semantics{}, transitions(t, dir, drift.cfg))
+		difference, _, _ := judge(sem, transitions(t, dir, drift.cfg))
 		require.NotEmpty(t, difference, drift.rule)
 		t.Logf("%s for %s: %s", drift.other, drift.rule, difference)
 		if testing.Short() {

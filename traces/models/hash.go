@@ -20,52 +20,62 @@ var words = regexp.MustCompile(`\w+`)
 // includes those that it extends or instantiates. Modules are looked up on the search
 // path of dirs; the hash does not depend on where they are found.
 func HashModule(h io.Writer, dirs []string, name string) error {
-	return newModuleHasher(h, dirs, verbatim).add(name)
+	return hashModules(h, dirs, name, verbatim)
 }
 
 func verbatim(text string) string { return text }
 
-// moduleHasher writes the text of modules to a hash, after passing it through filter.
-type moduleHasher struct {
-	h      io.Writer
-	dirs   []string
-	filter func(string) string
-	seen   map[string]bool
-}
-
-func newModuleHasher(h io.Writer, dirs []string, filter func(string) string) moduleHasher {
-	return moduleHasher{h, tlc.SearchPath(dirs...), filter, map[string]bool{}}
-}
-
-// add ignores a name without a file: it is a standard module, or just a word.
-func (m moduleHasher) add(name string) error {
-	if m.seen[name] {
-		return nil
+// hashModules is HashModule with the text of each module passed through filter.
+func hashModules(h io.Writer, dirs []string, root string, filter func(string) string) error {
+	pending, err := moduleFiles(dirs)
+	if err != nil {
+		return err
 	}
-	m.seen[name] = true
-	for _, dir := range m.dirs {
-		raw, err := os.ReadFile(filepath.Join(dir, name+".tla"))
-		if errors.Is(err, os.ErrNotExist) {
-			continue
+	var add func(name string) error
+	add = func(name string) error {
+		path, ok := pending[name]
+		if !ok {
+			return nil // hashed already, a standard module, or just a word
 		}
+		delete(pending, name)
+		raw, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		text := m.filter(string(raw))
-		fmt.Fprintf(m.h, "%q %q\n", name, text)
+		text := filter(string(raw))
+		fmt.Fprintf(h, "%q %q\n", name, text)
 		for _, word := range words.FindAllString(text, -1) {
-			if err := m.add(word); err != nil {
+			if err := add(word); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return nil
+	return add(root)
+}
+
+// moduleFiles maps each module on the search path of dirs to its file. It lists the
+// directories instead of probing for names, because on a case-insensitive file system
+// the variable disk would find Disk.tla.
+func moduleFiles(dirs []string) (map[string]string, error) {
+	files := map[string]string{}
+	for _, dir := range tlc.SearchPath(dirs...) {
+		entries, err := os.ReadDir(dir)
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return nil, err
+		}
+		for _, e := range entries {
+			if name, ok := strings.CutSuffix(e.Name(), ".tla"); ok && files[name] == "" {
+				files[name] = filepath.Join(dir, e.Name())
+			}
+		}
+	}
+	return files, nil
 }
 
 func (m Model) hashModules(h io.Writer, dir string, filter func(string) string) error {
 	path := tlc.Locate(dir, m.Module)
-	return newModuleHasher(h, []string{filepath.Dir(path), dir}, filter).add(strings.TrimSuffix(filepath.Base(path), ".tla"))
+	return hashModules(h, []string{filepath.Dir(path), dir}, strings.TrimSuffix(filepath.Base(path), ".tla"), filter)
 }
 
 // hash covers everything that TLC reads for a model, and the TLC build.

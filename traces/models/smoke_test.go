@@ -23,7 +23,7 @@ const specDir = "../../spec"
 // some model that passes, so that no check passes because nothing happens.
 func TestSmokeTier(t *testing.T) {
 	if testing.Short() {
-		t.Skip("exhaustive: takes minutes; TestRepresentativeModels runs a sample and 'make spec' the tier")
+		t.Skip("exhaustive: takes minutes; TestRepresentativeModel runs one model and 'make spec' the tier")
 	}
 	list, err := Load(specDir)
 	require.NoError(t, err)
@@ -47,11 +47,11 @@ func TestSmokeTier(t *testing.T) {
 	}
 }
 
-// One model that holds and one that must fail.
-func TestRepresentativeModels(t *testing.T) {
+// One real model, which needs modules from every level of the search path.
+func TestRepresentativeModel(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)
-	list, err = Select(list, "smoke", []string{"agreed-log", "defect-marker-no-dirsync"})
+	list, err = Select(list, "smoke", []string{"defect-marker-no-dirsync"})
 	require.NoError(t, err)
 	for _, o := range Check(t.Context(), findTLC(t), list, Options{Dir: specDir, Timeout: 5 * time.Minute}, nil) {
 		require.Equal(t, tlc.Pass, o.Verdict, "%s: %s", o.Model.Name, o.Problem)

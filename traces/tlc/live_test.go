@@ -31,6 +31,9 @@ func TestLiveRuns(t *testing.T) {
 		{"Blink.tla", "loop.cfg", Fail, "Settles"},
 		{"Syntax.tla", "syntax.cfg", Undecided, ""},
 	} {
+		if testing.Short() && c.module != "Lamp.tla" {
+			continue // TestRecordedVerdicts covers TLC's output for the others
+		}
 		keep := t.TempDir()
 		res, err := Run(context.Background(), tlc, Options{
 			Dir: "testdata", Module: c.module, Config: c.config, Heap: "512m", Short: true, Timeout: time.Minute, Coverage: true, Keep: keep,
