@@ -86,7 +86,7 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 	}
 	for _, r := range reports {
 		for _, x := range r.Rejections {
-			t.Reasons = append(t.Reasons, fmt.Sprintf("trace, event %d, %s: %s", x.Line-1, x.Event.Action, x.Reason))
+			t.Reasons = append(t.Reasons, fmt.Sprintf("trace rejected at event %d (%s): %s", x.Line-1, x.Event.Action, x.Reason))
 		}
 	}
 	if err := os.WriteFile(t.File, []byte(c.Text), 0o666); err != nil {
@@ -132,7 +132,7 @@ func (t *roundTrip) print(w io.Writer) error {
 	if t.Defect != "" {
 		fmt.Fprintf(w, "  with %s: %s violated, trace %s, %d of %d actions lead to the same state\n", t.Defect, nothing(t.Red), words[t.Defective], t.Follows, t.Actions)
 	}
-	fmt.Fprintf(w, "  without: %s violated, trace %s\n", nothing(t.Calm), words[t.Trace])
+	fmt.Fprintf(w, "  without defects: %s violated, trace %s\n", nothing(t.Calm), words[t.Trace])
 	for _, x := range t.Reasons {
 		fmt.Fprintf(w, "    %s\n", x)
 	}

@@ -1,17 +1,13 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"purgelab/spec"
 	"purgelab/traces/models"
-	"purgelab/traces/tlc"
 )
 
 // newSpecCmd is "purgelab spec": the models of the specification.
@@ -80,30 +76,6 @@ nothing is written and the exit code is 3.`,
 			return err
 		},
 	}
-}
-
-// loadModels reads the manifest of the project that the caller stands in.
-func loadModels() (root string, list []models.Model, err error) {
-	if root, err = models.Root(); err != nil {
-		return "", nil, &exitError{exitUsage, err}
-	}
-	if list, err = models.Load(filepath.Join(root, "spec")); err != nil {
-		return "", nil, &exitError{exitUsage, err}
-	}
-	return root, list, nil
-}
-
-// findTLC finds TLC or says what to install. Without it nothing is decided; a
-// jar that is not what it should be is unreadable input.
-func findTLC(ctx context.Context, root string, log io.Writer) (tlc.Tool, error) {
-	tool, err := tlc.Find(ctx, models.ToolFolder(root), log)
-	if errors.Is(err, tlc.ErrMissing) || ctx.Err() != nil {
-		return tool, &exitError{exitUndecided, err}
-	}
-	if err != nil {
-		return tool, &exitError{exitUsage, err}
-	}
-	return tool, nil
 }
 
 // jsonWanted reads the flag --json, which every command has.

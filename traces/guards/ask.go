@@ -51,8 +51,9 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 
 // open readies the checks, and what they answered before.
 func (a *Asker) open(kept string, checks []check) (err error) {
+	imports := importsOf(a.texts)
 	for i := range checks {
-		if err := checks[i].ready(a); err != nil {
+		if err := checks[i].ready(a, imports); err != nil {
 			return fmt.Errorf("guards: %s: %w", checks[i].name, err)
 		}
 	}

@@ -54,10 +54,10 @@ type check struct {
 }
 
 // ready finds out what a check reads.
-func (c *check) ready(a *Asker) error {
+func (c *check) ready(a *Asker, imports map[string][]string) error {
 	c.reads = map[string]bool{}
 	for _, m := range c.modules {
-		read(a.texts, m, c.reads)
+		read(imports, m, c.reads)
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q\n", a.tool.Build, c.name, c.expect)

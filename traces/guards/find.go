@@ -130,14 +130,25 @@ func find(module, text string, next, properties map[string]bool) []Guard {
 	return out
 }
 
-// read notes a module and those that it extends and instantiates.
-func read(modules map[string]string, name string, seen map[string]bool) {
-	if text, ok := modules[name]; ok && !seen[name] {
-		seen[name] = true
+// importsOf maps each module to the names that it extends or instantiates.
+func importsOf(modules map[string]string) map[string][]string {
+	imports := map[string][]string{}
+	for name, text := range modules {
+		var names []string
 		for _, u := range uses.FindAllStringSubmatch(masked(text), -1) {
-			for _, w := range word.FindAllString(u[1], -1) {
-				read(modules, w, seen)
-			}
+			names = append(names, word.FindAllString(u[1], -1)...)
+		}
+		imports[name] = names
+	}
+	return imports
+}
+
+// read adds a module and its transitive imports to seen.
+func read(imports map[string][]string, name string, seen map[string]bool) {
+	if names, ok := imports[name]; ok && !seen[name] {
+		seen[name] = true
+		for _, n := range names {
+			read(imports, n, seen)
 		}
 	}
 }

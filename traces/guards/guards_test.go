@@ -159,6 +159,6 @@ func TestFind(t *testing.T) {
 		"Sample!Step: m > 2: turned round -> ~(m > 2)",
 	}, got)
 	seen := map[string]bool{}
-	read(map[string]string{"Sample": sample, "Other": "EXTENDS Sample", "Step": ""}, "Sample", seen)
+	read(importsOf(map[string]string{"Sample": sample, "Other": "EXTENDS Sample", "Step": ""}), "Sample", seen)
 	require.Equal(t, map[string]bool{"Sample": true, "Other": true}, seen)
 }

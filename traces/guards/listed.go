@@ -3,18 +3,18 @@ package guards
 import "strings"
 
 const (
-	noSample = "no sample tells the difference"
-	notDrawn = "no behaviour that is drawn tells the difference"
+	noSample = "no sample trace depends on it"
+	notDrawn = "no sampled behaviour depends on it"
 )
 
 // listed are changes that no check notices, by module, definition and the beginning of
 // the guard.
 var listed = []struct{ module, name, text, why string }{
-	{"AgreedLog", "Stop", "r \\notin down", "a replica that is down and stops is down as before"},
-	{"Intent", "Ask", "g > intent", "whoever asks, asks for the next generation"},
-	{"TransferResetGroup", "CommitInstall", "rep[r].up", "a replica that is down installs what it would install once it is up"},
-	{"TransferResetGroup", "CommitInstall", "pull[r] # NoOffer", "what is no offer is of op 0, and newer than nothing"},
-	{"TransferResetGroup", "CommitInstall", "n = pull[r].n", "the model asks for no other op, and no sample installs another one"},
+	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
+	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
+	{"TransferResetGroup", "CommitInstall", "rep[r].up", "a replica would install the same snapshot after it restarts"},
+	{"TransferResetGroup", "CommitInstall", "pull[r] # NoOffer", "NoOffer has op 0, so it is never newer than the replica"},
+	{"TransferResetGroup", "CommitInstall", "n = pull[r].n", "neither the model nor a sample trace installs any other op"},
 	// Of these nothing is known but that behaviours of groups lack what would tell.
 	{"SIMTransferGroup", "TransferDrivable", "\\E r \\in Replicas : shared[r] < commit", notDrawn},
 	{"SIMTransferGroup", "TransferDrivable", "leader # {}", notDrawn},
@@ -23,7 +23,7 @@ var listed = []struct{ module, name, text, why string }{
 	{"SIMTransferResetGroup", "TransferDrivable", "\\E r \\in Replicas : rep[r].held < commit", notDrawn},
 	{"SIMTransferGroupSuccession", "BeginsMayLosePower", "Voters # Replicas", notDrawn},
 	// Of these nothing is known but that samples of traces lack what would tell.
-	{"TraceAdvance", "TakeStageManifest", "stage = NoStage", "no sample begins a pull upon another"},
+	{"TraceAdvance", "TakeStageManifest", "stage = NoStage", "no sample trace starts a transfer during another one"},
 	{"TraceResetRecord", "Upto", "f.es[j].op <= E.f", noSample},
 	{"TraceResetRecord", "TakePowerLoss", "Len(log) <= E.l", noSample},
 	{"TraceResetRecord", "TakePowerLoss", "undone.reset.g = E.g", noSample},
