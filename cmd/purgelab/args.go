@@ -7,11 +7,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// someOf is for commands that take one argument or more of a kind.
+// subcommandPath is the command's path without the program name, which every error
+// message already starts with.
+func subcommandPath(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// someOf requires at least one argument, which the error calls what.
 func someOf(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return usageError("%s: requires at least one %s\nSee '%s --help'", cmd.CommandPath(), what, cmd.CommandPath())
+			return usageError("%s: requires at least one %s\nSee '%s --help'", subcommandPath(cmd), what, cmd.CommandPath())
 		}
 		return nil
 	}
@@ -29,7 +35,7 @@ func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 	cmd.Example = strings.Join(examples, "\n")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			return usageError("%s %s: unknown subcommand; must be one of %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
+			return usageError("%s %s: unknown subcommand; must be one of %s", subcommandPath(cmd), args[0], strings.Join(names, ", "))
 		}
 		return nil
 	}

@@ -19,7 +19,7 @@ func newDemoCmd() *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Check models, simulated runs and traces in about a minute",
+		Short: "Check models, simulated runs and traces in under a minute",
 		Long: `Check four topics (purge, retry, recovery and state transfer) in three layers:
 
   specification  TLC checks the models of the demo tier.

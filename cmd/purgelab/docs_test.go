@@ -146,7 +146,7 @@ func TestDocs(t *testing.T) {
 	require.NoError(t, err)
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	require.NoError(t, err)
-	for _, name := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md")) {
+	for _, name := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "spec", "README.md")) {
 		t.Run(filepath.Base(name), func(t *testing.T) { testDoc(t, root, name) })
 	}
 }
@@ -218,7 +218,7 @@ func isSlow(t *testing.T, args []string) bool {
 	require.NoError(t, cmd.ParseFlags(rest), "%v", args)
 	return slices.Contains([]string{
 		"demo", "sweep", "policies", "minimize", "teeth", "matrix", "spec check", "trace validate", "trace behaviours", "trace coverage",
-	}, strings.TrimPrefix(cmd.CommandPath(), "purgelab "))
+	}, subcommandPath(cmd))
 }
 
 // readsAny reports whether an argument names one of the paths or a file below it.

@@ -140,8 +140,8 @@ func printPolicies(w io.Writer, all []run.PolicySweep) error {
 
 // printTicks prints the liveness figures of the slowest run and their limits.
 func printTicks(w io.Writer, rested, served int64) {
-	fmt.Fprintf(w, "after the last fault: settled within %d ticks (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
-		rested, run.RestTicks, served, run.ServeTicks)
+	fmt.Fprintf(w, "after the last fault: settled within %s (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
+		plural(int(rested), "tick"), run.RestTicks, served, run.ServeTicks)
 }
 
 // policiesJSON prints each run that did not pass, each sweep, then the sum.

@@ -22,7 +22,7 @@ import (
 
 // DefaultRuns is the number of simulated runs that fits the demo's budget of one
 // minute on two cores.
-const DefaultRuns = 240
+const DefaultRuns = 144
 
 // Values of report.Check.Layer.
 const (

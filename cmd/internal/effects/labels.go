@@ -41,7 +41,7 @@ var labels = map[string]string{
 	"unknown outcomes":                             "operations with unknown outcome",
 	"answers not awaited":                          "requests sent without awaiting a reply",
 	"requests repeated":                            "requests retried",
-	"purges asked again":                           "purges retried",
+	"purges asked again":                           "purge requests resent",
 	"leaders replaced":                             "leader changes",
 	"crashes amid a topic's purge":                 "crashes during a topic purge",
 	"replicas of deleted partitions":               "replicas stopped by partition deletion",
