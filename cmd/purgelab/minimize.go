@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/rundir"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -166,7 +167,7 @@ func (f *minimizeFlags) claim(out, dir string) error {
 	if fileExists(filepath.Join(out, triedFile)) && !f.force {
 		return nil
 	}
-	own, err := runFilesIn(out)
+	own, err := rundir.Files(out)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,7 @@ func (f *minimizeFlags) save(out string, r *minimize.Result) error {
 	if r.Faults == 0 {
 		s.Faults = "none"
 	}
-	return writeRun(context.Background(), out, r.Run)
+	return rundir.Write(context.Background(), out, r.Run)
 }
 
 func saveScenario(ctx context.Context, file string, r *minimize.Result) error {

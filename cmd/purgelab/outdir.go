@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"purgelab/cmd/internal/atomicfile"
-	"purgelab/cmd/internal/rundir"
 )
 
 // makeFolder creates the directory that a flag names. Failure is a usage error.
@@ -26,8 +25,3 @@ func outError(err error) error {
 	}
 	return err
 }
-
-var (
-	writeRun   = rundir.Write
-	runFilesIn = rundir.Files
-)
