@@ -188,7 +188,7 @@ func TestDisks(t *testing.T) {
 	err := c.boot(1)
 	require.ErrorAs(t, err, &foreign)
 	require.NotErrorIs(t, err, corrupt.ErrCorrupt)
-	require.Contains(t, err.Error(), "want 1/p0/r1/i1, got 1/p0/r2/i1")
+	require.Contains(t, err.Error(), "expected 1/p0/r1/i1, found 1/p0/r2/i1")
 	c.cfg.Partition = 7
 	require.ErrorAs(t, c.boot(2), &foreign)
 }
