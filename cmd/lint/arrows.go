@@ -43,10 +43,10 @@ var arrows = []arrow{
 		From: []string{"model/op"}, Only: []string{},
 		Why: "the vocabulary is a leaf",
 	}, {
-		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/journal", "impl/record", "impl/framed", "impl/segment", "impl/bookmark", "impl/engine/...", "impl/purge", "impl/recovery", "impl/replica"},
+		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/journal", "impl/record", "impl/framed", "impl/segment", "impl/bookmark", "impl/engine/...", "impl/purge", "impl/recovery", "impl/replica/..."},
 		Why: "consensus knows no disk",
 	}, {
-		From: []string{"impl/engine/...", "impl/transfer"}, Never: []string{"impl/consensus", "impl/replica"},
+		From: []string{"impl/engine/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},
 		Why: "what is materialized does not know who decided it",
 	}, {
 		From: []string{"impl/sim/..."}, Never: []string{"impl/node/...", "impl/vfs/osfs"},
