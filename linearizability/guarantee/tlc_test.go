@@ -87,10 +87,9 @@ func TestModels(t *testing.T) {
 	_, ok := got["Linearizable"]
 	require.False(t, ok, "the model cannot show that it holds")
 
-	// What is asked again is remembered.
-	begun := time.Now()
+	// A repeated question is answered from memory, without TLC.
+	m.tool.Java = "/no/java"
 	require.Equal(t, got, ask(t, m, retry, faults.DirSync))
-	require.Less(t, time.Since(begun), time.Second)
 }
 
 // One run of TLC with all properties finds what a run for each would find.
