@@ -32,17 +32,6 @@ func listings(s *run.Settings, properties []string) map[string]string {
 	return out
 }
 
-// unlisted returns the failing runs that have at least one unexpected violation.
-func unlisted(s *run.Settings, reds []run.Red) []run.Red {
-	var out []run.Red
-	for _, r := range reds {
-		if len(r.Violated) == 0 || len(guarantee.Unlisted(guarantee.SubjectOf(s), r.Violated)) > 0 {
-			out = append(out, r)
-		}
-	}
-	return out
-}
-
 // byProperty counts the failing runs that violate each property.
 func byProperty(s *run.Settings, reds []run.Red) *table {
 	count, first := map[string]int{}, map[string]uint64{}

@@ -11,8 +11,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// steps are the calls of a purge in the order in which a machine makes them: a
-// record that is written counts as one, and each is named once.
+// steps returns the distinct labels of a purge's disk calls, in order. The calls that
+// write one record count as one step.
 func steps(d replica.Design) (out []string) {
 	m := play(Options{Design: d}, nil)
 	seen := map[string]bool{}
@@ -35,7 +35,7 @@ func steps(d replica.Design) (out []string) {
 	return out
 }
 
-// TestDocumentedSteps: docs/purge.md names the calls of a purge as they are made.
+// TestDocumentedSteps checks that docs/purge.md lists the disk calls of each design in order.
 func TestDocumentedSteps(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/purge.md")
 	require.NoError(t, err)
