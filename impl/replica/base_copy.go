@@ -31,9 +31,12 @@ type Base struct {
 	Past []Past
 }
 
-// Past is an earlier Incarnation and the path, Dir, that its replica has on this disk if it
-// exists.
-type Past = datadir.Past
+// Past is an earlier incarnation, and the path that its replica's directory has on this disk
+// if it exists.
+type Past struct {
+	Incarnation op.Incarnation
+	Dir         string
+}
 
 // BasePart carries the entries of the base that start at op From. Without Segments it is a
 // request for them. If First is above op 2, the sender has only a snapshot of the ops below it.
@@ -127,8 +130,9 @@ func (r *Replica) openChosenLog() (*datadir.Source, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("base: incarnation %d has no directory", base.From)
 	}
-	dir := r.dir.Past(base.Past[i])
-	return dir.OpenSource(Evidence{Intact: true, Term: base.Term, Last: base.Last})
+	dir := r.dir.Past(datadir.Past(base.Past[i]))
+	source, err := dir.OpenSource(datadir.Evidence{Intact: true, Term: base.Term, Last: base.Last})
+	return source, publicError(err)
 }
 
 // missing returns the next op to copy, and whether anything is left to copy.
@@ -296,7 +300,7 @@ func (r *Replica) finishCopy() error {
 	if err != nil {
 		return err
 	}
-	next.purger.Learn(c.intents...)
+	next.learnIntents(c.intents)
 	r.replaceWith(next)
 	return nil
 }

@@ -215,7 +215,7 @@ func TestSealed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
 	c.append("a")
-	want := datadir.EvidenceOf(c.replicas[0].jr)
+	want := publicEvidence(datadir.EvidenceOf(c.replicas[0].jr))
 	for id := range c.replicas {
 		c.step(id+1, Input{Seal: true})
 		c.step(id+1, Input{Seal: true})

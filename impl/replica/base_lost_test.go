@@ -51,7 +51,7 @@ func TestLostBase(t *testing.T) {
 			cfg := c.cfg
 			cfg.FS, cfg.ID = c.disks[id-1].FS(), id
 			dir := cfg.directory()
-			was := dir.Past(cfg.Base.Past[len(cfg.Base.Past)-1])
+			was := dir.Past(datadir.Past(cfg.Base.Past[len(cfg.Base.Past)-1]))
 			require.NoError(c.t, was.Load())
 			home := was.ActivePath()
 			if was.Member.Kept == datadir.Root {
@@ -173,7 +173,7 @@ func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
 	c.append("a")
-	had := datadir.EvidenceOf(c.replicas[0].jr)
+	had := publicEvidence(datadir.EvidenceOf(c.replicas[0].jr))
 	c.step(1, Input{Seal: true})
 	fs := c.disks[0].FS()
 	require.NoError(t, fs.Mkdir("test", "p0-i2"))

@@ -71,14 +71,29 @@ func (r *Replica) flagCorruption(err error) {
 
 // The following errors, like UnmatchedError, make a member suspect: it may have lost writes
 // that it acknowledged.
-type (
-	// UncleanError means that the machine may have lost power while the member was running
-	// under a policy that acknowledges writes before it fsyncs them. Boot and Was are the
-	// IDs of the current and the earlier boot.
-	UncleanError = datadir.UncleanError
-	// LostError means that the disk of the given Machine was replaced or wiped.
-	LostError = datadir.LostError
-)
+
+// UncleanError means that the machine may have lost power while the member was running under
+// a policy that acknowledges writes before it fsyncs them. Boot and Was are the IDs of the
+// current and the earlier boot.
+type UncleanError struct{ Boot, Was uint64 }
+
+func (e *UncleanError) Error() string { return (*datadir.UncleanError)(e).Error() }
+
+// LostError means that the disk of a machine was replaced or wiped.
+type LostError struct{ Machine int }
+
+func (e *LostError) Error() string { return (*datadir.LostError)(e).Error() }
+
+// publicError converts the errors of package datadir that callers can match.
+func publicError(err error) error {
+	switch e := err.(type) {
+	case *datadir.UncleanError:
+		return (*UncleanError)(e)
+	case *datadir.LostError:
+		return (*LostError)(e)
+	}
+	return err
+}
 
 // ForgottenError means that the engine holds the effect of an op that is missing from the
 // journal.

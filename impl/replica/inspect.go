@@ -22,7 +22,7 @@ func LastWord(cfg Config) (Standing, error) {
 func PurgedTo(c *Config) (op.Generation, error) {
 	dir := c.directory()
 	if err := dir.Load(); err != nil {
-		return 0, err
+		return 0, publicError(err)
 	}
 	return design.PurgedTo(inspectOptions(&dir))
 }
@@ -32,7 +32,7 @@ func PurgedTo(c *Config) (op.Generation, error) {
 func Proved(cfg *Config) ([]corrupt.Span, error) {
 	dir := cfg.directory()
 	if err := dir.Load(); err != nil {
-		return nil, err
+		return nil, publicError(err)
 	}
 	spans, err := journal.Proved(dir.FS, dir.JournalPath(), dir.Identity)
 	if err != nil {

@@ -48,7 +48,7 @@ func TestRottenMemberRecord(t *testing.T) {
 			c.append("d")
 			told := c.records()
 			require.NoError(t, c.replicas[id-1].jr.Sync())
-			last := datadir.EvidenceOf(c.replicas[id-1].jr)
+			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
 			for i := range c.disks {
 				c.crash(i+1, true)
 			}
@@ -77,7 +77,7 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 			c, id := moved(t, name)
 			require.Equal(t, name, c.replicas[id-1].dir.Member.DataDir[:1])
 			told := c.records()
-			last := datadir.EvidenceOf(c.replicas[id-1].jr)
+			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
 			for i := range c.replicas {
 				c.step(i+1, Input{Seal: true})
 			}

@@ -91,6 +91,7 @@ func (s *startup) recover() (r *Replica, err error) {
 	} else if sealed {
 		return s.openSealed(err)
 	}
+	err = publicError(err)
 	if err == nil && s.cfg.Base != nil {
 		var complete bool
 		if _, complete, err = s.dir.ReadBase(); err == nil && !complete {
@@ -136,7 +137,7 @@ func (s *startup) restartOpNumbers() error {
 // openNewMember renounces a suspect member and starts its successor.
 func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 	// If every acknowledged write was fsynced, a suspect is corrupt and its log is unusable.
-	evidence, old := Evidence{}, s.dir.Member.DataDir
+	evidence, old := datadir.Evidence{}, s.dir.Member.DataDir
 	if s.cfg.Policy.acksBeforeSync() {
 		if evidence, old, err = s.dir.BestLog(); err != nil {
 			return nil, err
@@ -186,7 +187,7 @@ func (r *Replica) openStorage() (err error) {
 	if cfg.Volatile() {
 		// An interrupted wipe leaves a journal that looks corrupt, so this check comes first.
 		if err := r.dir.CheckShutdown(cfg.BootID); err != nil {
-			return err
+			return publicError(err)
 		}
 	}
 	r.jr, r.report.Journal, err = journal.Open(journal.Options{
@@ -197,7 +198,7 @@ func (r *Replica) openStorage() (err error) {
 	}
 	if cfg.Policy.acksBeforeSync() {
 		if err := r.dir.RecordBoot(cfg.BootID, r.report.Journal.Frames > 0); err != nil {
-			return err
+			return publicError(err)
 		}
 	}
 	if err := r.openBase(); err != nil {
@@ -267,7 +268,7 @@ func (r *Replica) resumeWork() error {
 	}
 	r.traceStartup()
 	if f.Resetting > 0 {
-		r.purger.Learn(Intent{Generation: f.Resetting})
+		r.purger.Learn(design.Intent{Generation: f.Resetting})
 	}
 	r.advanceLineage()
 	r.checkServing()

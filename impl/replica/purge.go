@@ -6,6 +6,7 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/raftlog"
+	"purgelab/impl/replica/internal/design"
 	"purgelab/model/op"
 )
 
@@ -22,7 +23,7 @@ func (h purgeHost) Emit(e observe.Event)          { h.r.emit(e) }
 
 func (h purgeHost) Answer(token uint64, reply op.Reply, n op.Number) { h.r.answer(token, reply, n) }
 
-func (h purgeHost) ProposePurge(in Intent) (uint64, error) {
+func (h purgeHost) ProposePurge(in design.Intent) (uint64, error) {
 	return h.r.propose(&op.Request{Kind: op.Purge, Partition: h.r.cfg.Partition, Intent: in.Generation, Expected: in.Expected})
 }
 
@@ -30,11 +31,17 @@ func (h purgeHost) Materialize(n op.Number, eff engine.Effect, action observe.Ac
 	return h.r.materialize(n, eff, action)
 }
 
+func (r *Replica) learnIntents(intents []Intent) {
+	for _, in := range intents {
+		r.purger.Learn(design.Intent(in))
+	}
+}
+
 // awaitPurge makes a client wait until its intent is settled. The replica learns the
 // intent from the request, unless only the metadata plane may deliver it (Config.Plane).
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
-		r.purger.Learn(Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
+		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
 	}
 	r.purger.Await(purgeHost{r}, q.Token, q.Op.Intent)
 }

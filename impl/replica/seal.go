@@ -14,7 +14,23 @@ import (
 
 // Evidence describes the log on a replica's disk: it holds every op up to Last, whose term
 // is Term. Intact is false if there is no usable log.
-type Evidence = datadir.Evidence
+type Evidence struct {
+	_      struct{} `cbor:",toarray"`
+	Intact bool
+	Term   uint64
+	Last   op.Number
+}
+
+// Above reports whether e is more up to date than o, in the sense of raft's elections.
+func (e Evidence) Above(o Evidence) bool { return e.stored().Above(o.stored()) }
+
+func (e Evidence) stored() datadir.Evidence {
+	return datadir.Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
+}
+
+func publicEvidence(e datadir.Evidence) Evidence {
+	return Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
+}
 
 // Standing is what the metadata plane needs to know about a replica.
 type Standing struct {
@@ -39,9 +55,9 @@ func (r *Replica) Standing() Standing {
 		s.Suspect, s.Sealed = r.group.joining, true
 		return s
 	}
-	s := Standing{Suspect: r.group.joining, Evidence: r.dir.Member.Evidence, Baseless: r.copy != nil && r.copy.baseless}
+	s := Standing{Suspect: r.group.joining, Evidence: publicEvidence(r.dir.Member.Evidence), Baseless: r.copy != nil && r.copy.baseless}
 	if !r.group.joining && r.jr != nil {
-		s.Evidence = datadir.EvidenceOf(r.jr)
+		s.Evidence = publicEvidence(datadir.EvidenceOf(r.jr))
 	}
 	return s
 }
@@ -84,7 +100,11 @@ func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error)
 	if c.Base == nil {
 		h, err = dir.Survey(loadErr)
 	} else {
-		h, err = dir.SurveyWithPast(loadErr, c.Base.Past)
+		var past []datadir.Past
+		for _, p := range c.Base.Past {
+			past = append(past, datadir.Past(p))
+		}
+		h, err = dir.SurveyWithPast(loadErr, past)
 	}
-	return Standing{Evidence: h.Evidence, Copied: h.Copied, Of: h.Of}, err
+	return Standing{Evidence: publicEvidence(h.Evidence), Copied: h.Copied, Of: h.Of}, err
 }

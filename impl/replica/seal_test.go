@@ -28,7 +28,7 @@ func TestSealWaitsForTheSync(t *testing.T) {
 		require.NoError(t, err)
 		call := out.Sync
 		require.NotNil(t, call)
-		last := datadir.EvidenceOf(r.jr)
+		last := publicEvidence(datadir.EvidenceOf(r.jr))
 		_, err = r.Step(Input{Now: c.now, Seal: true})
 		require.NoError(t, err)
 		require.False(t, r.Standing().Sealed)
@@ -92,23 +92,23 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand
-	require.NoError(t, dir.Renounce(rng, Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
+	require.NoError(t, dir.Renounce(rng, datadir.Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
 	for _, step := range []struct {
-		shows Evidence
+		shows datadir.Evidence
 		home  string
 		kept  string
 	}{
-		{Evidence{Intact: true, Term: 1, Last: 9}, "m2", "m1"},
-		{Evidence{}, "m3", "m1"},
-		{Evidence{Intact: true, Term: 2, Last: 8}, "m4", "m4"},
-		{Evidence{Intact: true, Term: 2, Last: 8}, "m5", "m4"},
+		{datadir.Evidence{Intact: true, Term: 1, Last: 9}, "m2", "m1"},
+		{datadir.Evidence{}, "m3", "m1"},
+		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m4", "m4"},
+		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m5", "m4"},
 	} {
 		require.NoError(t, dir.Renounce(rng, step.shows, step.home))
 		again := dir
 		require.NoError(t, again.Load())
 		require.Equal(t, step.kept, again.Member.Kept, step.home)
 	}
-	require.Equal(t, Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.Evidence)
+	require.Equal(t, datadir.Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.Evidence)
 	_, err := c.disks[0].FS().List("p0/" + dir.Member.DataDir)
 	require.NoError(t, err)
 }

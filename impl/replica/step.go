@@ -5,7 +5,6 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/replica/internal/datadir"
-	"purgelab/impl/replica/internal/design"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
@@ -77,9 +76,14 @@ type Answer struct {
 }
 
 // Intent is a purge that the metadata plane has committed and that this partition must
-// eventually settle. It has the purge's Generation, the Previous intent's generation (0
-// if there is none or it is unknown) and, for a conditional purge, the Expected position.
-type Intent = design.Intent
+// eventually settle.
+type Intent struct {
+	Generation op.Generation
+	// Previous is the preceding intent of this partition; 0 if there is none or it is not known.
+	Previous op.Generation
+	// Expected, if not nil, is the end position that the partition must have.
+	Expected *op.Position
+}
 
 // Step processes one input. After an error the replica must be opened again; everything
 // that it acknowledged is on its disk.
@@ -123,7 +127,7 @@ func (r *Replica) dispatch(in *Input) error {
 	case in.Request != nil:
 		r.request(*in.Request)
 	case in.Intents != nil:
-		r.purger.Learn(in.Intents...)
+		r.learnIntents(in.Intents)
 	case in.Work && in.Job != NextJob:
 		return r.do(in.Job)
 	case in.Work:
