@@ -284,7 +284,7 @@ func TestForeign(t *testing.T) {
 	require.NoError(t, p.Close())
 	o.Replica.Cluster++
 	_, err = OpenPartition(o, 1)
-	require.ErrorContains(t, err, "want 8/p0/r1/i1, got 7/p0/r1/i1")
+	require.ErrorContains(t, err, "expected 8/p0/r1/i1, found 7/p0/r1/i1")
 	o.Replica.Cluster--
 	require.Equal(t, []string{"mine"}, poll(t, partition(t, o, 1), 9))
 }

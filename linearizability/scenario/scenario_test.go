@@ -117,7 +117,7 @@ func TestMistakes(t *testing.T) {
 		{"scenario: x\nwhat: y\n", `f.txt:2:1: unknown header field "what": must be one of scenario`},
 		{"scenario: x\nsays: y\nreplicas: 4\n", `f.txt:3:11: replicas "4": must be 1, 3 or 5`},
 		{"scenario: x\nsays: y\ndesign: ordered sideways\n", `f.txt:3:17: design "sideways"`},
-		{"scenario: x\nsays: y\ndefect: none\n", `f.txt:3:9: defect "none"`},
+		{"scenario: x\nsays: y\ndefect: none\n", `f.txt:3:9: unknown defect "none"`},
 		{"scenario: x\nsays: y\nred: Nothing\n", `f.txt:3:6: property "Nothing"`},
 		{"scenario: x\nsays: y\n\nlatest -> 0\n", `f.txt:4:1: the header is missing "design:"`},
 		{strings.Replace(head, "\n\n", "\nrefuses: r2\n\n", 1) + "heal\n", "f.txt:7:1: refuses: replicas must be r1 to r1"},
