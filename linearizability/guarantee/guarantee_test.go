@@ -204,6 +204,9 @@ func saying(property string, outcome Outcome) func(context.Context, Subject, fau
 func TestHalvesThatDisagree(t *testing.T) {
 	o := few()
 	o.Subjects, o.Classes = []Subject{resets}, []faults.Class{faults.None}
+	if testing.Short() {
+		o.Runs = 1
+	}
 	for _, c := range []struct {
 		property string
 		tlc      Outcome

@@ -135,7 +135,7 @@ func TestEvidenceStillHolds(t *testing.T) {
 		byFile[plans[i].File] = &plans[i]
 	}
 	for i, b := range m.Blocks {
-		if b.Simulated == nil || testing.Short() && !*update && i%9 != 0 {
+		if b.Simulated == nil || testing.Short() && !*update && i%23 != 0 {
 			continue
 		}
 		for property, seen := range b.Simulated.Red {

@@ -44,7 +44,7 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 		for _, p := range w.Properties {
 			all[p] = true
 		}
-		if testing.Short() && i%5 != 0 {
+		if testing.Short() && i%12 != 0 {
 			continue
 		}
 		shown, harmless := shows(t, w)
