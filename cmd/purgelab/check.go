@@ -153,11 +153,11 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Con
 		line := checkLine{h.Path, report.Partitions, report.NotJudged, check.DecidedBy(report.Partitions), report.Total, report.Findings}
 		return line.Verdict, writeJSON(cmd.OutOrStdout(), line)
 	}
-	return report.Total.Verdict, printCheck(cmd.OutOrStdout(), h.Path, report)
+	return report.Total.Verdict, printCheck(cmd.OutOrStdout(), h, report)
 }
 
-func printCheck(out io.Writer, name string, report *contract.Report) error {
-	total := report.Total
+func printCheck(out io.Writer, h *contract.History, report *contract.Report) error {
+	name, total := h.Path, report.Total
 	checked, unknown, replies := 0, 0, 0
 	for _, r := range report.Partitions {
 		checked, unknown, replies = checked+r.Operations, unknown+r.Unknown, replies+r.Replies
@@ -188,6 +188,9 @@ func printCheck(out io.Writer, name string, report *contract.Report) error {
 	}
 	if report.Lost+report.Unseen > 0 {
 		fmt.Fprintf(out, "  acknowledged sends that no poll returned: %d lost, %d unseen\n", report.Lost, report.Unseen)
+	}
+	if n := h.Len() - checked; n > 0 {
+		fmt.Fprintf(out, "  left out: %s that had no effect, repeated a request or revealed nothing\n", plural(n, "operation"))
 	}
 	for _, n := range report.NotJudged {
 		fmt.Fprintf(out, "  not checked: %s\n", n)
