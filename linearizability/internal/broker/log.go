@@ -26,7 +26,10 @@ type logModel struct {
 	named []int64
 	// endMatters says that an operation of unknown outcome deletes records or expects an end.
 	endMatters bool
-	initial    []search.State
+	// writes and lowerings are the caches of queuedUntil and lowering.
+	writes    []span
+	lowerings map[string]activity
+	initial   []search.State
 }
 
 // The dimensions of the clock of a log or a stream, besides timeClock.
@@ -88,6 +91,7 @@ func (s *logState) String() string { return fmt.Sprintf("start %s, end %d", s.st
 
 func newLog(p *Partition) *logModel {
 	m := &logModel{Partition: p, monotone: !p.Restarts || !p.has(foreign.Purge), tracksPeak: map[search.Key]bool{}}
+	m.lowerings = map[string]activity{}
 	m.tagged = slices.ContainsFunc(p.Ops, func(o foreign.Op) bool { return isTagged(o.Answer.Position) })
 	for _, end := range p.initialEnds(0, m.neededEnd) {
 		m.initial = append(m.initial, m.initialState(end))
@@ -178,7 +182,13 @@ func (m *logModel) add(i int32) {
 		commit := m.step(i)
 		s.Flags |= search.Observes
 		commit.Key, commit.After = s.Key, m.push(s, part{})
-		m.push(commit, part{phase: secondary})
+		commit.After = m.push(commit, part{phase: secondary})
+		// Iggy then queues the commit as a write, which applies it again and may follow the
+		// reply. That shows only if another write lowers the bookmark in between.
+		if m.lowering(o.Ask.Key).overlaps(o) {
+			commit.Return = m.queuedUntil(o)
+			m.push(commit, part{phase: secondary})
+		}
 	case m.deletes(o):
 		m.addDeletion(s)
 	case o.F == foreign.Purge:

@@ -1,7 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"sort"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/excerpt"
@@ -110,6 +113,43 @@ func (x *logStep) lateCommit() bool {
 		x.commit(exactly(x.entries[i].offset))
 	}
 	return true
+}
+
+// lowering is the activity of the requests that can lower a consumer's bookmark.
+func (m *logModel) lowering(key string) activity {
+	a, known := m.lowerings[key]
+	if !known {
+		a = m.activityOf(func(o *foreign.Op) bool {
+			return o.Ask.Key == key && (o.F == foreign.StoreBookmark || o.F == foreign.DeleteBookmark)
+		})
+		m.lowerings[key] = a
+	}
+	return a
+}
+
+// queuedUntil bounds the effect of a write that an operation queued before it returned. The
+// queue is first in, first out, so the bound is the earliest acknowledgement of a write that
+// was called later, or else the end of the history.
+func (m *logModel) queuedUntil(o *foreign.Op) int64 {
+	if m.writes == nil {
+		var end int64
+		for i := range m.Ops {
+			w := &m.Ops[i]
+			if !answered(w) {
+				continue
+			}
+			end = max(end, w.Return)
+			if granted(w) && (w.F == foreign.Append || w.F == foreign.StoreBookmark || w.F == foreign.DeleteBookmark) {
+				m.writes = append(m.writes, span{w.Call, w.Return})
+			}
+		}
+		m.writes = append(m.writes, span{infinite, end})
+		slices.SortFunc(m.writes, func(a, b span) int { return cmp.Compare(a.lo, b.lo) })
+		for i := len(m.writes) - 2; i >= 0; i-- {
+			m.writes[i].hi = min(m.writes[i].hi, m.writes[i+1].hi)
+		}
+	}
+	return m.writes[sort.Search(len(m.writes)-1, func(i int) bool { return m.writes[i].lo > o.Return })].hi
 }
 
 func (x *logStep) storeBookmark() bool {

@@ -21,6 +21,8 @@ type streamModel struct {
 	firstBlindPurge int64
 	// nakked are the deliveries that a confirmed nak puts before new messages.
 	nakked map[delivery]bool
+	// truncations is empty unless the broker is Pulsar.
+	truncations activity
 }
 
 type delivery struct {
@@ -116,6 +118,7 @@ func newStream(p *Partition) *streamModel {
 			}
 		}
 	}
+	m.truncations = p.activityOf(func(o *foreign.Op) bool { return p.Cursors && o.F == foreign.Purge && o.Ask.Key == "" })
 	empty := int64(1)
 	if p.Cursors || len(p.placed) > 0 && p.placed[0].at == 0 {
 		empty = 0
@@ -250,7 +253,10 @@ func (m *streamModel) addPoll(s search.Step) {
 			s.Flags = search.Observes
 		}
 		if !m.stale(o) || len(m.of[s.Op]) > 0 {
-			m.push(s, part{})
+			s.After = m.push(s, part{})
+		}
+		for k := m.readAtOnce(s.Op); k < len(m.of[s.Op]); k++ {
+			s.After = m.push(s, part{nth: int32(k)})
 		}
 	default:
 		for k, read := range m.of[s.Op] {
@@ -262,6 +268,18 @@ func (m *streamModel) addPoll(s search.Step) {
 			m.push(s, part{phase: secondary})
 		}
 	}
+}
+
+// readAtOnce is the number of records that the first step of a read by position covers. A
+// Pulsar reader stays open, so each message that is appended meanwhile has a step of its own.
+func (m *streamModel) readAtOnce(i int32) int {
+	o, records := &m.Ops[i], m.of[i]
+	if m.Cursors && !consumes(o) && o.Ask.Strategy != op.Last {
+		if k := slices.IndexFunc(records, func(r *message) bool { return r.append != noOp && m.deadline(r.append) >= o.Call }); k >= 0 {
+			return max(k, 1)
+		}
+	}
+	return len(records)
 }
 
 func (m *streamModel) addPurge(s search.Step) {

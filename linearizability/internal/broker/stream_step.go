@@ -234,6 +234,8 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 // get is a read that does not begin at a consumer's position.
 func (x *streamStep) get() bool {
 	stale, records := x.model.stale(x.Op), x.model.of[x.index]
+	// A Pulsar reader is a cursor too, so a concurrent truncation moves it past stored messages.
+	skips := x.model.truncations.overlaps(x.Op)
 	exhausts := x.model.exhausts(x.Op) || refused(x.Op)
 	from, to := max(offsetOf(x.Ask.At), 0), int64(infinite)
 	// anchored says that the request fixes where the read begins.
@@ -247,6 +249,12 @@ func (x *streamStep) get() bool {
 	if !anchored || x.Ask.Strategy != op.AtOffset {
 		from = 0
 	}
+	first, last := int(x.nth), x.model.readAtOnce(x.index)
+	if first > 0 {
+		previous, _ := x.find(records[first-1])
+		from, anchored, last = previous+1, previous != unknown, first+1
+	}
+	records, exhausts = records[first:last], exhausts && last == len(records)
 	for _, m := range records {
 		at, ok := x.readable(m, stale)
 		switch {
@@ -254,13 +262,13 @@ func (x *streamStep) get() bool {
 			return false
 		case at < from && at != unknown:
 			return x.reject(judge.WrongOrder, by(m.append), "the poll returned %s at %s, where it had reached %s", m, x.model.position(at), x.model.position(from))
-		case anchored && !stale && !x.noneIn(from, at, x.Ask.Subject):
+		case anchored && !stale && !skips && !x.noneIn(from, at, x.Ask.Subject):
 			return false
 		}
 		from, anchored = at+1, true
 	}
 	newest := x.Ask.Strategy == op.Last && !stale && (!x.model.ShortPolls || len(records) == limit(x.Op))
-	if anchored && (exhausts || newest) && !x.noneIn(from, to, x.Ask.Subject) {
+	if anchored && !skips && (exhausts || newest) && !x.noneIn(from, to, x.Ask.Subject) {
 		return false
 	}
 	if len(records) == 0 {
