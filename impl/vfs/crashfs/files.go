@@ -116,13 +116,7 @@ func (f *files) Rename(label vfs.Label, from, to string) error {
 	} else if old == n {
 		return after() // two names of one file: POSIX leaves both
 	}
-	if a == b {
-		a.change(nameOp{from: fromName, to: toName, n: n})
-	} else {
-		both := &decision{}
-		a.change(nameOp{from: fromName, both: both})
-		b.change(nameOp{to: toName, n: n, both: both})
-	}
+	move(a, fromName, b, toName, n)
 	return after()
 }
 
