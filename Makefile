@@ -8,13 +8,15 @@ SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-full check apidiff spec spec-full spec-nightly
-.PHONY: traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
+.PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
 BIN         := bin/purgelab
 OUT         ?= out
 PREFIX      ?= $(HOME)/.local
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+BROKERS     ?= nats:3 kafka kafka:3 rabbitmq pulsar $(if $(PURGELAB_IGGY),iggy)
+PROBES      ?= 4
 SEEDS       ?= 200
 SWEEP       ?= 1..500
 POLICIES    ?= 1..1000
@@ -121,6 +123,17 @@ spec-mutations: tools ## mutate guards of the specification and require a check 
 linearizability: ## linearizability tests over SEEDS seeds
 	$(GO) test ./linearizability/... -seeds $(SEEDS)
 
+# RabbitMQ comes from conda-forge, unless it is on PATH. Iggy has no package: set PURGELAB_IGGY.
+RABBITMQ := $(abspath .tools/rabbitmq)
+
+brokers: ## install and start the BROKERS, and require PROBES fault-free probes of each to pass
+	@if [[ " $(BROKERS) " == *" rabbitmq "* ]] && ! PATH="$$PATH:$(RABBITMQ)/bin" command -v rabbitmq-server >/dev/null; then \
+	  command -v micromamba >/dev/null || { echo "make: install RabbitMQ 4, or micromamba to fetch it" >&2; exit 3; }; \
+	  micromamba create --yes --quiet --prefix "$(RABBITMQ)" --channel conda-forge rabbitmq-server=4.2.5; \
+	fi
+	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
+	  -brokers "$(BROKERS)" -runs $(PROBES) -out "$(abspath $(OUT))/brokers"
+
 agree: ## compare both checkers with exhaustive searches on small random histories
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO' -timeout 0 -seeds 400
@@ -154,6 +167,7 @@ benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
+	$(GO) test -run '^$$' -bench Recording -benchtime 5x ./linearizability/probe
 	$(GO) test -run '^$$' -bench . -benchmem -cpu 1 -benchtime 200ms $$($(GO) list ./impl/... | grep -v /impl/node)
 	$(GO) test ./impl/transfer -run '^$$' -bench Transfer -benchtime 1x -transfer-mib 1024
 	$(GO) test -run '^$$' -bench Append -benchmem -benchtime 40000x ./impl/node

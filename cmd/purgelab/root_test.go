@@ -36,7 +36,8 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 			if !strings.Contains(line, cmd.CommandPath()+" ") || cmd.HasSubCommands() {
 				continue
 			}
-			for _, word := range strings.Fields(line) {
+			flags, _, _ := strings.Cut(line, " -- ") // what follows belongs to another program
+			for _, word := range strings.Fields(flags) {
 				if name, ok := strings.CutPrefix(word, "--"); ok {
 					require.NotNil(t, cmd.Flag(name), "%s: the example uses --%s", cmd.CommandPath(), name)
 				}

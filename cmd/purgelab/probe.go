@@ -1,0 +1,229 @@
+package main
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe"
+	"purgelab/linearizability/verdict"
+)
+
+type probeCommand struct {
+	probe.Options
+	tls                    bool
+	tlsCA, tlsCert, tlsKey string
+}
+
+// newProbeCmd is "purgelab probe".
+func newProbeCmd() *cobra.Command {
+	f := probeCommand{Options: probe.Defaults("")}
+	cmd := &cobra.Command{
+		Use:   "probe TARGET [-- ADAPTER ARG...]",
+		Short: "Test the purge of a real broker under faults",
+		Long: `Start a broker on loopback, run a purge-heavy workload, inject faults, heal them,
+read everything back, and check the history against the broker's contract.
+
+Targets:
+  nats      NATS JetStream; the server is part of this program
+  kafka     Apache Kafka, fetched with Maven; with --addr also compatible brokers
+  iggy      Apache Iggy, with --server-bin or --addr
+  rabbitmq  a quorum queue of the rabbitmq-server on PATH
+  pulsar    Apache Pulsar standalone, fetched with Maven
+  exec      any other broker, through an adapter program (docs/brokers.md)
+
+With --addr the probe uses a running broker. It creates one topic with a random
+name, touches nothing else, and deletes that topic. It reads the login from
+PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
+
+Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
+the broker is unreachable, acknowledges no purge, or meets none of the faults.`,
+		Example: `  purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
+  purgelab probe kafka --faults kill,power
+  purgelab probe kafka --addr localhost:9092 --fault-command 'systemctl restart kafka'
+  purgelab probe exec -- python3 docs/sqlite-adapter.py`,
+		Args:      someOf("TARGET"),
+		ValidArgs: probe.Targets(),
+		RunE:      f.run,
+	}
+	fs := cmd.Flags()
+	fs.IntVar(&f.Nodes, "nodes", f.Nodes, "nodes of the cluster; with --addr, the replication factor of the topic")
+	fs.IntVar(&f.Clients, "clients", f.Clients, "concurrent clients")
+	fs.DurationVar(&f.Duration, "duration", f.Duration, "how long the workload runs")
+	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second, of all clients together; 0: no limit")
+	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
+	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
+	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
+	completeList(cmd, "faults", probe.Faults())
+	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
+	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker")
+	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
+	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/foreign.md)")
+	completeList(cmd, "allow", contract.OptionNames())
+	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or for kafka and pulsar a directory of jars")
+	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
+	fs.BoolVar(&f.tls, "tls", false, "connect with TLS; implied by the other TLS flags")
+	fs.StringVar(&f.tlsCA, "tls-ca", "", "PEM file of the authorities to trust (default: the system's)")
+	fs.StringVar(&f.tlsCert, "tls-cert", "", "PEM file of the client certificate")
+	fs.StringVar(&f.tlsKey, "tls-key", "", "PEM file of the client certificate's key")
+	fs.StringVar(&f.Login.Mechanism, "sasl", probe.Mechanisms()[0], "Kafka's SASL mechanism: "+strings.Join(probe.Mechanisms(), ", "))
+	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
+	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
+	return cmd
+}
+
+func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
+	f.Target, f.Command = args[0], args[1:]
+	if f.Out == "" {
+		f.Out = filepath.Join("out", f.Target+time.Now().Format("-20060102-150405"))
+	}
+	if slices.Equal(f.Faults, []string{"none"}) {
+		f.Faults = nil
+	}
+	if f.TLS, err = f.tlsConfig(); err != nil {
+		return &exitError{exitUsage, err}
+	}
+	f.Login.User, f.Login.Password = os.Getenv("PURGELAB_USER"), os.Getenv("PURGELAB_PASSWORD")
+	f.Login.Token, f.Login.CredentialsFile = os.Getenv("PURGELAB_TOKEN"), os.Getenv("PURGELAB_NATS_CREDS")
+
+	// Unlike other commands, this one outlasts a second interrupt: it has processes to end.
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	progress := &probeProgress{out: cmd.ErrOrStderr(), duration: f.Duration}
+	f.Log, f.Progress = progress, progress.update
+	r, err := probe.Run(ctx, f.Options)
+	progress.finish()
+	switch {
+	case errors.Is(err, probe.ErrUsage):
+		return &exitError{exitUsage, err}
+	case err != nil:
+		return err
+	case jsonWanted(cmd):
+		err = writeJSON(cmd.OutOrStdout(), r)
+	default:
+		err = printProbe(cmd.OutOrStdout(), r)
+	}
+	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
+}
+
+func (f *probeCommand) tlsConfig() (*tls.Config, error) {
+	if !f.tls && f.tlsCA == "" && f.tlsCert == "" && f.tlsKey == "" {
+		return nil, nil
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if f.tlsCA != "" {
+		pem, err := os.ReadFile(f.tlsCA)
+		if err != nil {
+			return nil, fmt.Errorf("--tls-ca: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("--tls-ca: %s holds no PEM certificate", f.tlsCA)
+		}
+	}
+	if f.tlsCert != "" || f.tlsKey != "" {
+		pair, err := tls.LoadX509KeyPair(f.tlsCert, f.tlsKey)
+		if err != nil {
+			return nil, fmt.Errorf("--tls-cert and --tls-key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+// probeProgress prints the phases of a probe, with a bar during the workload.
+type probeProgress struct {
+	out      io.Writer
+	duration time.Duration
+	bar      *bar
+}
+
+func (p *probeProgress) Write(line []byte) (int, error) {
+	p.finish()
+	return p.out.Write(line)
+}
+
+func (p *probeProgress) update(elapsed time.Duration, counts probe.Counts) {
+	if p.bar == nil {
+		p.bar = newBar(p.out, max(int(p.duration.Seconds()), 1), "seconds")
+	}
+	p.bar.say(plural(counts.Operations, "operation"))
+	p.bar.set(int(elapsed.Seconds()))
+}
+
+func (p *probeProgress) finish() {
+	if p.bar != nil {
+		p.bar.done()
+		p.bar = nil
+	}
+}
+
+func printProbe(out io.Writer, r *probe.Result) error {
+	var b bytes.Buffer
+	row := func(name, format string, args ...any) {
+		fmt.Fprintf(&b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
+	}
+	if r.Operations > 0 {
+		row("broker", "%s, %s, %s", r.Version, plural(r.Nodes, "node"), plural(r.Clients, "client"))
+		row("history", "%s, %s, %d failed, %d of unknown outcome",
+			plural(r.Operations, "operation"), plural(r.Purges, "acknowledged purge"), r.Failed, r.Unknown)
+	}
+	if len(r.Faults) > 0 {
+		row("faults", "%s", faultSummary(r))
+	}
+	for _, v := range r.Violations {
+		row("violation", "%s", v.Reason)
+		row("guarantee", "%s", v.Promise)
+		if err := printShown(&b, strings.Repeat(" ", 11), v.Shown); err != nil {
+			return err
+		}
+	}
+	if n := r.LateErasures; n != nil && *n > 0 {
+		row("note", "%s erased by a purge that was acknowledged earlier", plural(*n, "acknowledged send"))
+	}
+	if r.Reduced > 0 {
+		row("reduced", "%s in %s", plural(r.Reduced, "operation"), filepath.Join(r.Out, probe.ReducedFile))
+	}
+	for _, w := range r.Warnings {
+		row("warning", "%s", w)
+	}
+	if r.Checker != "" {
+		row("checker", "%s", r.Checker)
+	}
+	if r.Check != "" {
+		row("recheck", "%s", r.Check)
+	}
+	row("report", "%s", filepath.Join(r.Out, probe.ReportFile))
+	if r.Verdict == verdict.Undecided {
+		row("verdict", "%s: %s", r.Verdict, r.Reason)
+	} else {
+		row("verdict", "%s", r.Verdict)
+	}
+	_, err := out.Write(b.Bytes())
+	return err
+}
+
+func faultSummary(r *probe.Result) string {
+	effective := r.Effective()
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(effective)) {
+		parts = append(parts, fmt.Sprintf("%d %s", effective[name], name))
+	}
+	if len(parts) == 0 {
+		return "none took effect"
+	}
+	return strings.Join(parts, ", ") + " took effect"
+}

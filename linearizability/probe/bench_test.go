@@ -1,0 +1,94 @@
+package probe
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/nats"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+)
+
+// BenchmarkRecording compares the rate of 8 recorded clients with that of a bare loop,
+// which sends the same requests without choosing or recording them. Both get a new stream
+// on the same NATS server.
+func BenchmarkRecording(b *testing.B) {
+	const clients = 8
+	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, JetStream: true, StoreDir: b.TempDir()})
+	require.NoError(b, err)
+	s.Start()
+	defer s.Shutdown()
+	require.True(b, s.ReadyForConnections(time.Minute))
+	broker, err := nats.Target.Open(target.Config{Addrs: []string{s.Addr().String()}, Topic: "bench", Replicas: 1})
+	require.NoError(b, err)
+	create := func() target.Profile {
+		require.NoError(b, broker.Delete(b.Context()))
+		profile, err := broker.Create(b.Context())
+		require.NoError(b, err)
+		// An ack depends on its delivery, so the bare loop could not repeat it.
+		profile.Features = slices.DeleteFunc(profile.Features, func(f target.Feature) bool { return f == target.PollNext })
+		return profile
+	}
+	var recorded, bare time.Duration
+	operations := 0
+	for b.Loop() {
+		path := filepath.Join(b.TempDir(), HistoryFile)
+		recorded += recordFor(b, broker, create(), clients, path)
+		history, err := new(foreign.Reader).ReadFiles([]string{path}, foreign.Purgelab)
+		require.NoError(b, err)
+		operations += len(history.Ops)
+		create()
+		bare += replayBare(b, broker, clients, history.Ops)
+	}
+	b.ReportMetric(float64(operations)/recorded.Seconds(), "ops/s")
+	b.ReportMetric(bare.Seconds()/recorded.Seconds(), "of-bare")
+}
+
+func recordFor(b *testing.B, broker target.Broker, profile target.Profile, clients int, path string) time.Duration {
+	f, err := os.Create(path)
+	require.NoError(b, err)
+	defer f.Close()
+	recorder := traffic.NewRecorder(f, strings.NewReplacer())
+	t := traffic.New(broker, &profile, recorder, traffic.Options{Clients: clients, Timeout: time.Minute, Seed: 1})
+	defer t.Close()
+	stop, cancel := context.WithTimeout(b.Context(), time.Second)
+	defer cancel()
+	begin := time.Now()
+	t.Run(b.Context(), stop)
+	require.NoError(b, recorder.Flush())
+	return time.Since(begin)
+}
+
+func replayBare(b *testing.B, broker target.Broker, clients int, ops []foreign.Op) time.Duration {
+	queue := make(chan *foreign.Op, len(ops))
+	for i := range ops {
+		queue <- &ops[i]
+	}
+	close(queue)
+	begin := time.Now()
+	var group sync.WaitGroup
+	for range clients {
+		c, err := broker.Connect(b.Context(), 0)
+		require.NoError(b, err)
+		group.Go(func() {
+			defer c.Close()
+			for o := range queue {
+				if _, err := c.Do(b.Context(), o); err != nil {
+					b.Error(err)
+				}
+			}
+		})
+	}
+	group.Wait()
+	return time.Since(begin)
+}

@@ -1,0 +1,77 @@
+package probe
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/verdict"
+)
+
+var (
+	brokers = flag.String("brokers", "", "targets to run live, each with an optional cluster size: kafka kafka:3 iggy")
+	runs    = flag.Int("runs", 4, "fault-free probes per broker")
+	kept    = flag.String("out", "", "directory that keeps the output of the probes")
+)
+
+// TestBrokers starts each broker once and requires fault-free probes with 1 to 16 clients
+// to pass. PURGELAB_IGGY names the Iggy server.
+func TestBrokers(t *testing.T) {
+	if *brokers == "" {
+		t.Skip("needs brokers that are not part of the module; make brokers runs this test")
+	}
+	for name := range strings.FieldsSeq(*brokers) {
+		t.Run(name, func(t *testing.T) {
+			o := startBroker(t, name)
+			out := o.Out
+			for i := range *runs {
+				o.Seed, o.Clients = uint64(i+1), []int{8, 1, 16, 2, 4}[i%5]
+				o.Out = filepath.Join(out, fmt.Sprint("seed-", o.Seed))
+				r := run(t, o)
+				t.Logf("%s, %d clients: %s, %d operations, %d purges", r.Version, r.Clients, r.Verdict, r.Operations, r.Purges)
+				if r.Verdict != verdict.Pass || len(r.Warnings) > 0 {
+					t.Errorf("%s: %s %v", o.Out, r.Reason, r.Warnings)
+				}
+			}
+		})
+	}
+}
+
+// startBroker returns the options that probe a broker which runs until the test ends.
+func startBroker(t *testing.T, name string) Options {
+	kind, size, _ := strings.Cut(name, ":")
+	o := Defaults(kind)
+	o.Out, o.Force, o.Duration = t.TempDir(), true, 3*time.Second
+	if *kept != "" {
+		o.Out = filepath.Join(*kept, strings.ReplaceAll(name, ":", "-"))
+	}
+	if n, err := strconv.Atoi(size); err == nil {
+		o.Nodes = n
+	}
+	if kind == "iggy" {
+		o.ServerBin = os.Getenv("PURGELAB_IGGY")
+	}
+	p, err := newProbe(o)
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(o.Out, 0o755))
+	nodes, err := cluster.New(cluster.Options{Nodes: o.Nodes, Logs: o.Out})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, nodes.Close()) })
+	config := target.Config{Topic: "ready", Replicas: o.Nodes, Local: true, ServerBin: p.ServerBin, Progress: os.Stderr}
+	require.NoError(t, p.start(t.Context(), nodes, &config))
+	broker, err := p.target.Open(config)
+	require.NoError(t, err)
+	_, err = p.createTopic(t.Context(), broker, nodes)
+	require.NoError(t, err)
+	o.Addrs, o.Login, o.ServerBin = config.Addrs, config.Login, ""
+	return o
+}

@@ -1,0 +1,150 @@
+package probe
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/minimize"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/verdict"
+)
+
+const (
+	checkTimeout  = 2 * time.Minute
+	reduceTimeout = 20 * time.Second
+)
+
+// decide checks the history and sets the verdict. A violation counts even if the recording
+// is incomplete, but a pass needs a complete one.
+func (p *probe) decide(ctx context.Context, incomplete error) error {
+	r := p.result
+	if r.Operations > 0 {
+		r.Check = fmt.Sprintf("purgelab check %s --semantics %s", shellWord(p.path(HistoryFile)), r.Semantics)
+		if len(r.Allow) > 0 {
+			r.Check += " --allow " + strings.Join(r.Allow, ",")
+		}
+	}
+	if r.Operations > 0 && ctx.Err() == nil {
+		if err := p.checkHistory(ctx); err != nil {
+			return err
+		}
+	}
+	if r.Verdict == verdict.Fail {
+		if incomplete != nil {
+			p.warn("%v", incomplete)
+		}
+		p.reduce(ctx)
+		return nil
+	}
+	if cause := p.whyUndecided(ctx, incomplete); cause != "" {
+		r.Verdict, r.Reason = verdict.Undecided, cause
+	}
+	return nil
+}
+
+// whyUndecided says why a history without a violation proves nothing, or returns "".
+func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
+	faults := p.result.Faults
+	exit := slices.IndexFunc(faults, func(f Fault) bool { return f.Fault == nemesis.Exit })
+	switch {
+	case ctx.Err() != nil:
+		return "interrupted"
+	case incomplete != nil:
+		return p.redact(incomplete)
+	case exit >= 0:
+		return faults[exit].Detail
+	case p.result.Purges == 0:
+		return "the broker acknowledged no purge; the notes in " + HistoryFile + " have its errors"
+	case len(p.Faults) > 0 && !slices.ContainsFunc(faults, func(f Fault) bool { return f.Effect }):
+		return "no fault took effect; raise --duration or lower --fault-interval"
+	}
+	return ""
+}
+
+func (p *probe) checkHistory(ctx context.Context) error {
+	r := p.result
+	p.say("checking %d operations", r.Operations)
+	h, err := p.contract.Read(p.path(HistoryFile), foreign.Purgelab)
+	if err != nil {
+		return err
+	}
+	report, err := p.contract.Judge(ctx, h, contract.Options{Timeout: checkTimeout})
+	if err != nil {
+		return err
+	}
+	r.Verdict, r.Reason = report.Total.Verdict, report.Total.Reason
+	r.Checker, r.Findings = check.DecidedBy(report.Partitions), report.Findings
+	for _, partition := range report.Partitions { // the topic has one
+		r.Reason, r.Violations = cmp.Or(partition.Reason, r.Reason), partition.Violations
+	}
+	return nil
+}
+
+// reduce writes the smallest failing history that it finds within its time limit.
+func (p *probe) reduce(ctx context.Context) {
+	p.say("reducing the history")
+	ctx, cancel := context.WithTimeout(ctx, reduceTimeout)
+	defer cancel()
+	recorded, write, err := minimize.Record(&p.contract, p.path(HistoryFile), foreign.Purgelab)
+	var small *minimize.HistoryResult
+	if err == nil {
+		small, err = minimize.History(ctx, failingPrefix(ctx, recorded, p.result.Violations), minimize.HistoryOptions{})
+	}
+	var text bytes.Buffer
+	if err == nil {
+		err = write(&text, small)
+	}
+	if err == nil {
+		err = os.WriteFile(p.path(ReducedFile), text.Bytes(), 0o644)
+	}
+	if err != nil {
+		p.warn("could not reduce the history (purgelab minimize has no time limit): %v", err)
+		return
+	}
+	p.result.Reduced = len(small.Ops)
+}
+
+// failingPrefix ends a history with the operations that show its first violation, if that
+// part fails by itself. Finding the later violations again would use up the time.
+func failingPrefix(ctx context.Context, whole *minimize.Recorded, violations []check.Violation) *minimize.Recorded {
+	if len(violations) == 0 {
+		return whole
+	}
+	var end int64
+	for _, s := range violations[0].Shown {
+		end = max(end, s.Call, s.Return)
+	}
+	var ops []int // a history lists its operations by call
+	for i := 0; i < len(whole.Calls) && whole.Calls[i].Call <= end; i++ {
+		ops = append(ops, i)
+	}
+	prefix := *whole
+	prefix.Calls = whole.Calls[:len(ops)]
+	prefix.Judge = func(ctx context.Context, ops []int, until int64) ([]check.Result, error) {
+		return whole.Judge(ctx, ops, min(until, end))
+	}
+	if results, err := prefix.Judge(ctx, ops, end); err != nil || check.Total(results).Verdict != verdict.Fail {
+		return whole
+	}
+	return &prefix
+}
+
+var plainWord = regexp.MustCompile(`^[\w./-]+$`)
+
+// shellWord quotes s for a shell, if it needs that.
+func shellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

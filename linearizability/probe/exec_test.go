@@ -1,0 +1,93 @@
+package probe
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/verdict"
+)
+
+// exampleAdapter runs the adapter of the manual with pairs of old and new text replaced.
+func exampleAdapter(t *testing.T, edits ...string) Options {
+	python, err := exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output()
+	if err != nil {
+		t.Skip("the example adapter needs python3 with sqlite3")
+	}
+	source := string(readFile(t, "../../docs/sqlite-adapter.py"))
+	for i := 0; i < len(edits); i += 2 {
+		require.Contains(t, source, edits[i])
+		source = strings.Replace(source, edits[i], edits[i+1], 1)
+	}
+	script := filepath.Join(t.TempDir(), "adapter.py")
+	require.NoError(t, os.WriteFile(script, []byte(source), 0o644))
+	o := testOptions(t, "exec")
+	o.Command, o.Clients = []string{string(python), script}, 2
+	return o
+}
+
+func TestExampleAdapterPasses(t *testing.T) {
+	o := exampleAdapter(t)
+	log := filepath.Join(t.TempDir(), "log")
+	o.FaultCommand, o.HealCommand = "echo fault >>"+log, "echo heal >>"+log
+	r := run(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.Equal(t, strings.Repeat("fault\nheal\n", r.Effective()["command"]), string(readFile(t, log)))
+}
+
+func TestBrokenPurgeFails(t *testing.T) {
+	o := exampleAdapter(t, `db.execute("UPDATE bounds SET low = ?", [start])`, "pass")
+	o.Rate = 200
+	r := run(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, string(readFile(t, o.Out, ReportFile)), r.Violations[0].Promise)
+	require.Less(t, r.Reduced, r.Operations)
+
+	c, err := contract.Find(r.Semantics)
+	require.NoError(t, err)
+	reduced, err := c.Read(filepath.Join(o.Out, ReducedFile), foreign.Auto)
+	require.NoError(t, err)
+	report, err := c.Judge(t.Context(), reduced, contract.Options{})
+	require.NoError(t, err)
+	require.Equal(t, verdict.Fail, report.Total.Verdict)
+}
+
+func TestNoAcknowledgedPurgeIsUndecided(t *testing.T) {
+	const secret = "hunter2-hunter2"
+	o := exampleAdapter(t, `start = end if at == -1`, `raise sqlite3.OperationalError("denied for `+secret+`") #`)
+	o.Login.Password = secret
+	r := run(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "acknowledged no purge")
+	require.Contains(t, string(readFile(t, o.Out, HistoryFile)), "denied for [secret]")
+	requireNotWritten(t, o.Out, secret)
+}
+
+func TestFailedFaultCommandIsUndecided(t *testing.T) {
+	o := exampleAdapter(t)
+	o.FaultCommand = "exit 7"
+	r := run(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "--fault-command: exit status 7")
+}
+
+func TestInvalidResponsesAreUsageErrors(t *testing.T) {
+	for message, edit := range map[string][]string{
+		`unknown feature "poll"`: {`"poll-offset"`, `"poll"`},
+		`"kafak"`:                {`"continue"`, `"kafak"`},
+		"is not a JSON object":   {`    if f == "append":`, "    if f == \"append\":\n        print(\"debug\")"},
+		"adapter to append":      {`return {"position": end}`, `return {"position": "end"}`},
+	} {
+		t.Run(message, func(t *testing.T) {
+			_, err := Run(t.Context(), exampleAdapter(t, edit...))
+			require.ErrorIs(t, err, ErrUsage)
+			require.ErrorContains(t, err, message)
+		})
+	}
+}

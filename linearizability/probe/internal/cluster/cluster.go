@@ -1,0 +1,246 @@
+// Package cluster runs a broker's nodes as child processes on loopback, and breaks them:
+// with signals, with a proxy between the nodes, and with disks that lose power.
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"purgelab/linearizability/probe/internal/powerfs"
+)
+
+// stopTimeout is how long a node may take to shut down cleanly.
+const stopTimeout = 30 * time.Second
+
+// Options describe a cluster.
+type Options struct {
+	Nodes int
+	// Logs is the directory for each node's output and configuration.
+	Logs string
+	// Proxy routes the traffic between nodes through the Network.
+	Proxy bool
+	// Power puts each data directory on a disk that can lose power.
+	Power bool
+}
+
+// Command is a program with its arguments, and additions to its environment.
+type Command struct{ Args, Env []string }
+
+// Node is one server.
+type Node struct {
+	Name    string
+	Dir     string // the working directory, which survives a power loss
+	DataDir string
+	Command Command
+
+	log     string
+	process *Process // nil while the node is down
+	disk    *powerfs.Disk
+}
+
+// Cluster is a set of nodes. It is not safe for concurrent use.
+type Cluster struct {
+	Nodes   []*Node
+	Network *Network // nil unless Options.Proxy is set
+
+	dir, logs string
+	ports     []int
+	helpers   []*Process
+}
+
+// New creates the directories of the nodes. The caller must Close the cluster.
+func New(o Options) (_ *Cluster, err error) {
+	c := &Cluster{}
+	if c.logs, err = filepath.Abs(o.Logs); err != nil {
+		return nil, err
+	}
+	if c.dir, err = os.MkdirTemp("", "purgelab-probe-"); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.Close())
+		}
+	}()
+	if o.Proxy {
+		c.Network = newNetwork()
+	}
+	for i := range o.Nodes {
+		n := &Node{Name: NodeName(i)}
+		n.Dir = filepath.Join(c.dir, n.Name)
+		n.DataDir, n.log = filepath.Join(n.Dir, "data"), filepath.Join(c.logs, n.Name+".log")
+		if err := os.MkdirAll(n.DataDir, 0o700); err != nil {
+			return nil, err
+		}
+		if o.Power {
+			if n.disk, err = powerfs.Mount(n.DataDir); err != nil {
+				return nil, err
+			}
+		}
+		c.Nodes = append(c.Nodes, n)
+	}
+	return c, nil
+}
+
+// NodeName is the name of the node with an index.
+func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
+
+// Addr returns a loopback address that is free. Its port lies below the ephemeral range,
+// so that no outgoing connection takes it while the node is down.
+func (c *Cluster) Addr() (string, error) {
+	const first, count, attempts = 20000, 12000, 100
+	var err error
+	for range attempts {
+		port := first + rand.IntN(count)
+		if slices.Contains(c.ports, port) {
+			continue
+		}
+		var l net.Listener
+		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
+			c.ports = append(c.ports, port)
+			return l.Addr().String(), l.Close()
+		}
+	}
+	return "", fmt.Errorf("no free port on 127.0.0.1: %w", err)
+}
+
+// Addrs returns n free addresses.
+func (c *Cluster) Addrs(n int) (addrs []string, err error) {
+	addrs = make([]string, n)
+	for i := range addrs {
+		if addrs[i], err = c.Addr(); err != nil {
+			return nil, err
+		}
+	}
+	return addrs, nil
+}
+
+// Port is the port of an address that Addr returned.
+func Port(addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return port
+}
+
+// WriteConfig stores a node's configuration beside its log and returns the path.
+func (c *Cluster) WriteConfig(n *Node, extension, text string) (string, error) {
+	path := filepath.Join(c.logs, n.Name+extension)
+	return path, os.WriteFile(path, []byte(text), 0o644)
+}
+
+// StartHelper starts a program that the nodes need. It runs until Close.
+func (c *Cluster) StartHelper(name string, command Command) error {
+	p, err := StartProcess(command, c.dir, filepath.Join(c.logs, name+".log"))
+	if err == nil {
+		c.helpers = append(c.helpers, p)
+	}
+	return err
+}
+
+// StartAll starts every node that is down.
+func (c *Cluster) StartAll() (err error) {
+	for _, n := range c.Nodes {
+		if n.process != nil {
+			continue
+		}
+		if n.process, err = StartProcess(n.Command, n.Dir, n.log); err != nil {
+			return fmt.Errorf("%s: %w", n.Name, err)
+		}
+	}
+	return nil
+}
+
+// Exited returns an error for each node that has ended by itself. Those nodes count as
+// down afterwards.
+func (c *Cluster) Exited() (errs []error) {
+	for _, n := range c.Nodes {
+		if p := n.process; p != nil && !p.Running() {
+			p.Kill() // its children
+			n.process = nil
+			errs = append(errs, fmt.Errorf("%s exited by itself (%s); see logs/%s", n.Name, p.cmd.ProcessState, filepath.Base(n.log)))
+		}
+	}
+	return errs
+}
+
+// Signal sends a signal to nodes, and returns how many of them were running.
+func (c *Cluster) Signal(nodes []int, signal syscall.Signal) (running int) {
+	for _, i := range nodes {
+		if p := c.Nodes[i].process; p != nil && p.Running() {
+			p.signal(signal)
+			running++
+		}
+	}
+	return running
+}
+
+// Stop sends nodes a signal that ends them, and waits until they are down. It returns how
+// many were running.
+func (c *Cluster) Stop(interrupt <-chan struct{}, nodes []int, signal syscall.Signal) (running int) {
+	running = c.Signal(nodes, signal)
+	for _, i := range nodes {
+		if n := c.Nodes[i]; n.process != nil {
+			select {
+			case <-n.process.done:
+			case <-interrupt:
+			case <-time.After(stopTimeout):
+			}
+			n.process.Kill()
+			n.process = nil
+		}
+	}
+	return running
+}
+
+// SyncDisks makes everything on the disks durable, as the kernel's writeback does in time.
+func (c *Cluster) SyncDisks() error {
+	for _, n := range c.Nodes {
+		if n.disk == nil {
+			continue
+		}
+		if err := n.disk.Sync(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LosePower drops unsynced changes from the disks of nodes that are down, and returns how
+// many it dropped.
+func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) {
+	for _, i := range nodes {
+		n, err := c.Nodes[i].disk.LosePower(r)
+		if err != nil {
+			return dropped, fmt.Errorf("%s: %w", c.Nodes[i].Name, err)
+		}
+		dropped += n
+	}
+	return dropped, nil
+}
+
+// Close kills all processes, unmounts the disks and removes the data directories.
+func (c *Cluster) Close() error {
+	var errs []error
+	for _, n := range c.Nodes {
+		if n.process != nil {
+			n.process.Kill()
+		}
+		if n.disk != nil {
+			errs = append(errs, n.disk.Unmount())
+		}
+	}
+	for _, p := range c.helpers {
+		p.Kill()
+	}
+	if c.Network != nil {
+		c.Network.close()
+	}
+	return errors.Join(append(errs, os.RemoveAll(c.dir))...)
+}

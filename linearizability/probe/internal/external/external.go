@@ -1,0 +1,172 @@
+// Package external probes any broker through an adapter program that speaks JSON lines.
+// docs/brokers.md describes the protocol.
+//
+// Each connection is one process of the program. A request is the f and value of a
+// history's invoke event, and its response is the type and value of the completion.
+package external
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// Target is the exec target.
+var Target = target.Target{Name: "exec", Open: open}
+
+// maxLine bounds one response, in bytes.
+const maxLine = 16 << 20
+
+type broker struct{ target.Config }
+
+func open(config target.Config) (target.Broker, error) { return &broker{config}, nil }
+
+type client struct {
+	process       *cluster.Process
+	stdin, stdout *os.File
+	lines         *bufio.Scanner
+}
+
+func (b *broker) Connect(_ context.Context, node int) (target.Client, error) { return b.start(node) }
+
+func (b *broker) start(node int) (*client, error) {
+	childIn, stdin, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer childIn.Close()
+	stdout, childOut, err := os.Pipe()
+	if err != nil {
+		return nil, errors.Join(err, stdin.Close())
+	}
+	defer childOut.Close()
+	command := cluster.Command{Args: b.Command, Env: []string{"PURGELAB_TOPIC=" + b.Topic}}
+	if len(b.Addrs) > 0 {
+		command.Env = append(command.Env, "PURGELAB_ADDR="+b.Addrs[node%len(b.Addrs)])
+	}
+	p, err := cluster.StartPiped(command, "", filepath.Join(b.Logs, "adapter.log"), childIn, childOut)
+	if err != nil {
+		return nil, target.Setup(errors.Join(err, stdin.Close(), stdout.Close()))
+	}
+	lines := bufio.NewScanner(stdout)
+	lines.Buffer(nil, maxLine)
+	return &client{p, stdin, stdout, lines}, nil
+}
+
+// Close ends the program's input, and kills the program if it does not exit.
+func (c *client) Close() {
+	c.stdin.Close()
+	select {
+	case <-c.process.Done():
+	case <-time.After(time.Second):
+	}
+	c.process.Kill()
+	c.stdout.Close()
+}
+
+func invalid(f string, err error) error {
+	return fmt.Errorf("%w to %s: %w", target.ErrProtocol, f, err)
+}
+
+// call sends one request and returns the value of an ok response.
+func (c *client) call(ctx context.Context, f string, value []byte) (json.RawMessage, error) {
+	defer context.AfterFunc(ctx, func() { c.stdout.Close() })()
+	if _, err := fmt.Fprintf(c.stdin, "{\"f\":%q,\"value\":%s}\n", f, value); err != nil || !c.lines.Scan() {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if errors.Is(c.lines.Err(), bufio.ErrTooLong) {
+			return nil, invalid(f, fmt.Errorf("the line exceeds %d MiB", maxLine>>20))
+		}
+		return nil, errors.New("the adapter exited without a response; see logs/adapter.log")
+	}
+	var response struct {
+		Type  string
+		Value json.RawMessage
+	}
+	if err := json.Unmarshal(c.lines.Bytes(), &response); err != nil || !slices.Contains([]string{"ok", "fail", "info"}, response.Type) {
+		return nil, invalid(f, fmt.Errorf(`%q is not a JSON object with the type "ok", "fail" or "info"`, excerpt.Value(c.lines.Text())))
+	}
+	if response.Type == "ok" {
+		return json.RawMessage(cmp.Or(string(response.Value), "{}")), nil
+	}
+	var failure struct{ Note string }
+	_ = json.Unmarshal(response.Value, &failure) // the note is optional
+	err := errors.New(cmp.Or(failure.Note, "the adapter gave no reason"))
+	if response.Type == "fail" {
+		err = target.NoEffect(err)
+	}
+	return nil, err
+}
+
+func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	request, err := foreign.EncodeAsk(o)
+	if err != nil {
+		return foreign.Answer{}, target.NoEffect(err)
+	}
+	response, err := c.call(ctx, o.F, request)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	// The history reader defines the values, so it parses them too.
+	const event = `{"process":0,"type":%q,"f":%q,"value":%s,"time":%d}` + "\n"
+	text := fmt.Sprintf(event, "invoke", o.F, request, 1) + fmt.Sprintf(event, "ok", o.F, response, 2)
+	ops, err := foreign.Read("response", foreign.Purgelab, bufio.NewReader(strings.NewReader(text)))
+	if e, ok := errors.AsType[*foreign.Error](err); ok {
+		err = e.Err
+	}
+	if err != nil {
+		return foreign.Answer{}, invalid(o.F, err)
+	}
+	return ops[0].Answer, nil
+}
+
+// manage runs create or delete in a process of its own.
+func (b *broker) manage(ctx context.Context, f string) (json.RawMessage, error) {
+	c, err := b.start(0)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.call(ctx, f, []byte("{}"))
+}
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	var p target.Profile
+	value, err := b.manage(ctx, "create")
+	if err != nil {
+		return p, err
+	}
+	decoder := json.NewDecoder(strings.NewReader(string(value)))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&p); err != nil {
+		return p, invalid("create", err)
+	}
+	for _, f := range p.Features {
+		if !slices.Contains(target.Features, f) {
+			return p, invalid("create", fmt.Errorf("unknown feature %q; the features are %v", f, target.Features))
+		}
+	}
+	if min(p.MaxAppend, p.MaxRead, p.MaxPull) < 0 {
+		return p, invalid("create", errors.New("max_append, max_read and max_pull must not be negative"))
+	}
+	return p, nil
+}
+
+func (b *broker) Delete(ctx context.Context) error {
+	_, err := b.manage(ctx, "delete")
+	return err
+}

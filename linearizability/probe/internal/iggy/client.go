@@ -1,0 +1,113 @@
+package iggy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// client works on partition 0.
+type client struct {
+	http  *target.HTTP
+	topic string // the path of the topic
+	token string
+}
+
+func (c *client) Close() { c.http.Close() }
+
+func (c *client) call(ctx context.Context, method, path string, in, out any) error {
+	return c.http.Call(ctx, method, path, c.token, in, out)
+}
+
+// errorCode is the code in the body of an error response, or "".
+func errorCode(err error) string {
+	var body struct{ Code string }
+	if e, ok := errors.AsType[*target.StatusError](err); ok {
+		_ = json.Unmarshal(e.Body, &body) // any other body has no code
+	}
+	return body.Code
+}
+
+// Do leaves the outcome of a server error unknown, because Iggy may commit a request after
+// it has answered 503 or 504.
+func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
+	consumer := slices.Index(target.Keys, o.Ask.Key) + 1
+	offsets := c.topic + "/consumer-offsets"
+	switch o.F {
+	case foreign.Append:
+		return c.send(ctx, o.Ask.Payloads)
+	case foreign.Poll:
+		return c.poll(ctx, consumer, &o.Ask)
+	case foreign.Purge:
+		return answer, c.call(ctx, http.MethodDelete, c.topic+"/purge", nil, nil)
+	case foreign.StoreBookmark:
+		request := map[string]any{"consumer_id": fmt.Sprint(consumer), "partition_id": 0, "offset": o.Ask.At.Offset}
+		if err = c.call(ctx, http.MethodPut, offsets, request, nil); errorCode(err) == "invalid_offset" {
+			return foreign.Answer{Code: op.InvalidOffset}, nil
+		}
+		return answer, err
+	case foreign.DeleteBookmark:
+		err = c.call(ctx, http.MethodDelete, fmt.Sprintf("%s/%d?partition_id=0", offsets, consumer), nil, nil)
+		if errorCode(err) == "consumer_offset_not_found" {
+			return foreign.Answer{Code: op.NotFound}, nil
+		}
+		return answer, err
+	}
+	var stored struct {
+		Offset *int64 `json:"stored_offset"`
+	}
+	err = c.call(ctx, http.MethodGet, fmt.Sprintf("%s?consumer_id=%d&partition_id=0", offsets, consumer), nil, &stored)
+	if target.Status(err) == http.StatusNotFound { // this is also the answer for a missing topic
+		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
+	}
+	if stored.Offset == nil {
+		return foreign.Answer{Found: new(false)}, err
+	}
+	return foreign.Answer{Position: foreign.At(*stored.Offset)}, err
+}
+
+func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreign.Answer, err error) {
+	var messages []map[string]any
+	for _, p := range payloads {
+		messages = append(messages, map[string]any{"id": 0, "payload": []byte(p)})
+	}
+	partition := map[string]any{"kind": "partition_id", "value": make([]byte, 4)}
+	var response struct {
+		Confirmations []struct {
+			Base int64 `json:"base_offset"`
+		}
+	}
+	err = c.call(ctx, http.MethodPost, c.topic+"/messages", map[string]any{"partitioning": partition, "messages": messages}, &response)
+	if len(response.Confirmations) == 1 { // older servers report no offset
+		answer.Position = foreign.At(response.Confirmations[0].Base)
+	}
+	return answer, err
+}
+
+func (c *client) poll(ctx context.Context, consumer int, ask *foreign.Ask) (foreign.Answer, error) {
+	var at int64
+	if ask.At != nil {
+		at = ask.At.Offset
+	}
+	var response struct {
+		Messages []struct {
+			Header  struct{ Offset int64 }
+			Payload []byte
+		}
+	}
+	path := fmt.Sprintf("%s/messages?consumer_id=%d&partition_id=0&kind=%s&value=%d&count=%d&auto_commit=%t",
+		c.topic, consumer, ask.Strategy, at, *ask.Max, ask.AutoCommit)
+	err := c.call(ctx, http.MethodGet, path, nil, &response)
+	answer := foreign.Answer{Records: []foreign.Record{}}
+	for _, m := range response.Messages {
+		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(m.Header.Offset), Payload: op.Payload(m.Payload)})
+	}
+	return answer, err
+}

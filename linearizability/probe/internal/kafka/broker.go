@@ -1,0 +1,160 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// Mechanisms are the SASL mechanisms; the first is the default.
+var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
+
+// timeoutMillis is how long the broker may work on a request.
+const timeoutMillis = 4000
+
+var errMalformed = errors.New("the response lacks the requested topic, partition or group")
+
+type broker struct {
+	target.Config
+	options []kgo.Opt
+}
+
+func open(config target.Config) (target.Broker, error) {
+	options := []kgo.Opt{kgo.ClientID("purgelab"), kgo.RequestRetries(0), kgo.DisableClientMetrics()}
+	if config.TLS != nil {
+		options = append(options, kgo.DialTLSConfig(config.TLS))
+	}
+	login := config.Login
+	switch auth := (scram.Auth{User: login.User, Pass: login.Password}); {
+	case login.User == "":
+	case login.Mechanism == "scram-sha-256":
+		options = append(options, kgo.SASL(auth.AsSha256Mechanism()))
+	case login.Mechanism == "scram-sha-512":
+		options = append(options, kgo.SASL(auth.AsSha512Mechanism()))
+	default:
+		options = append(options, kgo.SASL(plain.Auth{User: login.User, Pass: login.Password}.AsMechanism()))
+	}
+	return &broker{config, options}, nil
+}
+
+// dial returns a client that starts at one node.
+func (b *broker) dial(node int) (*client, error) {
+	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addrs[node%len(b.Addrs)])}, b.options...)...)
+	return &client{kafka: kafka, topic: b.Topic, coordinators: map[string]*kgo.Broker{}}, err
+}
+
+// with calls f with a client of each node until f succeeds.
+func (b *broker) with(f func(*client) error) (err error) {
+	for node := range b.Addrs {
+		var c *client
+		if c, err = b.dial(node); err != nil {
+			return target.Setup(err)
+		}
+		err = f(c)
+		if c.Close(); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+func (b *broker) Connect(ctx context.Context, node int) (target.Client, error) {
+	c, err := b.dial(node)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.findLeader(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (b *broker) Leader(ctx context.Context) (node int, err error) {
+	err = b.with(func(c *client) error {
+		id, err := c.findLeader(ctx)
+		node = int(id) - 1
+		return err
+	})
+	return node, err
+}
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	p := target.Profile{Semantics: "kafka", Features: []target.Feature{
+		target.PollOffset, target.ListOffsets, target.Timestamps, target.DeleteRecords, target.Bookmarks,
+	}}
+	if b.Faults && b.Replicas > 1 {
+		p.Allow = []string{"short-polls", "undone-cuts"} // both follow a leader change
+	}
+	err := b.with(func(c *client) error {
+		apis, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
+		if err != nil {
+			return err
+		}
+		versions := kversion.FromApiVersionsResponse(apis)
+		if p.Version = "Kafka protocol " + versions.VersionGuess(); b.Local && b.ServerBin == "" {
+			p.Version = "Apache Kafka " + version
+		}
+		if versions.HasKey(kmsg.OffsetDelete.Int16()) {
+			p.Features = append(p.Features, target.DeleteBookmark)
+		}
+		return c.createTopic(ctx, b.Replicas)
+	})
+	for _, refusal := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.TopicAuthorizationFailed} {
+		if errors.Is(err, refusal) {
+			return p, target.Setup(err)
+		}
+	}
+	return p, err
+}
+
+func (c *client) createTopic(ctx context.Context, replicas int) error {
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = c.topic, 1, int16(replicas)
+	if replicas > 1 {
+		topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(strconv.Itoa(replicas/2 + 1))}}
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, timeoutMillis
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 {
+		return errMalformed
+	}
+	if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("creating the topic: %w", err)
+	}
+	return nil
+}
+
+// Delete deletes the topic. Kafka then drops its committed offsets, and the empty groups.
+func (b *broker) Delete(ctx context.Context) error {
+	return b.with(func(c *client) error {
+		req := kmsg.NewPtrDeleteTopicsRequest()
+		req.TopicNames, req.TimeoutMillis = []string{b.Topic}, timeoutMillis
+		req.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &b.Topic}}
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err != nil {
+			return err
+		}
+		if len(resp.Topics) != 1 {
+			return errMalformed
+		}
+		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return err
+		}
+		return nil
+	})
+}

@@ -1,0 +1,193 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// client works on partition 0. It keeps its leader and coordinators until it is closed.
+type client struct {
+	kafka        *kgo.Client
+	topic        string
+	topicID      [16]byte
+	leader       *kgo.Broker
+	epoch        int32
+	coordinators map[string]*kgo.Broker
+}
+
+func (c *client) Close() { c.kafka.Close() }
+
+func (c *client) findLeader(ctx context.Context) (id int32, err error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &c.topic}}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Topics) != 1 {
+		return 0, errMalformed
+	}
+	topic := resp.Topics[0]
+	if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+		return 0, err
+	}
+	if len(topic.Partitions) != 1 || topic.Partitions[0].Leader < 0 {
+		return 0, kerr.LeaderNotAvailable
+	}
+	p := topic.Partitions[0]
+	c.topicID, c.leader, c.epoch = topic.TopicID, c.kafka.Broker(int(p.Leader)), p.LeaderEpoch
+	return p.Leader, nil
+}
+
+func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	switch ask := &o.Ask; o.F {
+	case foreign.Append:
+		return c.produce(ctx, ask.Payloads)
+	case foreign.Poll:
+		return c.fetch(ctx, ask.At.Offset, int(*ask.Max))
+	case foreign.ListOffsets:
+		return c.listOffsets(ctx, ask)
+	case foreign.DeleteRecords:
+		return c.deleteRecords(ctx, ask.At.Offset)
+	}
+	return c.bookmark(ctx, o)
+}
+
+// outcome maps the error code of a partition. Most errors leave the outcome unknown: a
+// broker that loses its leadership answers NOT_LEADER_OR_FOLLOWER also after it has written.
+func outcome(answer foreign.Answer, code int16) (foreign.Answer, error) {
+	switch err := kerr.ErrorForCode(code); {
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return foreign.Answer{Code: op.OffsetOutOfRange}, nil
+	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation),
+		errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
+		return answer, target.NoEffect(err)
+	default:
+		return answer, err
+	}
+}
+
+func (c *client) produce(ctx context.Context, payloads []op.Payload) (foreign.Answer, error) {
+	timestamp := time.Now().UnixMilli()
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = -1, timeoutMillis
+	req.Topics = []kmsg.ProduceRequestTopic{{
+		Topic: c.topic, TopicID: c.topicID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(payloads, timestamp)}},
+	}}
+	resp, err := req.RequestWith(ctx, c.leader)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return foreign.Answer{}, errMalformed
+	}
+	p := resp.Topics[0].Partitions[0]
+	if p.LogAppendTime > 0 {
+		timestamp = p.LogAppendTime
+	}
+	return outcome(foreign.Answer{Position: foreign.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// encodeBatch builds an uncompressed record batch without a producer id.
+func encodeBatch(payloads []op.Payload, timestamp int64) []byte {
+	batch := kmsg.RecordBatch{
+		PartitionLeaderEpoch: -1, Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+		FirstTimestamp: timestamp, MaxTimestamp: timestamp,
+		LastOffsetDelta: int32(len(payloads) - 1), NumRecords: int32(len(payloads)),
+	}
+	for i, p := range payloads {
+		r := kmsg.Record{OffsetDelta: int32(i), Value: []byte(p)}
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
+		batch.Records = r.AppendTo(batch.Records)
+	}
+	// The length covers what follows its field, and so does the checksum.
+	const afterLength, afterChecksum = 12, 21
+	raw := batch.AppendTo(nil)
+	batch.Length, batch.CRC = int32(len(raw)-afterLength), int32(crc32.Checksum(raw[afterChecksum:], castagnoli))
+	return batch.AppendTo(raw[:0])
+}
+
+func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.Answer, error) {
+	const maxBytes = 1 << 20
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
+	req := kmsg.NewPtrFetchRequest()
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(ctx, c.leader)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return foreign.Answer{}, errMalformed
+	}
+	p := &resp.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		return outcome(foreign.Answer{}, p.ErrorCode)
+	}
+	// The response holds whole batches. Like any consumer, this drops records below the offset.
+	fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
+	answer := foreign.Answer{Records: []foreign.Record{}}
+	for _, r := range fetched.Records[:min(limit, len(fetched.Records))] {
+		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(r.Offset), Payload: op.Payload(r.Value)})
+	}
+	return answer, fetched.Err
+}
+
+func (c *client) listOffsets(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	const earliest, latest = -2, -1
+	partition := kmsg.NewListOffsetsRequestTopicPartition()
+	partition.CurrentLeaderEpoch = c.epoch
+	switch ask.Which {
+	case op.EarliestOffset:
+		partition.Timestamp = earliest
+	case op.LatestOffset:
+		partition.Timestamp = latest
+	default:
+		partition.Timestamp = int64(*ask.Timestamp)
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: c.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(ctx, c.leader)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return foreign.Answer{}, errMalformed
+	}
+	p := resp.Topics[0].Partitions[0]
+	if p.Offset < 0 && ask.Which == op.OffsetForTimestamp {
+		return outcome(foreign.Answer{Found: new(false)}, p.ErrorCode)
+	}
+	return outcome(foreign.Answer{Position: foreign.At(p.Offset)}, p.ErrorCode)
+}
+
+func (c *client) deleteRecords(ctx context.Context, below int64) (foreign.Answer, error) {
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.TimeoutMillis = timeoutMillis
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: c.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: below}}}}
+	resp, err := req.RequestWith(ctx, c.leader)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return foreign.Answer{}, errMalformed
+	}
+	p := resp.Topics[0].Partitions[0]
+	return outcome(foreign.Answer{Position: foreign.At(p.LowWatermark)}, p.ErrorCode)
+}

@@ -1,0 +1,115 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// bookmark works on the committed offset of a group without members. The history records
+// the last offset read, which is the committed offset minus one.
+func (c *client) bookmark(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	group := c.topic + "-" + o.Ask.Key
+	coordinator, err := c.coordinator(ctx, group)
+	if err != nil {
+		return foreign.Answer{}, target.NoEffect(err)
+	}
+	switch o.F {
+	case foreign.StoreBookmark:
+		return c.commit(ctx, coordinator, group, o.Ask.At.Offset+1)
+	case foreign.GetBookmark:
+		return c.committed(ctx, coordinator, group)
+	}
+	return c.deleteOffset(ctx, coordinator, group)
+}
+
+func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, error) {
+	if b := c.coordinators[group]; b != nil {
+		return b, nil
+	}
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group}
+	resp, err := req.RequestWith(ctx, c.leader)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Coordinators) == 1 { // from version 4
+		resp.NodeID, resp.ErrorCode = resp.Coordinators[0].NodeID, resp.Coordinators[0].ErrorCode
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	c.coordinators[group] = c.kafka.Broker(int(resp.NodeID))
+	return c.coordinators[group], nil
+}
+
+func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next int64) (foreign.Answer, error) {
+	partition := kmsg.NewOffsetCommitRequestTopicPartition()
+	partition.Offset = next
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = group
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.OffsetCommitRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return foreign.Answer{}, errMalformed
+	}
+	return outcome(foreign.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
+}
+
+func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (foreign.Answer, error) {
+	// Versions below 8 use Group and Topics, and later ones use Groups.
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: c.topic, Partitions: []int32{0}}}
+	g := kmsg.NewOffsetFetchRequestGroup()
+	g.Group, g.Topics = group, []kmsg.OffsetFetchRequestGroupTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []int32{0}}}
+	req.Groups = []kmsg.OffsetFetchRequestGroup{g}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return foreign.Answer{}, err
+	}
+	next, code := int64(-1), resp.ErrorCode
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			next, code = p.Offset, cmp.Or(code, p.ErrorCode)
+		}
+	}
+	for _, g := range resp.Groups {
+		code = cmp.Or(code, g.ErrorCode)
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				next, code = p.Offset, cmp.Or(code, p.ErrorCode)
+			}
+		}
+	}
+	if next < 0 {
+		return outcome(foreign.Answer{Found: new(false)}, code)
+	}
+	return outcome(foreign.Answer{Position: foreign.At(next - 1)}, code)
+}
+
+func (c *client) deleteOffset(ctx context.Context, to *kgo.Broker, group string) (foreign.Answer, error) {
+	req := kmsg.NewPtrOffsetDeleteRequest()
+	req.Group = group
+	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: c.topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
+	resp, err := req.RequestWith(ctx, to)
+	switch {
+	case err != nil:
+		return foreign.Answer{}, err
+	case resp.ErrorCode == kerr.GroupIDNotFound.Code:
+		return foreign.Answer{}, nil // a group that does not exist has no offset
+	case resp.ErrorCode != 0:
+		return outcome(foreign.Answer{}, resp.ErrorCode)
+	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+		return foreign.Answer{}, errMalformed
+	}
+	return outcome(foreign.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
+}

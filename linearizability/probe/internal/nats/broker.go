@@ -1,0 +1,139 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+type broker struct{ target.Config }
+
+func open(config target.Config) (target.Broker, error) { return &broker{config}, nil }
+
+func (b *broker) Connect(ctx context.Context, node int) (target.Client, error) {
+	return b.connect(ctx, node)
+}
+
+func (b *broker) connect(_ context.Context, node int) (*client, error) {
+	c := &client{stream: b.Topic, closed: make(chan struct{}), acks: map[delivery]string{}}
+	options := []nats.Option{
+		nats.Name("purgelab"), nats.NoReconnect(),
+		nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
+	}
+	if b.TLS != nil {
+		options = append(options, nats.Secure(b.TLS))
+	}
+	switch login := b.Login; {
+	case login.CredentialsFile != "":
+		options = append(options, nats.UserCredentials(login.CredentialsFile))
+	case login.Token != "":
+		options = append(options, nats.Token(login.Token))
+	case login.User != "":
+		options = append(options, nats.UserInfo(login.User, login.Password))
+	}
+	var err error
+	c.conn, err = nats.Connect("nats://"+b.Addrs[node%len(b.Addrs)], options...)
+	if errors.Is(err, nats.ErrAuthorization) {
+		err = target.Setup(err)
+	}
+	if err == nil {
+		c.inbox = c.conn.NewInbox()
+		c.replies = make(chan *nats.Msg, maxReplies)
+		if _, err = c.conn.ChanSubscribe(c.inbox+".*", c.replies); err != nil {
+			c.Close()
+		}
+	}
+	return c, err
+}
+
+// with calls f on a connection to the first node that accepts one.
+func (b *broker) with(ctx context.Context, f func(*client) error) (err error) {
+	for node := range b.Addrs {
+		var c *client
+		if c, err = b.connect(ctx, node); err == nil {
+			defer c.Close()
+			return f(c)
+		}
+	}
+	return err
+}
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	p := target.Profile{
+		Semantics: "nats", Allow: []string{"lagging-consumers"},
+		Features: []target.Feature{
+			target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.ListOffsets,
+			target.Purge, target.Subjects, target.Acks,
+		},
+		MaxAppend: 1, MaxRead: 1,
+	}
+	if b.Faults {
+		p.Allow = append(p.Allow, "redelivery") // consumers deliver at least once
+	}
+	// A cluster that has not elected its metadata leader does not answer.
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	err := b.with(ctx, func(c *client) error {
+		p.Version = "nats-server " + c.conn.ConnectedServerVersion()
+		stream := map[string]any{"name": b.Topic, "subjects": []string{c.subject("")}, "storage": "file", "num_replicas": b.Replicas}
+		if _, err := c.api(ctx, "STREAM.CREATE."+b.Topic, stream); err != nil {
+			return fmt.Errorf("creating the stream: %w", err)
+		}
+		for i, key := range target.Keys {
+			if _, err := c.api(ctx, "CONSUMER.DURABLE.CREATE."+b.Topic+"."+key, c.consumer(i, key)); err != nil {
+				return fmt.Errorf("creating %s: %w", key, err)
+			}
+		}
+		return nil
+	})
+	return p, err
+}
+
+// consumer is the request that creates a pull consumer. The first has no filter. Each of
+// the others has one filter or lists all subjects, which the server handles separately.
+func (c *client) consumer(index int, key string) map[string]any {
+	config := map[string]any{"durable_name": key, "ack_policy": "explicit", "ack_wait": 24 * time.Hour, "max_ack_pending": -1}
+	if filter, ok := target.Filters[key]; ok {
+		config["filter_subject"] = c.subject(filter)
+	} else if index > 0 {
+		var all []string
+		for _, s := range target.AllSubjects {
+			all = append(all, c.subject(s))
+		}
+		config["filter_subjects"] = all
+	}
+	return map[string]any{"stream_name": c.stream, "config": config}
+}
+
+func (b *broker) Leader(ctx context.Context) (node int, err error) {
+	err = b.with(ctx, func(c *client) error {
+		info, err := c.api(ctx, "STREAM.INFO."+b.Topic, nil)
+		if err != nil {
+			return err
+		}
+		for node = range b.Addrs {
+			if info.Cluster != nil && info.Cluster.Leader == cluster.NodeName(node) {
+				return nil
+			}
+		}
+		return errNoLeader
+	})
+	return node, err
+}
+
+func (b *broker) Delete(ctx context.Context) error {
+	return b.with(ctx, func(c *client) error {
+		_, err := c.api(ctx, "STREAM.DELETE."+b.Topic, nil)
+		if hasCode(err, streamNotFound) {
+			return nil
+		}
+		return err
+	})
+}

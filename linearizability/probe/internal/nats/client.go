@@ -1,0 +1,236 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// maxReplies exceeds the largest batch of a pull.
+const maxReplies = 4096
+
+// Error codes of the JetStream API.
+const (
+	noMessageFound = 10037
+	streamNotFound = 10059
+)
+
+var errNoLeader = errors.New("the stream has no leader")
+
+type client struct {
+	stream  string
+	conn    *nats.Conn
+	closed  chan struct{}
+	inbox   string
+	replies chan *nats.Msg
+	sent    int
+	acks    map[delivery]string // the reply subject of each unsettled delivery
+}
+
+type delivery struct {
+	key     string
+	payload op.Payload
+}
+
+// response holds the fields that the probe reads from any API response.
+type response struct {
+	Error   *apiError
+	Seq     int64
+	Purged  uint32
+	Message struct {
+		Seq  int64
+		Data []byte
+	}
+	State struct {
+		First int64 `json:"first_seq"`
+		Last  int64 `json:"last_seq"`
+	}
+	Cluster *struct{ Name, Leader string }
+}
+
+type apiError struct {
+	Code        int `json:"err_code"`
+	Description string
+}
+
+func (e *apiError) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
+
+func hasCode(err error, code int) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && e.Code == code
+}
+
+func (c *client) Close() { c.conn.Close() }
+
+// subject is the wire name of a subject of the workload, or of all if it is empty.
+func (c *client) subject(s string) string { return c.stream + "." + cmp.Or(s, ">") }
+
+func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	switch ask := &o.Ask; {
+	case o.F == foreign.Append:
+		r, err := c.call(ctx, c.subject(ask.Subject), []byte(ask.Payloads[0]))
+		return foreign.Answer{Position: foreign.At(r.Seq)}, err
+	case o.F == foreign.Purge:
+		return c.purge(ctx, ask)
+	case o.F == foreign.ListOffsets:
+		return c.bound(ctx, ask.Which)
+	case o.F == foreign.Settle:
+		return foreign.Answer{}, c.acknowledge(ctx, ask, "+ACK")
+	case o.F == foreign.Return:
+		return foreign.Answer{}, c.acknowledge(ctx, ask, "-NAK")
+	case ask.Strategy == op.Next:
+		return c.pull(ctx, ask)
+	default:
+		return c.get(ctx, ask)
+	}
+}
+
+func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	request := map[string]any{}
+	if ask.Subject != "" {
+		request["filter"] = c.subject(ask.Subject)
+	}
+	if ask.At != nil {
+		request["seq"] = ask.At.Offset
+	}
+	if ask.Keep != nil {
+		request["keep"] = *ask.Keep
+	}
+	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, request)
+	return foreign.Answer{Count: &r.Purged}, err
+}
+
+func (c *client) bound(ctx context.Context, which op.Which) (foreign.Answer, error) {
+	r, err := c.api(ctx, "STREAM.INFO."+c.stream, nil)
+	switch {
+	case err != nil:
+		return foreign.Answer{}, err
+	case r.Cluster != nil && r.Cluster.Name != "" && r.Cluster.Leader == "":
+		return foreign.Answer{}, errNoLeader // any replica answers then, with its own state
+	case which == op.EarliestOffset:
+		return foreign.Answer{Position: foreign.At(r.State.First)}, nil
+	}
+	return foreign.Answer{Position: foreign.At(r.State.Last + 1)}, nil
+}
+
+// get reads one message from the stream leader.
+func (c *client) get(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	request := map[string]any{}
+	switch ask.Strategy {
+	case op.First:
+		request["seq"], request["next_by_subj"] = 1, c.subject(ask.Subject)
+	case op.Last:
+		request["last_by_subj"] = c.subject(ask.Subject)
+	default:
+		if request["seq"] = ask.At.Offset; ask.Subject != "" {
+			request["next_by_subj"] = c.subject(ask.Subject)
+		}
+	}
+	r, err := c.api(ctx, "STREAM.MSG.GET."+c.stream, request)
+	if hasCode(err, noMessageFound) {
+		return foreign.Answer{Records: []foreign.Record{}}, nil
+	}
+	return foreign.Answer{Records: []foreign.Record{{At: foreign.At(r.Message.Seq), Payload: op.Payload(r.Message.Data)}}}, err
+}
+
+// pull takes the messages that a consumer has ready. The status 404 or 408 ends a batch
+// that is not full.
+func (c *client) pull(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	answer := foreign.Answer{Records: []foreign.Record{}}
+	request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true}`, *ask.Max)
+	inbox, err := c.send("$JS.API.CONSUMER.MSG.NEXT."+c.stream+"."+ask.Key, request)
+	for err == nil && len(answer.Records) < int(*ask.Max) {
+		var m *nats.Msg
+		if m, err = c.receive(ctx, inbox); err != nil {
+			break
+		}
+		if status := m.Header.Get("Status"); status == "404" || status == "408" {
+			break
+		} else if status != "" {
+			return answer, fmt.Errorf("status %s %s", status, m.Header.Get("Description"))
+		}
+		meta, err := m.Metadata()
+		if err != nil {
+			return answer, err
+		}
+		c.acks[delivery{ask.Key, op.Payload(m.Data)}] = m.Reply
+		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(int64(meta.Sequence.Stream)), Payload: op.Payload(m.Data)})
+	}
+	return answer, err
+}
+
+// acknowledge sends an ack or a nak, and waits for the server's confirmation.
+func (c *client) acknowledge(ctx context.Context, ask *foreign.Ask, body string) error {
+	_, err := c.request(ctx, c.acks[delivery{ask.Key, ask.Payloads[0]}], []byte(body))
+	return err
+}
+
+// api calls the JetStream API. An empty request has no body.
+func (c *client) api(ctx context.Context, path string, request map[string]any) (r response, err error) {
+	var body []byte
+	if len(request) > 0 {
+		if body, err = json.Marshal(request); err != nil {
+			return r, target.NoEffect(err)
+		}
+	}
+	return c.call(ctx, "$JS.API."+path, body)
+}
+
+// call decodes a JSON response. The API does not promise that an error means no effect.
+func (c *client) call(ctx context.Context, subject string, body []byte) (r response, err error) {
+	m, err := c.request(ctx, subject, body)
+	if err == nil {
+		err = json.Unmarshal(m.Data, &r)
+	}
+	if err == nil && r.Error != nil {
+		err = r.Error
+	}
+	return r, err
+}
+
+func (c *client) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {
+	inbox, err := c.send(subject, body)
+	if err != nil {
+		return nil, err
+	}
+	return c.receive(ctx, inbox)
+}
+
+// send publishes a request and returns the subject of its replies.
+func (c *client) send(subject string, body []byte) (inbox string, err error) {
+	c.sent++
+	inbox = c.inbox + "." + strconv.Itoa(c.sent)
+	if err = c.conn.PublishRequest(subject, inbox, body); errors.Is(err, nats.ErrConnectionClosed) {
+		err = target.NoEffect(err)
+	}
+	return inbox, err
+}
+
+// receive returns the next reply. The status 503 means that no subscriber got the request.
+func (c *client) receive(ctx context.Context, inbox string) (*nats.Msg, error) {
+	for {
+		select {
+		case m := <-c.replies:
+			switch delivered := m.Reply != ""; {
+			case !delivered && m.Subject != inbox:
+				continue // a late status of an earlier pull
+			case m.Header.Get("Status") == "503":
+				return nil, target.NoEffect(nats.ErrNoResponders)
+			}
+			return m, nil
+		case <-c.closed:
+			return nil, nats.ErrConnectionClosed
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}

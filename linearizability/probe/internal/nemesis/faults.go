@@ -1,0 +1,182 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// The names of the faults.
+const (
+	Kill       = "kill" // one of the next four
+	KillOne    = "kill-one"
+	KillLeader = "kill-leader"
+	KillAll    = "kill-all"
+	KillPurge  = "kill-purge"
+	Restart    = "restart"
+	Pause      = "pause"
+	Partition  = "partition"
+	Power      = "power"
+	Command    = "command"
+)
+
+// Names lists the faults of a local cluster.
+var Names = []string{Kill, KillOne, KillLeader, KillAll, KillPurge, Restart, Pause, Partition, Power}
+
+const (
+	// maxAim bounds the time from a call to the kill that is aimed at it.
+	maxAim = 2 * time.Millisecond
+	// longFault is the longest pause or partition, in intervals. With the default interval
+	// it exceeds the election timeouts of the brokers.
+	longFault = 5
+	// commandTimeout bounds each of the user's commands.
+	commandTimeout = 2 * time.Minute
+)
+
+// fault injects one fault and heals it. It sets e.From once the fault has begun.
+type fault func(n *Nemesis, ctx, stop context.Context, e *Event) error
+
+var faults = map[string]fault{
+	Kill: (*Nemesis).kill, KillOne: (*Nemesis).kill, KillLeader: (*Nemesis).kill,
+	KillAll: (*Nemesis).kill, KillPurge: (*Nemesis).kill, Power: (*Nemesis).kill,
+	Restart: (*Nemesis).restart, Pause: (*Nemesis).pause, Partition: (*Nemesis).partition,
+	Command: (*Nemesis).command,
+}
+
+// kill sends SIGKILL while a request is in flight. A power loss also drops unsynced data.
+func (n *Nemesis) kill(ctx, stop context.Context, e *Event) error {
+	if e.Fault == Kill {
+		e.Fault = []string{KillOne, KillLeader, KillAll, KillPurge}[n.Rand.IntN(4)]
+	}
+	nodes := n.victims(stop, e)
+	call, ok := n.Traffic.AwaitCall(stop, e.Fault == KillPurge || e.Fault == Power && n.Rand.IntN(2) == 0)
+	if !ok {
+		return nil
+	}
+	sleepUntil(call.Time.Add(time.Duration(n.Rand.Int64N(int64(min(call.Latency, maxAim)) + 1))))
+	e.From = n.now()
+	e.Effect = n.Cluster.Stop(ctx.Done(), nodes, syscall.SIGKILL) > 0
+	e.Detail = fmt.Sprintf("%d µs after a call of %s", e.From-n.Recorder.Micros(call.Time), call.F)
+	if e.Fault == Power {
+		dropped, err := n.Cluster.LosePower(nodes, n.Rand)
+		if err != nil {
+			return err
+		}
+		e.Detail += fmt.Sprintf("; %d unsynced changes dropped", dropped)
+	}
+	if len(nodes) < len(n.Cluster.Nodes) {
+		n.hold(stop, n.Interval) // the others go on without the node
+	}
+	return n.Cluster.StartAll()
+}
+
+// sleepUntil sleeps in the kernel, because Go's timers can be a millisecond late.
+func sleepUntil(t time.Time) {
+	if d := time.Until(t); d > 0 {
+		timeout := unix.NsecToTimeval(d.Nanoseconds())
+		_, _ = unix.Select(0, nil, nil, nil, &timeout) // a signal only shortens the sleep
+	}
+}
+
+func (n *Nemesis) restart(ctx, stop context.Context, e *Event) error {
+	nodes := n.victims(stop, e)
+	e.From = n.now()
+	e.Effect = n.Cluster.Stop(ctx.Done(), nodes, syscall.SIGTERM) > 0
+	return n.Cluster.StartAll()
+}
+
+func (n *Nemesis) pause(_, stop context.Context, e *Event) error {
+	nodes := n.victims(stop, e)
+	e.From = n.now()
+	e.Effect = n.Cluster.Signal(nodes, syscall.SIGSTOP) > 0
+	n.hold(stop, longFault*n.Interval)
+	n.Cluster.Signal(nodes, syscall.SIGCONT)
+	return nil
+}
+
+func (n *Nemesis) partition(_, stop context.Context, e *Event) error {
+	node := n.victims(stop, e)[0]
+	e.From = n.now()
+	n.Cluster.Network.Isolate(node)
+	n.hold(stop, longFault*n.Interval)
+	held := n.Cluster.Network.Heal()
+	e.Effect, e.Detail = held > 0, fmt.Sprintf("%d streams blocked", held)
+	return nil
+}
+
+// victims chooses the nodes of a fault and names them in the event.
+func (n *Nemesis) victims(ctx context.Context, e *Event) (nodes []int) {
+	size := len(n.Cluster.Nodes)
+	coin := n.Rand.IntN(2) == 0
+	var all, leader bool
+	switch e.Fault {
+	case KillAll, Power:
+		all = true
+	case KillLeader:
+		leader = true
+	case KillPurge, Restart:
+		all, leader = coin, !coin
+	case Pause, Partition:
+		leader = coin
+	}
+	nodes = []int{n.Rand.IntN(size)}
+	if r, ok := n.Broker.(target.Replicated); ok && leader && size > 1 {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		// During an election there is no leader, and any node will do.
+		if node, err := r.Leader(ctx); err == nil && node >= 0 && node < size {
+			nodes[0] = node
+		}
+	}
+	if all {
+		nodes = nil
+		for i := range size {
+			nodes = append(nodes, i)
+		}
+	}
+	for _, i := range nodes {
+		e.Nodes = append(e.Nodes, cluster.NodeName(i))
+	}
+	return nodes
+}
+
+// command runs the user's commands. The heal runs also after a failure or an interrupt.
+func (n *Nemesis) command(ctx, stop context.Context, e *Event) error {
+	e.From = n.now()
+	err := n.shell(ctx, "--fault-command", n.FaultCommand)
+	if e.Effect = err == nil; n.HealCommand == "" {
+		return err
+	}
+	if err == nil {
+		n.hold(stop, n.Interval)
+	}
+	return errors.Join(err, n.shell(context.WithoutCancel(ctx), "--heal-command", n.HealCommand))
+}
+
+// shell runs a command. What it starts in the background, such as a broker, lives on.
+func (n *Nemesis) shell(ctx context.Context, flag, command string) error {
+	log, err := os.OpenFile(filepath.Join(n.Logs, "commands.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", command)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%s: %w; see logs/commands.log", flag, err)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+// Package nemesis injects faults while the clients run, one at a time, and records which
+// of them took effect.
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+)
+
+// Event is one line of the fault timeline. Times are those of the history.
+type Event struct {
+	Fault string   `json:"fault"`
+	Nodes []string `json:"nodes,omitempty"`
+	From  int64    `json:"from"`
+	To    int64    `json:"to"`
+	// Effect is false if the fault found nothing to break.
+	Effect bool   `json:"effect"`
+	Detail string `json:"detail,omitempty"`
+}
+
+// Nemesis injects faults. Cluster is nil for a broker that the probe did not start.
+type Nemesis struct {
+	Faults []string
+	// Interval is the mean time from the broker's recovery to the next fault.
+	Interval time.Duration
+	// FaultCommand and HealCommand are the shell commands of the fault "command".
+	FaultCommand, HealCommand string
+	Logs                      string
+
+	Cluster  *cluster.Cluster
+	Broker   target.Broker
+	Traffic  *traffic.Traffic
+	Recorder *traffic.Recorder
+	Rand     *rand.Rand
+	// Record receives each event when it has ended.
+	Record func(Event)
+}
+
+// Run injects faults until stop is done. The fault in progress is then healed. When ctx is
+// done, Run does not wait for a node to shut down.
+func (n *Nemesis) Run(ctx, stop context.Context) error {
+	for turn := 0; n.awaitRecovery(stop) && n.hold(stop, 2*n.Interval); turn++ {
+		if len(n.Faults) == 0 {
+			continue
+		}
+		name := n.Faults[turn%len(n.Faults)]
+		e := Event{Fault: name}
+		err := faults[name](n, ctx, stop, &e)
+		if e.From > 0 {
+			e.To = n.now()
+			n.Record(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return n.restartExited()
+}
+
+// awaitRecovery waits for an acknowledged append, so that a fault never hits a broker that
+// is still down. It returns false if stop is done.
+func (n *Nemesis) awaitRecovery(stop context.Context) bool {
+	restarted := time.Now()
+	for before := n.Traffic.Written(); n.Traffic.Written() == before; {
+		if !traffic.Sleep(stop, 5*time.Millisecond) {
+			return false
+		}
+		if time.Since(restarted) > time.Second {
+			restarted = time.Now()
+			if n.restartExited() != nil {
+				return false // Run tries again and returns the error
+			}
+		}
+	}
+	return true
+}
+
+// Exit is the name of the event for a node that ended without a fault.
+const Exit = "exit"
+
+// restartExited records the nodes that have crashed, and starts them again.
+func (n *Nemesis) restartExited() error {
+	if n.Cluster == nil {
+		return nil
+	}
+	if err := errors.Join(n.Cluster.Exited()...); err != nil {
+		n.Record(Event{Fault: Exit, From: n.now(), To: n.now(), Detail: err.Error()})
+	}
+	return n.Cluster.StartAll()
+}
+
+// hold waits for a random time up to limit. It returns false if stop is done.
+func (n *Nemesis) hold(stop context.Context, limit time.Duration) bool {
+	return traffic.Sleep(stop, time.Duration(n.Rand.Int64N(int64(limit)+1)))
+}
+
+func (n *Nemesis) now() int64 { return n.Recorder.Micros(time.Now()) }

@@ -1,0 +1,105 @@
+// Package powerfs mounts a crashfs disk with FUSE, so that an unmodified broker can lose
+// power. The fault model is that of crashfs: a write is durable after fsync of its file,
+// and a create, rename or unlink after fsync of its directory.
+//
+// The disk lives in memory. It has no symbolic links, and it does not keep owners or modes.
+package powerfs
+
+import (
+	"errors"
+	"math/rand/v2"
+	"path"
+	"strings"
+	"sync"
+
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
+)
+
+// label marks the calls of the mounted program.
+const label vfs.Label = "fuse"
+
+// ErrUnavailable marks the error of a machine that cannot mount the disk.
+var ErrUnavailable = errors.New("the power fault needs FUSE on Linux")
+
+// Disk is a mounted disk.
+type Disk struct {
+	dir     string
+	unmount func() error // nil while it is not mounted
+
+	mu    sync.Mutex // crashfs is not safe for concurrent use
+	disk  *crashfs.Disk
+	files vfs.FS
+}
+
+// Mount mounts an empty disk on dir.
+func Mount(dir string) (*Disk, error) {
+	d := &Disk{dir: dir, disk: crashfs.New()}
+	d.files = d.disk.FS()
+	return d, d.mount()
+}
+
+// Unmount detaches the disk. Its users must have exited.
+func (d *Disk) Unmount() error {
+	if d.unmount == nil {
+		return nil
+	}
+	if err := d.unmount(); err != nil {
+		return err
+	}
+	d.unmount = nil
+	return nil
+}
+
+// LosePower drops unsynced changes and returns their number. A change is one name, one
+// length or one sector. Half of the losses drop all changes, and the others drop each with
+// probability one half. The disk is mounted again, which empties the kernel's cache.
+func (d *Disk) LosePower(r *rand.Rand) (dropped int, err error) {
+	if err := d.Unmount(); err != nil {
+		return 0, err
+	}
+	all := r.IntN(2) == 0
+	d.mu.Lock()
+	d.disk.PowerLossKeeping(func(crashfs.Change) bool {
+		if all || r.IntN(2) == 0 {
+			dropped++
+			return false
+		}
+		return true
+	})
+	d.files = d.disk.FS()
+	d.mu.Unlock()
+	return dropped, d.mount()
+}
+
+// Sync makes every change durable.
+func (d *Disk) Sync() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.syncTree(".")
+}
+
+func (d *Disk) syncTree(dir string) error {
+	names, err := d.files.List(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		sync := d.syncFile
+		if strings.HasSuffix(name, "/") {
+			sync = d.syncTree
+		}
+		if err := sync(path.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return d.files.SyncDir(label, dir)
+}
+
+func (d *Disk) syncFile(name string) error {
+	f, err := d.files.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(label), f.Close())
+}

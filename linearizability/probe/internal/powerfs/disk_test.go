@@ -1,0 +1,66 @@
+package powerfs
+
+import (
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// zeros makes LosePower drop every unsynced change.
+type zeros struct{}
+
+func (zeros) Uint64() uint64 { return 0 }
+
+func TestOnlySyncedChangesSurvive(t *testing.T) {
+	dir := t.TempDir()
+	d, err := Mount(dir)
+	if errors.Is(err, ErrUnavailable) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, d.Unmount()) })
+	at := func(name string) string { return filepath.Join(dir, name) }
+	write := func(name, text string) { require.NoError(t, os.WriteFile(at(name), []byte(text), 0o644)) }
+	fsync := func(name string) {
+		f, err := os.Open(at(name))
+		require.NoError(t, err)
+		require.NoError(t, errors.Join(f.Sync(), f.Close()))
+	}
+	// The same changes happen in two directories, and only one is synced afterwards.
+	for _, side := range []string{"synced", "unsynced"} {
+		require.NoError(t, os.MkdirAll(at(side+"/segments"), 0o755))
+		for _, name := range []string{"log", "bookmark", "old", "segments/1"} {
+			write(side+"/"+name, "before")
+		}
+	}
+	require.NoError(t, d.Sync())
+	for _, side := range []string{"synced", "unsynced"} {
+		write(side+"/log", "after")
+		require.NoError(t, os.Remove(at(side+"/bookmark")))
+		require.NoError(t, os.Rename(at(side+"/old"), at(side+"/new")))
+		require.NoError(t, os.Rename(at(side+"/segments"), at(side+"/purged")))
+	}
+	fsync("synced/log")
+	fsync("synced")
+
+	dropped, err := d.LosePower(rand.New(zeros{}))
+	require.NoError(t, err)
+	require.Positive(t, dropped)
+	found := map[string]string{}
+	require.NoError(t, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		found[path[len(dir)+1:]] = string(text)
+		return err
+	}))
+	require.Equal(t, map[string]string{
+		"synced/log": "after", "synced/new": "before", "synced/purged/1": "before",
+		"unsynced/log": "before", "unsynced/old": "before", "unsynced/segments/1": "before", "unsynced/bookmark": "before",
+	}, found)
+}

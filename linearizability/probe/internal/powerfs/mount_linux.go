@@ -1,0 +1,301 @@
+package powerfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"purgelab/impl/vfs"
+)
+
+func (d *Disk) mount() error {
+	// All changes pass through the kernel, so its caches stay valid until the unmount.
+	forever := 24 * time.Hour
+	server, err := fs.Mount(d.dir, &directory{inode: inode{disk: d}}, &fs.Options{
+		MountOptions: fuse.MountOptions{
+			Name: "purgelab", DirectMount: true, DisableXAttrs: true,
+			DisabledCapabilities: fuse.CAP_PASSTHROUGH,
+			Logger:               log.New(io.Discard, "", 0),
+		},
+		EntryTimeout: &forever, AttrTimeout: &forever,
+		UID: uint32(os.Getuid()), GID: uint32(os.Getgid()),
+	})
+	if err != nil {
+		return fmt.Errorf("%w: access to /dev/fuse, and root or fusermount3 (package fuse3): %w", ErrUnavailable, err)
+	}
+	d.unmount = func() error {
+		// The kernel may release the files of a killed process a moment after its exit.
+		deadline := time.Now().Add(10 * time.Second)
+		for {
+			err := server.Unmount()
+			if err == nil || time.Now().After(deadline) {
+				return err
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// inode is what files and directories share.
+type inode struct {
+	fs.Inode
+	disk *Disk
+}
+
+// lock locks the disk and returns the function that unlocks it.
+func (n *inode) lock() func() {
+	n.disk.mu.Lock()
+	return n.disk.mu.Unlock
+}
+
+// Statfs reports ample space, because brokers refuse writes on a full disk.
+func (n *inode) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
+	const blocks = 1 << 26
+	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks, Bavail: blocks, Bsize: 4096, Frsize: 4096, NameLen: 255}
+	return fs.OK
+}
+
+func errno(err error) syscall.Errno {
+	switch {
+	case err == nil:
+		return fs.OK
+	case errors.Is(err, vfs.ErrNotExist):
+		return syscall.ENOENT
+	case errors.Is(err, vfs.ErrExist):
+		return syscall.EEXIST
+	}
+	return syscall.EIO
+}
+
+// attributes are those of every inode. A current time keeps retention by age from firing.
+func attributes(out *fuse.Attr, mode uint32, size int64) {
+	now := time.Now()
+	out.Mode, out.Size, out.Nlink = mode, uint64(size), 1
+	out.SetTimes(&now, &now, &now)
+}
+
+type directory struct{ inode }
+
+var _ interface {
+	fs.NodeStatfser
+	fs.NodeGetattrer
+	fs.NodeSetattrer
+	fs.NodeLookuper
+	fs.NodeReaddirer
+	fs.NodeCreater
+	fs.NodeMkdirer
+	fs.NodeLinker
+	fs.NodeUnlinker
+	fs.NodeRmdirer
+	fs.NodeRenamer
+	fs.NodeFsyncer
+} = (*directory)(nil)
+
+func (n *directory) join(name string) string { return path.Join(".", n.Path(nil), name) }
+
+func (n *directory) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	attributes(&out.Attr, fuse.S_IFDIR|0o755, 0)
+	return fs.OK
+}
+
+func (n *directory) Setattr(ctx context.Context, f fs.FileHandle, _ *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
+	return n.Getattr(ctx, f, out)
+}
+
+func (n *directory) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	defer n.lock()()
+	return n.lookup(ctx, name, out)
+}
+
+// lookup returns the inode that the kernel already has for a name, or a new one.
+func (n *directory) lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	child := n.GetChild(name)
+	if _, err := n.disk.files.List(n.join(name)); err == nil {
+		attributes(&out.Attr, fuse.S_IFDIR|0o755, 0)
+		if child == nil {
+			child = n.NewInode(ctx, &directory{inode{disk: n.disk}}, fs.StableAttr{Mode: fuse.S_IFDIR})
+		}
+		return child, fs.OK
+	}
+	content, err := n.disk.files.Open(n.join(name))
+	if err != nil {
+		return nil, errno(err)
+	}
+	f := &file{inode{disk: n.disk}, content}
+	if child == nil {
+		child = n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG})
+	}
+	return child, f.stat(&out.Attr)
+}
+
+func (n *directory) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
+	defer n.lock()()
+	names, err := n.disk.files.List(n.join("."))
+	entries := make([]fuse.DirEntry, len(names))
+	for i, name := range names {
+		entries[i] = fuse.DirEntry{Name: name, Mode: fuse.S_IFREG}
+		if dir, ok := strings.CutSuffix(name, "/"); ok {
+			entries[i] = fuse.DirEntry{Name: dir, Mode: fuse.S_IFDIR}
+		}
+	}
+	return fs.NewListDirStream(entries), errno(err)
+}
+
+func (n *directory) Create(ctx context.Context, name string, flags, _ uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
+	defer n.lock()()
+	if _, err := n.disk.files.Create(label, n.join(name)); err != nil {
+		return nil, nil, 0, errno(err)
+	}
+	child, status := n.lookup(ctx, name, out)
+	return child, openFlags(flags), 0, status
+}
+
+func (n *directory) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	defer n.lock()()
+	if err := n.disk.files.Mkdir(label, n.join(name)); err != nil {
+		return nil, errno(err)
+	}
+	return n.lookup(ctx, name, out)
+}
+
+func (n *directory) Link(_ context.Context, existing fs.InodeEmbedder, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	defer n.lock()()
+	f, ok := existing.(*file)
+	if !ok {
+		return nil, syscall.EPERM
+	}
+	if err := n.disk.files.Link(label, f.Path(nil), n.join(name)); err != nil {
+		return nil, errno(err)
+	}
+	return f.EmbeddedInode(), f.stat(&out.Attr)
+}
+
+func (n *directory) Unlink(_ context.Context, name string) syscall.Errno {
+	defer n.lock()()
+	return errno(n.disk.files.Remove(label, n.join(name)))
+}
+
+func (n *directory) Rmdir(_ context.Context, name string) syscall.Errno {
+	defer n.lock()()
+	return n.rmdir(n.join(name))
+}
+
+func (n *directory) rmdir(dir string) syscall.Errno {
+	if names, _ := n.disk.files.List(dir); len(names) > 0 {
+		return syscall.ENOTEMPTY
+	}
+	return errno(n.disk.files.Remove(label, dir))
+}
+
+func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
+	defer n.lock()()
+	destination, ok := parent.(*directory)
+	if !ok || flags&^unix.RENAME_NOREPLACE != 0 { // the kernel enforces NOREPLACE
+		return syscall.EINVAL
+	}
+	from, to := n.join(name), destination.join(newName)
+	if _, err := n.disk.files.List(from); err != nil {
+		return errno(n.disk.files.Rename(label, from, to))
+	}
+	if status := n.rmdir(to); status != fs.OK && status != syscall.ENOENT {
+		return status
+	}
+	return errno(n.disk.disk.RenameDir(from, to))
+}
+
+func (n *directory) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
+	defer n.lock()()
+	return errno(n.disk.files.SyncDir(label, n.join(".")))
+}
+
+// file holds its content open, so it keeps working after an unlink or a rename.
+type file struct {
+	inode
+	content vfs.File
+}
+
+// openFlags is the handle of an open file.
+type openFlags uint32
+
+var _ interface {
+	fs.NodeGetattrer
+	fs.NodeSetattrer
+	fs.NodeOpener
+	fs.NodeReader
+	fs.NodeWriter
+	fs.NodeAllocater
+	fs.NodeFsyncer
+} = (*file)(nil)
+
+func (f *file) stat(out *fuse.Attr) syscall.Errno {
+	size, err := f.content.Size()
+	attributes(out, fuse.S_IFREG|0o644, size)
+	return errno(err)
+}
+
+func (f *file) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	defer f.lock()()
+	return f.stat(&out.Attr)
+}
+
+func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
+	defer f.lock()()
+	if size, ok := in.GetSize(); ok {
+		if err := f.content.Truncate(label, int64(size)); err != nil {
+			return errno(err)
+		}
+	}
+	return f.stat(&out.Attr)
+}
+
+func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	return openFlags(flags), 0, fs.OK
+}
+
+func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
+	defer f.lock()()
+	n, err := f.content.ReadAt(buf, offset)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return fuse.ReadResultData(buf[:n]), errno(err)
+}
+
+func (f *file) Write(_ context.Context, handle fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
+	defer f.lock()()
+	n, err := f.content.WriteAt(label, data, offset)
+	// The kernel sends no fsync for a synchronous write that bypasses its cache.
+	if flags, _ := handle.(openFlags); err == nil && flags&syscall.O_DSYNC != 0 {
+		err = f.content.Sync(label)
+	}
+	return uint32(n), errno(err)
+}
+
+func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint64, mode uint32) syscall.Errno {
+	defer f.lock()()
+	if mode&^unix.FALLOC_FL_KEEP_SIZE != 0 {
+		return syscall.EOPNOTSUPP
+	}
+	size, err := f.content.Size()
+	if end := int64(offset + length); err == nil && mode == 0 && end > size {
+		err = f.content.Truncate(label, end)
+	}
+	return errno(err)
+}
+
+func (f *file) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
+	defer f.lock()()
+	return errno(f.content.Sync(label))
+}

@@ -1,0 +1,154 @@
+// Package pulsar probes Apache Pulsar through its WebSocket and admin APIs.
+package pulsar
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/maven"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// Target is Pulsar standalone.
+var Target = target.Target{Name: "pulsar", Nodes: []int{1}, Launch: launch, Open: open}
+
+var distribution = maven.Server{
+	Name:      "pulsar-4.2.4",
+	Artifacts: []string{"org.apache.pulsar:pulsar-broker:4.2.4", "org.slf4j:slf4j-simple:2.0.17"},
+	Versions:  "org.apache.pulsar:pulsar:4.2.4",
+	Heap:      "768m",
+}
+
+// settings are read by the broker and by its bookie. Ledgers are short, so that a
+// truncation has some to remove, and unlimited retention keeps all else.
+const settings = `clusterName=standalone
+bindAddress=127.0.0.1
+advertisedAddress=127.0.0.1
+allowLoopback=true
+webSocketServiceEnabled=true
+allowAutoTopicCreation=false
+managedLedgerDefaultEnsembleSize=1
+managedLedgerDefaultWriteQuorum=1
+managedLedgerDefaultAckQuorum=1
+managedLedgerMaxEntriesPerLedger=20
+managedLedgerMinLedgerRolloverTimeMinutes=0
+defaultRetentionTimeInMinutes=-1
+defaultRetentionSizeInMB=-1
+brokerDeleteInactiveTopicsEnabled=false
+loadBalancerEnabled=false
+systemTopicEnabled=false
+topicLevelPoliciesEnabled=false
+journalSyncData=true
+diskUsageThreshold=0.99
+diskUsageWarnThreshold=0.99
+`
+
+func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) error {
+	java, err := distribution.Command(ctx, config.ServerBin, config.Progress)
+	if err != nil {
+		return err
+	}
+	addrs, err := c.Addrs(3)
+	if err != nil {
+		return err
+	}
+	config.Addrs = addrs[:1]
+	loopback := "lo"
+	if runtime.GOOS == "darwin" {
+		loopback = "lo0"
+	}
+	n := c.Nodes[0]
+	text := settings + fmt.Sprintf("listeningInterface=%s\nwebServicePort=%s\nbrokerServicePort=%s\n",
+		loopback, cluster.Port(addrs[0]), cluster.Port(addrs[1]))
+	file, err := c.WriteConfig(n, ".conf", text)
+	if err != nil {
+		return err
+	}
+	for _, module := range []string{"java.base/java.io", "java.base/java.nio", "java.base/sun.net", "java.base/jdk.internal.misc", "java.management/sun.management"} {
+		java = append(java, "--add-opens="+module+"=ALL-UNNAMED")
+	}
+	if config.ServerBin == "" { // the artifacts also bring Log4j, which has no configuration here
+		java = append(java, "-Dslf4j.provider=org.slf4j.simple.SimpleServiceProvider")
+	}
+	n.Command.Args = slices.Concat(java, []string{
+		"-Djava.io.tmpdir=" + n.Dir, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+		"org.apache.pulsar.PulsarStandaloneStarter", "--config", file, "--no-functions-worker", "--no-stream-storage",
+		"--metadata-dir", filepath.Join(n.DataDir, "metadata"), "--bookkeeper-dir", filepath.Join(n.DataDir, "bookkeeper"),
+		"--bookkeeper-port", cluster.Port(addrs[2]),
+	})
+	return nil
+}
+
+// broker owns a topic in the namespace public/default.
+type broker struct {
+	target.Config
+	path string // of the topic, below each API's root
+	// turns holds one token per subscription, which admits one consumer at a time.
+	turns map[string]chan struct{}
+}
+
+func open(config target.Config) (target.Broker, error) {
+	b := &broker{config, "persistent/public/default/" + config.Topic, map[string]chan struct{}{}}
+	for _, key := range target.Keys {
+		b.turns[key] = make(chan struct{}, 1)
+	}
+	return b, nil
+}
+
+func (b *broker) dial() *client { return &client{broker: b, http: target.NewHTTP(b.Addrs[0], b.TLS)} }
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	p := target.Profile{
+		Semantics: "pulsar",
+		Allow:     []string{"short-polls"}, // only a timeout shows that a subscription is empty
+		Features:  []target.Feature{target.PollFirst, target.PollNext, target.Purge, target.PurgeKey},
+		MaxAppend: 1,
+	}
+	if !b.Local {
+		p.Allow = append(p.Allow, "retention") // by default, consumed ledgers are removed
+	}
+	c := b.dial()
+	defer c.Close()
+	var version []byte
+	if err := c.http.Call(ctx, http.MethodGet, "/admin/v2/brokers/version", b.Login.Token, nil, &version); err == nil {
+		p.Version = "Pulsar " + string(version)
+	}
+	create := func(path string, request any) error {
+		if err := c.admin(ctx, http.MethodPut, path, request); target.Status(err) != http.StatusConflict {
+			return err
+		}
+		return nil
+	}
+	if err := create("", map[string]string{}); err != nil {
+		return p, fmt.Errorf("creating the topic: %w", err)
+	}
+	for _, key := range target.Keys {
+		if err := create("/subscription/"+key, map[string]int{"ledgerId": -1, "entryId": -1}); err != nil {
+			return p, fmt.Errorf("creating %s: %w", key, err)
+		}
+	}
+	return p, nil
+}
+
+func (b *broker) Connect(ctx context.Context, _ int) (_ target.Client, err error) {
+	c := b.dial()
+	if c.producer, err = c.socket(ctx, "producer/"+b.path+"?batchingEnabled=false"); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (b *broker) Delete(ctx context.Context) error {
+	c := b.dial()
+	defer c.Close()
+	if err := c.admin(ctx, http.MethodDelete, "?force=true", nil); target.Status(err) != http.StatusNotFound {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,153 @@
+package pulsar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// quiet is how long a poll waits for its next message.
+const quiet = 50 * time.Millisecond
+
+var errBusy = errors.New("the subscription has another consumer")
+
+type client struct {
+	*broker
+	http     *target.HTTP
+	producer *websocket.Conn
+}
+
+// frame is a message of the WebSocket API: a publish result or a delivery.
+type frame struct {
+	Result    string
+	ErrorMsg  string
+	MessageID []byte
+	Payload   []byte
+}
+
+func (c *client) Close() {
+	if c.producer != nil {
+		_ = c.producer.CloseNow() // the connection may be broken already
+	}
+	c.http.Close()
+}
+
+func (c *client) admin(ctx context.Context, method, path string, request any) error {
+	return c.http.Call(ctx, method, "/admin/v2/"+c.path+path, c.Login.Token, request, nil)
+}
+
+func (c *client) socket(ctx context.Context, path string) (*websocket.Conn, error) {
+	header := http.Header{}
+	if c.Login.Token != "" {
+		header.Set("Authorization", "Bearer "+c.Login.Token)
+	}
+	// The library would follow redirects unless the client has a policy, which it has.
+	conn, resp, err := websocket.Dial(ctx, c.http.Base+"/ws/v2/"+path, &websocket.DialOptions{HTTPClient: c.http.Client, HTTPHeader: header})
+	if err != nil && resp != nil && resp.StatusCode == http.StatusConflict {
+		return nil, errBusy
+	}
+	return conn, err
+}
+
+func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
+	switch ask := &o.Ask; {
+	case o.F == foreign.Append:
+		return c.publish(ctx, ask.Payloads[0])
+	case o.F == foreign.Purge && ask.Key == "":
+		return answer, c.admin(ctx, http.MethodDelete, "/truncate", nil)
+	case o.F == foreign.Purge:
+		return answer, c.admin(ctx, http.MethodPost, "/subscription/"+ask.Key+"/skip_all", nil)
+	case ask.Strategy == op.First:
+		return c.receive(ctx, "reader/"+c.path+"?messageId=earliest", int(*ask.Max))
+	default:
+		return c.consume(ctx, ask.Key, int(*ask.Max))
+	}
+}
+
+func (c *client) publish(ctx context.Context, payload op.Payload) (answer foreign.Answer, err error) {
+	var reply frame
+	if err = wsjson.Write(ctx, c.producer, map[string][]byte{"payload": []byte(payload)}); err == nil {
+		err = wsjson.Read(ctx, c.producer, &reply)
+	}
+	if err != nil {
+		return answer, err
+	}
+	if reply.Result != "ok" {
+		return answer, fmt.Errorf("%s: %s", reply.Result, reply.ErrorMsg)
+	}
+	answer.Position, err = position(reply.MessageID)
+	return answer, err
+}
+
+// consume attaches an exclusive consumer for one poll, so that no message waits in a
+// receiver queue between two polls. It sends no acks, because the API does not confirm them.
+func (c *client) consume(ctx context.Context, key string, limit int) (foreign.Answer, error) {
+	select {
+	case c.turns[key] <- struct{}{}:
+		defer func() { <-c.turns[key] }()
+	case <-ctx.Done():
+		return foreign.Answer{}, target.NoEffect(errBusy)
+	}
+	for {
+		answer, err := c.receive(ctx, "consumer/"+c.path+"/"+key+"?subscriptionType=Exclusive", limit)
+		if !errors.Is(err, errBusy) {
+			return answer, err
+		}
+		time.Sleep(5 * time.Millisecond) // the broker is still detaching the previous consumer
+	}
+}
+
+// receive opens a consumer or a reader, takes up to limit messages and closes it.
+func (c *client) receive(ctx context.Context, path string, limit int) (foreign.Answer, error) {
+	answer := foreign.Answer{Records: []foreign.Record{}}
+	conn, err := c.socket(ctx, path)
+	if err != nil {
+		return answer, err
+	}
+	defer conn.CloseNow()
+	for len(answer.Records) < limit {
+		var m frame
+		wait, cancel := context.WithTimeout(ctx, quiet)
+		err := wsjson.Read(wait, conn, &m)
+		idle := wait.Err() != nil && ctx.Err() == nil
+		if cancel(); idle {
+			break
+		}
+		if err != nil {
+			return answer, err
+		}
+		at, err := position(m.MessageID)
+		if err != nil {
+			return answer, err
+		}
+		answer.Records = append(answer.Records, foreign.Record{At: at, Payload: op.Payload(m.Payload)})
+	}
+	return answer, nil
+}
+
+// position decodes a message id, a protobuf message that begins with the ledger and entry.
+func position(id []byte) (*foreign.Position, error) {
+	var fields [2]int64
+	for i := range fields {
+		number, kind, n := protowire.ConsumeTag(id)
+		if n < 0 || int(number) != i+1 || kind != protowire.VarintType {
+			return nil, errors.New("the message id has no ledger and entry")
+		}
+		value, size := protowire.ConsumeVarint(id[n:])
+		if size < 0 {
+			return nil, fmt.Errorf("message id: %w", protowire.ParseError(size))
+		}
+		fields[i], id = int64(value), id[n+size:]
+	}
+	return &foreign.Position{Ledger: fields[0], Offset: fields[1]}, nil
+}

@@ -1,0 +1,162 @@
+package rabbitmq
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+var errNotConfirmed = errors.New("the broker did not confirm the message")
+
+type broker struct{ target.Config }
+
+func open(config target.Config) (target.Broker, error) { return &broker{config}, nil }
+
+// client is one channel in confirm mode on a connection of its own.
+type client struct {
+	queue    string
+	socket   net.Conn
+	conn     *amqp.Connection
+	channel  *amqp.Channel
+	returned chan amqp.Return
+	tags     map[op.Payload]uint64 // of unsettled deliveries
+}
+
+func (b *broker) Connect(ctx context.Context, node int) (target.Client, error) {
+	return b.connect(ctx, node)
+}
+
+func (b *broker) connect(ctx context.Context, node int) (c *client, err error) {
+	c = &client{queue: b.Topic, tags: map[op.Payload]uint64{}}
+	dial := new(net.Dialer).DialContext
+	if b.TLS != nil {
+		dial = (&tls.Dialer{Config: b.TLS}).DialContext
+	}
+	if c.socket, err = dial(ctx, "tcp", b.Addrs[node%len(b.Addrs)]); err != nil {
+		return nil, err
+	}
+	defer c.closeWhenDone(ctx)()
+	login := &amqp.PlainAuth{Username: cmp.Or(b.Login.User, "guest"), Password: cmp.Or(b.Login.Password, "guest")}
+	c.conn, err = amqp.Open(c.socket, amqp.Config{SASL: []amqp.Authentication{login}, Vhost: "/", Locale: "en_US"})
+	if err == nil {
+		c.channel, err = c.conn.Channel()
+	}
+	if err == nil {
+		c.returned = c.channel.NotifyReturn(make(chan amqp.Return, 1))
+		err = c.channel.Confirm(false)
+	}
+	if err != nil {
+		c.Close()
+		if errors.Is(err, amqp.ErrCredentials) && !b.Local {
+			err = target.Setup(err)
+		}
+		return nil, err
+	}
+	return c, nil
+}
+
+// closeWhenDone interrupts the library's calls, most of which take no context.
+func (c *client) closeWhenDone(ctx context.Context) (stop func() bool) {
+	return context.AfterFunc(ctx, c.Close)
+}
+
+// Close drops the socket, because a closing handshake would wait for a paused server.
+func (c *client) Close() { c.socket.Close() }
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	p := target.Profile{
+		Semantics: "rabbitmq",
+		Features:  []target.Feature{target.PollNext, target.Purge, target.Acks, target.Channels},
+		MaxAppend: 1, MaxPull: 1,
+	}
+	c, err := b.connect(ctx, 0)
+	if err != nil {
+		return p, err
+	}
+	defer c.Close()
+	defer c.closeWhenDone(ctx)()
+	p.Version = fmt.Sprint(c.conn.Properties["product"], " ", c.conn.Properties["version"])
+	arguments := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, "x-quorum-initial-group-size": b.Replicas}
+	_, err = c.channel.QueueDeclare(b.Topic, true, false, false, false, arguments)
+	return p, err
+}
+
+func (b *broker) Delete(ctx context.Context) error {
+	c, err := b.connect(ctx, 0)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer c.closeWhenDone(ctx)()
+	_, err = c.channel.QueueDelete(b.Topic, false, false, false)
+	return err
+}
+
+func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
+	if c.channel.IsClosed() {
+		return answer, target.NoEffect(amqp.ErrClosed)
+	}
+	defer c.closeWhenDone(ctx)()
+	switch o.F {
+	case foreign.Append:
+		return answer, c.publish(ctx, o.Ask.Payloads[0])
+	case foreign.Purge:
+		count, err := c.channel.QueuePurge(c.queue, false)
+		return foreign.Answer{Count: new(uint32(count))}, err
+	case foreign.Poll:
+		answer.Records = []foreign.Record{}
+		m, found, err := c.channel.Get(c.queue, false)
+		if found {
+			c.tags[op.Payload(m.Body)] = m.DeliveryTag
+			answer.Records = append(answer.Records, foreign.Record{Payload: op.Payload(m.Body)})
+		}
+		return answer, err
+	}
+	return answer, c.acknowledge(o.Ask.Payloads[0], o.F == foreign.Settle)
+}
+
+// publish waits for the publisher confirm. A nack does not prove that the queue lacks the
+// message, but a return does.
+func (c *client) publish(ctx context.Context, payload op.Payload) error {
+	message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: []byte(payload)}
+	confirm, err := c.channel.PublishWithDeferredConfirmWithContext(ctx, "", c.queue, true, false, message)
+	if err != nil {
+		return err
+	}
+	if ok, err := confirm.WaitContext(ctx); !ok {
+		return cmp.Or(err, errNotConfirmed)
+	}
+	select {
+	case r, open := <-c.returned:
+		if open {
+			return target.NoEffect(fmt.Errorf("the broker returned the message: %s", r.ReplyText))
+		}
+	default:
+	}
+	return nil
+}
+
+// acknowledge sends an ack, or a nack that requeues. AMQP does not answer either, so a
+// passive declare on the same channel confirms that the broker has processed it.
+func (c *client) acknowledge(payload op.Payload, settle bool) (err error) {
+	tag := c.tags[payload]
+	delete(c.tags, payload)
+	if settle {
+		err = c.channel.Ack(tag, false)
+	} else {
+		err = c.channel.Nack(tag, false, true)
+	}
+	if err == nil {
+		_, err = c.channel.QueueDeclarePassive(c.queue, true, false, false, false, nil)
+	}
+	return err
+}

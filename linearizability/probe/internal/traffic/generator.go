@@ -1,0 +1,233 @@
+package traffic
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/workload"
+	"purgelab/model/op"
+)
+
+const (
+	// mixLength is the number of requests after which the workload draws a new mix.
+	mixLength = 300
+	// At most one in purgeShare requests is a purge. Without this bound, purges would crowd
+	// out the appends on a broker that supports few other requests.
+	purgeShare = 6
+)
+
+// generator translates the simulator's workload into the requests that a broker supports.
+// It is safe for concurrent use.
+type generator struct {
+	profile *target.Profile
+
+	mu       sync.Mutex
+	rand     *rand.Rand
+	workload *workload.Workload
+	// The numbers of payloads, requests and purges so far.
+	payloads, requests, purges int
+	// only, if not empty, is the subject that all purges of this mix select. The messages of
+	// the other subject then live long enough for a wrong purge to hit them.
+	only string
+	// start and end are the bounds last seen. The generation counts the purges that
+	// restarted the offsets, which tells the workload to forget its positions.
+	start, end int64
+	generation op.Generation
+}
+
+func newGenerator(p *target.Profile, r *rand.Rand) *generator {
+	g := &generator{profile: p, rand: r}
+	g.drawMix()
+	return g
+}
+
+func (g *generator) drawMix() {
+	g.workload = workload.New(workload.Options{Clients: 1, Partitions: 1, Ops: math.MaxInt, Bare: true}, g.rand)
+	g.teachBounds()
+	if g.only = ""; g.profile.Has(target.Subjects) && g.rand.IntN(2) == 0 {
+		g.only = g.subject()
+	}
+}
+
+// next returns the next request.
+func (g *generator) next() foreign.Op {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for {
+		if g.workload.Issued() >= mixLength {
+			g.drawMix()
+		}
+		choice, _ := g.workload.Next(0)
+		o, ok := g.translate(choice.Request)
+		if !ok || IsPurge(&o) && g.purges*purgeShare > g.requests {
+			continue
+		}
+		if g.requests++; IsPurge(&o) {
+			g.purges++
+		}
+		return o
+	}
+}
+
+// chance returns true in one of n calls.
+func (g *generator) chance(n int) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.rand.IntN(n) == 0
+}
+
+// translate returns false if the broker does not support the request.
+func (g *generator) translate(r *op.Request) (foreign.Op, bool) {
+	has := g.profile.Has
+	o := foreign.Op{F: r.Kind.String()}
+	at := foreign.At(max(int64(r.At.Offset), 0))
+	key := target.Keys[(int(r.Key.ID)+len(target.Keys)-1)%len(target.Keys)]
+	switch r.Kind {
+	case op.Append:
+		for range bounded(len(r.Payloads), g.profile.MaxAppend) {
+			g.payloads++
+			o.Ask.Payloads = append(o.Ask.Payloads, op.Payload("m"+strconv.Itoa(g.payloads)))
+		}
+		if has(target.Subjects) {
+			o.Ask.Subject = g.subject()
+		}
+		return o, true
+	case op.Poll:
+		return g.poll(r, key, at)
+	case op.StoreBookmark:
+		o.Ask = foreign.Ask{Key: key, At: at}
+		return o, has(target.Bookmarks)
+	case op.GetBookmark:
+		o.Ask.Key = key
+		return o, has(target.Bookmarks)
+	case op.DeleteBookmark:
+		o.Ask.Key = key
+		return o, has(target.DeleteBookmark)
+	case op.ListOffsets:
+		o.Ask.Which = r.Which
+		if r.Which == op.OffsetForTimestamp {
+			o.Ask.Timestamp = new(max(r.Timestamp, 0))
+			return o, has(target.Timestamps)
+		}
+		return o, has(target.ListOffsets)
+	case op.DeleteRecords:
+		if r.At.Offset < 0 {
+			at.Offset = -1
+		}
+		return g.partialPurge(at)
+	}
+	if has(target.Purge) {
+		o.Ask.Subject = g.only
+		return o, true
+	}
+	return g.partialPurge(foreign.At(-1))
+}
+
+func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (foreign.Op, bool) {
+	p, strategy := g.profile, r.Strategy
+	// The client of a broker without consumer positions reads by offset.
+	if strategy == op.Next && !p.Has(target.PollNext) {
+		strategy = op.AtOffset
+		at.Offset = g.start + g.rand.Int64N(max(g.end-g.start, 0)+1)
+	}
+	o := pollRequest(p, strategy, key, at.Offset, int(r.Max))
+	o.Ask.AutoCommit = strategy == op.Next && r.AutoCommit && p.Has(target.AutoCommit)
+	feature := map[op.Strategy]target.Feature{
+		op.Next: target.PollNext, op.AtOffset: target.PollOffset, op.First: target.PollFirst, op.Last: target.PollLast,
+	}[strategy]
+	if strategy != op.Next && p.Has(target.Subjects) && g.rand.IntN(2) == 0 {
+		o.Ask.Subject = g.subject()
+	}
+	return o, p.Has(feature)
+}
+
+// pollRequest builds a poll. The key applies to the strategy next, and at to offset.
+func pollRequest(p *target.Profile, strategy op.Strategy, key string, at int64, limit int) foreign.Op {
+	ask := foreign.Ask{Strategy: strategy, Max: new(uint32(bounded(limit, p.MaxRead)))}
+	switch strategy {
+	case op.Next:
+		ask.Key, ask.Max = key, new(uint32(bounded(limit, p.MaxPull)))
+		if p.Has(target.Subjects) {
+			ask.Subject = target.Filters[key]
+		}
+	case op.AtOffset:
+		if p.Has(target.Subjects) {
+			at = max(at, 1) // sequence 0 means not set
+		}
+		ask.At = foreign.At(at)
+	}
+	return foreign.Op{F: foreign.Poll, Ask: ask}
+}
+
+// partialPurge removes part of the log in one of the ways that the broker offers.
+func (g *generator) partialPurge(below *foreign.Position) (foreign.Op, bool) {
+	o := foreign.Op{F: foreign.Purge}
+	switch has := g.profile.Has; {
+	case has(target.DeleteRecords):
+		o.F, o.Ask.At = foreign.DeleteRecords, below
+	case has(target.PurgeKey):
+		o.Ask.Key = target.Keys[g.rand.IntN(len(target.Keys))]
+	case !has(target.Subjects):
+		return o, false
+	default:
+		way := g.rand.IntN(4)
+		if way == 0 && below.Offset > 1 {
+			o.Ask.At = below
+		} else if way == 1 {
+			o.Ask.Keep = new(uint32(1 + g.rand.IntN(4)))
+		}
+		if way > 1 || g.only != "" || g.rand.IntN(2) == 0 {
+			o.Ask.Subject = cmp.Or(g.only, g.subject())
+		}
+	}
+	return o, true
+}
+
+func (g *generator) subject() string {
+	return target.AllSubjects[g.rand.IntN(len(target.AllSubjects))]
+}
+
+func bounded(n, limit int) int {
+	if limit == 0 {
+		return n
+	}
+	return min(n, limit)
+}
+
+// learn lets the workload aim its next requests at the positions in an answer.
+func (g *generator) learn(o *foreign.Op) {
+	if o.Answer.Code != op.OK || o.F == foreign.Poll {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	at := o.Answer.Position
+	switch {
+	case o.F == foreign.Purge && g.profile.Restarts():
+		g.generation, g.start, g.end = g.generation+1, 0, 0
+	case o.F == foreign.Purge && o.Ask.Subject == "" && o.Ask.At == nil && o.Ask.Keep == nil:
+		g.start = g.end
+	case at == nil:
+		return
+	case o.F == foreign.Append:
+		g.end = max(g.end, at.Offset+int64(len(o.Ask.Payloads)))
+		if t := o.Answer.Timestamp; t != nil {
+			g.workload.Learn(&op.Request{Kind: op.Append}, &op.Reply{Timestamp: *t}, true, 0)
+		}
+	case o.F == foreign.DeleteRecords, o.F == foreign.ListOffsets && o.Ask.Which == op.EarliestOffset:
+		g.start = at.Offset
+	}
+	g.teachBounds()
+}
+
+func (g *generator) teachBounds() {
+	for which, offset := range [...]int64{op.EarliestOffset: g.start, op.LatestOffset: g.end} {
+		at := op.Position{Generation: g.generation, Offset: op.Offset(offset)}
+		g.workload.Learn(&op.Request{Kind: op.ListOffsets, Which: op.Which(which)}, &op.Reply{Found: true, Position: at}, true, 0)
+	}
+}

@@ -1,0 +1,194 @@
+package probe
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/external"
+	"purgelab/linearizability/probe/internal/iggy"
+	"purgelab/linearizability/probe/internal/kafka"
+	"purgelab/linearizability/probe/internal/nats"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/pulsar"
+	"purgelab/linearizability/probe/internal/rabbitmq"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+var targets = []target.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, external.Target}
+
+// Targets lists the brokers that Run can probe.
+func Targets() (names []string) {
+	for _, t := range targets {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// Faults lists the faults for a broker that the probe starts.
+func Faults() []string { return slices.Clone(nemesis.Names) }
+
+// Mechanisms lists Kafka's SASL mechanisms. The first is the default.
+func Mechanisms() []string { return slices.Clone(kafka.Mechanisms) }
+
+// MaxClients bounds Options.Clients.
+const MaxClients = 256
+
+// Login holds the credentials for a running broker.
+type Login = target.Login
+
+// Options describe a probe. The fields match the flags of "purgelab probe".
+type Options struct {
+	Target string
+	// Nodes is the size of the cluster or, with Addrs, the topic's replication factor.
+	Nodes    int
+	Clients  int
+	Duration time.Duration
+	// Rate bounds the requests per second of all clients. 0 means no bound.
+	Rate int
+	// Timeout is how long a client waits for an answer.
+	Timeout time.Duration
+	// Seed selects the requests and faults. Timing makes each probe different all the same.
+	Seed uint64
+	// Allow adds allowances to those that the broker's adapter selects.
+	Allow []string
+
+	Faults []string
+	// FaultInterval is the mean time from the broker's recovery to the next fault.
+	FaultInterval time.Duration
+	// FaultCommand and HealCommand are shell commands that break and repair a broker that
+	// the probe did not start.
+	FaultCommand, HealCommand string
+
+	// ServerBin is another build of the server: a program, or a directory of jars.
+	ServerBin string
+	// Addrs are the host:port addresses of a running broker. The probe then starts none.
+	Addrs []string
+	TLS   *tls.Config
+	Login Login
+	// Command is the adapter program of the target exec, with its arguments.
+	Command []string
+
+	Out   string
+	Force bool
+	// Log receives a line for each phase, and Progress the counts several times a second.
+	// Both may be nil.
+	Log      io.Writer
+	Progress func(elapsed time.Duration, counts Counts)
+
+	target target.Target
+}
+
+// Defaults returns the default options for a target. The caller must set Out.
+func Defaults(name string) Options {
+	return Options{
+		Target: name, Nodes: 1, Clients: 8, Duration: 15 * time.Second, Rate: 1000,
+		Timeout: 5 * time.Second, Seed: 1, FaultInterval: 2 * time.Second,
+	}
+}
+
+// local reports whether the probe starts the broker.
+func (o *Options) local() bool { return len(o.Addrs) == 0 && o.target.Launch != nil }
+
+func (o *Options) injects(fault string) bool { return slices.Contains(o.Faults, fault) }
+
+// complete validates the options and derives the rest.
+func (o *Options) complete() error {
+	i := slices.Index(Targets(), o.Target)
+	if i < 0 {
+		return fmt.Errorf("unknown target %q; the targets are %s", o.Target, strings.Join(Targets(), ", "))
+	}
+	o.target = targets[i]
+	for _, name := range o.Allow {
+		if !slices.Contains(contract.OptionNames(), name) {
+			return fmt.Errorf("unknown allowance %q; the allowances are %s", name, strings.Join(contract.OptionNames(), ", "))
+		}
+	}
+	switch {
+	case o.Out == "":
+		return errors.New("--out must name a directory")
+	case o.Clients < 1 || o.Clients > MaxClients:
+		return fmt.Errorf("--clients must be between 1 and %d, not %d", MaxClients, o.Clients)
+	case o.Nodes < 1:
+		return fmt.Errorf("--nodes must be at least 1, not %d", o.Nodes)
+	case o.Rate < 0:
+		return fmt.Errorf("--rate must not be negative, not %d", o.Rate)
+	case o.Duration <= 0 || o.Timeout <= 0 || o.FaultInterval <= 0:
+		return errors.New("--duration, --timeout and --fault-interval must be positive")
+	case o.target.Launch == nil && len(o.Command) == 0:
+		return errors.New("the target exec needs an adapter program: purgelab probe exec -- PROGRAM [ARG...]")
+	case o.target.Launch != nil && len(o.Command) > 0:
+		return fmt.Errorf("unexpected argument %q: only the target exec takes a program", o.Command[0])
+	case o.local():
+		return o.completeLocal()
+	}
+	return o.completeRemote()
+}
+
+func (o *Options) completeLocal() (err error) {
+	for _, name := range o.Faults {
+		if !slices.Contains(nemesis.Names, name) {
+			return fmt.Errorf("unknown fault %q; the faults are %s", name, strings.Join(nemesis.Names, ", "))
+		}
+	}
+	switch {
+	case !slices.Contains(o.target.Nodes, o.Nodes):
+		return fmt.Errorf("--nodes %d: the cluster sizes for %s are %v", o.Nodes, o.Target, o.target.Nodes)
+	case o.injects(nemesis.Partition) && o.Nodes == 1:
+		return errors.New("the fault partition needs a nats or kafka cluster: add --nodes 3")
+	case o.FaultCommand != "" || o.HealCommand != "":
+		return errors.New("--fault-command and --heal-command need --addr; use --faults for a broker that the probe starts")
+	case o.TLS != nil:
+		return errors.New("the TLS flags need --addr; a broker that the probe starts uses plain connections on loopback")
+	}
+	o.Login = Login{}
+	if o.ServerBin == "" {
+		return nil
+	}
+	// A node runs in its own directory, so the path has to be absolute.
+	if info, missing := os.Stat(o.ServerBin); missing != nil || !info.IsDir() {
+		if o.ServerBin, err = exec.LookPath(o.ServerBin); err != nil {
+			return fmt.Errorf("--server-bin: %w", err)
+		}
+	}
+	o.ServerBin, err = filepath.Abs(o.ServerBin)
+	return err
+}
+
+func (o *Options) completeRemote() error {
+	for _, addr := range o.Addrs {
+		if strings.Contains(addr, "@") { // the message must not repeat a password
+			return errors.New("--addr must not contain a login; set PURGELAB_USER and PURGELAB_PASSWORD")
+		}
+		if host, port, err := net.SplitHostPort(addr); err != nil || host == "" || port == "" || strings.ContainsAny(addr, "/?#") {
+			return fmt.Errorf("--addr %q is not host:port", addr)
+		}
+	}
+	switch {
+	case len(o.Faults) > 0:
+		return errors.New("--faults applies to a broker that the probe starts; use --fault-command for a running one")
+	case o.ServerBin != "":
+		return errors.New("--server-bin applies to a broker that the probe starts")
+	case o.HealCommand != "" && o.FaultCommand == "":
+		return errors.New("--heal-command needs --fault-command")
+	case !slices.Contains(kafka.Mechanisms, cmp.Or(o.Login.Mechanism, kafka.Mechanisms[0])):
+		return fmt.Errorf("unknown SASL mechanism %q; the mechanisms are %s", o.Login.Mechanism, strings.Join(kafka.Mechanisms, ", "))
+	case o.FaultCommand != "":
+		o.Faults = []string{nemesis.Command}
+	}
+	if len(o.Command) > 0 {
+		_, err := exec.LookPath(o.Command[0])
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package probe
+
+import (
+	"crypto/tls"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestInvalidOptions(t *testing.T) {
+	addr := []string{"localhost:1"} // validation does not connect
+	for message, change := range map[string]func(*Options){
+		`unknown target "nat"`:                 func(o *Options) { o.Target = "nat" },
+		`unknown fault "kil"`:                  func(o *Options) { o.Faults = []string{"kil"} },
+		`unknown allowance "all"`:              func(o *Options) { o.Allow = []string{"all"} },
+		"--clients must be between 1 and 256":  func(o *Options) { o.Clients = 0 },
+		"--rate must not be negative":          func(o *Options) { o.Rate = -1 },
+		"must be positive":                     func(o *Options) { o.Duration = 0 },
+		"the cluster sizes for nats":           func(o *Options) { o.Nodes = 2 },
+		"add --nodes 3":                        func(o *Options) { o.Faults = []string{"partition"} },
+		"need --addr; use --faults":            func(o *Options) { o.FaultCommand = "true" },
+		"the TLS flags need --addr":            func(o *Options) { o.TLS = &tls.Config{} },
+		"--server-bin: exec":                   func(o *Options) { o.ServerBin = "./missing" },
+		"needs an adapter program":             func(o *Options) { o.Target = "exec" },
+		"only the target exec takes a program": func(o *Options) { o.Command = []string{"x"} },
+		"use --fault-command":                  func(o *Options) { o.Addrs, o.Faults = addr, []string{"kill"} },
+		"--heal-command needs":                 func(o *Options) { o.Addrs, o.HealCommand = addr, "true" },
+		"unknown SASL mechanism":               func(o *Options) { o.Addrs, o.Login.Mechanism = addr, "gssapi" },
+		"is not host:port":                     func(o *Options) { o.Addrs = []string{"nats://localhost:1"} },
+		"must not contain a login":             func(o *Options) { o.Addrs = []string{"me:hunter2@localhost:1"} },
+	} {
+		o := Defaults("nats")
+		o.Out = "out"
+		change(&o)
+		err := o.complete()
+		require.ErrorContains(t, err, message)
+		require.NotContains(t, err.Error(), "hunter2")
+	}
+}

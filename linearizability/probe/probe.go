@@ -1,0 +1,174 @@
+// Package probe tests the purge of a real broker. It starts the broker on loopback or
+// connects to a running one, runs a purge-heavy workload, injects faults, heals them, reads
+// everything back, and checks the recorded history against the broker's contract.
+//
+// The parts are in internal packages:
+//
+//	target    the interface that each broker's adapter implements
+//	cluster   child processes, and the proxy that partitions them
+//	powerfs   data directories that can lose power
+//	traffic   the clients, their workload and the recorder
+//	nemesis   the faults
+//
+// docs/brokers.md describes the adapters and what they have shown.
+package probe
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/linearizability/verdict"
+)
+
+// The files of a probe's output directory.
+const (
+	ResultFile  = "probe.json"
+	HistoryFile = "history.jsonl"
+	ReducedFile = "reduced.jsonl" // only after a violation
+	FaultsFile  = "faults.jsonl"
+	ReportFile  = "report.html"
+	LogsDir     = "logs"
+)
+
+// formatVersion is the version of ResultFile.
+const formatVersion = 1
+
+// ErrUsage marks an error in the options, or in the responses of an adapter program.
+var ErrUsage = errors.New("invalid probe")
+
+// Fault is one entry of the fault timeline. Its times are those of the history.
+type Fault = nemesis.Event
+
+// Counts summarize the operations of a history.
+type Counts = traffic.Counts
+
+// Result is the outcome of a probe.
+type Result struct {
+	Format    int      `json:"format"`
+	Target    string   `json:"target"`
+	Version   string   `json:"version,omitempty"` // of the broker
+	Topic     string   `json:"topic"`
+	Nodes     int      `json:"nodes"`
+	Clients   int      `json:"clients"`
+	Seed      uint64   `json:"seed"`
+	Semantics string   `json:"semantics,omitempty"`
+	Allow     []string `json:"allow,omitempty"`
+	Counts
+	Faults []Fault `json:"faults"`
+
+	Verdict verdict.Verdict `json:"verdict"`
+	// Reason is the first violation, or the cause of an undecided probe.
+	Reason     string            `json:"reason,omitempty"`
+	Violations []check.Violation `json:"violations,omitempty"`
+	Checker    string            `json:"checker,omitempty"`
+	contract.Findings
+	// Reduced is the number of operations in ReducedFile.
+	Reduced int `json:"reduced,omitempty"`
+	// Warnings name what the user may have to clean up or look at.
+	Warnings []string `json:"warnings,omitempty"`
+	// Check is the command that checks the history again.
+	Check string `json:"check,omitempty"`
+	Out   string `json:"out"`
+}
+
+// Run probes a broker and writes the output directory. A broker that does not start or
+// answer makes the result undecided, and so does the end of ctx. When Run returns, the
+// processes, mounts and topic that it created are gone, or a warning names them.
+func Run(ctx context.Context, o Options) (*Result, error) {
+	p, err := newProbe(o)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	if err := claimDirectory(o.Out, o.Force); err != nil {
+		return nil, usageError{err}
+	}
+	incomplete := p.record(ctx)
+	if errors.Is(incomplete, ErrUsage) {
+		return nil, usageError{errors.New(p.redact(incomplete))}
+	}
+	if err := p.decide(ctx, incomplete); err != nil {
+		return nil, err
+	}
+	return p.result, p.writeFiles()
+}
+
+// usageError matches ErrUsage without adding to the text.
+type usageError struct{ error }
+
+func (e usageError) Unwrap() []error { return []error{e.error, ErrUsage} }
+
+// probe is the state of one Run.
+type probe struct {
+	Options
+	result   *Result
+	contract contract.Contract
+	secrets  *strings.Replacer
+	started  time.Time // when the local broker was started
+}
+
+func newProbe(o Options) (*probe, error) {
+	if err := o.complete(); err != nil {
+		return nil, err
+	}
+	if o.Log == nil {
+		o.Log = io.Discard
+	}
+	var secrets []string
+	for _, s := range []string{o.Login.Password, o.Login.Token} {
+		if s != "" {
+			secrets = append(secrets, s, "[secret]")
+		}
+	}
+	return &probe{Options: o, secrets: strings.NewReplacer(secrets...), result: &Result{
+		Format: formatVersion, Target: o.Target, Topic: "purgelab-" + strings.ToLower(rand.Text()[:12]),
+		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Faults: []Fault{}, Out: o.Out,
+	}}, nil
+}
+
+// redact returns the text of an error without the user's secrets.
+func (p *probe) redact(err error) string { return p.secrets.Replace(err.Error()) }
+
+func (p *probe) path(name string) string { return filepath.Join(p.Out, name) }
+
+func (p *probe) say(format string, args ...any) { fmt.Fprintf(p.Log, format+"\n", args...) }
+
+func (p *probe) warn(format string, args ...any) {
+	p.result.Warnings = append(p.result.Warnings, p.secrets.Replace(fmt.Sprintf(format, args...)))
+}
+
+// claimDirectory creates the output directory. It replaces only the files of an earlier
+// probe, and only if force is set.
+func claimDirectory(dir string, force bool) error {
+	for _, name := range []string{ResultFile, HistoryFile, ReducedFile, FaultsFile, ReportFile, LogsDir} {
+		if _, err := os.Lstat(filepath.Join(dir, name)); err != nil {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(dir, FaultsFile)); err != nil {
+			return fmt.Errorf("--out %s already holds %s, which no probe wrote; choose another directory", dir, name)
+		}
+		if !force {
+			return fmt.Errorf("--out %s holds an earlier probe; choose another directory, or replace it with --force", dir)
+		}
+		if name == FaultsFile {
+			continue // it marks the directory, and is emptied below
+		}
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(filepath.Join(dir, LogsDir), 0o755); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	return os.WriteFile(filepath.Join(dir, FaultsFile), nil, 0o644)
+}

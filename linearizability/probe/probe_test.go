@@ -1,0 +1,163 @@
+package probe
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/verdict"
+)
+
+// testOptions describe a short probe. Its temporary files go to a directory of their own,
+// which must be empty when the test ends.
+func testOptions(t *testing.T, target string) Options {
+	o := Defaults(target)
+	o.Out, o.Clients, o.Duration, o.FaultInterval = t.TempDir(), 4, time.Second, 50*time.Millisecond
+	scratch := t.TempDir()
+	t.Setenv("TMPDIR", scratch)
+	t.Cleanup(func() {
+		left, err := os.ReadDir(scratch)
+		require.NoError(t, err)
+		require.Empty(t, left, "the probe left files behind")
+	})
+	return o
+}
+
+func run(t *testing.T, o Options) *Result {
+	t.Helper()
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	return r
+}
+
+func readFile(t *testing.T, path ...string) []byte {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return b
+}
+
+// requireServersEnded checks the process ids that nats-server puts in front of its log lines.
+func requireServersEnded(t *testing.T, out string) {
+	t.Helper()
+	ids := regexp.MustCompile(`(?m)^\[(\d+)\] .*Starting nats-server`).FindAllSubmatch(readFile(t, out, LogsDir, "node-1.log"), -1)
+	require.NotEmpty(t, ids)
+	for _, id := range ids {
+		pid, err := strconv.Atoi(string(id[1]))
+		require.NoError(t, err)
+		require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH, "process %d is still running", pid)
+	}
+}
+
+// requireNotWritten checks that no output file holds a secret.
+func requireNotWritten(t *testing.T, out, secret string) {
+	t.Helper()
+	require.NoError(t, filepath.WalkDir(out, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			require.False(t, bytes.Contains(readFile(t, path), []byte(secret)), "%s holds the secret", path)
+		}
+		return err
+	}))
+}
+
+func TestNATSPassesUnderPauses(t *testing.T) {
+	o := testOptions(t, "nats")
+	o.Faults, o.Duration = []string{"pause"}, 2*time.Second
+	r := run(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.Contains(t, r.Version, "nats-server 2.")
+	require.Positive(t, r.Effective()["pause"])
+	requireServersEnded(t, o.Out)
+
+	history := readFile(t, o.Out, HistoryFile)
+	require.Equal(t, 2*r.Operations, bytes.Count(history, []byte("\n")))
+	for _, f := range []string{"append", "poll", "purge", "settle", "list-offsets"} {
+		require.Contains(t, string(history), `"type":"ok","f":"`+f+`"`)
+	}
+	require.Equal(t, len(r.Faults), bytes.Count(readFile(t, o.Out, FaultsFile), []byte("\n")))
+	require.Contains(t, string(readFile(t, o.Out, ReportFile)), r.Version)
+	var stored Result
+	require.NoError(t, json.Unmarshal(readFile(t, o.Out, ResultFile), &stored))
+	require.Equal(t, *r, stored)
+}
+
+// The verdict depends on the broker's bugs, so these cases require only that there is one.
+func TestFaultsTakeEffect(t *testing.T) {
+	for _, c := range []struct {
+		fault string
+		nodes int
+	}{{"kill-purge", 1}, {"restart", 1}, {"kill-leader", 3}, {"partition", 3}} {
+		t.Run(c.fault, func(t *testing.T) {
+			if testing.Short() && c.nodes > 1 {
+				t.Skip("a cluster takes seconds to elect its leaders; make test-full runs this case")
+			}
+			o := testOptions(t, "nats")
+			o.Faults, o.Nodes, o.Duration = []string{c.fault}, c.nodes, 2*time.Second
+			r := run(t, o)
+			require.Positive(t, r.Effective()[c.fault], r.Reason)
+			require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+			if c.fault != "partition" {
+				starts := bytes.Count(readFile(t, o.Out, LogsDir, r.Faults[0].Nodes[0]+".log"), []byte("Starting nats-server"))
+				require.Greater(t, starts, 1)
+			}
+			requireServersEnded(t, o.Out)
+		})
+	}
+}
+
+func TestInterruptCleansUp(t *testing.T) {
+	o := testOptions(t, "nats")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o.Faults, o.Duration = []string{"pause"}, time.Hour
+	o.Progress = func(time.Duration, Counts) { cancel() }
+	r, err := Run(ctx, o)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Equal(t, "interrupted", r.Reason)
+	require.Equal(t, 2*r.Operations, bytes.Count(readFile(t, o.Out, HistoryFile), []byte("\n")))
+	requireServersEnded(t, o.Out)
+}
+
+func TestFaultThatNeverFiresIsUndecided(t *testing.T) {
+	o := testOptions(t, "nats")
+	o.Faults, o.FaultInterval = []string{"kill"}, 1000*time.Hour
+	r := run(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "no fault took effect")
+}
+
+func TestServerThatExitsIsUndecided(t *testing.T) {
+	o := testOptions(t, "nats")
+	o.ServerBin = "false"
+	r := run(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "node-1 exited by itself (exit status 1)")
+}
+
+func TestOutputDirectoryIsProtected(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, claimDirectory(dir, false))
+	for _, name := range []string{ReducedFile, "notes.txt"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
+	}
+	require.ErrorContains(t, claimDirectory(dir, false), "holds an earlier probe")
+	require.NoError(t, claimDirectory(dir, true))
+	require.NoFileExists(t, filepath.Join(dir, ReducedFile))
+	require.FileExists(t, filepath.Join(dir, "notes.txt"))
+
+	other := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(other, LogsDir), 0o755))
+	require.ErrorContains(t, claimDirectory(other, true), "which no probe wrote")
+	require.DirExists(t, filepath.Join(other, LogsDir))
+}

@@ -1,0 +1,241 @@
+package probe
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+)
+
+const (
+	// startTimeout bounds the start of a local broker, and the recovery of a running one.
+	startTimeout = 3 * time.Minute
+	// A local broker gets recoveryTimeout to recover, plus three times what its start took.
+	recoveryTimeout = 20 * time.Second
+	// attemptTimeout bounds one attempt to create or delete the topic.
+	attemptTimeout = 20 * time.Second
+	// remoteAttempts is how often the probe tries to create its topic on a running broker.
+	remoteAttempts = 3
+)
+
+// record runs the broker and writes the history. The error says why the recording is
+// incomplete; what was recorded up to then can still show a violation.
+func (p *probe) record(ctx context.Context) error {
+	config := target.Config{
+		Addrs: p.Addrs, Topic: p.result.Topic, Replicas: p.Nodes, Local: p.local(),
+		Faults: len(p.Faults) > 0, Power: p.injects(nemesis.Power), ServerBin: p.ServerBin, Command: p.Command,
+		TLS: p.TLS, Login: p.Login, Logs: p.path(LogsDir), Progress: p.Log,
+	}
+	var nodes *cluster.Cluster
+	if p.local() {
+		var err error
+		nodes, err = cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Power: config.Power})
+		if err != nil {
+			return err
+		}
+		defer func() {
+			if err := nodes.Close(); err != nil {
+				p.warn("could not remove the data directories: %v", err)
+			}
+		}()
+		if err := p.start(ctx, nodes, &config); err != nil {
+			return err
+		}
+	}
+	broker, err := p.target.Open(config)
+	if err != nil {
+		return usageError{err}
+	}
+	profile, err := p.createTopic(ctx, broker, nodes)
+	if !p.local() {
+		// A failed attempt may have created part of the topic.
+		defer p.deleteTopic(context.WithoutCancel(ctx), broker, err == nil)
+	}
+	if err == nil {
+		err = p.selectContract(&profile)
+	}
+	if err == nil {
+		err = p.drive(ctx, broker, &profile, nodes)
+	}
+	if errors.Is(err, target.ErrProtocol) {
+		return usageError{err}
+	}
+	return err
+}
+
+func (p *probe) start(ctx context.Context, nodes *cluster.Cluster, config *target.Config) error {
+	p.say("starting %s on loopback", p.Target)
+	err := p.target.Launch(ctx, nodes, config)
+	if errors.Is(err, target.ErrSetup) {
+		return usageError{err}
+	}
+	if err != nil {
+		return err
+	}
+	p.started = time.Now()
+	return nodes.StartAll()
+}
+
+// createTopic tries until a local broker has started, or a few times on a running one.
+func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cluster.Cluster) (target.Profile, error) {
+	remind := p.reminder(startTimeout)
+	for attempt, begin := 1, time.Now(); ; attempt++ {
+		remind()
+		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
+		profile, err := broker.Create(limited)
+		if cancel(); err == nil {
+			return profile, nil
+		}
+		if nodes != nil {
+			if err := errors.Join(nodes.Exited()...); err != nil {
+				return profile, err
+			}
+		}
+		final := errors.Is(err, target.ErrSetup) || errors.Is(err, target.ErrProtocol) || nodes == nil && attempt == remoteAttempts
+		if final || time.Since(begin) > startTimeout || !traffic.Sleep(ctx, 100*time.Millisecond) {
+			return profile, fmt.Errorf("could not create a topic on the broker: %w", err)
+		}
+	}
+}
+
+func (p *probe) deleteTopic(ctx context.Context, broker target.Broker, created bool) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	err := broker.Delete(ctx)
+	for err != nil && created && traffic.Sleep(ctx, 500*time.Millisecond) {
+		err = broker.Delete(ctx) // the broker may still be recovering from a fault
+	}
+	if err != nil && created {
+		p.warn("could not delete the topic %s: %v", p.result.Topic, err)
+	}
+}
+
+func (p *probe) selectContract(profile *target.Profile) error {
+	r := p.result
+	r.Version, r.Semantics = profile.Version, profile.Semantics
+	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, p.Allow))))
+	c, err := contract.Find(r.Semantics)
+	if err == nil {
+		p.contract, err = c.Weaken(r.Allow)
+	}
+	if err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// drive records the history: a first read, the workload under faults, and a last read.
+func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *cluster.Cluster) (err error) {
+	history, err := os.Create(p.path(HistoryFile))
+	if err != nil {
+		return err
+	}
+	recorder := traffic.NewRecorder(history, p.secrets)
+	clients := traffic.New(broker, profile, recorder, traffic.Options{Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed})
+	defer func() {
+		clients.Close()
+		p.result.Counts = recorder.Counts()
+		err = errors.Join(err, recorder.Flush(), history.Close())
+	}()
+	patience := startTimeout
+	if err := p.readAll(ctx, clients, nodes, patience); err != nil {
+		return fmt.Errorf("could not read the new topic: %w", err)
+	}
+	if nodes != nil {
+		patience = recoveryTimeout + 3*time.Since(p.started)
+		// The first power loss is to hit a topic that exists, not its creation.
+		if err := nodes.SyncDisks(); err != nil {
+			return err
+		}
+	}
+	p.say("running the workload on %s for %s", profile.Version, p.Duration)
+	n := &nemesis.Nemesis{
+		Faults: p.Faults, Interval: p.FaultInterval, FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
+		Logs: p.path(LogsDir), Cluster: nodes, Broker: broker, Traffic: clients, Recorder: recorder,
+		Rand: rand.New(rand.NewPCG(p.Seed, 1)), Record: p.recordFault,
+	}
+	if err := errors.Join(p.runWorkload(ctx, n), clients.Err()); err != nil || ctx.Err() != nil {
+		return err
+	}
+	p.say("reading everything back")
+	if err := p.readAll(ctx, clients, nodes, patience); err != nil {
+		return fmt.Errorf("could not read the topic after the last fault was healed: %w", err)
+	}
+	return nil
+}
+
+// runWorkload runs the clients and the nemesis until the time is up or one of them fails.
+func (p *probe) runWorkload(ctx context.Context, n *nemesis.Nemesis) error {
+	stop, cancel := context.WithTimeout(ctx, p.Duration)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer cancel()
+	group.Go(func() {
+		defer cancel()
+		n.Traffic.Run(ctx, stop)
+	})
+	group.Go(func() {
+		for begin := time.Now(); p.Progress != nil && traffic.Sleep(stop, 200*time.Millisecond); {
+			p.Progress(time.Since(begin), n.Recorder.Counts())
+		}
+	})
+	return n.Run(ctx, stop)
+}
+
+// readAll waits for the broker and reads its state. It gives up when a node exits.
+func (p *probe) readAll(ctx context.Context, clients *traffic.Traffic, nodes *cluster.Cluster, patience time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- clients.ReadAll(ctx) }()
+	for remind := p.reminder(patience); ; remind() {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(200 * time.Millisecond):
+		}
+		if nodes == nil {
+			continue
+		}
+		if err := errors.Join(nodes.Exited()...); err != nil {
+			cancel()
+			<-done
+			return err
+		}
+	}
+}
+
+// reminder returns a function that reports a long wait every 15 seconds.
+func (p *probe) reminder(patience time.Duration) func() {
+	begin := time.Now()
+	last := begin
+	return func() {
+		if time.Since(last) > 15*time.Second {
+			last = time.Now()
+			p.say("waiting for the broker: %.0f s of at most %.0f s", last.Sub(begin).Seconds(), patience.Seconds())
+		}
+	}
+}
+
+// recordFault appends to the timeline at once, so that it survives a killed probe.
+func (p *probe) recordFault(e Fault) {
+	p.result.Faults = append(p.result.Faults, e)
+	f, err := os.OpenFile(p.path(FaultsFile), os.O_WRONLY|os.O_APPEND, 0)
+	if err == nil {
+		err = errors.Join(json.NewEncoder(f).Encode(e), f.Close())
+	}
+	if err != nil {
+		p.warn("could not write the fault timeline: %v", err)
+	}
+}
