@@ -51,7 +51,7 @@ func TestForeignDiskIsNoticed(t *testing.T) {
 	require.NoError(t, err)
 	reason, red := r.Violates("NoStuckReplica")
 	require.True(t, red)
-	require.Contains(t, reason, "it runs on the disk of another replica")
+	require.Contains(t, reason, "started on another replica's disk")
 }
 
 // Intents that the metadata plane answered are on a majority. One of the two that hold

@@ -51,7 +51,7 @@ func TestSweepKeepsRejectedTraces(t *testing.T) {
 	require.Contains(t, sum.Reds[0].Violated, TraceAccepted)
 	text, err := os.ReadFile(filepath.Join(sum.Reds[0].Dir, RejectedFile))
 	require.NoError(t, err)
-	require.Contains(t, string(text), "no action of Ordered")
+	require.Contains(t, string(text), "the specification (Ordered) does not allow this event")
 	require.Contains(t, string(text), fmt.Sprintf("replay   purgelab sweep --seeds %d..%[1]d --traces --ops 40 --faults all --defect local-boundary\n", sum.Reds[0].Seed))
 }
 
