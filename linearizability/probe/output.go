@@ -63,11 +63,11 @@ func (p *probe) page() (report.Page, error) {
 	line := report.Check{Layer: "history", Name: "contract " + r.Semantics, Verdict: page.Verdict, Detail: r.Reason, Replay: r.Check}
 	lastLine := 0
 	for _, v := range r.Violations {
-		line.Property, line.Detail = v.Promise, v.Reason
-		page.Checks = append(page.Checks, line)
+		line.Detail = fmt.Sprintf("%s. Guarantee: %s.", v.Reason, v.Promise)
 		for _, s := range v.Shown {
-			page.Checks = append(page.Checks, report.Check{Layer: "history", Name: "operation", Verdict: page.Verdict, Detail: s.String()})
+			line.Detail += fmt.Sprintf(" Line %d: %s → %s.", s.Line, s.Request, s.Answer)
 		}
+		page.Checks = append(page.Checks, line)
 		if lastLine == 0 {
 			lastLine = v.Shown[len(v.Shown)-1].Line
 		}
