@@ -19,7 +19,7 @@ var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: 
 
 func launch(_ context.Context, c *cluster.Cluster, config *target.Config) error {
 	if config.ServerBin == "" {
-		return target.Setup(errors.New("Iggy has no server package to fetch: pass iggy-server as --server-bin, or use --addr"))
+		return target.Setup(errors.New("there is no Iggy server package to fetch: pass iggy-server as --server-bin, or use --addr"))
 	}
 	addrs, err := c.Addrs(2)
 	if err != nil {
@@ -54,7 +54,7 @@ type broker struct {
 
 func open(config target.Config) (target.Broker, error) {
 	if config.Login.User == "" && config.Login.Token == "" {
-		return nil, errors.New("Iggy needs a login: set PURGELAB_USER and PURGELAB_PASSWORD, or a personal access token in PURGELAB_TOKEN")
+		return nil, errors.New("the target iggy needs a login: set PURGELAB_USER and PURGELAB_PASSWORD, or a personal access token in PURGELAB_TOKEN")
 	}
 	return &broker{Config: config}, nil
 }
