@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/defect"
+	"purgelab/impl/replica"
+)
+
+// Config describes one node. Only Dir is required.
+type Config struct {
+	// Dir is the data directory. Open creates it and locks it.
+	Dir string
+
+	// ID is this node's number, from 1 to the number of nodes. 0 means 1.
+	ID int
+	// Peers lists the address at which this node dials each node: Peers[0] is node 1.
+	// Its length is the size of the cluster (1, 3 or 5; empty means 1). The node's own
+	// entry is ignored. The addresses may differ between nodes and between restarts.
+	Peers []string
+	// PeerListener accepts plain TCP connections from the other nodes. A cluster of
+	// several nodes requires it. The broker closes it, also when Open fails.
+	PeerListener net.Listener
+	// PeerTLS, if not nil, secures peer connections in both directions. It needs
+	// Certificates, RootCAs and ClientCAs. Client certificates are always required.
+	PeerTLS *tls.Config
+	// HTTPAddr and KafkaAddr are the host:port addresses that this node advertises to clients.
+	HTTPAddr, KafkaAddr string
+
+	// Design and Policy apply to topics that do not choose their own.
+	Design replica.Design
+	Policy replica.Policy
+
+	// Compact says when a partition's journal is compacted. A replica that needs
+	// compacted entries receives a snapshot. The zero value selects DefaultCompaction.
+	Compact replica.Compaction
+	// CheckpointOps is the number of ops between checkpoints. The journal is compacted
+	// only up to a checkpoint. 0 means 10,000, or Compact.Ops if that is lower.
+	CheckpointOps int
+	// SegmentBytes and JournalBytes are the sizes at which files roll; 0 selects defaults.
+	SegmentBytes, JournalBytes int
+	// Tick is the raft tick; 0 means 10 ms. An election starts after 30 to 60 ticks.
+	Tick time.Duration
+	// BootID, if not 0, replaces the kernel's boot ID. It must change whenever unsynced
+	// writes may have been lost, and only then.
+	BootID uint64
+
+	// Defects switches on known bugs, to test the checkers.
+	Defects defect.Set
+	// Trace, if not nil, receives the trace of the first partition that this node opens.
+	// It is complete when Close returns.
+	Trace io.Writer
+	// Logger may be nil.
+	Logger hclog.Logger
+}
+
+// DefaultCompaction is used when Config.Compact is zero.
+var DefaultCompaction = replica.Compaction{Ops: 200_000, Bytes: 256 << 20, Keep: 20_000}
