@@ -41,16 +41,19 @@ func SealHeader(b []byte, at int) []byte {
 }
 
 // CheckHeader checks the header of size bytes at the beginning of b. what is the
-// kind of file, for the error, which is a *corrupt.Error.
+// kind of file, for the error, which is a *corrupt.Error or a *VersionError.
 func CheckHeader(file, what string, b []byte, size int, magic uint32) error {
 	if len(b) < size {
 		return &corrupt.Error{File: file, What: what + " header size", Want: size, Got: len(b)}
 	}
+	crc, stored := crc32.Checksum(b[:size-4], Castagnoli), binary.LittleEndian.Uint32(b[size-4:])
+	if err := OtherVersion(file, what, b, magic); err != nil && crc == stored {
+		return err
+	}
 	if m := binary.LittleEndian.Uint32(b); m != magic {
 		return &corrupt.Error{File: file, What: what + " magic", Want: magic, Got: m}
 	}
-	stored := binary.LittleEndian.Uint32(b[size-4:])
-	if crc := crc32.Checksum(b[:size-4], Castagnoli); crc != stored {
+	if crc != stored {
 		return &corrupt.Error{File: file, Offset: int64(size - 4), What: what + " header checksum", Want: crc, Got: stored}
 	}
 	return nil

@@ -96,7 +96,7 @@ func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 		return fmt.Errorf("journal: open %s: %w", name, err)
 	}
 	head, err := decodeFileHeader(name, b)
-	if err != nil && !headed && !j.proof(name, b, 0, 0) {
+	if errors.Is(err, corrupt.ErrCorrupt) && !headed && !j.proof(name, b, 0, 0) {
 		// Made but not durable before a crash: no frame was ever in it.
 		f.Close()
 		errors.As(err, &r.Torn)

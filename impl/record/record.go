@@ -85,9 +85,11 @@ const (
 	Damaged
 	// Value: an intact record of the wanted identity.
 	Value
+	// Unsupported: an intact record of a format version that this build cannot read.
+	Unsupported
 )
 
-var answerNames = [...]string{"io-error", "absent", "foreign", "damaged", "value"}
+var answerNames = [...]string{"io-error", "absent", "foreign", "damaged", "value", "unsupported"}
 
 func (a Answer) String() string { return answerNames[a] }
 
@@ -171,7 +173,8 @@ func Replace(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte)
 }
 
 // Read returns the value at file. The error is nil for Value and Absent, a
-// *ForeignError for Foreign, a *corrupt.Error for Damaged.
+// *ForeignError for Foreign, a *corrupt.Error for Damaged, and a
+// *framed.VersionError for Unsupported.
 func Read(fs vfs.FS, file string, want Identity) ([]byte, Answer, error) {
 	h, b, err := framed.ReadFile(fs, file)
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -182,6 +185,9 @@ func Read(fs vfs.FS, file string, want Identity) ([]byte, Answer, error) {
 	}
 	h.Close()
 	id, value, err := Decode(file, b)
+	if errors.Is(err, framed.ErrVersion) {
+		return nil, Unsupported, err
+	}
 	if err != nil {
 		return nil, Damaged, err
 	}
@@ -196,6 +202,11 @@ func Decode(file string, b []byte) (Identity, []byte, error) {
 	if len(b) < headerSize {
 		return Identity{}, nil, &corrupt.Error{File: file, What: "record header size", Want: headerSize, Got: len(b)}
 	}
+	value, stored := b[headerSize:], binary.LittleEndian.Uint32(b[crcAt:])
+	crc := crc32.Update(crc32.Checksum(b[:crcAt], framed.Castagnoli), framed.Castagnoli, value)
+	if err := framed.OtherVersion(file, "record", b, magic); err != nil && crc == stored {
+		return Identity{}, nil, err
+	}
 	if m := binary.LittleEndian.Uint32(b); m != magic {
 		return Identity{}, nil, &corrupt.Error{File: file, What: "record magic", Want: uint32(magic), Got: m}
 	}
@@ -203,9 +214,7 @@ func Decode(file string, b []byte) (Identity, []byte, error) {
 	if uint64(len(b)) != headerSize+uint64(length) {
 		return Identity{}, nil, &corrupt.Error{File: file, Offset: 24, What: "record length", Want: len(b) - headerSize, Got: length}
 	}
-	value := b[headerSize:]
-	stored := binary.LittleEndian.Uint32(b[crcAt:])
-	if crc := crc32.Update(crc32.Checksum(b[:crcAt], framed.Castagnoli), framed.Castagnoli, value); crc != stored {
+	if crc != stored {
 		return Identity{}, nil, &corrupt.Error{File: file, Offset: crcAt, What: "record checksum", Want: crc, Got: stored}
 	}
 	return DecodeIdentity(b[4:]), value, nil

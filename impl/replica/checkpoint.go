@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/codec"
 	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )

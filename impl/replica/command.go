@@ -3,7 +3,7 @@ package replica
 import (
 	"fmt"
 
-	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
 )
 

@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine/tagged"
+	"purgelab/impl/framed"
 	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/vfs"
@@ -122,9 +123,10 @@ func (e *StatelessError) Error() string {
 }
 
 // suspicious reports whether a startup error means that the member must be renounced.
-// Another replica's disk is refused instead, and an unreadable disk is tried again.
+// Another replica's disk and an unsupported format are refused instead, and an unreadable
+// disk is tried again.
 func suspicious(err error) bool {
-	if is[*record.ForeignError](err) {
+	if is[*record.ForeignError](err) || is[*framed.VersionError](err) {
 		return false
 	}
 	return errors.Is(err, corrupt.ErrCorrupt) ||

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/observe"
-	"purgelab/impl/replica/internal/codec"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/engine"
-	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"

@@ -51,8 +51,11 @@ func (r *Replica) request(q Request) {
 	}
 }
 
-// valid reports whether a request is well formed.
+// valid reports whether a request is well formed and within the limits.
 func (r *Replica) valid(req *op.Request) bool {
+	if CheckLimits(req) != nil {
+		return false
+	}
 	byIntent := req.Kind == op.Purge && r.design.UsesIntents
 	if (req.Session == 0) != (req.Sequence == 0) && req.Mutates() && req.Kind != op.Register && !byIntent {
 		return false

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
 )
 

@@ -9,7 +9,7 @@ import (
 	"purgelab/impl/raftlog"
 	"purgelab/impl/record"
 
-	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/internal/codec"
 )
 
 // A folder that a transfer fills may have been a home: its journal, and the boot in

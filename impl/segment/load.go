@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
@@ -18,7 +19,8 @@ type header struct {
 	damage  error // corrupt
 }
 
-// header opens the file whose messages begin at base. An error is that of the disk.
+// header opens the file whose messages begin at base. An error is that of the disk, or an
+// unsupported format version.
 func (l *Log) header(base op.Offset) (*header, error) {
 	d := &header{f: &file{name: l.name(base), base: base, end: base, size: fileHeader}}
 	fail := func(err error) (*header, error) {
@@ -37,6 +39,9 @@ func (l *Log) header(base op.Offset) (*header, error) {
 		return fail(err)
 	}
 	d.before, d.foreign, d.damage = decodeFileHeader(d.f.name, b, l.owner, base)
+	if errors.Is(d.damage, framed.ErrVersion) {
+		return fail(d.damage)
+	}
 	d.f.number = d.before.next()
 	return d, nil
 }

@@ -40,14 +40,14 @@ package transfer
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
-
-	"github.com/fxamacker/cbor/v2"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
 	"purgelab/impl/framed"
+	"purgelab/impl/internal/codec"
 )
 
 // Manifest is an offer: all of the state but its messages.
@@ -89,32 +89,16 @@ type Message struct {
 	Drop    *Drop
 }
 
-var (
-	encMode = must(cbor.CoreDetEncOptions().EncMode())
-	decMode = must(cbor.DecOptions{DupMapKey: cbor.DupMapKeyEnforcedAPF, MaxArrayElements: 1 << 24}.DecMode())
-)
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err) // the options are constants
-	}
-	return v
-}
-
 // Encode gives the bytes of a manifest: the same for the same state, whoever has it.
-func (m *Manifest) Encode() []byte {
-	b, err := encMode.Marshal(m)
-	if err != nil {
-		panic(fmt.Sprintf("transfer: encode a manifest: %v", err)) // none has a type that cannot be encoded
-	}
-	return b
-}
+func (m *Manifest) Encode() []byte { return codec.Encode(m) }
 
 // DecodeManifest reads what Encode gave; from is for the error, which is a
-// *corrupt.Error. It may still contradict itself: see Check.
+// *corrupt.Error or a *framed.VersionError. It may still contradict itself: see Check.
 func DecodeManifest(from string, b []byte) (*Manifest, error) {
 	m := &Manifest{}
-	if err := decMode.Unmarshal(b, m); err != nil {
+	if err := codec.Decode(b, m); errors.Is(err, framed.ErrVersion) {
+		return nil, fmt.Errorf("snapshot manifest from %s: %w", from, err)
+	} else if err != nil {
 		return nil, &corrupt.Error{File: from, What: "snapshot manifest", Want: "an encoded manifest", Got: err.Error()}
 	}
 	return m, nil

@@ -304,12 +304,16 @@ func twice(b []byte) []byte { return append(b, b...) }
 
 func decodeMark(o *Options, name string, b []byte, f *engine.Facts) ([]version, error) {
 	b = bytes.Clone(b)
+	stored := binary.LittleEndian.Uint32(b[28:])
+	binary.LittleEndian.PutUint32(b[28:], 0)
+	crc := framed.Sum(b)
+	if err := framed.OtherVersion(name, "bookmark file", b, markMagic); err != nil && crc == stored {
+		return nil, err
+	}
 	if m := binary.LittleEndian.Uint32(b); m != markMagic {
 		return nil, &corrupt.Error{File: name, What: "bookmark magic", Want: uint32(markMagic), Got: m}
 	}
-	stored := binary.LittleEndian.Uint32(b[28:])
-	binary.LittleEndian.PutUint32(b[28:], 0)
-	if crc := framed.Sum(b); crc != stored {
+	if crc != stored {
 		return nil, &corrupt.Error{File: name, Offset: 28, What: "bookmark checksum", Want: crc, Got: stored}
 	}
 	if id := record.DecodeIdentity(b[4:]); id != o.Identity {

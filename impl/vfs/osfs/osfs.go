@@ -4,11 +4,14 @@
 package osfs
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sort"
+	"syscall"
 
 	"purgelab/impl/vfs"
 )
@@ -19,7 +22,7 @@ type osFS struct{ root string }
 func New(root string) (vfs.FS, error) {
 	st, err := os.Stat(root)
 	if err != nil {
-		return nil, fmt.Errorf("osfs: %w", err)
+		return nil, wrap(err)
 	}
 	if !st.IsDir() {
 		return nil, fmt.Errorf("osfs: %s is not a directory", root)
@@ -40,7 +43,7 @@ func (f *osFS) Open(path string) (vfs.File, error) { return f.open(path, os.O_RD
 func (f *osFS) open(path string, flag int) (vfs.File, error) {
 	h, err := os.OpenFile(f.at(path), flag, 0o644)
 	if err != nil {
-		return nil, fmt.Errorf("osfs: %w", err)
+		return nil, wrap(err)
 	}
 	return file{h}, nil
 }
@@ -107,20 +110,41 @@ func (f *osFS) SyncDir(_ vfs.Label, path string) error {
 	return wrap(err)
 }
 
+// wrap classifies an error of the operating system, whatever its Go type. Every call passes
+// its error through it.
 func wrap(err error) error {
-	if err == nil {
-		return nil
+	switch {
+	case err == nil || err == io.EOF:
+		return err
+	case errors.Is(err, vfs.ErrNotExist) || errors.Is(err, vfs.ErrExist):
+		return fmt.Errorf("osfs: %w", err)
+	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
+		return failure{err, vfs.ErrNoSpace}
 	}
-	return fmt.Errorf("osfs: %w", err)
+	return failure{err, vfs.ErrFailed}
 }
+
+// failure is an error of the operating system that also matches its class in package vfs.
+type failure struct{ cause, class error }
+
+func (f failure) Error() string   { return "osfs: " + f.cause.Error() }
+func (f failure) Unwrap() []error { return []error{f.cause, f.class} }
 
 type file struct{ h *os.File }
 
-func (f file) ReadAt(p []byte, off int64) (int, error)               { return f.h.ReadAt(p, off) }
-func (f file) WriteAt(_ vfs.Label, p []byte, off int64) (int, error) { return f.h.WriteAt(p, off) }
-func (f file) Sync(vfs.Label) error                                  { return wrap(syncData(f.h)) }
-func (f file) Truncate(_ vfs.Label, size int64) error                { return wrap(f.h.Truncate(size)) }
-func (f file) Close() error                                          { return wrap(f.h.Close()) }
+func (f file) ReadAt(p []byte, off int64) (int, error) {
+	n, err := f.h.ReadAt(p, off)
+	return n, wrap(err)
+}
+
+func (f file) WriteAt(_ vfs.Label, p []byte, off int64) (int, error) {
+	n, err := f.h.WriteAt(p, off)
+	return n, wrap(err)
+}
+
+func (f file) Sync(vfs.Label) error                   { return wrap(syncData(f.h)) }
+func (f file) Truncate(_ vfs.Label, size int64) error { return wrap(f.h.Truncate(size)) }
+func (f file) Close() error                           { return wrap(f.h.Close()) }
 
 func (f file) Size() (int64, error) {
 	st, err := f.h.Stat()

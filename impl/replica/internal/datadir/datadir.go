@@ -31,14 +31,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
+	"purgelab/impl/framed"
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/journal"
 	"purgelab/impl/record"
-	"purgelab/impl/replica/internal/codec"
 	"purgelab/impl/vfs"
 )
 
@@ -101,10 +100,13 @@ func Retryable(err error) bool {
 	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// IOError returns err if the disk could not be read, so that its contents are
-// unknown. It returns nil for errors that describe the contents, such as a missing
-// or corrupt file.
+// IOError returns err if the disk could not be read, or has an unsupported format, so
+// that its contents are unknown. It returns nil for errors that describe the contents,
+// such as a missing or corrupt file.
 func IOError(err error) error {
+	if errors.Is(err, framed.ErrVersion) {
+		return err
+	}
 	if errors.Is(err, vfs.ErrCrashed) || vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {
 		return err
 	}
@@ -133,7 +135,9 @@ func (d *Dir) readRecord(file string, v any) (record.Answer, error) {
 	if answer != record.Value {
 		return answer, err
 	}
-	if err := cbor.Unmarshal(b, v); err != nil {
+	if err := codec.Decode(b, v); errors.Is(err, framed.ErrVersion) {
+		return record.Unsupported, fmt.Errorf("%s: %w", file, err)
+	} else if err != nil {
 		return answer, fmt.Errorf("%s: %w: %w", file, corrupt.ErrCorrupt, err)
 	}
 	return answer, nil

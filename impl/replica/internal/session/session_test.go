@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/replica/internal/codec"
+	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
 )
 
