@@ -29,6 +29,10 @@ func newRunCmd() *cobra.Command {
 linearizability against the sequential model, and the replicas are checked against
 the invariants while they run. The same seed and flags reproduce the run exactly.
 
+With --vary, the seed also chooses every setting that no flag fixes: design, policies,
+sizes, faults, compaction, limits, clock skew and fsync mode. The run prints them as
+flags, which reproduce it without --vary.
+
 With --out, the directory receives:
 
   run.json        settings, versions, digest and verdict
@@ -45,12 +49,16 @@ durability policy. It still fails the run.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab run --seed 7 --replicas 3 --faults all --out out/seven
+  purgelab run --seed 7 --vary --design ordered
   purgelab run --seed 7 --faults out/seven/faults.json --defect marker-no-dirsync`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := f.settings(cmd)
 			if err != nil {
 				return err
+			}
+			if err := s.Draw(); err != nil {
+				return &exitError{exitUsage, err}
 			}
 			if out != "" {
 				if err := claimRunDir(out, &s, force); err != nil {
@@ -77,7 +85,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 					Listed map[string]string `json:"listed,omitempty"` // by violated property
 				}{rec, listings(&s, r.Violated())})
 			} else {
-				err = printRun(cmd.OutOrStdout(), rec, out)
+				err = printRun(cmd.OutOrStdout(), rec, out, f.vary)
 			}
 			if err != nil {
 				return err
@@ -107,7 +115,7 @@ func claimRunDir(dir string, s *run.Settings, force bool) error {
 }
 
 // printRun prints the settings, the injected faults and the verdicts of a run.
-func printRun(w io.Writer, r *run.Record, dir string) error {
+func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 	var b bytes.Buffer
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-9s %s\n", name, fmt.Sprintf(format, args...))
@@ -121,6 +129,9 @@ func printRun(w io.Writer, r *run.Record, dir string) error {
 		what += ", defect " + s.Defect
 	}
 	line("run", "%s", what)
+	if varied {
+		line("drew", "%s", cmp.Or(strings.Join(s.Flags(), " "), "the defaults"))
+	}
 	line("executed", "%s in %s of simulated time, digest %s", plural(r.Operations, "operation"), seconds(r.Millis), r.Digest)
 	line("faults", "%s", faultWords(r.Faults))
 	var bad []verdict.Result

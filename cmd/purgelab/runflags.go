@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -20,12 +21,12 @@ import (
 type runFlags struct {
 	seed                                                                       uint64
 	replicas, design, messages, bookmarks, positions, purgeAck, faults, defect *choice
-	hold                                                                       bool
+	hold, vary                                                                 bool
 	partitions, clients, ops, recreate, compactOps                             int
 	timeout                                                                    time.Duration
 
-	variant, workload string
-	checker           *choice
+	variant, workload, tune string
+	checker                 *choice
 }
 
 // add gives a command the flags, all but --seed.
@@ -68,6 +69,8 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	fs.IntVar(&f.recreate, "recreate", 0, "number of times a partition is deleted and recreated")
 	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact the journal when it exceeds this many ops, so that lagging replicas need state transfer (0 disables compaction)")
 	fs.BoolVar(&f.hold, "hold", false, "delay appends and bookmark changes while a purge is in progress")
+	fs.BoolVar(&f.vary, "vary", false, "let the seed choose every setting that no flag fixes, instead of using its default")
+	fs.StringVar(&f.tune, "tune", "", "comma-separated low-level parameters, `NAME=NUMBER`: "+strings.Join(run.TuningNames(), ", "))
 	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }
 
@@ -121,7 +124,10 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 		Clients: f.clients, Ops: f.ops, Faults: f.faults.value, Defect: f.defect.value, Timeout: f.timeout,
 	}
 	s.Replicas = int(f.replicas.value[0] - '0')
-	s.Variant, s.Workload, s.Checker = f.variant, f.workload, f.checker.value
+	s.Variant, s.Workload, s.Tune, s.Checker = f.variant, f.workload, f.tune, f.checker.value
+	if f.vary {
+		leaveOpen(&s, cmd.Flags().Changed)
+	}
 	if flag := cmd.Flags().Lookup("seed"); flag != nil && !flag.Changed {
 		s.Seed = randomSeed()
 	}
@@ -140,6 +146,22 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 		return s, &exitError{exitUsage, err}
 	}
 	return s, nil
+}
+
+// leaveOpen leaves the settings whose flags were not given for the seed to choose.
+func leaveOpen(s *run.Settings, given func(flag string) bool) {
+	for flag, v := range map[string]any{
+		"replicas": &s.Replicas, "partitions": &s.Partitions, "clients": &s.Clients, "ops": &s.Ops,
+		"design": &s.Design, "messages": &s.Messages, "bookmarks": &s.Bookmarks,
+		"positions": &s.Positions, "purge-ack": &s.PurgeAck, "faults": &s.Faults,
+	} {
+		if !given(flag) {
+			reflect.ValueOf(v).Elem().SetZero()
+		}
+	}
+	// These flags default to zero, which would otherwise read as open.
+	fixed := slices.DeleteFunc([]string{"compact-ops", "hold", "recreate"}, func(flag string) bool { return !given(flag) })
+	s.Vary, s.Fixed = true, strings.Join(fixed, ",")
 }
 
 // randomSeed is short enough to be read aloud.

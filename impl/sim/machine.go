@@ -56,6 +56,7 @@ type machine struct {
 	amid     func() // armed crash between the purges of a topic, nil if none
 	booting  bool
 	steps    int
+	clock    clock
 }
 
 // slot is one replica on a machine.
@@ -132,6 +133,7 @@ func (c *Cluster) boot(m *machine) {
 		m.recovery = nil
 	}
 	m.up, m.booting, m.Off = true, true, false
+	c.setClock(m)
 	defer func() { m.booting = false }()
 	if !c.bootMeta(m) {
 		return
@@ -240,7 +242,7 @@ func (c *Cluster) tick(id int, epoch uint32) {
 	if !m.up || m.epoch != epoch {
 		return
 	}
-	c.schedule(Tick, event{kind: evTick, who: uint16(id), epoch: epoch})
+	c.schedule(m.clock.tick, event{kind: evTick, who: uint16(id), epoch: epoch})
 	c.stepMeta(id, meta.Input{Tick: true})
 	for p := range m.members {
 		c.step(id, p, replica.Input{Tick: true})
@@ -265,7 +267,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 		return
 	}
 	c.Steps++
-	in.Now = c.now / Millisecond
+	in.Now = (c.now + m.clock.ahead) / Millisecond
 	c.trace.changed = false
 	join, was := in.Message != nil && in.Message.Join != 0, uint64(0)
 	if join {
@@ -286,6 +288,9 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	}
 	for i := range out.Answers {
 		c.answer(id, p, s.member, &out.Answers[i])
+	}
+	if out.Sync != nil {
+		c.syncBeside(m, p, out.Sync)
 	}
 	if out.Work && !s.working {
 		s.working = true

@@ -48,7 +48,7 @@ type grantParcel struct {
 func (c *Cluster) metaConfig(m *machine) meta.Config {
 	cfg := meta.Config{
 		ID: m.ID, Members: host.Members(c.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
-		Sessions: c.o.Sessions, GapEvery: gapEvery, HeartbeatTicks: 10, ElectionTicks: 40, JournalBytes: c.o.JournalBytes,
+		Sessions: c.o.PlaneSessions, GapEvery: gapEvery, HeartbeatTicks: 10, ElectionTicks: 40, JournalBytes: c.o.JournalBytes,
 		Rand: Split(c.o.Seed, fmt.Sprintf("meta-%d-%d", m.ID, m.meta.boots)), Defects: c.o.Defects,
 	}
 	for p := 0; p < c.o.Partitions; p++ {

@@ -35,7 +35,8 @@
 //	          the disk proves to have kept rot, are overwritten by writes that
 //	          went astray, or are read wrongly; their replica must refuse them,
 //	          so no more than a minority of machines is struck. See corruption.go.
-//	clocks    Ticks of different machines are not aligned; their rate is equal.
+//	clocks    Ticks of different machines are not aligned. Each boot may draw an
+//	          offset of the wall clock and a tick rate. See clock.go.
 //	memory    A replica that cannot trust its memory joins its group again, or its
 //	          partition goes on in a new incarnation. The disk of a machine's
 //	          partitions may be replaced by an empty one, or by that of another
@@ -43,7 +44,7 @@
 //	          the plane's replica may be replaced or damaged, too. See replace.go,
 //	          foreign.go and plane.go.
 //
-// Not modelled yet: clocks that drift, memory that flips. Nothing is byzantine.
+// Memory corruption and Byzantine faults are not modelled.
 //
 // # Randomness
 //
@@ -104,6 +105,16 @@ type Options struct {
 	// CheckpointOps, Sessions, SegmentBytes and JournalBytes go to the replicas.
 	// The defaults are small, so that short runs roll files and checkpoint.
 	CheckpointOps, Sessions, SegmentBytes, JournalBytes int
+	// PlaneSessions limits the session table of the metadata plane: Sessions.
+	PlaneSessions int
+	// SyncBeside, JournalRoom and ElectionTicks go to the replicas. WriteBuffer is how many
+	// bytes of a segment or bookmark log a replica buffers before it writes them.
+	SyncBeside, JournalRoom    bool
+	ElectionTicks, WriteBuffer int
+	// ClockSkew is the largest difference between two wall clocks, in microseconds, and
+	// ClockDrift the largest error of a machine's tick interval, in percent.
+	ClockSkew  int64
+	ClockDrift int
 	// Compact and Transfer go to the replicas, too: off.
 	Compact  replica.Compaction
 	Transfer replica.TransferOptions
@@ -234,6 +245,7 @@ func New(o Options, s Script) (*Cluster, error) {
 	def(&o.Clients, 4)
 	def(&o.CheckpointOps, 40)
 	def(&o.Sessions, 64)
+	def(&o.PlaneSessions, o.Sessions)
 	def(&o.SegmentBytes, 2<<10)
 	def(&o.JournalBytes, 16<<10)
 	o.Network.defaults()

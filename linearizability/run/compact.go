@@ -11,6 +11,7 @@ func (s *Settings) shape(o *sim.Options) {
 	shape := sim.Split(s.Seed, "shape")
 	o.CheckpointOps, o.SegmentBytes, o.JournalBytes = []int{4, 12, 40, 100}[shape.IntN(4)], 512<<(2*shape.IntN(3)), 4096<<(2*shape.IntN(3))
 	s.compact(o)
+	s.tuning().apply(o)
 }
 
 // Shape is how many ops lie between two checkpoints of this run, and at how many bytes

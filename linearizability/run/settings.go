@@ -4,6 +4,7 @@
 //
 //	settings.go  what a run is made of; everything is in it, so one line of flags
 //	             gives the same run again, to the byte
+//	vary.go      the seed draws the settings that are left open; tuning.go, the low-level ones
 //	run.go       the phases of a run
 //	script.go    what clients do, recorded
 //	judge.go     the verdicts
@@ -20,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,6 +62,13 @@ type Settings struct {
 	// Ops and Clients are its own; empty: it is drawn.
 	Workload string `json:"workload,omitempty"`
 
+	// Tune sets low-level parameters, as in "async-fsync=1,sessions=4"; see TuningNames.
+	Tune string `json:"tune,omitempty"`
+	// Vary leaves the zero fields above, and the parameters that Tune omits, for the seed to
+	// choose; see Draw. Fixed names the flags whose zero value is meant, as in "hold,recreate".
+	Vary  bool   `json:"vary,omitempty"`
+	Fixed string `json:"fixed,omitempty"`
+
 	// Plan, if not nil, is used instead of what Faults names.
 	Plan *faults.Plan `json:"-"`
 	// Script, if not nil, is used instead of what Workload names.
@@ -73,8 +82,11 @@ type Settings struct {
 }
 
 // Complete fills in the defaults and checks every value. Errors name what is
-// legal.
+// legal. With Vary it leaves the open settings zero.
 func (s *Settings) Complete() error {
+	if s.Vary {
+		return s.completeVaried()
+	}
 	if err := s.loadScript(); err != nil {
 		return err
 	}
@@ -145,6 +157,13 @@ func (s *Settings) Complete() error {
 	if s.Variant = variants.String(); s.Variant != "" && s.Design != "reset-record" {
 		return fmt.Errorf("variant %q: design %s has no variants; only reset-record does", s.Variant, s.Design)
 	}
+	tune, err := parseTuning(s.Tune)
+	if err != nil {
+		return err
+	}
+	if s.Tune = tune.String(); tune["compact-bytes"] > 0 && s.CompactOps == 0 {
+		return errors.New("tune compact-bytes: requires compact-ops, which switches compaction on")
+	}
 	if _, err := defect.Parse(s.Defect); err != nil {
 		return err
 	}
@@ -199,6 +218,9 @@ func (s *Settings) draw() (*faults.Plan, error) {
 func (s *Settings) FaultKinds() []faults.Kind {
 	if s.Plan != nil {
 		return s.Plan.Kinds()
+	}
+	if s.Vary {
+		return nil // they differ by seed
 	}
 	kinds := faults.Class(s.Faults).Kinds(s.Replicas)
 	if s.CompactOps == 0 {
@@ -261,16 +283,19 @@ func (s *Settings) loadScript() error {
 }
 
 // Flags are the arguments of the command line that make this run, without the
-// seed; defaults are left out.
+// seed. Defaults are left out, or with Vary the open settings.
 func (s *Settings) Flags() []string {
 	var out []string
+	if s.Vary {
+		out = append(out, "--vary")
+	}
 	num := func(name string, v, d int) {
-		if v != d {
+		if s.Vary && (v != 0 || s.fixed(name)) || !s.Vary && v != d {
 			out = append(out, "--"+name, strconv.Itoa(v))
 		}
 	}
 	word := func(name, v, d string) {
-		if v != d {
+		if s.Vary && v != "" || !s.Vary && v != d {
 			out = append(out, "--"+name, v)
 		}
 	}
@@ -293,13 +318,16 @@ func (s *Settings) Flags() []string {
 	num("compact-ops", s.CompactOps, 0)
 	if s.Hold {
 		out = append(out, "--hold")
+	} else if s.Vary && s.fixed("hold") {
+		out = append(out, "--hold=false")
 	}
+	word("tune", s.Tune, "")
 	return out
 }
 
 // Replay is the command that makes this run again.
 func (s *Settings) Replay() string {
-	return strings.Join(append([]string{"purgelab", "run", "--seed", strconv.FormatUint(s.Seed, 10)}, s.Flags()...), " ")
+	return s.command("run", "--seed", strconv.FormatUint(s.Seed, 10))
 }
 
 // ReplayOf is the command that judges a property of this run again: of the trace a sweep
@@ -308,5 +336,19 @@ func (s *Settings) ReplayOf(property string) string {
 	if property != TraceAccepted {
 		return s.Replay()
 	}
-	return strings.Join(append([]string{"purgelab", "sweep", "--seeds", fmt.Sprintf("%d..%[1]d", s.Seed), "--traces"}, s.Flags()...), " ")
+	return s.command("sweep", "--seeds", fmt.Sprintf("%d..%[1]d", s.Seed), "--traces")
 }
+
+// command appends the flags of s to a subcommand, quoted for a POSIX shell.
+func (s *Settings) command(words ...string) string {
+	words = append(words, s.Flags()...)
+	for i, w := range words {
+		if !plainWord.MatchString(w) {
+			words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+	}
+	return "purgelab " + strings.Join(words, " ")
+}
+
+// plainWord matches what a shell takes literally.
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

@@ -35,11 +35,8 @@ func (w *Workload) Quiet() []*op.Request {
 			&op.Request{Kind: op.ListOffsets, Partition: id, Which: op.EarliestOffset},
 			&op.Request{Kind: op.ListOffsets, Partition: id, Which: op.LatestOffset},
 			&op.Request{Kind: op.Poll, Partition: id, Strategy: op.First, Max: 1 << 20})
-		for k := 1; k <= consumers; k++ {
-			out = append(out, &op.Request{Kind: op.GetBookmark, Partition: id, Key: op.Key{Kind: op.Consumer, ID: uint32(k)}})
-		}
-		for k := 1; k <= groups; k++ {
-			out = append(out, &op.Request{Kind: op.GetBookmark, Partition: id, Key: op.Key{Kind: op.Group, ID: uint32(k)}})
+		for n := range w.o.Keys {
+			out = append(out, &op.Request{Kind: op.GetBookmark, Partition: id, Key: w.nthKey(n)})
 		}
 	}
 	return out

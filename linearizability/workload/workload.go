@@ -20,6 +20,7 @@
 package workload
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"strconv"
 
@@ -50,6 +51,10 @@ type Options struct {
 	// Swarm, if not nil, draws which operations are left out of the run. Appends and one
 	// way to drop messages stay.
 	Swarm *rand.Rand
+	// Padding bounds the bytes that a payload has beyond its name; 0 means 40.
+	Padding int
+	// Keys is the number of consumers and groups that have bookmarks; 0 means 5.
+	Keys int
 }
 
 // Workload is the state of one run.
@@ -79,14 +84,11 @@ type partition struct {
 	settled    int // operations since the last purge
 }
 
-const (
-	consumers = 3
-	groups    = 2
-	maxOld    = 24
-)
+const maxOld = 24
 
 // New prepares a workload.
 func New(o Options, r *rand.Rand) *Workload {
+	o.Padding, o.Keys = cmp.Or(o.Padding, 40), cmp.Or(o.Keys, 5)
 	w := &Workload{o: o, rand: r, reread: make([]int, o.Clients)}
 	w.partitions = make([]partition, o.Partitions)
 	for i := range w.partitions {
@@ -368,12 +370,15 @@ func (w *Workload) keep(p *partition, at op.Position) {
 	p.old[w.rand.IntN(maxOld)] = at
 }
 
-func (w *Workload) key() op.Key {
-	if n := w.rand.IntN(consumers + groups); n < consumers {
+func (w *Workload) key() op.Key { return w.nthKey(w.rand.IntN(w.o.Keys)) }
+
+// nthKey numbers the keys: the first half are consumers, the rest groups.
+func (w *Workload) nthKey(n int) op.Key {
+	consumers := (w.o.Keys + 1) / 2
+	if n < consumers {
 		return op.Key{Kind: op.Consumer, ID: uint32(n + 1)}
-	} else {
-		return op.Key{Kind: op.Group, ID: uint32(n - consumers + 1)}
 	}
+	return op.Key{Kind: op.Group, ID: uint32(n - consumers + 1)}
 }
 
 // position draws a place in the log: inside, at an edge, outside, or one that
@@ -417,7 +422,7 @@ func (w *Workload) payload() op.Payload {
 	w.payloads++
 	b := make([]byte, 0, 48)
 	b = strconv.AppendInt(append(b, 'm'), int64(w.payloads), 10)
-	for n := w.rand.IntN(40); n > 0; n-- {
+	for n := w.rand.IntN(w.o.Padding); n > 0; n-- {
 		b = append(b, '.')
 	}
 	return op.Payload(b)

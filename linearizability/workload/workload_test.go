@@ -166,7 +166,7 @@ func TestQuietReadsEverything(t *testing.T) {
 		}
 	}
 	require.Equal(t, 2, polls)
-	require.Equal(t, 2*(consumers+groups), bookmarks)
+	require.Equal(t, 2*5, bookmarks)
 }
 
 func TestSwarmLeavesOutOperations(t *testing.T) {

@@ -1,0 +1,21 @@
+package sim
+
+import "fmt"
+
+// clock is the time as one boot of a machine sees it.
+type clock struct {
+	ahead int64 // of simulated time, in microseconds
+	tick  int64 // simulated microseconds between two ticks
+}
+
+// setClock draws the clock of a machine at a boot. The wall clock therefore never goes
+// back while a process runs, but may do so across a restart or a change of leader.
+func (c *Cluster) setClock(m *machine) {
+	m.clock = clock{tick: Tick}
+	if c.o.ClockSkew == 0 && c.o.ClockDrift == 0 {
+		return
+	}
+	r := Split(c.o.Seed, fmt.Sprintf("clock-%d-%d", m.ID, m.epoch))
+	drift := Tick * int64(c.o.ClockDrift) / 100
+	m.clock = clock{ahead: r.Int64N(c.o.ClockSkew + 1), tick: Tick - drift + r.Int64N(2*drift+1)}
+}

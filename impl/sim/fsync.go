@@ -1,0 +1,34 @@
+package sim
+
+import (
+	"path"
+	"strings"
+
+	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/gatherfs"
+)
+
+// syncBeside runs the fsync that a replica handed out (Options.SyncBeside). The replica
+// keeps taking steps, and nothing becomes durable before the fsync's time has passed.
+func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
+	s := &m.members[h]
+	member := s.member
+	c.After(c.diskDelay(true), func() {
+		if s.member == member {
+			c.step(m.ID, h, replica.Input{Sync: &replica.SyncResult{Err: fsync()}})
+		}
+	})
+}
+
+// buffered buffers appends to segments and bookmark logs in the process, as package node
+// does (Options.WriteBuffer).
+func (c *Cluster) buffered(fs vfs.FS) vfs.FS {
+	if c.o.WriteBuffer == 0 {
+		return fs
+	}
+	return gatherfs.New(fs, c.o.WriteBuffer, func(file string) bool {
+		name := path.Base(file)
+		return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
+	})
+}

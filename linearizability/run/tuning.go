@@ -1,0 +1,126 @@
+package run
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/impl/sim"
+	"purgelab/linearizability/workload"
+)
+
+// parameter is a low-level setting of a run: one name=value pair of Settings.Tune.
+type parameter struct {
+	name     string
+	min, max int   // of the values other than 0, which always selects the default
+	varied   []int // what a varied run draws from; repeats add weight
+}
+
+// parameters are described in docs/simulation.md.
+var parameters = []parameter{
+	{"async-fsync", 1, 1, []int{0, 1, 1}},
+	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},
+	{"preallocate", 1, 1, []int{0, 1}},
+	{"fsync-ms", 1, 20, []int{0, 0, 0, 8}},
+	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
+	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
+	{"election-ticks", 10, 100, []int{0, 0, 12}},
+	{"sessions", 1, sessionTable, []int{0, 0, 0, 3, 5, 8}},
+	{"checkpoint-ops", 1, 1_000_000, []int{0, 0, 0, 1, 1000}},
+	{"segment-bytes", 64, 1 << 30, []int{0, 0, 0, 128, 1 << 16}},
+	{"journal-bytes", 256, 1 << 24, []int{0, 0, 0, 256}},
+	{"compact-bytes", 1, 1 << 30, []int{0, 0, 0, 1000}},
+	{"payload-bytes", 1, 1 << 14, []int{0, 0, 0, 0, 0, 0, 0, 600}},
+	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
+}
+
+// TuningNames lists the parameters that Settings.Tune accepts.
+func TuningNames() []string {
+	var names []string
+	for _, p := range parameters {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// tuning holds the parameters that are set, by name.
+type tuning map[string]int
+
+func parseTuning(text string) (tuning, error) {
+	t := tuning{}
+	if text == "" {
+		return t, nil
+	}
+	for pair := range strings.SplitSeq(text, ",") {
+		name, value, _ := strings.Cut(pair, "=")
+		i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("tune %q: expected NAME=NUMBER with one of the names %s", pair, strings.Join(TuningNames(), ", "))
+		}
+		if _, twice := t[name]; twice {
+			return nil, fmt.Errorf("tune %q: %s is set twice", pair, name)
+		}
+		n, err := strconv.Atoi(value)
+		if p := &parameters[i]; err != nil || n != 0 && (n < p.min || n > p.max) {
+			return nil, fmt.Errorf("tune %q: expected a number from %d to %d, or 0 for the default", pair, p.min, p.max)
+		}
+		t[name] = n
+	}
+	return t, nil
+}
+
+// tuning returns the parameters of settings that Complete has accepted.
+func (s *Settings) tuning() tuning {
+	t, _ := parseTuning(s.Tune)
+	return t
+}
+
+// String is the canonical form of Settings.Tune.
+func (t tuning) String() string {
+	var pairs []string
+	for _, p := range parameters {
+		if n, ok := t[p.name]; ok {
+			pairs = append(pairs, fmt.Sprintf("%s=%d", p.name, n))
+		}
+	}
+	return strings.Join(pairs, ",")
+}
+
+// drawn lets the seed choose the parameters that t does not set, and omits the defaults.
+func (t tuning) drawn(s *Settings) tuning {
+	out := tuning{}
+	for _, p := range parameters {
+		n, fixed := t[p.name]
+		if !fixed && (p.name != "compact-bytes" || s.CompactOps > 0) {
+			choose(s, p.name, &n, p.varied...)
+		}
+		if n != 0 {
+			out[p.name] = n
+		}
+	}
+	return out
+}
+
+// apply overrides the options of the simulator.
+func (t tuning) apply(o *sim.Options) {
+	o.SyncBeside, o.WriteBuffer, o.JournalRoom = t["async-fsync"] == 1, t["write-buffer"], t["preallocate"] == 1
+	o.Disk.MaxSync = int64(t["fsync-ms"]) * sim.Millisecond
+	o.ClockSkew, o.ClockDrift = int64(t["clock-skew-ms"])*sim.Millisecond, t["clock-drift"]
+	o.ElectionTicks = t["election-ticks"]
+	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
+	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)
+	o.SegmentBytes = cmp.Or(t["segment-bytes"], o.SegmentBytes)
+	o.JournalBytes = cmp.Or(t["journal-bytes"], o.JournalBytes)
+	if n := t["compact-bytes"]; n > 0 {
+		o.Compact.Ops, o.Compact.Bytes = 0, int64(n)
+	}
+}
+
+// tuneWorkload overrides the options of the workload.
+func (s *Settings) tuneWorkload(o workload.Options) workload.Options {
+	t := s.tuning()
+	o.Padding, o.Keys = t["payload-bytes"], t["keys"]
+	return o
+}

@@ -1,0 +1,103 @@
+package run
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
+)
+
+// variedFaults are the fault profiles that a varied run draws from. Repeats add weight.
+var variedFaults = []faults.Class{
+	faults.All, faults.All, faults.All, faults.All, faults.All, faults.All,
+	faults.Swarm, faults.Swarm, faults.Swarm, faults.Swarm, faults.Storage, faults.Storage,
+	faults.Memory, faults.PowerOff, faults.PowerOff, faults.Process, faults.Network, faults.Elections,
+	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
+}
+
+// Draw completes the settings of one run. If Vary is set, the seed chooses every open
+// setting and Vary is cleared, so the result no longer depends on how settings are drawn.
+func (s *Settings) Draw() error {
+	if err := s.Complete(); err != nil || !s.Vary {
+		return err
+	}
+	*s = s.drawn()
+	return s.Complete()
+}
+
+// completeVaried validates the fixed settings and loads the files that they name. It leaves
+// the open settings zero. The draws respect the fixed settings, so one seed stands for all.
+func (s *Settings) completeVaried() error {
+	tune, err := parseTuning(s.Tune)
+	if err != nil {
+		return err
+	}
+	s.Tune = tune.String()
+	if err := s.loadScript(); err != nil {
+		return err
+	}
+	d := s.drawn()
+	if err := d.Complete(); err != nil {
+		return err
+	}
+	s.Plan, s.Variant, s.Timeout = d.Plan, d.Variant, d.Timeout
+	return nil
+}
+
+// fixed reports whether Fixed names the flag.
+func (s *Settings) fixed(flag string) bool { return slices.Contains(strings.Split(s.Fixed, ","), flag) }
+
+// choose sets an open setting to one of the values. Each setting has its own generator,
+// so that fixing one leaves the others as they were.
+func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
+	var zero T
+	if *v == zero && !s.fixed(flag) {
+		*v = values[sim.Split(s.Seed, "vary-"+flag).IntN(len(values))]
+	}
+}
+
+// drawn returns s with its open settings chosen by the seed. It never chooses reset-record,
+// which has known violations.
+func (s *Settings) drawn() Settings {
+	d := *s
+	if d.PurgeAck == "" || d.PurgeAck == "applied" {
+		choose(s, "design", &d.Design, "ordered", "advance")
+	}
+	if d.Design = cmp.Or(d.Design, "ordered"); d.Design != "advance" {
+		choose(s, "purge-ack", &d.PurgeAck, "applied", "applied", "mixed", "mixed", "accepted")
+	}
+	// A plan file is written for one cluster size, and under reset-record for one policy.
+	planned := d.Plan != nil || d.Faults != "" && !slices.Contains(faults.Classes, faults.Class(d.Faults))
+	if !planned {
+		choose(s, "replicas", &d.Replicas, 1, 3, 3, 3, 3, 3, 3, 5)
+		choose(s, "faults", (*faults.Class)(&d.Faults), variedFaults...)
+	}
+	if d.rejoins() || !planned && d.Recreate == 0 {
+		choose(s, "messages", &d.Messages, "persisted", "persisted", "replicated")
+		choose(s, "bookmarks", &d.Bookmarks, "persisted", "persisted", "replicated")
+	}
+	choose(s, "positions", &d.Positions, "tagged", "tagged", "tagged", "bare")
+	choose(s, "hold", &d.Hold, false, false, true)
+	choose(s, "partitions", &d.Partitions, 1, 1, 1, 1, 1, 1, 2, 3)
+	if d.Script == nil {
+		choose(s, "clients", &d.Clients, 1, 2, 3, 4, 4, 4, 6, 8)
+		choose(s, "ops", &d.Ops, 60, 100, 150, 150, 200, 300)
+		if !d.volatile() {
+			choose(s, "recreate", &d.Recreate, 0, 0, 0, 0, 0, 0, 1, 2)
+		}
+	} else {
+		if s.Partitions == 0 {
+			d.Partitions = max(d.Partitions, d.Script.Partitions())
+		}
+		choose(s, "recreate", &d.Recreate, d.Script.Recreations())
+	}
+	if d.Faults == string(faults.Transfer) || d.tuning()["compact-bytes"] > 0 {
+		choose(s, "compact-ops", &d.CompactOps, 4, 8, 16)
+	}
+	choose(s, "compact-ops", &d.CompactOps, 0, 0, 0, 4, 8, 16, 40)
+	d.Tune = d.tuning().drawn(&d).String()
+	d.Vary, d.Fixed = false, ""
+	return d
+}
