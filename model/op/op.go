@@ -329,6 +329,33 @@ type Request struct {
 	Incarnation Incarnation `cbor:"17,keyasint,omitempty"`
 	// MayLose is what a NewIncarnation may lack.
 	MayLose Losses `cbor:"18,keyasint,omitempty"`
+
+	// The remaining fields serve the server's protocols. Histories do not record them, and
+	// the sequential model does not know them.
+
+	// Batch is set on an Append from a Kafka producer.
+	Batch *Batch `cbor:"19,keyasint,omitempty" json:",omitempty"`
+	// MaxBytes, if not 0, lets a Poll without AutoCommit return fewer than Max records: it
+	// ends with the record that brings the size of the payloads to MaxBytes or more.
+	MaxBytes uint32 `cbor:"20,keyasint,omitempty" json:",omitempty"`
+}
+
+// Batch is what a Kafka producer states about the payloads of an Append.
+//
+// The batches of an idempotent producer are appended in sequence, without gaps. A retry of
+// one of its last five batches gets the original position, with Start -1. Any other batch
+// is refused: with StaleSequence if its epoch is old, with SessionExpired if the producer
+// is unknown and the sequence is not 0, and otherwise with Mismatch.
+type Batch struct {
+	// Timestamp is the highest timestamp of the records. It replaces the leader's clock
+	// and is clamped in the same way.
+	Timestamp Timestamp `cbor:"1,keyasint,omitempty"`
+	// Producer is the ID of an idempotent producer, or -1.
+	Producer int64 `cbor:"2,keyasint,omitempty"`
+	// Epoch is raised by a producer that restarts its sequence at 0.
+	Epoch int16 `cbor:"3,keyasint,omitempty"`
+	// Sequence numbers the first payload. The number after math.MaxInt32 is 0.
+	Sequence int32 `cbor:"4,keyasint,omitempty"`
 }
 
 // Code classifies a reply.
@@ -423,6 +450,7 @@ type Reply struct {
 	Count   uint32   `cbor:"6,keyasint,omitempty"`
 	// Start and End come with OffsetOutOfRange, InvalidOffset, StaleGeneration,
 	// StaleIncarnation and Mismatch: the current era's; and with NewIncarnation.
+	// Start also comes with an Append that has a Batch.
 	Start Offset `cbor:"7,keyasint,omitempty"`
 	End   Offset `cbor:"8,keyasint,omitempty"`
 	// Session is what Register opened.

@@ -127,9 +127,12 @@ func Mutate(e State, req *op.Request, stamp op.Timestamp) (op.Reply, engine.Effe
 	f := e.Facts()
 	switch req.Kind {
 	case op.Append:
-		stamp = max(stamp, f.LastTimestamp)
-		return op.Reply{Position: Position(f, f.End), Timestamp: stamp},
-			engine.Effect{Kind: engine.Append, Payloads: req.Payloads, Timestamp: stamp}, nil
+		reply := op.Reply{Position: Position(f, f.End)}
+		if req.Batch != nil {
+			stamp, reply.Start = req.Batch.Timestamp, f.Start
+		}
+		reply.Timestamp = max(stamp, f.LastTimestamp)
+		return reply, engine.Effect{Kind: engine.Append, Payloads: req.Payloads, Timestamp: reply.Timestamp}, nil
 
 	case op.Poll:
 		from, count, refusal, err := PlanPoll(e, req)

@@ -5,6 +5,9 @@
 // original reply and is not executed again. The records of a poll are not kept: a
 // retried poll reads the same range again, or finds that it is gone.
 //
+// An idempotent Kafka producer (op.Batch) has an entry too, which its first batch creates.
+// It may have several batches in flight, so its rules are stricter; see producer.go.
+//
 // The table is replicated state. Only committed ops change it, in log order, so
 // every replica holds the same table and evicts the same sessions. It is stored in
 // checkpoints, travels in snapshots and survives purges.
@@ -17,13 +20,14 @@ import (
 	"purgelab/model/op"
 )
 
-// Entry is one session, in the form that checkpoints store.
+// Entry is one session or one producer. Checkpoints store it as encoding.go describes.
 type Entry struct {
-	_        struct{} `cbor:",toarray"`
 	ID       op.Session
 	Sequence op.Sequence // of the last mutation; 0 before the first
 	Reply    op.Reply    // to the last mutation
 	LastUsed op.Number   // op of the last mutation, or of the registration
+
+	producer *producer // if not nil, only LastUsed is set
 }
 
 // Table holds a bounded number of sessions.
@@ -31,11 +35,13 @@ type Table struct {
 	limit   int
 	entries []*Entry // in order of registration
 	byID    map[op.Session]*Entry
+
+	byProducer map[int64]*Entry
 }
 
 // NewTable returns an empty table for at most limit sessions.
 func NewTable(limit int) *Table {
-	return &Table{limit: limit, byID: map[op.Session]*Entry{}}
+	return &Table{limit: limit, byID: map[op.Session]*Entry{}, byProducer: map[int64]*Entry{}}
 }
 
 // Restore rebuilds a table from the result of Entries.
@@ -46,7 +52,7 @@ func Restore(entries []*Entry, limit int) (*Table, error) {
 		if e == nil {
 			return nil, fmt.Errorf("session table: entry %d is null", i)
 		}
-		t.byID[e.ID] = e
+		t.index(e)
 	}
 	return t, nil
 }
@@ -55,9 +61,15 @@ func Restore(entries []*Entry, limit int) (*Table, error) {
 // them.
 func (t *Table) Entries() []*Entry { return t.entries }
 
-// Register opens a session whose ID is the op number n. If the table is full, it
-// evicts the least recently used session, which takes time linear in the limit.
+// Register opens a session whose ID is the op number n.
 func (t *Table) Register(n op.Number) op.Session {
+	t.add(&Entry{ID: op.Session(n), LastUsed: n})
+	return op.Session(n)
+}
+
+// add inserts an entry. If the table is full, it evicts the least recently used entry,
+// which takes time linear in the limit.
+func (t *Table) add(e *Entry) {
 	if len(t.entries) >= t.limit {
 		oldest := 0
 		for i, e := range t.entries {
@@ -65,30 +77,43 @@ func (t *Table) Register(n op.Number) op.Session {
 				oldest = i
 			}
 		}
-		delete(t.byID, t.entries[oldest].ID)
+		if evicted := t.entries[oldest]; evicted.producer != nil {
+			delete(t.byProducer, evicted.producer.ID)
+		} else {
+			delete(t.byID, evicted.ID)
+		}
 		t.entries = slices.Delete(t.entries, oldest, oldest+1)
 	}
-	e := &Entry{ID: op.Session(n), LastUsed: n}
 	t.entries = append(t.entries, e)
-	t.byID[e.ID] = e
-	return e.ID
+	t.index(e)
+}
+
+func (t *Table) index(e *Entry) {
+	if e.producer != nil {
+		t.byProducer[e.producer.ID] = e
+	} else {
+		t.byID[e.ID] = e
+	}
 }
 
 // Status says whether a request may be executed.
 type Status uint8
 
 const (
-	// Fresh requests are executed. A request without a session is always fresh.
+	// Fresh requests are executed. A request without a session or producer is always fresh.
 	Fresh Status = iota
-	// Retry is a repeat of the session's last mutation.
+	// Retry is a repeat of the session's last mutation, or of a producer's recent batch.
 	Retry
-	// Rejected requests name an unknown session or an old sequence number.
+	// Rejected requests name an unknown session or have the wrong sequence number.
 	Rejected
 )
 
 // Check classifies a mutation. Unless it is Fresh, the mutation must not be executed
 // and its client gets the returned reply.
 func (t *Table) Check(req *op.Request) (Status, op.Reply) {
+	if idempotent(req) {
+		return t.checkBatch(req)
+	}
 	if req.Session == 0 {
 		return Fresh, op.Reply{}
 	}
@@ -111,7 +136,9 @@ func (t *Table) Check(req *op.Request) (Status, op.Reply) {
 
 // Record remembers the reply to a mutation that was executed as op n.
 func (t *Table) Record(n op.Number, req *op.Request, reply op.Reply) {
-	if e := t.byID[req.Session]; e != nil {
+	if idempotent(req) {
+		t.recordBatch(n, req, reply)
+	} else if e := t.byID[req.Session]; e != nil {
 		e.Sequence, e.Reply, e.LastUsed = req.Sequence, reply, n
 	}
 }

@@ -1,0 +1,81 @@
+package session
+
+import (
+	"math"
+	"slices"
+
+	"purgelab/model/op"
+)
+
+// window is the number of batches that Kafka lets an idempotent producer have in flight.
+const window = 5
+
+// producer is the state of an idempotent Kafka producer in one partition.
+type producer struct {
+	_       struct{} `cbor:",toarray"`
+	ID      int64
+	Epoch   int16
+	Batches []batch // the last 1 to window batches of Epoch, oldest first
+}
+
+// batch is an appended batch.
+type batch struct {
+	_         struct{} `cbor:",toarray"`
+	Sequence  int32
+	Count     int32
+	Position  op.Position
+	Timestamp op.Timestamp
+}
+
+// next returns the only sequence number that can continue the epoch.
+func (p *producer) next() int32 {
+	last := p.Batches[len(p.Batches)-1]
+	return (last.Sequence + last.Count) & math.MaxInt32
+}
+
+func idempotent(req *op.Request) bool {
+	return req.Kind == op.Append && req.Batch != nil && req.Batch.Producer >= 0
+}
+
+// checkBatch applies the rules of op.Batch. It allows no gap: if a batch could overtake one
+// that was refused, the retry of the refused batch could not be stored in order.
+func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
+	b, e := req.Batch, t.byProducer[req.Batch.Producer]
+	var next int32
+	switch {
+	case e == nil && b.Sequence != 0:
+		return Rejected, op.Reply{Code: op.SessionExpired}
+	case e == nil:
+	case b.Epoch < e.producer.Epoch:
+		return Rejected, op.Reply{Code: op.StaleSequence}
+	case b.Epoch == e.producer.Epoch:
+		for _, old := range e.producer.Batches {
+			if old.Sequence == b.Sequence && int(old.Count) == len(req.Payloads) {
+				return Retry, op.Reply{Position: old.Position, Timestamp: old.Timestamp, Start: -1}
+			}
+		}
+		next = e.producer.next()
+	}
+	if b.Sequence != next {
+		return Rejected, op.Reply{Code: op.Mismatch}
+	}
+	return Fresh, op.Reply{}
+}
+
+// recordBatch remembers a batch that was appended as op n.
+func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
+	b, e := req.Batch, t.byProducer[req.Batch.Producer]
+	if e == nil {
+		e = &Entry{producer: &producer{ID: b.Producer}}
+		t.add(e)
+	}
+	p := e.producer
+	if p.Epoch != b.Epoch {
+		p.Epoch, p.Batches = b.Epoch, nil
+	}
+	if len(p.Batches) >= window {
+		p.Batches = slices.Delete(p.Batches, 0, 1)
+	}
+	p.Batches = append(p.Batches, batch{Sequence: b.Sequence, Count: int32(len(req.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp})
+	e.LastUsed = n
+}
