@@ -1,0 +1,89 @@
+package replica
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"path"
+	"strings"
+
+	"purgelab/impl/framed"
+	"purgelab/impl/record"
+	"purgelab/impl/vfs"
+)
+
+// CheckVersions returns a *framed.VersionError if a file in or below dir has a format
+// version that this build cannot read. It only reads the beginning of each file.
+//
+// Open refuses such a file too, but only when it reaches it, and recovery may have written to
+// other files by then. A caller that checks first leaves the directory exactly as it was.
+func CheckVersions(fs vfs.FS, dir string) error {
+	names, err := fs.List(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		check := checkVersion
+		if strings.HasSuffix(name, "/") {
+			check = CheckVersions
+		}
+		if err := check(fs, path.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// headBytes covers the checksum of every format except records, which are read whole.
+const headBytes = 128
+
+// logFormats are the files that begin with a header of package framed.
+var logFormats = []struct {
+	prefix, suffix string
+	name, magic    string
+	header         int
+}{
+	{"seg-", ".log", "segment", "PLS3", 76},
+	{"bookmarks-", ".log", "bookmark log", "PLK1", 36},
+	{"", ".log", "journal file", "PLJ1", 40},
+}
+
+func checkVersion(fs vfs.FS, file string) error {
+	h, err := fs.Open(file)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	head := make([]byte, headBytes)
+	n, err := h.ReadAt(head, 0)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	if err := checkHead(fs, file, head[:n]); errors.Is(err, framed.ErrVersion) || vfs.Failed(err) {
+		return err
+	}
+	return nil // corruption is for Open to handle
+}
+
+// checkHead passes a file to the reader of its format.
+func checkHead(fs vfs.FS, file string, head []byte) error {
+	name := path.Base(file)
+	for _, f := range logFormats {
+		if strings.HasPrefix(name, f.prefix) && strings.HasSuffix(name, f.suffix) {
+			return framed.CheckHeader(file, f.name, head, f.header, magic(f.magic))
+		}
+	}
+	switch {
+	case strings.HasPrefix(string(head), "PLR"):
+		_, _, err := record.Read(fs, file, record.Identity{})
+		return err
+	case len(head) == headBytes: // a bookmark file of engine/flat, if its checksum matches
+		stored := binary.LittleEndian.Uint32(head[28:])
+		if clear(head[28:32]); framed.Sum(head) == stored {
+			return framed.OtherVersion(file, "bookmark file", head, magic("PLK2"))
+		}
+	}
+	return nil
+}
+
+func magic(text string) uint32 { return binary.LittleEndian.Uint32([]byte(text)) }
