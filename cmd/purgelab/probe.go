@@ -74,6 +74,8 @@ the broker is unreachable, acknowledges no purge, or meets none of the faults.`,
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
 	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/foreign.md)")
 	completeList(cmd, "allow", contract.OptionNames())
+	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out of the workload: "+strings.Join(probe.Optional(), ", "))
+	completeList(cmd, "without", probe.Optional())
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or for kafka and pulsar a directory of jars")
 	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
 	fs.BoolVar(&f.tls, "tls", false, "connect with TLS; implied by the other TLS flags")

@@ -41,6 +41,15 @@ func Faults() []string { return slices.Clone(nemesis.Names) }
 // Mechanisms lists Kafka's SASL mechanisms. The first is the default.
 func Mechanisms() []string { return slices.Clone(kafka.Mechanisms) }
 
+// Optional lists the requests that Options.Without can name. A probe remains able to see
+// a wrong purge without any of them.
+func Optional() []string {
+	return []string{
+		string(target.AutoCommit), string(target.Bookmarks), string(target.DeleteBookmark),
+		string(target.PollLast), string(target.PurgeKey), string(target.Timestamps),
+	}
+}
+
 // MaxClients bounds Options.Clients.
 const MaxClients = 256
 
@@ -62,6 +71,9 @@ type Options struct {
 	Seed uint64
 	// Allow adds allowances to those that the broker's adapter selects.
 	Allow []string
+	// Without lists requests of Optional that the workload leaves out, so that a known
+	// violation does not hide others.
+	Without []string
 
 	Faults []string
 	// FaultInterval is the mean time from the broker's recovery to the next fault.
@@ -112,6 +124,11 @@ func (o *Options) complete() error {
 	for _, name := range o.Allow {
 		if !slices.Contains(contract.OptionNames(), name) {
 			return fmt.Errorf("unknown allowance %q; the allowances are %s", name, strings.Join(contract.OptionNames(), ", "))
+		}
+	}
+	for _, name := range o.Without {
+		if !slices.Contains(Optional(), name) {
+			return fmt.Errorf("cannot probe without %q; the optional requests are %s", name, strings.Join(Optional(), ", "))
 		}
 	}
 	switch {

@@ -13,6 +13,7 @@ func TestInvalidOptions(t *testing.T) {
 		`unknown target "nat"`:                 func(o *Options) { o.Target = "nat" },
 		`unknown fault "kil"`:                  func(o *Options) { o.Faults = []string{"kil"} },
 		`unknown allowance "all"`:              func(o *Options) { o.Allow = []string{"all"} },
+		`cannot probe without "purge"`:         func(o *Options) { o.Without = []string{"purge"} },
 		"--clients must be between 1 and 256":  func(o *Options) { o.Clients = 0 },
 		"--rate must not be negative":          func(o *Options) { o.Rate = -1 },
 		"must be positive":                     func(o *Options) { o.Duration = 0 },

@@ -64,6 +64,7 @@ type Result struct {
 	Seed      uint64   `json:"seed"`
 	Semantics string   `json:"semantics,omitempty"`
 	Allow     []string `json:"allow,omitempty"`
+	Without   []string `json:"without,omitempty"`
 	Counts
 	Faults []Fault `json:"faults"`
 
@@ -132,7 +133,7 @@ func newProbe(o Options) (*probe, error) {
 	}
 	return &probe{Options: o, secrets: strings.NewReplacer(secrets...), result: &Result{
 		Format: formatVersion, Target: o.Target, Topic: "purgelab-" + strings.ToLower(rand.Text()[:12]),
-		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Faults: []Fault{}, Out: o.Out,
+		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Without: o.Without, Faults: []Fault{}, Out: o.Out,
 	}}, nil
 }
 

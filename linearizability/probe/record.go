@@ -66,6 +66,9 @@ func (p *probe) record(ctx context.Context) error {
 		err = p.selectContract(&profile)
 	}
 	if err == nil {
+		profile.Features = slices.DeleteFunc(slices.Clone(profile.Features), func(f target.Feature) bool {
+			return slices.Contains(p.Without, string(f))
+		})
 		err = p.drive(ctx, broker, &profile, nodes)
 	}
 	if errors.Is(err, target.ErrProtocol) {
