@@ -3,6 +3,7 @@ package replica
 import (
 	"purgelab/impl/consensus"
 	"purgelab/impl/engine"
+	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )
 
@@ -27,6 +28,8 @@ type View struct {
 	Serving   bool
 	Purging   bool
 	Facts     engine.Facts
+	// Leader is the machine that leads in Term, or 0 if it is unknown.
+	Leader int
 	// Offers is the op of the oldest snapshot on offer, or 0.
 	Offers op.Number
 	// Kept is the last op in the kept log of the renounced member, or 0.
@@ -47,6 +50,7 @@ func (r *Replica) View() View {
 	v.Home, v.Base = r.dir.Member.DataDir, r.lineage.baseLast()
 	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, r.lineage.opOf(st.Commit), r.lastOp()
 	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
+	v.Leader = datadir.MachineOf(st.Leader)
 	v.Offers, _ = r.offers.lowest()
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
 		v.Kept = r.lineage.opOf(e.Last)
