@@ -2,12 +2,18 @@ package listen
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 )
 
-// ErrOverloaded means that the Budget is used up. The request can be sent again later.
-var ErrOverloaded = errors.New("the server's memory for requests is in use")
+var (
+	// ErrOverloaded means that the Budget has no room for a request now.
+	ErrOverloaded = errors.New("not enough memory for requests")
+	// ErrOverBudget is an ErrOverloaded for a request that exceeds the whole Budget, so
+	// that sending it again cannot help.
+	ErrOverBudget = fmt.Errorf("%w: this request needs more than --request-memory", ErrOverloaded)
+)
 
 // firstRead is the buffer that Lease.Read starts with, in bytes.
 const firstRead = 16 << 10
@@ -36,7 +42,11 @@ type Lease struct {
 
 // Grow adds n bytes to the lease, or returns ErrOverloaded and adds nothing.
 func (l *Lease) Grow(n int) error {
-	for b := l.budget; ; {
+	b := l.budget
+	if int64(n) > b.limit-l.held {
+		return ErrOverBudget
+	}
+	for {
 		used := b.used.Load()
 		if int64(n) > b.limit-used {
 			return ErrOverloaded

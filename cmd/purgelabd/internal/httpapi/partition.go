@@ -1,0 +1,166 @@
+package httpapi
+
+import (
+	"bytes"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// recordOverhead is the memory that a decoded message needs besides its bytes.
+const recordOverhead = 48
+
+// reply is the response to an operation of the contract.
+type reply struct {
+	outcome
+	Leader    string        `json:"leader,omitzero"` // the address in a redirect
+	Session   op.Session    `json:"session,omitzero"`
+	Found     *bool         `json:"found,omitzero"`
+	Position  string        `json:"position,omitzero"`
+	Timestamp *op.Timestamp `json:"timestamp,omitzero"`
+	Start     *op.Offset    `json:"start,omitzero"`
+	End       *op.Offset    `json:"end,omitzero"`
+	Count     uint32        `json:"count,omitzero"` // of a poll that is gone
+	Records   *records      `json:"records,omitzero"`
+	Next      string        `json:"next,omitzero"` // the position after the records
+}
+
+// operate runs one operation of the contract on one partition.
+func (s *Server) operate(c *call) (response, error) {
+	kind, err := op.ParseKind(c.PathValue("operation"))
+	if err != nil || kind > op.Purge {
+		var names []op.Kind
+		for k := op.Register; k <= op.Purge; k++ {
+			names = append(names, k)
+		}
+		return nil, badRequest("unknown operation %s; expected one of %v", quote(c.PathValue("operation")), names).withStatus(http.StatusNotFound)
+	}
+	// The payloads are copied once, and each has two quotes.
+	if err := c.lease.Grow(len(c.body) + bytes.Count(c.body, []byte{'"'})/2*recordOverhead); err != nil {
+		return nil, err
+	}
+	request, err := parseRequest(kind, c.body)
+	if err != nil {
+		return nil, err
+	}
+	topic, partition, err := c.partition()
+	if err == nil && request.Mutates() {
+		err = checkWritable(topic)
+	}
+	if err != nil {
+		return nil, err
+	}
+	run := s.do
+	if kind == op.Poll {
+		run = s.poll
+	}
+	answer, err := run(c, topic, partition, request)
+	if err != nil {
+		return nil, err
+	}
+	r := newReply(request, &answer.Reply)
+	if answer.Reply.Code == op.NotLeader {
+		s.redirect(c, r, answer.Leader)
+	}
+	return r, nil
+}
+
+func (c *call) partition() (topic string, partition int, err error) {
+	n, err := strconv.ParseUint(c.PathValue("partition"), 10, 31)
+	if err != nil {
+		return "", 0, badRequest("expected a partition number, got %s", quote(c.PathValue("partition")))
+	}
+	return c.PathValue("topic"), int(n), nil
+}
+
+func (s *Server) do(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
+	answer, err := s.config.Broker.Do(c.ctx, topic, partition, request)
+	if err == nil && answer.Reply.Code == op.UnknownPartition {
+		// The topic may have been created through another node a moment ago.
+		if err := s.sync(c); err != nil {
+			return answer, err
+		}
+		answer, err = s.config.Broker.Do(c.ctx, topic, partition, request)
+	}
+	if err != nil && !request.Mutates() {
+		err = refuse(op.Transient, "the read got no answer: %v", err)
+	}
+	return answer, err
+}
+
+// redirect points a refusal to the leader, if this node knows where that is.
+func (s *Server) redirect(c *call, r *reply, leader int) {
+	for _, n := range s.config.Broker.Nodes() {
+		if n.ID != leader || n.HTTPAddr == "" {
+			continue
+		}
+		location := url.URL{Scheme: "http", Host: n.HTTPAddr, Path: c.URL.Path}
+		if c.TLS != nil {
+			location.Scheme = "https"
+		}
+		r.Leader, r.status, r.header = n.HTTPAddr, http.StatusTemporaryRedirect, http.Header{"Location": {location.String()}}
+		r.Message += "; follow the redirect (curl -L)"
+	}
+}
+
+// newReply keeps the fields that docs/contract.md defines for the request and the code.
+func newReply(request *op.Request, from *op.Reply) *reply {
+	r := &reply{outcome: outcomeOf(from.Code)}
+	switch from.Code {
+	case op.OK:
+	case op.Gone:
+		r.Position, r.Count = from.Position.String(), from.Count
+		return r
+	case op.OffsetOutOfRange, op.InvalidOffset, op.StaleGeneration, op.StaleIncarnation, op.Mismatch:
+		r.Position, r.Start, r.End = from.Position.String(), &from.Start, &from.End
+		return r
+	default:
+		return r
+	}
+	switch request.Kind {
+	case op.Register:
+		r.Session = from.Session
+	case op.Append:
+		r.Position, r.Timestamp = from.Position.String(), &from.Timestamp
+	case op.Poll:
+		next := from.Position
+		next.Offset += op.Offset(len(from.Records))
+		r.Records = &records{from.Position.Offset, from.Records}
+		r.Position, r.Next = from.Position.String(), next.String()
+	case op.GetBookmark, op.ListOffsets:
+		if r.Found = &from.Found; from.Found {
+			r.Position = from.Position.String()
+		}
+		if from.Found && request.Which == op.OffsetForTimestamp {
+			r.Timestamp = &from.Timestamp
+		}
+	case op.DeleteRecords, op.Purge:
+		r.Position = from.Position.String()
+	}
+	return r
+}
+
+// forceIncarnation requires the incarnation that is to end, so that a retry cannot end the
+// next one too.
+func (s *Server) forceIncarnation(c *call) (response, error) {
+	var ending op.Incarnation
+	if _, err := decode(c.body, fields{"incarnation": integer(&ending, 1, math.MaxUint32)}); err != nil {
+		return nil, err
+	}
+	if ending == 0 {
+		return nil, badRequest("force-incarnation needs the field incarnation: the one to end")
+	}
+	topic, partition, err := c.partition()
+	if err != nil {
+		return nil, err
+	}
+	next, err := s.config.Broker.ForceIncarnation(c.ctx, topic, partition, ending)
+	return struct {
+		outcome
+		Incarnation op.Incarnation `json:"incarnation"`
+	}{success, next}, err
+}
