@@ -44,6 +44,7 @@ Targets:
   iggy      Apache Iggy, with --server-bin or --addr
   rabbitmq  a quorum queue of the rabbitmq-server on PATH
   pulsar    Apache Pulsar standalone, fetched with Maven
+  purgelabd this project's server, found beside this program or on PATH
   exec      any other broker, through an adapter program (docs/brokers.md)
 
 With --addr the probe uses a running broker. It creates one topic with a random
@@ -55,6 +56,7 @@ the broker is unreachable, acknowledges no purge, or meets none of the faults.`,
 		Example: `  purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
   purgelab probe kafka --faults kill,power
   purgelab probe kafka --addr localhost:9092 --fault-command 'systemctl restart kafka'
+  purgelab probe purgelabd --nodes 3 --design advance --faults kill,pause,partition,power
   purgelab probe exec -- python3 docs/sqlite-adapter.py`,
 		Args:      someOf("TARGET"),
 		ValidArgs: probe.Targets(),
@@ -70,13 +72,17 @@ the broker is unreachable, acknowledges no purge, or meets none of the faults.`,
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
-	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker")
+	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker; with --faults, the fault command")
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
 	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/foreign.md)")
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out of the workload: "+strings.Join(probe.Optional(), ", "))
 	completeList(cmd, "without", probe.Optional())
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or for kafka and pulsar a directory of jars")
+	fs.StringVar(&f.Server.Design, "design", "", "purgelabd: purge design of the topic: ordered (default), advance or reset-record")
+	fs.StringVar(&f.Server.Defect, "defect", "", "purgelabd: bug to switch on in every node")
+	fs.StringVar(&f.Server.Storage, "storage", "", "purgelabd: storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")
+	fs.StringArrayVar(&f.Server.Args, "server-arg", nil, "purgelabd: a further flag of every node, such as --messages=replicated; may be repeated")
 	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
 	fs.BoolVar(&f.tls, "tls", false, "connect with TLS; implied by the other TLS flags")
 	fs.StringVar(&f.tlsCA, "tls-ca", "", "PEM file of the authorities to trust (default: the system's)")
@@ -185,6 +191,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	}
 	if len(r.Faults) > 0 {
 		row("faults", "%s", faultSummary(r))
+	}
+	if r.Transfers != nil {
+		row("transfers", "%s seen", plural(*r.Transfers, "state transfer"))
 	}
 	for _, v := range r.Violations {
 		row("violation", "%s", v.Reason)

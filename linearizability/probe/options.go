@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/impl/defect"
+	"purgelab/impl/replica"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/iggy"
@@ -21,11 +23,12 @@ import (
 	"purgelab/linearizability/probe/internal/nats"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/pulsar"
+	"purgelab/linearizability/probe/internal/purgelabd"
 	"purgelab/linearizability/probe/internal/rabbitmq"
 	"purgelab/linearizability/probe/internal/target"
 )
 
-var targets = []target.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, external.Target}
+var targets = []target.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, purgelabd.Target, external.Target}
 
 // Targets lists the brokers that Run can probe.
 func Targets() (names []string) {
@@ -56,6 +59,9 @@ const MaxClients = 256
 // Login holds the credentials for a running broker.
 type Login = target.Login
 
+// Server configures the target purgelabd.
+type Server = target.Server
+
 // Options describe a probe. The fields match the flags of "purgelab probe".
 type Options struct {
 	Target string
@@ -79,11 +85,12 @@ type Options struct {
 	// FaultInterval is the mean time from the broker's recovery to the next fault.
 	FaultInterval time.Duration
 	// FaultCommand and HealCommand are shell commands that break and repair a broker that
-	// the probe did not start.
+	// the probe did not start. For one that it starts, they are the fault "command".
 	FaultCommand, HealCommand string
 
 	// ServerBin is another build of the server: a program, or a directory of jars.
 	ServerBin string
+	Server    Server
 	// Addrs are the host:port addresses of a running broker. The probe then starts none.
 	Addrs []string
 	TLS   *tls.Config
@@ -131,6 +138,9 @@ func (o *Options) complete() error {
 			return fmt.Errorf("cannot probe without %q; the optional requests are %s", name, strings.Join(Optional(), ", "))
 		}
 	}
+	if err := o.checkServer(); err != nil {
+		return err
+	}
 	switch {
 	case o.Out == "":
 		return errors.New("--out must name a directory")
@@ -152,9 +162,28 @@ func (o *Options) complete() error {
 	return o.completeRemote()
 }
 
+func (o *Options) checkServer() error {
+	s := &o.Server
+	launches := s.Defect != "" || s.Storage != "" || len(s.Args) > 0
+	own := s.Storage == "" || strings.HasPrefix(s.Storage, "memory:") || strings.Contains(s.Storage, "{node}") || strings.Contains(s.Storage, "{data}")
+	switch {
+	case (launches || s.Design != "") && o.Target != purgelabd.Target.Name:
+		return errors.New("--design, --defect, --storage and --server-arg apply only to the target purgelabd")
+	case launches && !o.local():
+		return errors.New("--defect, --storage and --server-arg apply to a server that the probe starts")
+	case !own && o.Nodes > 1:
+		return errors.New("--storage must contain {node} or {data}, because each node needs a store of its own")
+	}
+	_, err := defect.Parse(s.Defect)
+	if err == nil && s.Design != "" {
+		_, err = replica.ParseDesign(s.Design)
+	}
+	return err
+}
+
 func (o *Options) completeLocal() (err error) {
 	for _, name := range o.Faults {
-		if !slices.Contains(nemesis.Names, name) {
+		if !slices.Contains(nemesis.Names, name) && name != nemesis.Command {
 			return fmt.Errorf("unknown fault %q; the faults are %s", name, strings.Join(nemesis.Names, ", "))
 		}
 	}
@@ -162,9 +191,11 @@ func (o *Options) completeLocal() (err error) {
 	case !slices.Contains(o.target.Nodes, o.Nodes):
 		return fmt.Errorf("--nodes %d: the cluster sizes for %s are %v", o.Nodes, o.Target, o.target.Nodes)
 	case o.injects(nemesis.Partition) && o.Nodes == 1:
-		return errors.New("the fault partition needs a nats or kafka cluster: add --nodes 3")
-	case o.FaultCommand != "" || o.HealCommand != "":
-		return errors.New("--fault-command and --heal-command need --addr; use --faults for a broker that the probe starts")
+		return errors.New("the fault partition needs a cluster of nats, kafka or purgelabd: add --nodes 3")
+	case o.injects(nemesis.Command) && o.FaultCommand == "":
+		return errors.New("the fault command needs --fault-command")
+	case !o.injects(nemesis.Command) && (o.FaultCommand != "" || o.HealCommand != ""):
+		return errors.New("--fault-command and --heal-command need --addr; use --faults command for a broker that the probe starts")
 	case o.TLS != nil:
 		return errors.New("the TLS flags need --addr; a broker that the probe starts uses plain connections on loopback")
 	}

@@ -28,7 +28,15 @@ func TestInvalidOptions(t *testing.T) {
 		"--heal-command needs":                 func(o *Options) { o.Addrs, o.HealCommand = addr, "true" },
 		"unknown SASL mechanism":               func(o *Options) { o.Addrs, o.Login.Mechanism = addr, "gssapi" },
 		"is not host:port":                     func(o *Options) { o.Addrs = []string{"nats://localhost:1"} },
-		"must not contain a login":             func(o *Options) { o.Addrs = []string{"me:hunter2@localhost:1"} },
+		"only to the target purgelabd":         func(o *Options) { o.Server.Design = "advance" },
+		`design "order"`:                       func(o *Options) { o.Target, o.Server.Design = "purgelabd", "order" },
+		`unknown defect "x"`:                   func(o *Options) { o.Target, o.Server.Defect = "purgelabd", "x" },
+		"a server that the probe starts":       func(o *Options) { o.Target, o.Addrs, o.Server.Defect = "purgelabd", addr, "stale-read" },
+		"a store of its own": func(o *Options) {
+			o.Target, o.Nodes, o.Server.Storage = "purgelabd", 3, "postgres://me:hunter2@localhost/db"
+		},
+		"needs --fault-command":    func(o *Options) { o.Faults = []string{"command"} },
+		"must not contain a login": func(o *Options) { o.Addrs = []string{"me:hunter2@localhost:1"} },
 	} {
 		o := Defaults("nats")
 		o.Out = "out"

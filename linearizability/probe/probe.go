@@ -67,6 +67,8 @@ type Result struct {
 	Without   []string `json:"without,omitempty"`
 	Counts
 	Faults []Fault `json:"faults"`
+	// Transfers is a lower bound of the state transfers, if the broker counts them.
+	Transfers *int `json:"transfers,omitempty"`
 
 	Verdict verdict.Verdict `json:"verdict"`
 	// Reason is the first violation, or the cause of an undecided probe.

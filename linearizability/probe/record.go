@@ -35,7 +35,7 @@ func (p *probe) record(ctx context.Context) error {
 	config := target.Config{
 		Addrs: p.Addrs, Topic: p.result.Topic, Replicas: p.Nodes, Local: p.local(),
 		Faults: len(p.Faults) > 0, Power: p.injects(nemesis.Power), ServerBin: p.ServerBin, Command: p.Command,
-		TLS: p.TLS, Login: p.Login, Logs: p.path(LogsDir), Progress: p.Log,
+		Server: p.Server, TLS: p.TLS, Login: p.Login, Logs: p.path(LogsDir), Progress: p.Log,
 	}
 	var nodes *cluster.Cluster
 	if p.local() {
@@ -193,6 +193,14 @@ func (p *probe) runWorkload(ctx context.Context, n *nemesis.Nemesis) error {
 			p.Progress(time.Since(begin), n.Recorder.Counts())
 		}
 	})
+	if b, ok := n.Broker.(target.Transferring); ok && p.local() && p.Nodes > 1 {
+		group.Go(func() {
+			for more := true; more; {
+				more = traffic.Sleep(stop, 200*time.Millisecond)
+				p.result.Transfers = new(b.Transfers(ctx))
+			}
+		})
+	}
 	return n.Run(ctx, stop)
 }
 

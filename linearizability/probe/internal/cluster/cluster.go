@@ -39,7 +39,9 @@ type Node struct {
 	Name    string
 	Dir     string // the working directory, which survives a power loss
 	DataDir string
-	Command Command
+	// BootIDFile has a content that changes with each power loss, like the kernel's boot ID.
+	BootIDFile string
+	Command    Command
 
 	log     string
 	process *Process // nil while the node is down
@@ -80,6 +82,10 @@ func New(o Options) (_ *Cluster, err error) {
 		if err := os.MkdirAll(n.DataDir, 0o700); err != nil {
 			return nil, err
 		}
+		n.BootIDFile = filepath.Join(n.Dir, "boot-id")
+		if err := n.boot(); err != nil {
+			return nil, err
+		}
 		if o.Power {
 			if n.disk, err = powerfs.Mount(n.DataDir); err != nil {
 				return nil, err
@@ -88,6 +94,10 @@ func New(o Options) (_ *Cluster, err error) {
 		c.Nodes = append(c.Nodes, n)
 	}
 	return c, nil
+}
+
+func (n *Node) boot() error {
+	return os.WriteFile(n.BootIDFile, fmt.Appendf(nil, "%x\n", rand.Uint64()), 0o644)
 }
 
 // NodeName is the name of the node with an index.
@@ -217,7 +227,7 @@ func (c *Cluster) SyncDisks() error {
 func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) {
 	for _, i := range nodes {
 		n, err := c.Nodes[i].disk.LosePower(r)
-		if err != nil {
+		if err = errors.Join(err, c.Nodes[i].boot()); err != nil {
 			return dropped, fmt.Errorf("%s: %w", c.Nodes[i].Name, err)
 		}
 		dropped += n

@@ -42,12 +42,22 @@ type Config struct {
 
 	ServerBin string   // another build of the server
 	Command   []string // the adapter program of the exec target
+	Server    Server
 
 	TLS   *tls.Config // nil for plain connections
 	Login Login
 
 	Logs     string    // directory for log files
 	Progress io.Writer // for steps that take long, such as a download
+}
+
+// Server configures the target purgelabd. In Storage and Args, the probe replaces {node}
+// with the node's number, {data} with its data directory, and {run} with a random word.
+type Server struct {
+	Design  string // of the topic; empty selects the server's default
+	Defect  string
+	Storage string   // a URL, which is never written to a file or to the output
+	Args    []string // further flags of the server
 }
 
 // Login holds credentials. They are never written to a file or to the output.
@@ -71,6 +81,13 @@ type Broker interface {
 // Replicated is a Broker that can name the node that leads the topic.
 type Replicated interface {
 	Leader(context.Context) (node int, err error)
+}
+
+// Transferring is a Broker that counts its state transfers.
+type Transferring interface {
+	// Transfers asks the nodes and returns the total so far. It misses the transfers that a
+	// killed node made since the previous call.
+	Transfers(context.Context) int
 }
 
 // Client runs one operation at a time. It is closed after its first error.

@@ -1,0 +1,140 @@
+package purgelabd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// statusTimeout bounds the wait for one node's status. A paused node does not answer.
+const statusTimeout = 500 * time.Millisecond
+
+type broker struct {
+	target.Config
+	path string // of the topic
+
+	mu sync.Mutex
+	// transfers is the last count of state transfers of each server process.
+	transfers map[process]int
+}
+
+// process identifies one run of one node.
+type process struct {
+	ID      int    `json:"id"`
+	Started string `json:"started"`
+}
+
+type status struct {
+	process
+	Version   string
+	Transfers int `json:"state_transfers"`
+	Topics    []topic
+}
+
+type topic struct {
+	Name, Design, Messages, Bookmarks string
+	Partitions                        []struct{ Leader int }
+}
+
+func open(config target.Config) (target.Broker, error) {
+	return &broker{Config: config, path: "/v1/topics/" + config.Topic, transfers: map[process]int{}}, nil
+}
+
+func (b *broker) Connect(_ context.Context, node int) (target.Client, error) {
+	return &client{broker: b, http: target.NewHTTP(b.Addrs[node%len(b.Addrs)], b.TLS)}, nil
+}
+
+// call sends one request to a node, on a connection of its own.
+func (b *broker) call(ctx context.Context, node int, method, path string, in, out any) error {
+	h := target.NewHTTP(b.Addrs[node], b.TLS)
+	defer h.Close()
+	return h.Call(ctx, method, path, "", in, out)
+}
+
+func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	config := map[string]string{}
+	if b.Server.Design != "" {
+		config["design"] = b.Server.Design
+	}
+	err := b.call(ctx, 0, http.MethodPut, b.path, config, nil)
+	if target.Status(err) == http.StatusBadRequest {
+		err = target.Setup(err)
+	}
+	if err != nil && target.Status(err) != http.StatusConflict {
+		return target.Profile{}, err
+	}
+	var t topic
+	var s status
+	if err := errors.Join(b.call(ctx, 0, http.MethodGet, b.path, nil, &t), b.call(ctx, 0, http.MethodGet, "/v1/status", nil, &s)); err != nil {
+		return target.Profile{}, err
+	}
+	p := target.Profile{
+		Version:   fmt.Sprintf("purgelabd %s (%s, messages %s, bookmarks %s)", s.Version, t.Design, t.Messages, t.Bookmarks),
+		Semantics: "restart",
+		Features: []target.Feature{
+			target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.AutoCommit, target.Bookmarks,
+			target.DeleteBookmark, target.ListOffsets, target.Timestamps, target.DeleteRecords, target.Purge,
+		},
+	}
+	if t.Design == "advance" {
+		p.Semantics = "continue"
+	}
+	if b.Server.Defect != "" {
+		p.Version += " with the defect " + b.Server.Defect
+	}
+	return p, nil
+}
+
+func (b *broker) Delete(ctx context.Context) (err error) {
+	for node := range b.Addrs {
+		if err = b.call(ctx, node, http.MethodDelete, b.path, nil, nil); err == nil || target.Status(err) == http.StatusNotFound {
+			return nil
+		}
+	}
+	return err
+}
+
+// statuses asks all nodes at once. The status of a node that does not answer is zero.
+func (b *broker) statuses(ctx context.Context) []status {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	all := make([]status, len(b.Addrs))
+	var group sync.WaitGroup
+	for node := range all {
+		group.Go(func() { _ = b.call(ctx, node, http.MethodGet, "/v1/status", nil, &all[node]) })
+	}
+	group.Wait()
+	return all
+}
+
+// Leader returns a node that considers itself the leader.
+func (b *broker) Leader(ctx context.Context) (int, error) {
+	for node, s := range b.statuses(ctx) {
+		if slices.ContainsFunc(s.Topics, func(t topic) bool {
+			return t.Name == b.Topic && len(t.Partitions) > 0 && t.Partitions[0].Leader == s.ID
+		}) {
+			return node, nil
+		}
+	}
+	return 0, errors.New("the topic has no leader")
+}
+
+// Transfers implements target.Transferring.
+func (b *broker) Transfers(ctx context.Context) (total int) {
+	all := b.statuses(ctx)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range all {
+		b.transfers[s.process] = max(b.transfers[s.process], s.Transfers)
+	}
+	for _, n := range b.transfers {
+		total += n
+	}
+	return total
+}

@@ -1,0 +1,88 @@
+// Package purgelabd probes this project's own server through its HTTP API. It checks the
+// strict contracts, restart and continue, without any allowance.
+package purgelabd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// Target is a purgelabd cluster.
+var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Launch: launch, Open: open}
+
+// compactOps is so low that a node which misses a moment of traffic needs a state transfer.
+const compactOps = 16
+
+func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err error) {
+	program := config.ServerBin
+	if program == "" {
+		if program, err = findProgram(); err != nil {
+			return target.Setup(err)
+		}
+	}
+	if config.Addrs, err = c.Addrs(len(c.Nodes)); err != nil {
+		return err
+	}
+	listeners, err := c.Addrs(len(c.Nodes))
+	if err != nil {
+		return err
+	}
+	server, run := config.Server, strings.ToLower(rand.Text()[:12])
+	for i, n := range c.Nodes {
+		id := strconv.Itoa(i + 1)
+		args := []string{
+			program, "--data", n.DataDir, "--http", config.Addrs[i], "--kafka", "off", "--boot-id-file", n.BootIDFile,
+			"--compact-ops", strconv.Itoa(compactOps), "--defect", server.Defect,
+		}
+		if len(c.Nodes) > 1 {
+			peers, err := peerAddrs(c.Network, i, listeners)
+			if err != nil {
+				return err
+			}
+			args = append(args, "--id", id, "--peers", strings.Join(peers, ","))
+		}
+		placeholders := strings.NewReplacer("{node}", id, "{data}", n.DataDir, "{run}", run)
+		for _, arg := range server.Args {
+			args = append(args, placeholders.Replace(arg))
+		}
+		// The variable is set even if it is empty, so that a node never inherits the user's own.
+		n.Command = cluster.Command{Args: args, Env: []string{"PURGELABD_STORAGE=" + placeholders.Replace(server.Storage)}}
+	}
+	return nil
+}
+
+// findProgram looks for the server beside the running program, and then on PATH.
+func findProgram() (string, error) {
+	if self, err := os.Executable(); err == nil {
+		if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "purgelabd")); err == nil {
+			return path, nil
+		}
+	}
+	if path, err := exec.LookPath("purgelabd"); err == nil {
+		return path, nil
+	}
+	return "", errors.New("purgelabd is neither beside this program nor on PATH: run make build, or pass --server-bin")
+}
+
+// peerAddrs returns the addresses at which one node dials the others. With a network, each
+// pair of nodes has a proxy.
+func peerAddrs(network *cluster.Network, node int, listeners []string) (addrs []string, err error) {
+	for peer, addr := range listeners {
+		if peer != node {
+			if addr, err = network.Proxy(cluster.From(node), peer, addr); err != nil {
+				return nil, err
+			}
+		}
+		addrs = append(addrs, addr)
+	}
+	return addrs, nil
+}
