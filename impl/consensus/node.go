@@ -232,12 +232,14 @@ func (n *Node) Propose(data ...[]byte) error {
 		es[i] = &raftpb.Entry{Data: d}
 	}
 	n.dirty = true
-	err := n.raw.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: &n.id, Entries: es})
+	err := n.raw.Step(&raftpb.Message{Type: proposalType, From: &n.id, Entries: es})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDropped, err)
 	}
 	return nil
 }
+
+var proposalType = raftpb.MsgProp.Enum()
 
 // DropProposals makes this member answer ErrDropped to every proposal, as if too much
 // were uncommitted, and call dropped for each, until it is called with nil.

@@ -412,8 +412,8 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 		return
 	}
 	lostSession := a.reply.Code == op.SessionExpired || a.reply.Code == op.StaleSequence
-	if lostSession && cl.sent > 1 {
-		// An earlier copy may have been executed before the session went.
+	if lostSession && (cl.sent > 1 || cl.copies > 0) {
+		// Another copy, resent or duplicated, may have been executed before the session expired.
 		c.finish(cl, call, Unknown, op.Reply{})
 		return
 	}

@@ -1,5 +1,7 @@
 package sim
 
+import "math/bits"
+
 // eventKind says what happens when an event's time has come.
 type eventKind uint8
 
@@ -22,7 +24,7 @@ const (
 // event is one entry of the heap. Events are ordered by (at, seq); seq is
 // unique, so the order is total and a run is a function of its seed.
 type event struct {
-	at        int64 // microseconds
+	at        int64 // microseconds; never negative
 	seq       uint64
 	epoch     uint32 // boot of the machine or attempt of the client; stale ones are dropped
 	slot      int32
@@ -31,8 +33,14 @@ type event struct {
 	who       uint16 // machine or client
 }
 
-func (e *event) before(o *event) bool {
-	return e.at < o.at || e.at == o.at && e.seq < o.seq
+func (e *event) before(o *event) bool { return e.earlier(o) != 0 }
+
+// earlier is 1 if e comes before o, and 0 otherwise. It has no branch, because the
+// processor cannot predict the order of events.
+func (e *event) earlier(o *event) int {
+	_, borrow := bits.Sub64(e.seq, o.seq, 0)
+	_, borrow = bits.Sub64(uint64(e.at), uint64(o.at), borrow)
+	return int(borrow)
 }
 
 // eventHeap is a heap with four children per node, typed, because the generic
@@ -71,9 +79,7 @@ func (h *eventHeap) pop() event {
 		}
 		least := child
 		for c := child + 1; c < child+4 && c < len(l); c++ {
-			if l[c].before(&l[least]) {
-				least = c
-			}
+			least += (c - least) & -l[c].earlier(&l[least])
 		}
 		if !l[least].before(&last) {
 			break

@@ -11,7 +11,7 @@ import (
 // Pair joins every invocation with its end. Operations come in the order of
 // their calls. file is the name that errors give.
 func Pair(file string, events []Event) ([]Op, error) {
-	p := pairing{file: file, open: map[int]int{}}
+	p := pairing{file: file, open: map[int]int{}, ops: slices.Grow([]Op(nil), len(events)/2)}
 	for i := range events {
 		line := events[i].Line
 		if line == 0 {

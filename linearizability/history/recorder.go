@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 
 	"purgelab/model/op"
 )
@@ -21,6 +22,9 @@ type open struct {
 	partition op.Partition
 	again     bool
 }
+
+// Grow makes room for n more events.
+func (r *Recorder) Grow(n int) { r.events = slices.Grow(r.events, n) }
 
 // Invoke records that a process asks. The request must not change afterwards.
 // A process that already waits for an answer panics: the caller is broken.

@@ -85,12 +85,16 @@ type runLine struct {
 }
 
 // note keeps the line of a run until the state is saved.
-func (w *Sweep) note(r *Result) {
+func (w *Sweep) note(o *Outcome) {
 	if w.Out == "" {
 		return
 	}
-	l := runLine{Seed: r.Settings.Seed, Verdict: r.Verdict, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis}
-	l.Property, _ = r.Red()
+	l := runLine{Seed: o.Seed, Verdict: verdict.Pass, Operations: o.Operations, Steps: o.Steps, Millis: o.Millis}
+	if o.Red != nil {
+		if l.Verdict = o.Red.Verdict; l.Verdict == verdict.Fail {
+			l.Property = o.Red.Property
+		}
+	}
 	w.lines = append(w.lines, l)
 }
 

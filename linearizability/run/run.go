@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
@@ -63,6 +64,9 @@ const (
 // show, so the judge could not tell whose turn it is to go.
 const sessionTable = 1 << 16
 
+// preallocatedOps bounds the operations for whose events a run allocates memory at its start.
+const preallocatedOps = 50_000
+
 // Run makes one run and judges it. An error means that it could not begin; what
 // goes wrong later is in the result. When ctx ends, the result holds what was
 // recorded until then and is undecided.
@@ -72,7 +76,7 @@ func Run(ctx context.Context, s Settings) (*Result, error) {
 
 // run is Run with another way to open replicas, for tests.
 func run(ctx context.Context, s Settings, open func(replica.Config) (sim.Member, error)) (*Result, error) {
-	if err := s.Complete(); err != nil {
+	if err := s.Draw(); err != nil {
 		return nil, err
 	}
 	m, err := simulate(ctx, &s, open)
@@ -134,26 +138,29 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 		m.watch.Sound()
 	}
 	m.trace = &tracer{check: m.watch, keep: !s.NoTrace, first: make([][]committed, shards), in: make([]int, shards)}
+	expected := min(s.Ops, preallocatedOps)
 	if m.trace.keep {
-		// Some more than what undisturbed replicas tell, so that it is seldom copied.
-		m.trace.events = make([]observe.Event, 0, 1000+s.Ops*(s.Replicas+1))
+		m.trace.events = make([]observe.Event, 0, 1000+expected*(s.Replicas+1))
 	}
 	var swarm *rand.Rand
 	if s.Plan == nil && s.Faults == string(faults.Swarm) {
 		swarm = sim.Split(s.Seed, "swarm")
 	}
 	m.script = &script{
-		work: workload.New(workload.Options{
+		work: workload.New(s.tuneWorkload(workload.Options{
 			Swarm:   swarm,
 			Clients: s.Clients, Partitions: s.Partitions, Ops: s.Ops, Bare: s.Positions == "bare",
 			Unknown: max(2, s.Ops/40), MaxThink: maxThink, Accepted: acceptedShare[s.PurgeAck], Recreate: s.Recreate,
-		}, sim.Split(s.Seed, "workload")),
+		}), sim.Split(s.Seed, "workload")),
 		check: m.watch, purges: map[op.Partition][]*sim.Call{}, patience: make([]int64, s.Clients),
 	}
 	if s.Script != nil {
 		m.script.play = s.Script.Play()
 	}
-	m.script.keep = !s.NoTrace
+	if m.script.keep = !s.NoTrace; m.script.keep {
+		m.script.steps = slices.Grow(m.script.steps, expected)
+	}
+	m.script.rec.Grow(100 + expected*9/4) // two events per operation, and the registrations
 	m.watch.Design(design)
 	m.watch.Policy(policy)
 	if design == replica.ResetRecord {

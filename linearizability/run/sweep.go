@@ -8,16 +8,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sort"
 	"sync"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
@@ -44,6 +39,8 @@ type Sweep struct {
 	// Observe, if not nil, is called with each completed run before its trace is validated.
 	// Calls may be concurrent.
 	Observe func(*Result)
+	// Executor, if not nil, runs the seeds instead of Execute: on other machines, for example.
+	Executor Executor
 
 	lines []runLine // not yet written
 }
@@ -130,135 +127,75 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	if sum.Runs > 0 && w.Resumed != nil {
 		w.Resumed(sum.Runs)
 	}
-	jobs := w.Jobs
-	if jobs <= 0 {
-		jobs = runtime.GOMAXPROCS(0)
+	execute := w.Executor
+	if execute == nil {
+		execute = w.Execute
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	var g errgroup.Group
-	g.SetLimit(jobs)
+	done := slices.Clone(sum.Done)
+	left := func(yield func(uint64) bool) {
+		for i := range done {
+			if !done[i] && !yield(w.From+uint64(i)) {
+				return
+			}
+		}
+	}
 	var mu sync.Mutex
-	var untold waiting
-	// finish notes runs, and has their traces judged before that. Those that an interrupt
-	// leaves undecided are not noted: they are made again.
-	finish := func(jobs int, runs []*Result) error {
-		if w.Traces != nil {
-			var err error
-			if runs, err = w.Traces.decide(ctx, jobs, runs); err != nil {
-				return err
-			}
-		}
-		for _, r := range runs {
-			if err := w.keep(r); err != nil {
-				return err
-			}
-		}
+	err = execute(ctx, left, func(o *Outcome) error {
 		mu.Lock()
 		defer mu.Unlock()
-		for _, r := range runs {
-			if err := w.add(sum, r); err != nil {
-				return err
-			}
-			if w.StopAtRed && r.Verdict == verdict.Fail {
-				stop()
-			}
+		if w.StopAtRed && o.Red != nil && o.Red.Verdict == verdict.Fail {
+			stop()
 		}
-		return nil
-	}
-	for i := range sum.Done {
-		seed := w.From + uint64(i)
-		if sum.Done[i] {
-			continue
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		g.Go(func() error {
-			if ctx.Err() != nil {
-				return nil
-			}
-			s := w.Settings
-			s.Seed = seed
-			s.NoTrace = w.Out == "" && w.Traces == nil
-			r, err := Run(ctx, s)
-			if err != nil {
-				return err
-			}
-			if ctx.Err() != nil {
-				return nil // the run or one of its checkers may have been cut off: it is run again
-			}
-			if w.Observe != nil {
-				w.Observe(r)
-			}
-			runs := []*Result{r}
-			if w.Traces != nil {
-				mu.Lock()
-				runs = untold.put(r, time.Now())
-				mu.Unlock()
-			}
-			if len(runs) == 0 {
-				return nil
-			}
-			return finish(1, runs)
-		})
-	}
-	if err = g.Wait(); err == nil && len(untold.runs) > 0 {
-		err = finish(jobs, untold.take())
-	}
+		return w.add(sum, o)
+	})
 	sum.sort()
 	return sum, errors.Join(err, w.save(sum))
 }
 
-// folder is where a run is kept; empty: it is not.
-func (w *Sweep) folder(r *Result) string {
-	if w.Out == "" || r.Verdict == verdict.Pass {
+// RunDir is the directory of a run that did not pass, or empty if Out is.
+func (w *Sweep) RunDir(seed uint64) string {
+	if w.Out == "" {
 		return ""
 	}
-	return filepath.Join(w.Out, fmt.Sprintf("seed-%d", r.Settings.Seed))
+	return filepath.Join(w.Out, fmt.Sprintf("seed-%d", seed))
 }
 
-// keep writes the folder of a run, if it has one. Several may be written at a time: a
-// sweep in which most runs are red would wait for its files otherwise.
-func (w *Sweep) keep(r *Result) error {
-	if dir := w.folder(r); dir != "" {
-		return r.Write(dir)
+// add counts an outcome, unless its seed is counted already.
+func (w *Sweep) add(sum *Summary, o *Outcome) error {
+	if o.Seed < w.From || o.Seed > w.To {
+		return fmt.Errorf("sweep: received the outcome of seed %d, which is not in %d..%d", o.Seed, w.From, w.To)
 	}
-	return nil
-}
-
-func (w *Sweep) add(sum *Summary, r *Result) error {
-	sum.Done[r.Settings.Seed-w.From] = true
+	if sum.Done[o.Seed-w.From] {
+		return nil
+	}
+	sum.Done[o.Seed-w.From] = true
 	sum.Runs++
-	sum.Operations += r.Ops
-	if checker := check.DecidedBy(r.Checked); checker != "" {
-		sum.Checkers[checker]++
+	sum.Operations += o.Operations
+	if o.Checker != "" {
+		sum.Checkers[o.Checker]++
 	}
-	sum.Steps += r.Steps
-	sum.Millis += r.Millis
-	sum.Effects.Add(r.Effects)
-	sum.Rested, sum.Served = max(sum.Rested, r.Rested), max(sum.Served, r.Served)
+	sum.Steps += o.Steps
+	sum.Millis += o.Millis
+	sum.Effects.Add(o.Effects)
+	sum.Rested, sum.Served = max(sum.Rested, o.Rested), max(sum.Served, o.Served)
 	for _, k := range faults.Kinds {
-		if n := r.Faults[k]; n > 0 {
+		if n := o.Faults[k]; n > 0 {
 			sum.Faults[k] += n
 		}
 	}
-	if r.Verdict != verdict.Pass {
-		red := Red{Seed: r.Settings.Seed, Verdict: r.Verdict, Steps: r.Steps, Replay: r.replay()}
-		red.Property, red.Reason = r.Red()
-		red.Violated = r.Violated()
-		if r.Verdict == verdict.Undecided {
-			red.Property, red.Reason = r.undecided()
+	if red := o.Red; red != nil {
+		if red.Dir = w.RunDir(o.Seed); red.Trace != nil {
+			red.Trace.Dir = red.Dir
 		}
-		red.Dir = w.folder(r)
-		red.Trace = r.traceBeside(red)
-		if r.Verdict == verdict.Fail {
-			sum.Reds = append(sum.Reds, red)
+		if red.Verdict == verdict.Fail {
+			sum.Reds = append(sum.Reds, *red)
 		} else {
-			sum.Undecided = append(sum.Undecided, red)
+			sum.Undecided = append(sum.Undecided, *red)
 		}
 	}
-	w.note(r)
+	w.note(o)
 	if w.Progress != nil {
 		w.Progress(sum)
 	}
@@ -266,15 +203,6 @@ func (w *Sweep) add(sum *Summary, r *Result) error {
 		return w.save(sum)
 	}
 	return nil
-}
-
-func (r *Result) undecided() (property, reason string) {
-	for _, x := range r.Results {
-		if x.Verdict == verdict.Undecided {
-			return x.Property, x.Reason
-		}
-	}
-	return "", ""
 }
 
 // sort orders what parallel runs left in the order in which they happened to end.

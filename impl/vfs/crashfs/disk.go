@@ -158,6 +158,17 @@ func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 
 func ok() error { return nil }
 
-func (d *Disk) fail(c Call, err error) error {
-	return fmt.Errorf("crashfs: %s %s (%s): %w", c.Op, c.Path, c.Label, err)
+func (d *Disk) fail(c Call, err error) error { return &callError{c.Op, c.Path, c.Label, err} }
+
+// callError is formatted only on demand: most failures are probes for a missing file.
+type callError struct {
+	op, path string
+	label    vfs.Label
+	err      error
 }
+
+func (e *callError) Error() string {
+	return fmt.Sprintf("crashfs: %s %s (%s): %v", e.op, e.path, e.label, e.err)
+}
+
+func (e *callError) Unwrap() error { return e.err }

@@ -62,7 +62,9 @@ func (n *node) write(p []byte, off int64) {
 	if off < prev {
 		u.old = bytes.Clone(n.data[off:min(end, prev)])
 	}
-	if end > prev {
+	if off <= prev && end <= int64(cap(n.data)) {
+		n.data = n.data[:max(end, prev)] // the write covers all new bytes
+	} else if end > prev {
 		n.resize(end)
 	}
 	copy(n.data[off:end], p)
@@ -101,6 +103,9 @@ func (n *node) resize(size int64) {
 	if room > 512<<10 {
 		room = room / 4 * 3
 	}
+	if prev > 0 {
+		room = max(room, 512) // a second write: the file is a log
+	}
 	grown := make([]byte, size, max(size, room))
 	copy(grown, n.data)
 	n.data = grown
@@ -127,7 +132,8 @@ func (n *node) syncNames() {
 		return
 	}
 	n.stable = append(n.stable[:0:0], n.cur...)
-	n.pending = nil
+	clear(n.pending)
+	n.pending = n.pending[:0]
 }
 
 // change applies a nameOp to the cache and remembers it.
@@ -156,7 +162,13 @@ func (op nameOp) apply(names []entry) []entry {
 
 // lookup finds a name in the cache.
 func (n *node) lookup(name string) *node {
-	if i, found := search(n.cur, name); found {
+	if len(n.cur) <= 8 { // a test for equality is cheaper than an ordering
+		for _, e := range n.cur {
+			if e.name == name {
+				return e.n
+			}
+		}
+	} else if i, found := search(n.cur, name); found {
 		return n.cur[i].n
 	}
 	return nil

@@ -1,0 +1,151 @@
+package run
+
+import (
+	"context"
+	"iter"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"purgelab/impl/sim"
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/verdict"
+)
+
+// Outcome is what one run contributes to the summary of a sweep.
+type Outcome struct {
+	Seed       uint64              `json:"seed"`
+	Operations int                 `json:"operations"`
+	Steps      uint64              `json:"steps"`
+	Millis     int64               `json:"simulatedMilliseconds"`
+	Effects    sim.Effects         `json:"effects"`
+	Faults     map[faults.Kind]int `json:"faultsInEffect,omitempty"`
+	Rested     int64               `json:"restedTicks"`
+	Served     int64               `json:"servedTicks"`
+	Checker    string              `json:"checker,omitempty"`
+	// Red is nil if the run passed. The sweep that receives the outcome sets its Dir.
+	Red *Red `json:"red,omitempty"`
+}
+
+// Executor runs seeds and calls report with the outcome of each, after it has written the
+// directory of a run that did not pass. Calls of report may be concurrent, and may repeat a
+// seed. If ctx ends, it returns nil and leaves the remaining seeds unreported.
+type Executor func(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error
+
+func (r *Result) outcome() *Outcome {
+	o := &Outcome{
+		Seed: r.Settings.Seed, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
+		Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked),
+	}
+	if r.Verdict == verdict.Pass {
+		return o
+	}
+	red := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Steps: r.Steps, Replay: r.replay()}
+	if red.Property, red.Reason = r.Red(); r.Verdict == verdict.Undecided {
+		red.Property, red.Reason = r.undecided()
+	}
+	red.Trace = r.traceBeside(red)
+	o.Red = &red
+	return o
+}
+
+func (r *Result) undecided() (property, reason string) {
+	for _, x := range r.Results {
+		if x.Verdict == verdict.Undecided {
+			return x.Property, x.Reason
+		}
+	}
+	return "", ""
+}
+
+// Execute is the Executor that runs seeds in this process, Jobs at a time. It uses only
+// the fields Settings, Jobs, Out, Traces and Observe, and saves no progress.
+func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error {
+	jobs := w.Jobs
+	if jobs <= 0 {
+		jobs = runtime.GOMAXPROCS(0)
+	}
+	var (
+		mu      sync.Mutex
+		batch   waiting
+		failing atomic.Bool
+	)
+	g, working := errgroup.WithContext(ctx)
+	g.SetLimit(jobs)
+	for seed := range seeds {
+		if working.Err() != nil {
+			break
+		}
+		g.Go(func() error {
+			r, err := w.runSeed(working, seed, &failing)
+			if err != nil || working.Err() != nil {
+				return err // an interrupted run is not reported, so it is repeated later
+			}
+			if w.Observe != nil {
+				w.Observe(r)
+			}
+			runs := []*Result{r}
+			if w.Traces != nil {
+				mu.Lock()
+				runs = batch.put(r, time.Now())
+				mu.Unlock()
+			}
+			return w.finish(working, 1, runs, report)
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return w.finish(ctx, jobs, batch.take(), report)
+}
+
+// runSeed makes one run. Only a run that does not pass needs its trace, so runSeed records
+// none and simulates such a run again. While runs keep failing, it records the trace at once.
+func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) (*Result, error) {
+	if ctx.Err() != nil {
+		return nil, nil
+	}
+	s := w.Settings
+	s.Seed = seed
+	s.NoTrace = w.Traces == nil && (w.Out == "" || w.Observe == nil && !failing.Load())
+	r, err := Run(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	failing.Store(r.Verdict != verdict.Pass)
+	if r.Verdict == verdict.Pass || w.Out == "" || !s.NoTrace {
+		return r, nil
+	}
+	r.Settings.NoTrace = false
+	again, err := simulate(ctx, &r.Settings, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.Trace, r.Workload = again.seen.Trace, again.seen.Workload
+	return r, nil
+}
+
+// finish validates the traces of runs, writes the directories of those that did not pass,
+// and reports them. It skips a run whose validation was interrupted.
+func (w *Sweep) finish(ctx context.Context, jobs int, runs []*Result, report func(*Outcome) error) (err error) {
+	if w.Traces != nil && len(runs) > 0 {
+		if runs, err = w.Traces.decide(ctx, jobs, runs); err != nil {
+			return err
+		}
+	}
+	for _, r := range runs {
+		if w.Out != "" && r.Verdict != verdict.Pass {
+			if err := r.Write(w.RunDir(r.Settings.Seed)); err != nil {
+				return err
+			}
+		}
+		if err := report(r.outcome()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
