@@ -19,6 +19,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/httpapi"
+	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/cmd/purgelabd/internal/listen"
 )
 
@@ -77,8 +78,9 @@ func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
 		return err
 	}
 	d.HTTP, config.HTTPAddr = f.advertiseHTTP, f.advertiseHTTP
+	var kafkaListener *listen.Listener
 	if f.kafka != "" {
-		if _, err = d.listen("--kafka", f.kafka, &f.advertiseKafka); err != nil {
+		if kafkaListener, err = d.listen("--kafka", f.kafka, &f.advertiseKafka); err != nil {
 			return err
 		}
 		d.Kafka, config.KafkaAddr = f.advertiseKafka, f.advertiseKafka
@@ -104,6 +106,13 @@ func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
 		api.Close(ctx)
 		return nil
 	})
+	if kafkaListener != nil {
+		kafka := kafkaapi.New(kafkaapi.Config{Broker: d.Broker, Budget: budget, Logger: d.log.Named("kafka")})
+		d.serve("Kafka", func() error { return kafka.Serve(kafkaListener) }, func() error {
+			kafka.Close()
+			return nil
+		})
+	}
 	return nil
 }
 

@@ -1,0 +1,120 @@
+package kafkaapi
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	idleTimeout = 10 * time.Minute
+	// maxInFlight is the number of requests that wait for their turn on one connection.
+	maxInFlight = 8
+)
+
+// conn is one client connection. One goroutine reads requests, and another completes them
+// and writes their responses in the same order.
+//
+// Kafka runs the requests of a connection one at a time. Here consecutive Produce requests
+// overlap, because the broker keeps their order, so that they can share an fsync.
+type conn struct {
+	*Server
+	socket net.Conn
+	ctx    context.Context // ends when the socket is closed
+	// reading ends when the client has stopped sending, which ends its long poll.
+	reading    context.Context
+	queue      chan *request
+	unanswered sync.WaitGroup
+	// afterFailure holds, for each partition whose last batch failed, the sequence number after
+	// that batch. Only the writing goroutine uses it.
+	afterFailure map[partition]int32
+}
+
+func (s *Server) serveConn(ctx context.Context, socket net.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { socket.Close() })
+	reading, stopReading := context.WithCancel(ctx)
+	c := &conn{
+		Server: s, socket: socket, ctx: ctx, reading: reading,
+		queue: make(chan *request, maxInFlight), afterFailure: map[partition]int32{},
+	}
+	go func() {
+		defer close(c.queue)
+		defer stopReading()
+		c.logClose(c.readRequests())
+	}()
+	for r := range c.queue {
+		if err := c.respond(r); err != nil {
+			c.logClose(err)
+			cancel()
+		}
+		r.lease.Release()
+		c.unanswered.Done()
+	}
+}
+
+func (c *conn) logClose(err error) {
+	if err != nil && c.ctx.Err() == nil {
+		c.log.Info("closing connection", "client", c.socket.RemoteAddr(), "error", err)
+	}
+}
+
+// readRequests queues requests until the client stops sending or sends a bad one.
+func (c *conn) readRequests() (err error) {
+	defer func() {
+		// All bytes of clients are decoded here. A bug in a decoder costs one connection.
+		if v := recover(); v != nil {
+			c.log.Error("panic while decoding a request", "panic", v, "stack", string(debug.Stack()))
+			err = errors.New("internal error")
+		}
+	}()
+	in := bufio.NewReader(c.socket)
+	// The first request, with the TLS handshake before it, must come soon.
+	timeout, exclusive := c.transferTimeout, false
+	c.socket.SetWriteDeadline(time.Now().Add(timeout))
+	for {
+		c.socket.SetReadDeadline(time.Now().Add(timeout))
+		if _, err := in.Peek(1); err != nil {
+			return nil
+		}
+		if exclusive {
+			c.unanswered.Wait()
+		}
+		c.socket.SetReadDeadline(time.Now().Add(c.transferTimeout))
+		r, err := c.accept(in)
+		if err != nil {
+			return err
+		}
+		timeout, exclusive = idleTimeout, r.key != kmsg.Produce
+		c.unanswered.Add(1)
+		c.queue <- r
+	}
+}
+
+// respond completes a request and writes its response.
+func (c *conn) respond(r *request) error {
+	resp, err := r.complete()
+	if resp == nil {
+		return err
+	}
+	out := binary.BigEndian.AppendUint32(make([]byte, 4, 256), uint32(r.correlation))
+	if resp.IsFlexible() && r.key != kmsg.ApiVersions {
+		out = append(out, 0) // no tagged fields
+	}
+	out = resp.AppendTo(out)
+	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
+	c.socket.SetWriteDeadline(time.Now().Add(c.transferTimeout))
+	if _, err := c.socket.Write(out); err != nil {
+		return fmt.Errorf("write the response to %s: %w", r.key.Name(), err)
+	}
+	return nil
+}

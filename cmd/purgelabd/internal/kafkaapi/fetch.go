@@ -1,0 +1,139 @@
+package kafkaapi
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/model/op"
+)
+
+const (
+	// maxFetchBytes bounds the records of one response.
+	maxFetchBytes = 16 << 20
+	// fetchCopies is how often a fetched record is in memory: in the builder, in the sealed
+	// batch and in the response.
+	fetchCopies = 3
+)
+
+// fetchedPartition is the progress of a Fetch in one partition.
+type fetchedPartition struct {
+	partition
+	offset, next op.Offset // the first record, and the one after those in records
+	maxBytes     int
+	start, end   op.Offset
+	records      batchBuilder
+	err          error
+}
+
+// fetch answers once it has MinBytes, a partition has an error or more records than fit,
+// or MaxWaitMillis have passed. It opens no fetch session, so every request is complete.
+func (r *request) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
+	if req.Version >= 7 && req.SessionEpoch > 0 {
+		resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
+		return
+	}
+	waiting, cancel := context.WithTimeout(r.reading, min(time.Duration(req.MaxWaitMillis)*time.Millisecond, maxTimeout))
+	defer cancel()
+
+	var known []*fetchedPartition
+	byName, done := map[partition]*fetchedPartition{}, false
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			name, offset := partition{t.Topic, p.Partition}, op.Offset(p.FetchOffset)
+			if byName[name] != nil {
+				continue
+			}
+			f := &fetchedPartition{partition: name, offset: offset, next: offset, maxBytes: int(p.PartitionMaxBytes)}
+			if _, f.err = r.topicOf(name); f.err == nil {
+				known = append(known, f)
+			}
+			byName[name], done = f, done || f.err != nil
+		}
+	}
+	for total := 0; len(known) > 0; r.awaitRecords(waiting, known) {
+		concurrently(known, r.refreshBounds)
+		for _, f := range known {
+			if f.err == nil {
+				total += r.readRecords(f, min(int(req.MaxBytes), maxFetchBytes)-total, total == 0)
+			}
+			done = done || f.err != nil || f.next < f.end
+		}
+		if done || total >= int(req.MinBytes) || waiting.Err() != nil {
+			break
+		}
+	}
+
+	for _, t := range req.Topics {
+		topic := kmsg.FetchResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			if name := (partition{t.Topic, p.Partition}); byName[name] != nil {
+				topic.Partitions = append(topic.Partitions, byName[name].response())
+				delete(byName, name)
+			}
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+}
+
+func (r *request) refreshBounds(f *fetchedPartition) {
+	bounds, err := r.bounds(r.ctx, f.partition)
+	if f.start, f.end, f.err = bounds.Start, bounds.End, err; err == nil && (f.offset < f.start || f.next > f.end) {
+		f.err = kerr.OffsetOutOfRange
+	}
+}
+
+// readRecords adds at most room bytes to f and returns their number. The first record of a
+// response may exceed every limit, so that a consumer always makes progress.
+func (r *request) readRecords(f *fetchedPartition, room int, first bool) (added int) {
+	room = min(room, f.maxBytes-f.records.size())
+	if room <= 0 && !first {
+		return 0
+	}
+	overloaded := false
+	reserve := func(n int) bool {
+		if added+n > room && (!first || added > 0) {
+			return false
+		}
+		if overloaded = r.lease.Grow(fetchCopies*n) != nil; !overloaded {
+			added += n
+		}
+		return !overloaded
+	}
+	err := r.scan(r.ctx, f.partition, f.next, f.end, room, func(o op.Offset, record op.Record) (bool, error) {
+		ok, err := f.records.add(o, record, reserve)
+		if ok {
+			f.next = o + 1
+		}
+		return ok && added < room, err
+	})
+	if overloaded {
+		err = kerr.ReplicaNotAvailable
+	}
+	if f.next == f.offset { // otherwise the next Fetch meets the error
+		f.err = err
+	}
+	return added
+}
+
+// awaitRecords returns when one of the partitions changes or ctx ends.
+func (r *request) awaitRecords(ctx context.Context, partitions []*fetchedPartition) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	concurrently(partitions, func(f *fetchedPartition) {
+		_ = r.broker.Wait(ctx, f.topic, int(f.index), f.end) // the next read reports any error
+		cancel()
+	})
+}
+
+func (f *fetchedPartition) response() kmsg.FetchResponseTopicPartition {
+	p := kmsg.NewFetchResponseTopicPartition()
+	p.Partition, p.ErrorCode, p.HighWatermark, p.RecordBatches = f.index, codeOf(f.err), -1, []byte{}
+	if f.err == nil {
+		p.HighWatermark, p.LastStableOffset, p.LogStartOffset = int64(f.end), int64(f.end), int64(f.start)
+		p.RecordBatches = f.records.bytes()
+	}
+	return p
+}

@@ -1,0 +1,194 @@
+package kafkaapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+const (
+	// readTimeout bounds one read of a partition or of the metadata plane.
+	readTimeout = 5 * time.Second
+	// One poll of a replica returns at most this much.
+	pollBytes, pollRecords = 1 << 20, 1 << 14
+)
+
+// partition names a partition as Kafka requests do.
+type partition struct {
+	topic string
+	index int32
+}
+
+// topic returns a topic that Kafka clients may use. Before the request's first miss counts,
+// the node catches up with the metadata plane, because another node may have created the topic.
+func (r *request) topic(name string) (broker.Topic, error) {
+	t, ok := r.broker.Topic(name)
+	if !ok && !r.synced {
+		_ = r.sync() // UNKNOWN_TOPIC_OR_PARTITION is retriable
+		t, ok = r.broker.Topic(name)
+	}
+	switch {
+	case !ok:
+		return t, kerr.UnknownTopicOrPartition
+	case t.Design != replica.Advance:
+		return t, refuse(kerr.InvalidTopicException, "the topic has the design %s; the Kafka protocol serves only advance topics", t.Design)
+	}
+	return t, nil
+}
+
+// topicOf returns the topic of a partition that exists.
+func (r *request) topicOf(p partition) (broker.Topic, error) {
+	t, err := r.topic(p.topic)
+	if err == nil && (p.index < 0 || int(p.index) >= len(t.Partitions)) {
+		err = kerr.UnknownTopicOrPartition
+	}
+	return t, err
+}
+
+func (r *request) sync() error {
+	r.synced = true
+	ctx, cancel := context.WithTimeout(r.ctx, readTimeout)
+	defer cancel()
+	return r.broker.Sync(ctx)
+}
+
+// read runs a request that has no effect. Each of its errors is one that consumers handle.
+func (s *Server) read(ctx context.Context, p partition, req *op.Request) (op.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	a, err := s.broker.Do(ctx, p.topic, int(p.index), req)
+	if err != nil || a.Reply.Code == op.Transient {
+		return op.Reply{}, kerr.ReplicaNotAvailable
+	}
+	return a.Reply, errorOf(a.Reply.Code)
+}
+
+// bounds returns a reply with the Start, End and incarnation of a partition at one instant.
+// The refusal of a poll that is out of range carries all three.
+func (s *Server) bounds(ctx context.Context, p partition) (op.Reply, error) {
+	reply, err := s.read(ctx, p, &op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: -1}, Bare: true, Max: 1})
+	if err == nil { // only a defect accepts that poll
+		return reply, kerr.UnknownServerError
+	}
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		err = nil
+	}
+	return reply, err
+}
+
+// scan visits the records in [from, to) until visit returns false or an error. It reads
+// about chunk bytes at a time.
+func (s *Server) scan(ctx context.Context, p partition, from, to op.Offset, chunk int, visit func(op.Offset, op.Record) (bool, error)) error {
+	chunk = min(max(chunk, 1), pollBytes)
+	lease := s.budget.Lease()
+	defer lease.Release()
+	if from < to && lease.Grow(chunk) != nil {
+		return kerr.ReplicaNotAvailable
+	}
+	for from < to {
+		reply, err := s.read(ctx, p, &op.Request{
+			Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: from}, Bare: true,
+			Max: uint32(min(to-from, pollRecords)), MaxBytes: uint32(chunk),
+		})
+		if err != nil {
+			return err
+		}
+		if len(reply.Records) == 0 || reply.Position.Offset != from {
+			return kerr.OffsetOutOfRange // a new incarnation has lost these records
+		}
+		for _, record := range reply.Records {
+			if more, err := visit(from, record); !more || err != nil {
+				return err
+			}
+			from++
+		}
+	}
+	return nil
+}
+
+// concurrently calls f for all items at once, so that a slow partition delays no other.
+func concurrently[T any](items []T, f func(T)) {
+	if len(items) == 1 {
+		f(items[0])
+		return
+	}
+	var wg sync.WaitGroup
+	for _, item := range items {
+		wg.Go(func() { f(item) })
+	}
+	wg.Wait()
+}
+
+// outcome returns the reply to a mutation, with its Kafka error.
+func outcome(a replica.Answer, unknown error) (op.Reply, error) {
+	if unknown != nil {
+		return op.Reply{}, kerr.RequestTimedOut
+	}
+	return a.Reply, errorOf(a.Reply.Code)
+}
+
+func errorOf(code op.Code) error {
+	switch code {
+	case op.OK:
+		return nil
+	case op.OffsetOutOfRange:
+		return kerr.OffsetOutOfRange
+	case op.UnknownPartition:
+		return kerr.UnknownTopicOrPartition
+	case op.PolicyViolation:
+		return kerr.PolicyViolation
+	case op.NotLeader, op.NotReady, op.StaleIncarnation:
+		return kerr.NotLeaderForPartition
+	case op.Transient:
+		return kerr.NotEnoughReplicas // retriable, and promises that nothing was written
+	case op.StorageError:
+		return kerr.KafkaStorageError
+	case op.BadRequest:
+		return kerr.MessageTooLarge
+	case op.Mismatch: // these three come from op.Batch
+		return kerr.OutOfOrderSequenceNumber
+	case op.StaleSequence:
+		return kerr.InvalidProducerEpoch
+	case op.SessionExpired:
+		return kerr.UnknownProducerID
+	}
+	return fmt.Errorf("unexpected reply %s", code)
+}
+
+// refuse returns a Kafka error with a more specific description.
+func refuse(code *kerr.Error, format string, args ...any) error {
+	e := *code
+	e.Description = fmt.Sprintf(format, args...)
+	return &e
+}
+
+func codeOf(err error) int16 {
+	if err == nil {
+		return 0
+	}
+	if e, ok := errors.AsType[*kerr.Error](err); ok {
+		return e.Code
+	}
+	return kerr.UnknownServerError.Code
+}
+
+// messageOf returns the text of an error, short enough for any response.
+func messageOf(err error) *string {
+	if err == nil {
+		return nil
+	}
+	text := err.Error()
+	if e, ok := errors.AsType[*kerr.Error](err); ok {
+		text = e.Description
+	}
+	return new(strings.ToValidUTF8(text[:min(len(text), 256)], ""))
+}

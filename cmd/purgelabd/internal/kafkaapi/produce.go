@@ -1,0 +1,163 @@
+package kafkaapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/model/op"
+)
+
+var errNoTransactions = refuse(kerr.InvalidRequest, "transactions are not supported")
+
+// initProducerID draws 63 random bits, which are unique enough without coordination. A
+// partition learns of a producer from its first batch.
+func (r *request) initProducerID(req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {
+	if req.TransactionalID != nil {
+		resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = codeOf(errNoTransactions), -1, -1
+		return
+	}
+	resp.ProducerID, resp.ProducerEpoch = rand.Int64(), 0
+}
+
+// produceRequest is a Produce request of the versions 0 to 8.
+type produceRequest struct {
+	acks          int16
+	timeoutMillis int32
+	batches       []*producedBatch
+}
+
+// producedBatch is the batch of one partition, on its way from the socket to the log.
+type producedBatch struct {
+	partition
+	header [batchHeaderBytes]byte // also of a batch that was skipped
+	raw    []byte
+	append *op.Request
+	call   *broker.Call
+	reply  op.Reply
+	err    error
+}
+
+// readProduce decodes the request as it arrives, which kmsg cannot do. A batch that does
+// not fit the budget is therefore skipped, and its partition can still be answered.
+func readProduce(f *frame, version int16) (*produceRequest, error) {
+	if version >= 3 {
+		f.string() // the transactional ID; decodeBatch refuses transactional batches
+	}
+	req := &produceRequest{acks: f.int16(), timeoutMillis: f.int32()}
+	for topics := f.int32(); topics > 0 && f.err == nil; topics-- {
+		topic := f.string()
+		for partitions := f.int32(); partitions > 0 && f.err == nil; partitions-- {
+			b := &producedBatch{partition: partition{topic, f.int32()}}
+			b.raw, b.err = f.batch(b.header[:])
+			req.batches = append(req.batches, b)
+		}
+	}
+	if f.err == nil && f.left > 0 {
+		f.err = fmt.Errorf("malformed Produce request: %d bytes follow its last field", f.left)
+	}
+	return req, f.err
+}
+
+// produce reads a Produce request and submits its batches.
+func (r *request) produce(f *frame) error {
+	req, err := readProduce(f, r.version)
+	if err != nil {
+		return err
+	}
+	for _, b := range req.batches {
+		if req.acks < -1 || req.acks > 1 {
+			b.err = kerr.InvalidRequiredAcks
+		} else if b.err == nil {
+			b.append, b.err = r.prepare(b)
+		}
+		if errors.Is(b.err, listen.ErrOverloaded) {
+			b.err = refuse(kerr.NotEnoughReplicas, "%v", b.err)
+		}
+	}
+	var submitted []*producedBatch
+	for _, b := range req.batches {
+		if b.raw = nil; b.err == nil {
+			b.call = r.broker.Submit(b.topic, int(b.index), b.append)
+			submitted = append(submitted, b)
+		}
+	}
+	// A producer without acknowledgements may disconnect at once, so the appends do not
+	// end with the connection.
+	ctx, cancel := withTimeout(r.Server.ctx, req.timeoutMillis)
+	r.complete = func() (kmsg.Response, error) {
+		defer cancel()
+		concurrently(submitted, func(b *producedBatch) { b.reply, b.err = outcome(b.call.Wait(ctx)) })
+		for _, b := range req.batches {
+			r.explainUnknownProducer(ctx, b)
+		}
+		return r.produceResponse(req)
+	}
+	return nil
+}
+
+func (r *request) prepare(b *producedBatch) (*op.Request, error) {
+	if b.topic == OffsetsTopic {
+		return nil, errInternalTopic
+	}
+	t, err := r.topicOf(b.partition)
+	if err != nil {
+		return nil, err
+	}
+	r.decompressors <- struct{}{}
+	defer func() { <-r.decompressors }()
+	return decodeBatch(b.raw, t.CompactOnly, time.Now(), r.lease)
+}
+
+// explainUnknownProducer tells two cases apart that look the same to a replica. If the batch
+// follows one that failed, the producer must only retry both in order. Otherwise the
+// partition has forgotten the producer, which must start a new epoch.
+func (c *conn) explainUnknownProducer(ctx context.Context, b *producedBatch) {
+	first, next := sequencesOf(b.header[:])
+	if b.reply.Code == op.SessionExpired {
+		if after, ok := c.afterFailure[b.partition]; ok && after == first {
+			b.err = kerr.OutOfOrderSequenceNumber
+		} else if bounds, err := c.bounds(ctx, b.partition); err == nil {
+			b.reply.Start = bounds.Start // without it the Java client only retries
+		}
+	}
+	if b.err == nil {
+		delete(c.afterFailure, b.partition)
+	} else if len(c.afterFailure) < broker.MaxPartitions && len(b.topic) <= broker.MaxNameBytes {
+		c.afterFailure[b.partition] = next
+	}
+}
+
+func (r *request) produceResponse(req *produceRequest) (kmsg.Response, error) {
+	resp := &kmsg.ProduceResponse{Version: r.version}
+	for _, b := range req.batches {
+		if b.err != nil && req.acks == 0 {
+			// Closing the connection is the only way to tell the producer.
+			return nil, fmt.Errorf("produce with acks=0 to partition %d of %.64q: %w", b.index, b.topic, b.err)
+		}
+		p := kmsg.NewProduceResponseTopicPartition()
+		p.Partition, p.ErrorCode, p.ErrorMessage, p.BaseOffset = b.index, codeOf(b.err), messageOf(b.err), -1
+		if b.err == nil {
+			p.BaseOffset = int64(b.reply.Position.Offset)
+		}
+		if b.err == nil || b.reply.Code == op.SessionExpired {
+			p.LogStartOffset = int64(b.reply.Start)
+		}
+		if n := len(resp.Topics); n == 0 || resp.Topics[n-1].Topic != b.topic {
+			resp.Topics = append(resp.Topics, kmsg.ProduceResponseTopic{Topic: b.topic})
+		}
+		t := &resp.Topics[len(resp.Topics)-1]
+		t.Partitions = append(t.Partitions, p)
+	}
+	if req.acks == 0 {
+		return nil, nil
+	}
+	return resp, nil
+}

@@ -1,0 +1,104 @@
+// Package kafkaapi serves the topics of the advance design over the Kafka protocol.
+// docs/kafka.md lists the supported APIs and the differences from Kafka.
+//
+// The package keeps no durable state of its own. Each Kafka record is one payload (package
+// envelope), the replicas remember the sequence numbers of idempotent producers (op.Batch),
+// and committed offsets are records of an internal topic.
+//
+//	server.go, conn.go, request.go   connections, framing, limits and the table of APIs
+//	partition.go                     reads of one partition, and the mapping of errors
+//	batch.go, compression.go         Kafka's record batches
+//	offsetlog.go                     the storage of committed offsets
+//
+// Each remaining file implements the APIs that it is named for.
+package kafkaapi
+
+import (
+	"context"
+	"errors"
+	"net"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/listen"
+)
+
+// Config is what a Server needs. Broker and Budget are required.
+type Config struct {
+	Broker *broker.Broker
+	Budget *listen.Budget
+	Logger hclog.Logger
+	// TransferTimeout is the time that a client has to send a request that it has begun,
+	// or to read a response. 0 means 30 seconds.
+	TransferTimeout time.Duration
+}
+
+// Server answers Kafka clients on behalf of one node.
+type Server struct {
+	broker          *broker.Broker
+	budget          *listen.Budget
+	log             hclog.Logger
+	transferTimeout time.Duration
+	offsets         *offsetLog
+	// decompressors bounds the codecs that run at once, whose buffers no lease covers.
+	decompressors chan struct{}
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	running sync.RWMutex // read-locked by Serve
+}
+
+// New returns a server that does nothing until Serve.
+func New(c Config) *Server {
+	s := &Server{
+		broker: c.Broker, budget: c.Budget, log: c.Logger, transferTimeout: c.TransferTimeout,
+		decompressors: make(chan struct{}, runtime.GOMAXPROCS(0)),
+	}
+	if s.log == nil {
+		s.log = hclog.NewNullLogger()
+	}
+	if s.transferTimeout == 0 {
+		s.transferTimeout = 30 * time.Second
+	}
+	s.offsets = newOffsetLog(s)
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// Serve accepts connections until Close, and then returns nil. It closes l.
+func (s *Server) Serve(l *listen.Listener) error {
+	s.running.RLock()
+	defer s.running.RUnlock()
+	var conns sync.WaitGroup
+	defer conns.Wait()
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { l.Close() })
+	for {
+		c, err := l.Accept()
+		switch {
+		case err == nil && l.Full():
+			c.Close() // the protocol has no refusal; clients reconnect
+		case err == nil:
+			conns.Go(func() { s.serveConn(ctx, c) })
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, net.ErrClosed):
+			return err
+		default: // such as a lack of file descriptors
+			s.log.Warn("failed to accept a connection", "error", err)
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+}
+
+// Close closes the listener and all connections, and waits for their requests to end.
+func (s *Server) Close() {
+	s.cancel()
+	s.running.Lock()
+	defer s.running.Unlock()
+}

@@ -1,0 +1,134 @@
+package kafkaapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/impl/replica"
+)
+
+var errInternalTopic = refuse(kerr.InvalidTopicException, "the topic %s is internal", OffsetsTopic)
+
+func (r *request) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
+	ctx, cancel := withTimeout(r.ctx, req.TimeoutMillis)
+	defer cancel()
+	nodes := len(r.broker.Nodes())
+	var created []string
+	for _, t := range req.Topics {
+		config, err := topicConfig(t, nodes)
+		switch {
+		case err != nil:
+		case !req.ValidateOnly:
+			if _, err = r.broker.CreateTopic(ctx, config); err == nil {
+				created = append(created, t.Topic)
+			}
+		default:
+			if _, missing := r.topic(t.Topic); !errors.Is(missing, kerr.UnknownTopicOrPartition) {
+				err = broker.ErrTopicExists
+			}
+		}
+		answer := kmsg.NewCreateTopicsResponseTopic()
+		if answer.Topic = t.Topic; err == nil {
+			answer.NumPartitions, answer.ReplicationFactor = int32(config.Partitions), int16(nodes)
+			answer.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
+		}
+		err = topicError(err)
+		answer.ErrorCode, answer.ErrorMessage = codeOf(err), messageOf(err)
+		resp.Topics = append(resp.Topics, answer)
+	}
+	r.awaitLeaders(ctx, created...)
+}
+
+// awaitLeaders gives new partitions time to elect leaders. A client that finds none backs
+// off for much longer than an election takes.
+func (s *Server) awaitLeaders(ctx context.Context, topics ...string) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	for len(topics) > 0 && ctx.Err() == nil {
+		t, _ := s.broker.Topic(topics[0])
+		if slices.ContainsFunc(t.Partitions, func(p broker.Partition) bool { return p.Leader == 0 || p.State != "serving" }) {
+			time.Sleep(5 * time.Millisecond)
+		} else {
+			topics = topics[1:]
+		}
+	}
+}
+
+// topicConfig translates a topic of CreateTopics. It refuses every setting that the server
+// would not honour. Each node holds each partition, which satisfies a lower replication factor.
+func topicConfig(t kmsg.CreateTopicsRequestTopic, nodes int) (broker.TopicConfig, error) {
+	c := broker.TopicConfig{Name: t.Topic, Partitions: max(int(t.NumPartitions), 1), Design: new(replica.Advance)}
+	switch {
+	case t.Topic == OffsetsTopic:
+		return c, errInternalTopic
+	case len(t.ReplicaAssignment) > 0:
+		return c, refuse(kerr.InvalidReplicaAssignment, "replicas cannot be assigned: every node holds every partition")
+	case t.NumPartitions < 1 && t.NumPartitions != -1:
+		return c, refuse(kerr.InvalidPartitions, "the number of partitions must be positive or -1")
+	case t.ReplicationFactor < 1 && t.ReplicationFactor != -1 || int(t.ReplicationFactor) > nodes:
+		return c, refuse(kerr.InvalidReplicationFactor, "the replication factor must be -1 or from 1 to %d, the number of nodes", nodes)
+	}
+	for _, setting := range t.Configs {
+		if setting.Value == nil {
+			return c, refuse(kerr.InvalidConfig, "%.64q has no value", setting.Name)
+		}
+		var ok bool
+		switch value := strings.ReplaceAll(*setting.Value, " ", ""); setting.Name {
+		case "cleanup.policy":
+			c.CompactOnly = value == "compact"
+			ok = slices.Contains([]string{"delete", "compact", "compact,delete", "delete,compact"}, value)
+		case "min.insync.replicas":
+			n, err := strconv.Atoi(value)
+			ok = err == nil && n >= 1 && n <= nodes/2+1
+		case "retention.ms", "retention.bytes":
+			ok = value == "-1"
+		case "message.timestamp.type":
+			ok = value == "CreateTime"
+		}
+		if !ok {
+			return c, refuse(kerr.InvalidConfig, "the setting %.64q = %.64q is not supported", setting.Name, *setting.Value)
+		}
+	}
+	return c, c.Validate()
+}
+
+func (r *request) deleteTopics(req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
+	ctx, cancel := withTimeout(r.ctx, req.TimeoutMillis)
+	defer cancel()
+	for _, name := range req.TopicNames {
+		_, err := r.topic(name)
+		if name == OffsetsTopic {
+			err = errInternalTopic
+		} else if err == nil {
+			err = topicError(r.broker.DeleteTopic(ctx, name))
+		}
+		resp.Topics = append(resp.Topics, kmsg.DeleteTopicsResponseTopic{Topic: &name, ErrorCode: codeOf(err), ErrorMessage: messageOf(err)})
+	}
+}
+
+// topicError translates an error of the metadata plane.
+func topicError(err error) error {
+	if _, ok := errors.AsType[*kerr.Error](err); ok || err == nil {
+		return err
+	}
+	code := kerr.RequestTimedOut
+	switch {
+	case errors.Is(err, broker.ErrTopicExists):
+		code = kerr.TopicAlreadyExists
+	case errors.Is(err, broker.ErrUnknownTopic):
+		code = kerr.UnknownTopicOrPartition
+	case errors.Is(err, broker.ErrInvalidName):
+		code = kerr.InvalidTopicException
+	case errors.Is(err, broker.ErrInvalid):
+		code = kerr.InvalidPartitions
+	}
+	return refuse(code, "%v", err)
+}
