@@ -14,28 +14,31 @@ import (
 
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // The names of the faults.
 const (
-	Kill       = "kill" // one of the next four
-	KillOne    = "kill-one"
-	KillLeader = "kill-leader"
-	KillAll    = "kill-all"
-	KillPurge  = "kill-purge"
-	Restart    = "restart"
-	Pause      = "pause"
-	Partition  = "partition"
-	Power      = "power"
-	Command    = "command"
+	Kill         = "kill" // one of the next four
+	KillOne      = "kill-one"
+	KillLeader   = "kill-leader"
+	KillAll      = "kill-all"
+	KillPurge    = "kill-purge"
+	KillBookmark = "kill-bookmark"
+	Restart      = "restart"
+	Pause        = "pause"
+	Partition    = "partition"
+	Power        = "power"
+	Command      = "command"
 )
 
 // Names lists the faults of a local cluster.
-var Names = []string{Kill, KillOne, KillLeader, KillAll, KillPurge, Restart, Pause, Partition, Power}
+var Names = []string{Kill, KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Restart, Pause, Partition, Power}
 
 const (
-	// maxAim bounds the time from a call to the kill that is aimed at it.
-	maxAim = 2 * time.Millisecond
+	// A kill follows the call that it is aimed at within that call's usual latency. Half
+	// of the kills come within nearAim, and all within farAim.
+	nearAim, farAim = 2 * time.Millisecond, 20 * time.Millisecond
 	// longFault is the longest pause or partition, in intervals. With the default interval
 	// it exceeds the election timeouts of the brokers.
 	longFault = 5
@@ -48,7 +51,7 @@ type fault func(n *Nemesis, ctx, stop context.Context, e *Event) error
 
 var faults = map[string]fault{
 	Kill: (*Nemesis).kill, KillOne: (*Nemesis).kill, KillLeader: (*Nemesis).kill,
-	KillAll: (*Nemesis).kill, KillPurge: (*Nemesis).kill, Power: (*Nemesis).kill,
+	KillAll: (*Nemesis).kill, KillPurge: (*Nemesis).kill, KillBookmark: (*Nemesis).kill, Power: (*Nemesis).kill,
 	Restart: (*Nemesis).restart, Pause: (*Nemesis).pause, Partition: (*Nemesis).partition,
 	Command: (*Nemesis).command,
 }
@@ -59,11 +62,19 @@ func (n *Nemesis) kill(ctx, stop context.Context, e *Event) error {
 		e.Fault = []string{KillOne, KillLeader, KillAll, KillPurge}[n.Rand.IntN(4)]
 	}
 	nodes := n.victims(stop, e)
-	call, ok := n.Traffic.AwaitCall(stop, e.Fault == KillPurge || e.Fault == Power && n.Rand.IntN(2) == 0)
+	aim := traffic.AnyWrite
+	switch {
+	case e.Fault == KillPurge || e.Fault == Power && n.Rand.IntN(2) == 0:
+		aim = traffic.AtPurge
+	case e.Fault == KillBookmark:
+		aim = traffic.AtBookmark
+	}
+	call, ok := n.Traffic.AwaitCall(stop, aim)
 	if !ok {
 		return nil
 	}
-	sleepUntil(call.Time.Add(time.Duration(n.Rand.Int64N(int64(min(call.Latency, maxAim)) + 1))))
+	within := min(call.Latency, []time.Duration{nearAim, farAim}[n.Rand.IntN(2)])
+	sleepUntil(call.Time.Add(time.Duration(n.Rand.Int64N(int64(within) + 1))))
 	e.From = n.now()
 	e.Effect = n.Cluster.Stop(ctx.Done(), nodes, syscall.SIGKILL) > 0
 	e.Detail = fmt.Sprintf("%d µs after a call of %s", e.From-n.Recorder.Micros(call.Time), call.F)
@@ -124,7 +135,7 @@ func (n *Nemesis) victims(ctx context.Context, e *Event) (nodes []int) {
 		all = true
 	case KillLeader:
 		leader = true
-	case KillPurge, Restart:
+	case KillPurge, KillBookmark, Restart:
 		all, leader = coin, !coin
 	case Pause, Partition:
 		leader = coin

@@ -126,8 +126,8 @@ func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
 		}
 		return fmt.Errorf("%s: %w", o.F, err)
 	}
-	if mutates(o) {
-		c.latency(o).Store(int64(time.Since(begin)))
+	if mutates(o) && o.Answer.Code == op.OK {
+		c.latency[c.aimOf(o)].Store(int64(time.Since(begin)))
 	}
 	if o.F == foreign.Append {
 		c.written.Add(1)

@@ -38,10 +38,12 @@ type generator struct {
 	// restarted the offsets, which tells the workload to forget its positions.
 	start, end int64
 	generation op.Generation
+	// stored holds the consumers whose bookmark probably exists.
+	stored map[string]bool
 }
 
 func newGenerator(p *target.Profile, r *rand.Rand) *generator {
-	g := &generator{profile: p, rand: r}
+	g := &generator{profile: p, rand: r, stored: map[string]bool{}}
 	g.drawMix()
 	return g
 }
@@ -208,8 +210,12 @@ func (g *generator) learn(o *foreign.Op) {
 	defer g.mu.Unlock()
 	at := o.Answer.Position
 	switch {
+	case o.F == foreign.StoreBookmark || o.F == foreign.DeleteBookmark:
+		g.stored[o.Ask.Key] = o.F == foreign.StoreBookmark
+		return
 	case o.F == foreign.Purge && g.profile.Restarts():
 		g.generation, g.start, g.end = g.generation+1, 0, 0
+		clear(g.stored)
 	case o.F == foreign.Purge && o.Ask.Subject == "" && o.Ask.At == nil && o.Ask.Keep == nil:
 		g.start = g.end
 	case at == nil:
@@ -223,6 +229,13 @@ func (g *generator) learn(o *foreign.Op) {
 		g.start = at.Offset
 	}
 	g.teachBounds()
+}
+
+// replaces reports whether a request to store a bookmark probably overwrites one.
+func (g *generator) replaces(store *foreign.Ask) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.stored[store.Key] && store.At.Offset < g.end
 }
 
 func (g *generator) teachBounds() {

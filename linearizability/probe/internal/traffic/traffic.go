@@ -38,10 +38,10 @@ type Traffic struct {
 
 	protocolError atomic.Pointer[error]
 
-	aim     atomic.Pointer[aim]
+	waiter  atomic.Pointer[waiter]
 	written atomic.Int64 // acknowledged appends
-	// purgeTime and writeTime are the latest latencies, in nanoseconds.
-	purgeTime, writeTime atomic.Int64
+	// latency is that of the latest successful write of each Aim, in nanoseconds.
+	latency [AtBookmark + 1]atomic.Int64
 }
 
 // New prepares the clients. The caller must Close the traffic.
@@ -95,17 +95,37 @@ type Call struct {
 	Latency time.Duration
 }
 
-type aim struct {
-	purge bool
-	hit   chan Call
+// Aim selects the calls that a fault is aimed at.
+type Aim uint8
+
+const (
+	AnyWrite Aim = iota // any request that changes the broker's state
+	AtPurge
+	AtBookmark // a request that replaces a bookmark, so that the broker has one to lose
+)
+
+// aimOf returns the narrowest Aim that selects a write.
+func (t *Traffic) aimOf(o *foreign.Op) Aim {
+	switch {
+	case IsPurge(o):
+		return AtPurge
+	case o.F == foreign.StoreBookmark && t.generator.replaces(&o.Ask):
+		return AtBookmark
+	}
+	return AnyWrite
 }
 
-// AwaitCall returns when a client sends a purge or, if purge is false, any request that
-// changes the broker's state. The result ok is false if ctx was done first.
-func (t *Traffic) AwaitCall(ctx context.Context, purge bool) (call Call, ok bool) {
-	a := &aim{purge, make(chan Call, 1)}
-	t.aim.Store(a)
-	defer t.aim.Store(nil)
+type waiter struct {
+	aim Aim
+	hit chan Call
+}
+
+// AwaitCall returns when a client sends a request that the aim selects. The result ok is
+// false if ctx was done first.
+func (t *Traffic) AwaitCall(ctx context.Context, aim Aim) (call Call, ok bool) {
+	a := &waiter{aim, make(chan Call, 1)}
+	t.waiter.Store(a)
+	defer t.waiter.Store(nil)
 	select {
 	case call = <-a.hit:
 		return call, true
@@ -116,15 +136,11 @@ func (t *Traffic) AwaitCall(ctx context.Context, purge bool) (call Call, ok bool
 
 // announce wakes AwaitCall if it waits for this request.
 func (t *Traffic) announce(o *foreign.Op, now time.Time) {
-	a := t.aim.Load()
-	if a != nil && (IsPurge(o) || !a.purge && mutates(o)) && t.aim.CompareAndSwap(a, nil) {
-		a.hit <- Call{o.F, now, time.Duration(t.latency(o).Load())}
+	a := t.waiter.Load()
+	if a == nil || !mutates(o) {
+		return
 	}
-}
-
-func (t *Traffic) latency(o *foreign.Op) *atomic.Int64 {
-	if IsPurge(o) {
-		return &t.purgeTime
+	if aim := t.aimOf(o); (a.aim == AnyWrite || a.aim == aim) && t.waiter.CompareAndSwap(a, nil) {
+		a.hit <- Call{o.F, now, time.Duration(t.latency[aim].Load())}
 	}
-	return &t.writeTime
 }
