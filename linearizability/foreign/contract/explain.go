@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/internal/broker"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )
@@ -44,6 +45,9 @@ func violations(ctx context.Context, p *broker.Partition, found decide.Outcome) 
 			break
 		}
 		v := p.Explain(d)
+		if bookmark, ok := lostBookmark(ctx, p, &v); ok {
+			v = bookmark
+		}
 		known := func(w broker.Violation) bool {
 			sameMessage := slices.ContainsFunc(v.Ops, func(i int32) bool { return ops[i].F == foreign.Append && slices.Contains(w.Ops, i) })
 			return w.Class == v.Class || sameMessage || slices.Contains(w.Ops, decisive(v)) || slices.Contains(v.Ops, decisive(w))
@@ -66,6 +70,48 @@ func violations(ctx context.Context, p *broker.Partition, found decide.Outcome) 
 	}
 	slices.SortStableFunc(list, func(a, b broker.Violation) int { return cmp.Compare(ops[decisive(a)].Return, ops[decisive(b)].Return) })
 	return list, nil
+}
+
+// lostBookmark looks behind a gap that exists only because the search applied a purge late.
+// A late purge explains a missing bookmark, so the search gets past that reply and fails at
+// the next one that shows the log. A second search, of the operations since the log last
+// began at offset 0, has no such purge to apply and stops at the bookmark.
+func lostBookmark(ctx context.Context, p *broker.Partition, gap *broker.Violation) (v broker.Violation, ok bool) {
+	intact := gap.Ops[len(gap.Ops)-1]
+	var begin int64
+	for i := range p.Ops {
+		o := &p.Ops[i]
+		if at := o.Answer.Position; o.F == foreign.Append && at != nil && at.Offset == 0 && o.Return < p.Ops[intact].Call {
+			begin = max(begin, o.Call)
+		}
+	}
+	late := func(i int32) bool { return p.Ops[i].F == foreign.Purge && p.Ops[i].Return < begin }
+	if !p.AcceptedPurges || gap.Class != judge.Gap || !slices.ContainsFunc(gap.Ops, late) {
+		return v, false
+	}
+	ops := slices.Clone(p.Ops)
+	for i := range ops {
+		if o := &ops[i]; o.Return < begin || o.Call > p.Ops[intact].Return {
+			o.Outcome, o.Answer = history.NoEffect, foreign.Answer{}
+		}
+	}
+	window := broker.New(p.Rules, ops)
+	found := decide.Run(ctx, &window.Problem, decide.Options{Checker: decide.Fast, Limits: decide.ExplainLimits(&window.Problem)})
+	if found.Verdict != verdict.Fail {
+		return v, false
+	}
+	d, err := decide.Locate(ctx, &window.Problem, found)
+	if err != nil || d.Err != nil {
+		return v, false
+	}
+	v = window.Explain(d)
+	last := len(v.Ops) - 1
+	if v.Class != judge.BookmarkRewound || v.Ops[last] == intact {
+		return v, false
+	}
+	v.Ops = slices.Insert(v.Ops, last, intact)
+	v.Note += "; a late purge does not explain this, because a later reply shows that the messages remain"
+	return v, true
 }
 
 // withoutRepliesLike erases what replies like a wrong one claim. It reports false if the
