@@ -96,7 +96,7 @@ func (c *Cluster) standing(m *machine, h int) {
 	if s.stands != nil && *s.stands == now {
 		return
 	}
-	s.stands = &now
+	s.stands = new(now)
 	m.meta.member.Stands(meta.Local{Partition: c.shards[h].partition, Incarnation: s.incarnation, Standing: now})
 }
 

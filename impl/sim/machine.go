@@ -247,6 +247,7 @@ func (c *Cluster) tick(id int, epoch uint32) {
 	for p := range m.members {
 		c.step(id, p, replica.Input{Tick: true})
 		c.standing(m, p)
+		c.checkLivelock(id, p)
 	}
 }
 
@@ -284,9 +285,15 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 		}
 	}
 	for i := range out.Messages {
+		if c.listener != nil {
+			c.listener.Sent(op.Partition(p), &out.Messages[i], s.shift)
+		}
 		c.send(p, out.Messages[i])
 	}
 	for i := range out.Answers {
+		if !out.Answers[i].Reply.Code.Retriable() {
+			c.answered++
+		}
 		c.answer(id, p, s.member, &out.Answers[i])
 	}
 	if out.Sync != nil {

@@ -212,7 +212,7 @@ func (c *Cluster) config(m *machine, at shard) replica.Config {
 	return m.Config(at.partition, at.incarnation, replica.Config{
 		Members: host.Members(c.o.Replicas), Design: c.o.Design, Variants: c.o.Variants, Policy: c.o.Policy,
 		CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions, SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes,
-		SyncBeside: c.o.SyncBeside, JournalRoom: c.o.JournalRoom, ElectionTicks: c.o.ElectionTicks,
+		JournalRoom: c.o.JournalRoom, ElectionTicks: c.o.ElectionTicks,
 	})
 }
 
@@ -241,7 +241,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	s.told, s.exists, s.incarnation = 0, true, at.incarnation
 	s.sealed, s.stands, s.member = false, nil, nil
 	cfg := c.config(m, at)
-	cfg.FS = c.buffered(cfg.FS)
+	cfg.FS, cfg.SyncBeside = c.buffered(cfg.FS), c.o.SyncBeside
 	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(p), s.damaged, &c.trace.of[m.ID][h]
 	cfg.Rand = Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.ID, h, s.boots))
 	cfg.Defects, cfg.Plane, cfg.Hold, cfg.Compact, cfg.Transfer = c.o.Defects, true, c.o.Hold, c.o.Compact, c.o.Transfer

@@ -158,6 +158,12 @@ type Watch interface {
 	Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number)
 }
 
+// Listener is a Watch that also sees the messages between replicas.
+type Listener interface {
+	// Sent is called for each one. Adding shift to its raft indexes gives op numbers.
+	Sent(p op.Partition, m *replica.Message, shift op.Number)
+}
+
 // Cluster is one simulated world.
 type Cluster struct {
 	o         Options
@@ -174,6 +180,7 @@ type Cluster struct {
 	spoil     spoiler
 	clients   []client
 	script    Script
+	listener  Listener // o.Watch, if it is one
 	trace     recorder
 
 	messages slab[parcel]
@@ -196,6 +203,7 @@ type Cluster struct {
 	diskRand, powerRand *rand.Rand
 	processes           int // next process identity
 	patient             bool
+	answered            uint64 // requests that were not refused
 
 	// Steps counts the inputs given to replicas.
 	Steps uint64
@@ -265,6 +273,7 @@ func New(o Options, s Script) (*Cluster, error) {
 		powerRand: Split(o.Seed, "power"),
 		processes: o.Clients,
 	}
+	c.listener, _ = o.Watch.(Listener)
 	c.initShards()
 	c.trace.init(c, o.Sink)
 	c.net.init(o.Network, o.Replicas, o.Seed)

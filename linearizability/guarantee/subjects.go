@@ -1,6 +1,7 @@
 package guarantee
 
 import (
+	"cmp"
 	"slices"
 
 	"purgelab/impl/replica"
@@ -56,7 +57,8 @@ var Subjects = []Subject{
 
 // SubjectOf says of which row a run is.
 func SubjectOf(s *run.Settings) Subject {
-	out := Subject{s.Design, s.Variant, s.Positions, s.Messages, s.Bookmarks, 0}
+	// The settings that a varied sweep leaves open count as their defaults, which promise most.
+	out := Subject{cmp.Or(s.Design, "ordered"), s.Variant, cmp.Or(s.Positions, "tagged"), cmp.Or(s.Messages, "persisted"), cmp.Or(s.Bookmarks, "persisted"), 0}
 	if s.Replicas == 1 {
 		out.Replicas = 1
 	}

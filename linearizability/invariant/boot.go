@@ -30,10 +30,12 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	p := c.parts[part]
 	r := &p.replicas[id]
 	c.now = at
+	c.promised[part][id].subject, c.promised[part][id].recovering = m, true
 	v := m.View()
 	if !p.concerns(&v) {
 		return
 	}
+	defer c.recovered(p, id, m, &v)
 	f := v.Facts
 	another := v.Member != r.member && !r.copied
 	if another {
@@ -107,6 +109,7 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 	c.now = at
 	if v := m.View(); c.parts[part].concerns(&v) {
 		c.agree(c.parts[part], id, m, &v)
+		c.recovered(c.parts[part], id, m, &v)
 	}
 }
 

@@ -90,6 +90,7 @@ func (c *Checker) Invoked(client int, r *op.Request) {
 func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	c.now = at
 	c.progress(c.parts[r.Partition], id, r, reply, applied, asked)
+	c.noteSession(c.parts[r.Partition], id, r, reply, applied, asked)
 	if r.Mutates() || reply.Code.Retriable() || applied >= asked {
 		return
 	}

@@ -10,6 +10,7 @@
 //	log.go     committed ops and their effects: the same on every replica, dense,
 //	           and each state the one before it plus the effect
 //	boot.go    what a disk held after a crash, against what was promised before
+//	promises.go  votes, acknowledgements, offsets and sessions after a restart or an install
 //	client.go  what clients are told, against each other
 //	progress.go  bookmarks: in which era they were computed, and what they cover
 //	plane.go   what the metadata plane answers
@@ -63,6 +64,8 @@ type Checker struct {
 	// promises of the policy over a loss of power by all machines: that messages,
 	// that bookmarks outlive it.
 	promises [2]bool
+	promised [][]promises // by partition and replica
+	evicted  map[session]bool
 	policy   replica.Policy
 	sound    bool
 	list     []Violation
@@ -91,6 +94,7 @@ type part struct {
 	replicas  []replicaState // by id
 	clients   answers
 	stores    account
+	sessions  map[op.Session][]sessionUse // oldest first
 }
 
 // fact is what is known of one op number.
@@ -177,17 +181,19 @@ type replicaState struct {
 
 // New prepares a checker for a cluster.
 func New(replicas, partitions, clients int) *Checker {
-	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}}
+	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}, evicted: map[session]bool{}}
 	for p := 0; p < partitions; p++ {
 		c.parts = append(c.parts, newPart(op.Partition(p), replicas, clients))
+		c.promised = append(c.promised, make([]promises, replicas+1))
 	}
 	return c
 }
 
 func newPart(id op.Partition, replicas, clients int) *part {
 	p := &part{
-		id: id, ops: make([]fact, 2, 1024), leaders: map[uint64]int{}, proposed: map[proposal]op.Number{}, keys: map[op.Key][]mark{},
+		id: id, ops: make([]fact, 2, 256), leaders: map[uint64]int{}, proposed: map[proposal]op.Number{}, keys: map[op.Key][]mark{},
 		replicas: make([]replicaState, replicas+1), clients: newAnswers(clients), stores: make(account, replicas+1),
+		sessions: map[op.Session][]sessionUse{},
 	}
 	for i := range p.stores {
 		p.stores[i] = map[op.Key][]stored{}
@@ -211,6 +217,9 @@ func (c *Checker) report(p *part, replica int, property, format string, args ...
 }
 
 func (p *part) fact(n op.Number) *fact {
+	if int(n) >= cap(p.ops) {
+		p.ops = slices.Grow(p.ops, len(p.ops)/2) // append would copy a long log five times
+	}
 	for int(n) >= len(p.ops) {
 		p.ops = append(p.ops, fact{})
 	}

@@ -18,6 +18,9 @@ func (c *Checker) Observe(e observe.Event) {
 	if e.Action == "OfferTransfer" && e.Applied < max(e.Op, e.Last) {
 		c.report(p, e.Replica, "NoPhantomEmpty", "offered a snapshot at op %d with op %d committed, but has applied only up to op %d", e.Op, e.Last, e.Applied)
 	}
+	if e.Action == "CommitInstall" {
+		c.promised[p.id][e.Replica].recovering = true
+	}
 	if c.resets != nil {
 		c.observeReset(p, &e)
 		if e.Action != "BecomeLeader" && e.Action != "Commit" {
@@ -140,24 +143,26 @@ func (s state) plus(did effect) state {
 	return s
 }
 
-// compare names the difference by what it means to a reader.
+// compare reports a state that differs from the expected one.
 func (c *Checker) compare(p *part, e *observe.Event, want, got state, by string) {
-	name := ""
-	switch {
-	case want == got:
-		return
-	case got.gen < want.gen:
-		name = "GenerationMonotone"
-	case got.gen > want.gen:
-		name = "HistoryAgreement"
-	case got.end < want.end || got.start > want.start:
-		name = "NoFreshLoss"
-	case got.end > want.end:
-		name = "NoResurrectedMessage"
-	default:
-		name = "StartMonotone"
+	if want != got {
+		c.report(p, e.Replica, difference(want, got), "after op %d the log has %v, but %s %v", e.Op, got, by, want)
 	}
-	c.report(p, e.Replica, name, "after op %d the log has %v, but %s %v", e.Op, got, by, want)
+}
+
+// difference names the property that is violated if a replica has got instead of want.
+func difference(want, got state) string {
+	switch {
+	case got.gen < want.gen:
+		return "GenerationMonotone"
+	case got.gen > want.gen:
+		return "HistoryAgreement"
+	case got.end < want.end || got.start > want.start:
+		return "NoFreshLoss"
+	case got.end > want.end:
+		return "NoResurrectedMessage"
+	}
+	return "StartMonotone"
 }
 
 // note keeps what an op did to bookmarks.

@@ -99,7 +99,7 @@ func (s *script) probe(c *sim.Cluster) {
 // probed takes what came of a probe: what was not answered for certain is asked again.
 func (s *script) probed(c *sim.Call, o sim.Outcome, reply op.Reply) {
 	switch {
-	case o != sim.Answered:
+	case o != sim.Answered, reply.Code == op.SessionExpired && s.check.Evicted(c.Request):
 		s.reads = append([]*op.Request{c.Request}, s.reads...)
 	case reply.Code != op.OK && c.Request.Kind != op.Register:
 		s.unserved = fmt.Sprintf("after the last fault, partition %d replied %v to the %v request", c.Request.Partition, reply.Code, c.Request.Kind)

@@ -94,6 +94,12 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 	ms := at / sim.Millisecond
 	switch o {
 	case sim.Answered:
+		if reply.Code == op.SessionExpired && s.check.Evicted(c.Request) {
+			// A registration whose answer was lost takes a place in the table, but is not in
+			// the history. So the invariants judge evictions, and the model does not.
+			s.rec.Fail(c.Process, ms, "the session was evicted")
+			break
+		}
 		s.rec.Answer(c.Process, ms, &reply)
 		s.check.Returned(ms, c.Client, c.Request, &reply)
 	case sim.Accepted:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/impl/host"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/workload"
 )
@@ -26,7 +27,7 @@ var parameters = []parameter{
 	{"fsync-ms", 1, 20, []int{0, 0, 0, 8}},
 	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
 	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
-	{"election-ticks", 10, 100, []int{0, 0, 12}},
+	{"election-ticks", 10, 100, []int{0, 0, 10, 15}},
 	{"sessions", 1, sessionTable, []int{0, 0, 0, 3, 5, 8}},
 	{"checkpoint-ops", 1, 1_000_000, []int{0, 0, 0, 1, 1000}},
 	{"segment-bytes", 64, 1 << 30, []int{0, 0, 0, 128, 1 << 16}},
@@ -65,6 +66,9 @@ func parseTuning(text string) (tuning, error) {
 		n, err := strconv.Atoi(value)
 		if p := &parameters[i]; err != nil || n != 0 && (n < p.min || n > p.max) {
 			return nil, fmt.Errorf("tune %q: expected a number from %d to %d, or 0 for the default", pair, p.min, p.max)
+		}
+		if name == "election-ticks" && n%host.HeartbeatTicks != 0 {
+			return nil, fmt.Errorf("tune %q: expected a multiple of the heartbeat interval, %d", pair, host.HeartbeatTicks)
 		}
 		t[name] = n
 	}

@@ -58,8 +58,8 @@ func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 	}
 }
 
-// drawn returns s with its open settings chosen by the seed. It never chooses reset-record,
-// which has known violations.
+// drawn returns s with its open settings chosen by the seed. It avoids the two choices that
+// have known violations: reset-record, and bare offsets where a purge restarts numbering.
 func (s *Settings) drawn() Settings {
 	d := *s
 	if d.PurgeAck == "" || d.PurgeAck == "applied" {
@@ -78,7 +78,9 @@ func (s *Settings) drawn() Settings {
 		choose(s, "messages", &d.Messages, "persisted", "persisted", "replicated")
 		choose(s, "bookmarks", &d.Bookmarks, "persisted", "persisted", "replicated")
 	}
-	choose(s, "positions", &d.Positions, "tagged", "tagged", "tagged", "bare")
+	if d.Design == "advance" {
+		choose(s, "positions", &d.Positions, "tagged", "bare")
+	}
 	choose(s, "hold", &d.Hold, false, false, true)
 	choose(s, "partitions", &d.Partitions, 1, 1, 1, 1, 1, 1, 2, 3)
 	if d.Script == nil {

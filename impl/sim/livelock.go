@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"fmt"
+
+	"purgelab/model/op"
+)
+
+// Replicas whose logs have diverged can exchange messages without end, and every heartbeat
+// starts another such exchange. Simulated time then almost stops, so no limit on it ends
+// the run. The steps have a budget instead, far above what correct replicas need.
+const (
+	spareSteps     = 1_000_000
+	stepsPerTick   = 20  // for each client and each replica, including the metadata plane's
+	stepsPerAnswer = 200 // for each machine
+)
+
+// checkLivelock ends the run, with a refusal, if it has used up its steps.
+func (c *Cluster) checkLivelock(id, p int) {
+	actors := uint64(c.o.Clients + c.o.Replicas*(c.o.Partitions+1))
+	budget := spareSteps + uint64(c.now/Tick)*stepsPerTick*actors + c.answered*stepsPerAnswer*uint64(c.o.Replicas)
+	if c.Steps > budget && len(c.Refusals) == 0 {
+		err := fmt.Errorf("livelock: the cluster took %d steps for %d answers", c.Steps, c.answered)
+		c.Refusals = append(c.Refusals, Refusal{At: c.now / Millisecond, Replica: id, Partition: op.Partition(p), Err: err})
+	}
+}

@@ -1,0 +1,190 @@
+package invariant
+
+import (
+	"maps"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// This file checks that a restart or a snapshot install keeps what was promised before it:
+// the term, the vote and the acknowledged log of the raft member, and the partition's
+// offsets and sessions as of the applied op. boot.go checks generations and bookmarks.
+
+// rememberer is a replica that shows its vote and its sessions.
+type rememberer interface {
+	Vote() (term, member uint64)
+	Sessions(each func(id op.Session, last op.Sequence, reply *op.Reply, used op.Number)) (full bool)
+}
+
+var _ rememberer = (*replica.Replica)(nil)
+
+// promises is what the raft member on one machine has told other members.
+type promises struct {
+	subject Subject // as it last booted
+	// recovering is set from a restart or an install until the replica serves again.
+	recovering bool
+
+	incarnation    op.Incarnation
+	member         uint64
+	term           uint64 // highest in which it voted or acknowledged
+	voteTerm, vote uint64
+	ackTerm        uint64
+	acked          op.Number // highest op that it acknowledged in ackTerm
+}
+
+// sessionUse is a mutation or a registration whose success a client was told.
+type sessionUse struct {
+	after, by op.Number // it was executed by an op in (after, by]
+	sequence  op.Sequence
+	position  op.Position // of its reply
+}
+
+// usesKept bounds the uses remembered per session. Older ones go unchecked.
+const usesKept = 32
+
+// Sent notes what a raft message promises. Adding shift to its indexes gives op numbers.
+func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
+	x := m.Raft
+	kind := x.GetType()
+	if kind != raftpb.MsgAppResp && kind != raftpb.MsgVoteResp && kind != raftpb.MsgHeartbeat || x.GetReject() {
+		return
+	}
+	r, term := &c.promised[part][m.From], x.GetTerm()
+	if r.incarnation != m.Incarnation || r.member != x.GetFrom() {
+		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation, member: x.GetFrom()}
+	}
+	r.term = max(r.term, term)
+	switch kind {
+	case raftpb.MsgAppResp:
+		if term > r.ackTerm {
+			r.ackTerm, r.acked = term, 0
+		}
+		if term == r.ackTerm {
+			r.acked = max(r.acked, op.Number(x.GetIndex())+shift)
+		}
+	case raftpb.MsgVoteResp:
+		r.voteTerm, r.vote = term, x.GetTo()
+	case raftpb.MsgHeartbeat: // a candidate asks for votes before its own is durable, but leads only after
+		r.voteTerm, r.vote = term, r.member
+	}
+}
+
+// recovered checks a replica that has restarted or installed a snapshot and did not serve since.
+func (c *Checker) recovered(p *part, id int, m Subject, v *replica.View) {
+	r := &c.promised[p.id][id]
+	x, ok := m.(rememberer)
+	if !r.recovering || !ok {
+		return
+	}
+	r.recovering = !v.Serving || v.Purging
+	if r.incarnation == v.Incarnation && r.member == v.Member {
+		term, vote := x.Vote()
+		switch {
+		case term < r.term:
+			c.report(p, id, "AckDurable", "recovered in term %d after voting or acknowledging in term %d", term, r.term)
+		case term == r.voteTerm && vote != r.vote:
+			c.report(p, id, "AckDurable", "recovered without its vote for member %d in term %d", r.vote, term)
+		case v.Term == r.ackTerm && v.Last < r.acked: // only the leader of a later term may remove entries
+			c.report(p, id, "AckDurable", "recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", v.Last, r.acked, v.Term)
+		}
+	}
+	if c.resets != nil {
+		return // its replicas differ by design, and reset.go compares them
+	}
+	f := &v.Facts
+	if n := f.Applied; !r.recovering && int(n) < len(p.ops) && p.ops[n].did.kind != "" {
+		if got := (state{f.Generation, f.Start, f.End}); got != p.ops[n].after {
+			c.report(p, id, difference(p.ops[n].after, got), "recovered %v at op %d, but that op had left %v", got, n, p.ops[n].after)
+		}
+	}
+	c.sessionsKept(p, id, x, f.Applied)
+}
+
+// sessionTable is a copy of a replica's sessions.
+type sessionTable struct {
+	last map[op.Session]sessionUse
+	// oldest is the op at which the least recently used session was used, or 0 if the table
+	// has room. A session may be missing only if its last use came before that.
+	oldest op.Number
+}
+
+func readSessions(m rememberer) sessionTable {
+	t := sessionTable{last: map[op.Session]sessionUse{}, oldest: ^op.Number(0)}
+	full := m.Sessions(func(id op.Session, last op.Sequence, reply *op.Reply, used op.Number) {
+		t.last[id] = sessionUse{sequence: last, position: reply.Position}
+		t.oldest = min(t.oldest, used)
+	})
+	if !full {
+		t.oldest = 0
+	}
+	return t
+}
+
+// mayEvict reports whether a session may be missing after this use.
+func (t *sessionTable) mayEvict(u sessionUse) bool { return u.after+1 < t.oldest }
+
+// sessionsKept compares a replica's sessions with what clients were told up to an op.
+func (c *Checker) sessionsKept(p *part, id int, m rememberer, applied op.Number) {
+	t := readSessions(m)
+	for _, s := range slices.Sorted(maps.Keys(p.sessions)) {
+		uses := p.sessions[s]
+		for len(uses) > 0 && uses[len(uses)-1].by > applied {
+			uses = uses[:len(uses)-1]
+		}
+		if len(uses) == 0 {
+			continue
+		}
+		want := uses[len(uses)-1]
+		switch got, ok := t.last[s]; {
+		case !ok && t.mayEvict(want):
+		case !ok:
+			c.report(p, id, "SessionOnce", "recovered at op %d without session %d, which was not the least recently used of a full table", applied, s)
+		case got.sequence < want.sequence:
+			c.report(p, id, "SessionOnce", "recovered at op %d with session %d at sequence %d, but sequence %d had been answered", applied, s, got.sequence, want.sequence)
+		case got.sequence == want.sequence && got.position != want.position:
+			c.report(p, id, "SessionOnce", "recovered at op %d with the reply %v to sequence %d of session %d, but the client was told %v", applied, got.position, got.sequence, s, want.position)
+		}
+	}
+}
+
+// noteSession records what an answer says about a session, and checks an eviction.
+func (c *Checker) noteSession(p *part, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
+	if r.Incarnation != 0 && r.Incarnation < p.incarnation {
+		return
+	}
+	uses := p.sessions[r.Session]
+	switch {
+	case reply.Code == op.OK && r.Kind == op.Register:
+		p.sessions[reply.Session] = []sessionUse{{after: op.Number(reply.Session) - 1, by: applied}}
+	case reply.Code == op.OK && r.Session != 0 && (len(uses) == 0 || uses[len(uses)-1].sequence < r.Sequence):
+		p.sessions[r.Session] = append(uses[max(0, len(uses)-usesKept):], sessionUse{asked, applied, r.Sequence, reply.Position})
+	case reply.Code == op.SessionExpired:
+		m, ok := c.promised[p.id][id].subject.(rememberer)
+		if !ok {
+			return
+		}
+		last := sessionUse{after: op.Number(r.Session) - 1}
+		if len(uses) > 0 {
+			last = uses[len(uses)-1]
+		}
+		t := readSessions(m)
+		if _, present := t.last[r.Session]; present || !t.mayEvict(last) {
+			c.report(p, id, "SessionOnce", "refused session %d as expired, but it was not the least recently used of a full table", r.Session)
+			return
+		}
+		c.evicted[session{p.id, r.Session}] = true
+	}
+}
+
+// session names a session among those of all partitions.
+type session struct {
+	part op.Partition
+	id   op.Session
+}
+
+// Evicted reports whether a replica refused the session of r after evicting it correctly.
+func (c *Checker) Evicted(r *op.Request) bool { return c.evicted[session{r.Partition, r.Session}] }
