@@ -134,6 +134,9 @@ func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err erro
 			}
 		}()
 	}
+	if d.flags.Configure != nil {
+		d.flags.Configure(&config)
+	}
 	if d.Broker, err = broker.Open(config); err != nil {
 		return err
 	}

@@ -35,6 +35,9 @@ const off = "off"
 
 // Flags are the settings of a node, as its command line gives them.
 type Flags struct {
+	// Configure, if not nil, edits the broker's configuration last. Tests inject faults with it.
+	Configure func(*broker.Config)
+
 	data, storage string
 
 	id         int

@@ -31,6 +31,8 @@ type Options struct {
 	Nodes int
 	// Args returns further flags for the node with an ID, from 1. It may be nil.
 	Args func(id int) []string
+	// Configure edits the broker's configuration at each start of a node. It may be nil.
+	Configure func(*broker.Config)
 }
 
 // Cluster is a set of nodes. Nodes[0] has the ID 1.
@@ -46,9 +48,10 @@ type Node struct {
 	// Broker is nil while the node is stopped.
 	Broker *broker.Broker
 
-	t      testing.TB
-	daemon *daemon.Daemon
-	log    lockedBuffer
+	t         testing.TB
+	configure func(*broker.Config)
+	daemon    *daemon.Daemon
+	log       lockedBuffer
 }
 
 // Start starts a cluster and waits until every node is ready. The nodes stop when the test
@@ -72,7 +75,7 @@ func New(t testing.TB, o Options) *Cluster {
 		peers[i] = FreeAddr(t)
 	}
 	for i := range peers {
-		n := &Node{ID: i + 1, Dir: t.TempDir(), HTTP: FreeAddr(t), Kafka: FreeAddr(t), t: t}
+		n := &Node{ID: i + 1, Dir: t.TempDir(), HTTP: FreeAddr(t), Kafka: FreeAddr(t), t: t, configure: o.Configure}
 		n.Args = []string{"--data", n.Dir, "--http", n.HTTP, "--kafka", n.Kafka}
 		if len(peers) > 1 {
 			n.Args = append(n.Args, "--id", strconv.Itoa(n.ID), "--peers", strings.Join(peers, ","))
@@ -122,6 +125,7 @@ func (n *Node) Start() {
 func (n *Node) TryStart() (err error) {
 	fs := pflag.NewFlagSet("purgelabd", pflag.ContinueOnError)
 	flags := daemon.NewFlags(fs)
+	flags.Configure = n.configure
 	if err := fs.Parse(n.Args); err != nil {
 		return err
 	}
