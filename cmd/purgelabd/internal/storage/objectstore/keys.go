@@ -1,0 +1,55 @@
+package objectstore
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/impl/corrupt"
+	"purgelab/model/op"
+)
+
+const (
+	schemaKey = "schema"
+	// All logs share one folder, because some servers list empty folders.
+	logsPrefix = "logs/"
+)
+
+func stateKey(log string) string      { return logsPrefix + log + ".state" }
+func batchesPrefix(log string) string { return logsPrefix + log + ".batches." }
+
+// object names the batches of one commit.
+type object struct {
+	end, base       op.Offset
+	version, writer int64
+}
+
+func (o object) key(log string) string {
+	return fmt.Sprintf("%s%019d.%d.%d.%d", batchesPrefix(log), o.end, o.base, o.version, o.writer)
+}
+
+// keyAfter sorts after the keys of the objects that end at or before an offset, and before all others.
+func keyAfter(log string, end op.Offset) string {
+	return fmt.Sprintf("%s%019d_", batchesPrefix(log), max(end, 0))
+}
+
+// list returns the first objects of a log after a key, committed or not.
+func (s *Store) list(ctx context.Context, log, after string, limit int) ([]object, error) {
+	if err := layout.CheckName(log); err != nil {
+		return nil, err
+	}
+	keys, err := s.bucket.List(ctx, batchesPrefix(log), after, limit)
+	if err != nil {
+		return nil, layout.NoEffect(err)
+	}
+	objects := make([]object, len(keys))
+	for i, key := range keys {
+		o := &objects[i]
+		_, err := fmt.Sscanf(strings.TrimPrefix(key, batchesPrefix(log)), "%d.%d.%d.%d", &o.end, &o.base, &o.version, &o.writer)
+		if err != nil || o.key(log) != key {
+			return nil, &corrupt.Error{File: batchesPrefix(log), What: "object key", Want: "END.BASE.VERSION.WRITER", Got: fmt.Sprintf("%q", key)}
+		}
+	}
+	return objects, nil
+}

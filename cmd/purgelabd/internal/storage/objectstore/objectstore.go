@@ -1,0 +1,224 @@
+// Package objectstore keeps logs in an object store: S3, or memory.
+//
+//	schema                                    the schema version
+//	logs/LOG.state                            the watermarks, version and writer
+//	logs/LOG.batches.END.BASE.VERSION.WRITER  the batches of one commit
+//
+// A commit writes its batches and then replaces the state with a conditional write.
+// A writer that crashes or is fenced in between leaves an object behind. The state
+// therefore records which writer made which versions, and readers ignore all other
+// objects. Removal deletes them with the rest, by the end offset in their key.
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine/store"
+	"purgelab/model/op"
+)
+
+// objectsPerRead bounds one call of Read.
+const objectsPerRead = 32
+
+// Store implements store.Store.
+type Store struct {
+	bucket Bucket
+	known  sync.Map // log → the record last read or written, which may be out of date
+}
+
+// Open checks the schema version of a bucket, or writes it if there is none. It
+// refuses a service that ignores the conditions of writes, which could not fence.
+func Open(ctx context.Context, b Bucket) (*Store, error) {
+	schema := []byte(strconv.Itoa(layout.Schema))
+	stored, _, err := b.Get(ctx, schemaKey)
+	if errors.Is(err, ErrNotFound) {
+		if _, err = b.Put(ctx, schemaKey, schema, Absent); err == nil || errors.Is(err, store.ErrConflict) {
+			stored, _, err = b.Get(ctx, schemaKey)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := layout.CheckSchema(string(stored)); err != nil {
+		return nil, err
+	}
+	for _, unmet := range []string{Absent, strings.Repeat("0", 32)} {
+		if _, err := b.Put(ctx, schemaKey, schema, unmet); err == nil {
+			return nil, errors.New("the object store ignores If-Match or If-None-Match, so it cannot fence a second writer")
+		} else if !errors.Is(err, store.ErrConflict) {
+			return nil, err
+		}
+	}
+	return &Store{bucket: b}, nil
+}
+
+// Volatile reports whether the logs are lost when the process ends.
+func (s *Store) Volatile() bool {
+	b, ok := s.bucket.(interface{ Volatile() bool })
+	return ok && b.Volatile()
+}
+
+// Close does nothing: a bucket holds only idle connections.
+func (s *Store) Close() error { return nil }
+
+// Load implements store.Store.
+func (s *Store) Load(ctx context.Context, log string) (store.State, error) {
+	r, err := s.record(ctx, log, func(record) bool { return false })
+	return r.State, err
+}
+
+// Commit implements store.Store.
+func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
+	precedes := func(r record) bool { return r.Version == next.Version-1 }
+	old, err := s.record(ctx, log, precedes)
+	if err != nil {
+		return err
+	}
+	if !precedes(old) {
+		return store.ErrConflict
+	}
+	if old.Writer != next.Writer && len(old.Terms) > 0 {
+		if old, err = s.pruneTerms(ctx, log, old); err != nil {
+			return err
+		}
+	}
+	if len(batches) > 0 {
+		o := object{end: batches[len(batches)-1].End, base: batches[0].Base, version: next.Version, writer: next.Writer}
+		if _, err := s.bucket.Put(ctx, o.key(log), layout.EncodeBatches(batches...), Any); err != nil {
+			return layout.NoEffect(err) // only the state makes the object visible
+		}
+	}
+	r := old.advance(next, len(batches) > 0)
+	if r.tag, err = s.bucket.Put(ctx, stateKey(log), r.encode(), old.tag); err != nil {
+		s.known.Delete(log)
+		return err
+	}
+	s.known.Store(log, r)
+	return nil
+}
+
+// Read implements store.Store.
+func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) (batches []store.Batch, err error) {
+	r, err := s.record(ctx, log, func(r record) bool { return r.End >= to })
+	if err != nil || from >= r.End {
+		return nil, err
+	}
+	size := 0
+	for after := keyAfter(log, from); len(batches) == 0; {
+		objects, err := s.list(ctx, log, after, objectsPerRead)
+		if err != nil || len(objects) == 0 {
+			return nil, err
+		}
+		after = objects[len(objects)-1].key(log)
+		for _, o := range objects {
+			if !r.committed(o) {
+				continue
+			}
+			if o.base >= to {
+				return batches, nil
+			}
+			stored, err := s.get(ctx, log, o)
+			if err != nil {
+				return nil, err
+			}
+			// The whole object is returned even above maxBytes, so that it is not fetched again.
+			for _, b := range stored {
+				if b.End > from && b.Base < to {
+					batches, size = append(batches, b), size+len(b.Data)
+				}
+			}
+			if len(batches) > 0 && size >= maxBytes {
+				return batches, nil
+			}
+		}
+	}
+	return batches, nil
+}
+
+// get returns the batches of an object, or none if it has just been removed.
+func (s *Store) get(ctx context.Context, log string, o object) ([]store.Batch, error) {
+	data, _, err := s.bucket.Get(ctx, o.key(log))
+	if errors.Is(err, ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, layout.NoEffect(err)
+	}
+	batches, err := layout.DecodeBatches(o.key(log), data)
+	if err != nil {
+		return nil, err
+	}
+	if base, end := batches[0].Base, batches[len(batches)-1].End; base != o.base || end != o.end {
+		return nil, &corrupt.Error{File: o.key(log), What: "offsets", Want: fmt.Sprint(o.base, " to ", o.end), Got: fmt.Sprint(base, " to ", end)}
+	}
+	return batches, nil
+}
+
+// Find implements store.Store.
+func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
+	return layout.Find(ctx, s, log, from, ts)
+}
+
+// Remove implements store.Store.
+func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+	objects, err := s.list(ctx, log, keyAfter(log, after), limit+1)
+	if err != nil {
+		return after, err
+	}
+	var keys []string
+	next := upTo
+	for _, o := range objects {
+		if o.end > upTo {
+			break
+		}
+		if len(keys) == limit {
+			next = o.end - 1
+			break
+		}
+		keys = append(keys, o.key(log))
+	}
+	if err := s.bucket.Delete(ctx, keys); err != nil {
+		return after, err
+	}
+	return next, nil
+}
+
+// Logs implements store.Store. It lists one key of each log and skips the others.
+func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
+	for after := ""; ; {
+		keys, err := s.bucket.List(ctx, logsPrefix+prefix, after, 1)
+		if err != nil || len(keys) == 0 {
+			slices.Sort(logs) // "a-b." precedes "a."
+			return logs, layout.NoEffect(err)
+		}
+		log, _, _ := strings.Cut(strings.TrimPrefix(keys[0], logsPrefix), ".")
+		if layout.CheckName(log) == nil && !slices.Contains(logs, log) {
+			logs = append(logs, log)
+		}
+		after = max(keys[0], stateKey(log))
+	}
+}
+
+// Drop implements store.Store.
+func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
+	if err := layout.CheckName(log); err != nil {
+		return false, err
+	}
+	keys, err := s.bucket.List(ctx, batchesPrefix(log), "", limit)
+	if err != nil {
+		return false, layout.NoEffect(err)
+	}
+	if err := s.bucket.Delete(ctx, keys); err != nil || len(keys) == limit {
+		return false, err
+	}
+	defer s.known.Delete(log)
+	err = s.bucket.Delete(ctx, []string{stateKey(log)})
+	return err == nil, err
+}

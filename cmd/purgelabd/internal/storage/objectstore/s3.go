@@ -1,0 +1,123 @@
+package objectstore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/impl/engine/store"
+)
+
+// S3Config locates a prefix of a bucket. The credentials are static, so the
+// client contacts no host but the endpoint.
+type S3Config struct {
+	Endpoint                           *url.URL
+	Region, Bucket                     string
+	Prefix                             string // empty, or ending in a slash
+	AccessKey, SecretKey, SessionToken string
+}
+
+type s3 struct {
+	client         *minio.Core
+	bucket, prefix string
+}
+
+// NewS3 returns a Bucket on an S3 service that supports conditional writes.
+func NewS3(c S3Config) (Bucket, error) {
+	client, err := minio.NewCore(c.Endpoint.Host, &minio.Options{
+		Creds:  credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
+		Secure: c.Endpoint.Scheme == "https",
+		Region: c.Region,
+		// One attempt only: the retry of a conditional write that succeeded would report a conflict.
+		MaxRetries: 1,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("s3: %w", err)
+	}
+	return &s3{client, c.Bucket, c.Prefix}, nil
+}
+
+func (s *s3) Get(ctx context.Context, key string) ([]byte, string, error) {
+	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil, "", ErrNotFound
+	} else if err != nil {
+		return nil, "", fmt.Errorf("s3: get %s: %w", key, err)
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return nil, "", fmt.Errorf("s3: get %s: %w", key, err)
+	}
+	return data, info.ETag, nil
+}
+
+func (s *s3) Put(ctx context.Context, key string, data []byte, ifMatch string) (string, error) {
+	options := minio.PutObjectOptions{DisableContentSha256: true} // sign the hash below, not each chunk
+	if ifMatch == Absent {
+		options.SetMatchETagExcept("*")
+	} else if ifMatch != Any {
+		options.SetMatchETag(ifMatch)
+	}
+	hash := sha256.Sum256(data)
+	info, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, bytes.NewReader(data), int64(len(data)), "", hex.EncodeToString(hash[:]), options)
+	if err == nil {
+		return info.ETag, nil
+	}
+	response := minio.ToErrorResponse(err)
+	if response.Code == minio.PreconditionFailed || response.Code == minio.NoSuchKey {
+		return "", store.ErrConflict
+	}
+	err = fmt.Errorf("s3: put %s: %w", key, err)
+	// S3 refuses a request with a 4xx status before it acts on it.
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" || response.StatusCode/100 == 4 {
+		return "", layout.NoEffect(err)
+	}
+	return "", err
+}
+
+func (s *s3) List(ctx context.Context, prefix, after string, limit int) (keys []string, err error) {
+	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, MaxKeys: min(limit, 1000), FetchOwner: new(false)}
+	if after != "" {
+		options.StartAfter = s.prefix + after
+	}
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
+		if object.Err != nil {
+			return nil, fmt.Errorf("s3: list %s: %w", prefix, object.Err)
+		}
+		if keys = append(keys, object.Key[len(s.prefix):]); len(keys) == limit {
+			break
+		}
+	}
+	return keys, ctx.Err() // the iterator ends silently with its context
+}
+
+func (s *s3) Delete(ctx context.Context, keys []string) error {
+	results, err := s.client.RemoveObjectsWithIter(ctx, s.bucket, func(yield func(minio.ObjectInfo) bool) {
+		for _, key := range keys {
+			if !yield(minio.ObjectInfo{Key: s.prefix + key}) {
+				return
+			}
+		}
+	}, minio.RemoveObjectsOptions{})
+	if err == nil {
+		for result := range results {
+			err = cmp.Or(err, result.Err)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("s3: delete: %w", err)
+	}
+	return ctx.Err()
+}

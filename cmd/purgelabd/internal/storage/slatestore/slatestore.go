@@ -1,0 +1,264 @@
+// Package slatestore keeps logs in SlateDB.
+//
+//	schema           the schema version
+//	state/LOG        the watermarks, version and writer
+//	batch/LOG/END    one batch; END is a big-endian 64-bit integer
+//
+// SlateDB has one writer process, which fences its predecessor when it opens the
+// database. A lock per log in that process therefore suffices to compare versions.
+package slatestore
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"sync"
+	"time"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/cmd/purgelabd/internal/storage/slatedb"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine/store"
+	"purgelab/model/op"
+)
+
+const (
+	schemaKey    = "schema"
+	statePrefix  = "state/"
+	closeTimeout = 10 * time.Second
+	scanPage     = 32 // entries per native call
+)
+
+// settings collect the write-ahead log, which has one object per flush, sooner
+// than by default.
+var settings = map[string]string{"garbage_collector_options.wal_options.interval": `"60s"`}
+
+// Store implements store.Store.
+type Store struct {
+	db      *slatedb.DB
+	life    context.Context // ends with Close
+	end     context.CancelFunc
+	locks   sync.Map // log → chan struct{} of capacity 1
+	dropped sync.Map // log → the op.Offset up to which Drop has deleted, to skip the tombstones
+}
+
+// Open opens or creates a database. The native library must be loaded.
+func Open(ctx context.Context, at slatedb.Location) (*Store, error) {
+	// Opening for writing changes the manifest, so a reader checks the schema first.
+	// It fails on a new database; the writer below reports every other cause again.
+	if reader, err := slatedb.OpenReader(ctx, at); err == nil {
+		_, err := checkSchema(ctx, reader)
+		if err = errors.Join(err, reader.Close(ctx)); err != nil {
+			return nil, err
+		}
+	}
+	db, err := slatedb.Open(ctx, at, settings)
+	if err != nil {
+		return nil, classify(err)
+	}
+	s := &Store{db: db}
+	s.life, s.end = context.WithCancel(context.Background())
+	found, err := checkSchema(ctx, db)
+	if err == nil && !found {
+		err = db.Write(ctx, nil, []slatedb.Entry{{Key: []byte(schemaKey), Value: []byte(strconv.Itoa(layout.Schema))}})
+	}
+	if err == nil {
+		err = db.Flush(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func checkSchema(ctx context.Context, db *slatedb.DB) (found bool, err error) {
+	version, found, err := db.Get(ctx, []byte(schemaKey))
+	if err != nil || !found {
+		return false, classify(err)
+	}
+	return true, layout.CheckSchema(string(version))
+}
+
+// Close shuts the database down.
+func (s *Store) Close() error {
+	s.end()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if err := s.db.Close(ctx); slatedb.KindOf(err) != slatedb.Fenced {
+		return err
+	}
+	return nil
+}
+
+// Load implements store.Store. SlateDB shows a write before it is durable, so
+// Load flushes what it has read.
+func (s *Store) Load(ctx context.Context, log string) (store.State, error) {
+	state, err := s.state(ctx, log)
+	if err != nil {
+		return store.State{}, err
+	}
+	return state, classify(s.db.Flush(ctx))
+}
+
+// Commit implements store.Store.
+func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
+	value, err := binary.Append(nil, binary.BigEndian, next)
+	if err != nil {
+		return layout.NoEffect(err)
+	}
+	entries := []slatedb.Entry{{Key: stateKey(log), Value: value}}
+	for _, b := range batches {
+		entries = append(entries, slatedb.Entry{Key: batchKey(log, b.End), Value: layout.EncodeBatches(b)})
+	}
+	if err := s.swap(ctx, log, next.Version-1, nil, entries); err != nil {
+		return err
+	}
+	return classify(s.db.Flush(ctx))
+}
+
+// swap writes atomically if the log has that version. A cancelled write could still
+// be applied, so the write outlives ctx and holds the log's lock until it ends.
+func (s *Store) swap(ctx context.Context, log string, version int64, deletes [][]byte, puts []slatedb.Entry) error {
+	held, _ := s.locks.LoadOrStore(log, make(chan struct{}, 1))
+	lock := held.(chan struct{})
+	select {
+	case lock <- struct{}{}:
+	case <-ctx.Done():
+		return layout.NoEffect(ctx.Err())
+	}
+	state, err := s.state(ctx, log)
+	if err == nil && state.Version != version {
+		err = store.ErrConflict
+	}
+	if err != nil {
+		<-lock
+		return err
+	}
+	result := make(chan error, 1)
+	go func() {
+		result <- classify(s.db.Write(s.life, deletes, puts))
+		<-lock
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *Store) state(ctx context.Context, log string) (state store.State, err error) {
+	if err := layout.CheckName(log); err != nil {
+		return state, err
+	}
+	value, found, err := s.db.Get(ctx, stateKey(log))
+	if err != nil || !found {
+		return state, layout.NoEffect(classify(err))
+	}
+	if n, err := binary.Decode(value, binary.BigEndian, &state); err != nil || n != len(value) {
+		return state, &corrupt.Error{File: statePrefix + log, What: "size of the state", Want: binary.Size(state), Got: len(value)}
+	}
+	return state, nil
+}
+
+// Read implements store.Store.
+func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) (batches []store.Batch, err error) {
+	var malformed error
+	size, page := 0, max(1, min(int(to-from), maxBytes, scanPage))
+	err = s.scan(ctx, log, from, math.MaxInt64, page, func(e slatedb.Entry) bool {
+		var decoded []store.Batch
+		if decoded, malformed = layout.DecodeBatches(fmt.Sprintf("%q", e.Key), e.Value); malformed != nil || decoded[0].Base >= to {
+			return false
+		}
+		batches, size = append(batches, decoded[0]), size+len(decoded[0].Data)
+		return size < maxBytes
+	})
+	if err = errors.Join(err, malformed); err != nil {
+		return nil, err
+	}
+	return batches, nil
+}
+
+// Find implements store.Store.
+func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
+	return layout.Find(ctx, s, log, from, ts)
+}
+
+// Remove implements store.Store. SlateDB has no range deletion, so it writes one
+// tombstone per batch. It does not flush them: the sweep repeats a removal that is lost.
+func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+	var keys [][]byte
+	next := upTo
+	err := s.scan(ctx, log, after, upTo, min(limit, scanPage), func(e slatedb.Entry) bool {
+		if keys = append(keys, e.Key); len(keys) == limit {
+			next = op.Offset(binary.BigEndian.Uint64(e.Key[len(e.Key)-8:]))
+		}
+		return len(keys) < limit
+	})
+	if err == nil && len(keys) > 0 {
+		err = classify(s.db.Write(ctx, keys, nil))
+	}
+	if err != nil {
+		return after, err
+	}
+	return next, nil
+}
+
+// Logs implements store.Store.
+func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
+	err = s.db.Scan(ctx, stateKey(prefix), stateKey(prefix+"\xff"), scanPage, func(e slatedb.Entry) bool {
+		logs = append(logs, string(e.Key[len(statePrefix):]))
+		return true
+	})
+	return logs, layout.NoEffect(classify(err))
+}
+
+// Drop implements store.Store.
+func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
+	state, err := s.Load(ctx, log)
+	if err != nil || state.Version == 0 {
+		return err == nil, err
+	}
+	after, _ := s.dropped.LoadOrStore(log, op.Offset(0))
+	next, err := s.Remove(ctx, log, after.(op.Offset), state.End, limit)
+	if err != nil || next < state.End {
+		s.dropped.Store(log, next)
+		return false, err
+	}
+	s.dropped.Delete(log)
+	if err := s.swap(ctx, log, state.Version, [][]byte{stateKey(log)}, nil); err == store.ErrConflict {
+		return false, nil // a late commit may have added batches
+	} else if err != nil {
+		return false, err
+	}
+	err = classify(s.db.Flush(ctx))
+	return err == nil, err
+}
+
+// scan visits the batches with after < End <= upTo.
+func (s *Store) scan(ctx context.Context, log string, after, upTo op.Offset, page int, visit func(slatedb.Entry) bool) error {
+	if err := layout.CheckName(log); err != nil || after >= upTo {
+		return err
+	}
+	successor := func(end op.Offset) []byte { return append(batchKey(log, max(end, 0)), 0) }
+	return layout.NoEffect(classify(s.db.Scan(ctx, successor(after), successor(upTo), page, visit)))
+}
+
+func stateKey(log string) []byte { return []byte(statePrefix + log) }
+
+func batchKey(log string, end op.Offset) []byte {
+	return binary.BigEndian.AppendUint64([]byte("batch/"+log+"/"), uint64(end))
+}
+
+func classify(err error) error {
+	switch slatedb.KindOf(err) {
+	case slatedb.Fenced:
+		return fmt.Errorf("%w: fenced by another process: %w", store.ErrConflict, err)
+	case slatedb.Data:
+		return &corrupt.Error{File: "slatedb", What: "database", Want: "intact objects", Got: err}
+	}
+	return err
+}

@@ -1,0 +1,69 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"runtime"
+)
+
+// openSQLite opens a database of the SQLite family.
+func openSQLite(ctx context.Context, name string, c driver.Connector, corrupt func(error) bool) (*Store, error) {
+	return open(ctx, sql.OpenDB(sqliteConnector{c}), dialect{
+		name:         name,
+		parameter:    "?",
+		begin:        "BEGIN IMMEDIATE",
+		text:         "TEXT",
+		blob:         "BLOB",
+		hasSchema:    `SELECT 1 FROM sqlite_master WHERE name = 'purgelab_schema'`,
+		singleWriter: true,
+		corrupt:      corrupt,
+	}, 4)
+}
+
+// sqliteConnector configures each new connection.
+type sqliteConnector struct{ driver.Connector }
+
+func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The busy timeout is short, because a context cannot interrupt that wait.
+	pragmas := []string{"busy_timeout = 2000", "journal_mode = WAL", "synchronous = FULL"}
+	if runtime.GOOS == "darwin" { // its fsync does not flush the drive's cache
+		pragmas = append(pragmas, "fullfsync = ON")
+	}
+	for _, pragma := range pragmas {
+		if err := runPragma(ctx, conn, pragma); err != nil {
+			return nil, errors.Join(err, conn.Close())
+		}
+	}
+	return conn, nil
+}
+
+// Close is called by sql.DB.Close.
+func (c sqliteConnector) Close() error {
+	if closer, ok := c.Connector.(io.Closer); ok {
+		return closer.Close()
+	}
+	return nil
+}
+
+// runPragma uses a query, because libSQL's Exec refuses statements that return rows.
+func runPragma(ctx context.Context, conn driver.Conn, pragma string) error {
+	rows, err := conn.(driver.QueryerContext).QueryContext(ctx, "PRAGMA "+pragma, nil)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for row := make([]driver.Value, len(rows.Columns())); err == nil; {
+		err = rows.Next(row)
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}

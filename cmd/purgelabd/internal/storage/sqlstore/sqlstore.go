@@ -1,0 +1,168 @@
+// Package sqlstore keeps logs in Postgres, libSQL or Turso, with the same statements.
+//
+//	purgelab_schema   one row with the schema version
+//	purgelab_logs     one row per log: its watermarks, version and writer
+//	purgelab_batches  one row per batch, keyed by log and end offset
+//
+// A transaction touches one log. Names and data are always bound as parameters.
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/impl/engine/store"
+	"purgelab/model/op"
+)
+
+const (
+	rowsPerInsert = 128  // keeps a statement below every driver's limit on parameters
+	rowsPerRead   = 1024 // bounds one call of Read
+)
+
+// Store implements store.Store.
+type Store struct {
+	db *sql.DB
+	dialect
+	// turn queues the write transactions of a single-writer database in order of
+	// arrival, so that removal cannot starve appends. It is nil for Postgres.
+	turn chan struct{}
+}
+
+// Close closes the connections.
+func (s *Store) Close() error { return s.db.Close() }
+
+// Load implements store.Store.
+func (s *Store) Load(ctx context.Context, log string) (state store.State, err error) {
+	err = s.query(ctx, func(rows *sql.Rows) error {
+		return rows.Scan(&state.Version, &state.Writer, &state.Applied, &state.Start, &state.End, &state.Timestamp)
+	}, `SELECT version, writer, applied, start_offset, end_offset, last_timestamp FROM purgelab_logs WHERE log = $1`, log)
+	return state, err
+}
+
+// Commit implements store.Store.
+func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
+	if err := layout.CheckName(log); err != nil {
+		return err
+	}
+	swap := `UPDATE purgelab_logs SET version = $2, writer = $3, applied = $4, start_offset = $5, end_offset = $6, last_timestamp = $7
+		WHERE log = $1 AND version + 1 = $2`
+	if next.Version == 1 {
+		swap = `INSERT INTO purgelab_logs VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (log) DO NOTHING`
+	}
+	return s.write(ctx, func(exec executor) error {
+		changed, err := exec(swap, log, next.Version, next.Writer, int64(next.Applied), int64(next.Start), int64(next.End), int64(next.Timestamp))
+		if err != nil {
+			return err
+		}
+		if changed == 0 {
+			return store.ErrConflict
+		}
+		for chunk := range slices.Chunk(batches, rowsPerInsert) {
+			args := append(make([]any, 0, 1+4*len(chunk)), log)
+			for _, b := range chunk {
+				args = append(args, int64(b.End), int64(b.Base), int64(b.Timestamp), b.Data)
+			}
+			if _, err := exec(insertBatches(len(chunk)), args...); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Read implements store.Store. It reads the sizes first, because a Postgres
+// query transfers all its rows even if the client stops early.
+func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) (batches []store.Batch, err error) {
+	for len(batches) == 0 { // repeats only if the batches were removed between the two queries
+		last, size := from, 0
+		err = s.query(ctx, func(rows *sql.Rows) error {
+			var base, end op.Offset
+			var length int
+			if err := rows.Scan(&base, &end, &length); err != nil {
+				return err
+			}
+			if base >= to || last > from && size >= maxBytes {
+				return errEnough
+			}
+			last, size = end, size+length
+			return nil
+		}, `SELECT base_offset, end_offset, length(data) FROM purgelab_batches WHERE log = $1 AND end_offset > $2 ORDER BY end_offset LIMIT $3`,
+			log, int64(from), max(1, min(int64(to-from), int64(maxBytes), rowsPerRead)))
+		if err != nil || last == from {
+			return nil, err
+		}
+		err = s.query(ctx, func(rows *sql.Rows) error {
+			var b store.Batch
+			err := rows.Scan(&b.Base, &b.End, &b.Timestamp, &b.Data)
+			batches = append(batches, b)
+			return err
+		}, `SELECT base_offset, end_offset, batch_timestamp, data FROM purgelab_batches WHERE log = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset`,
+			log, int64(from), int64(last))
+		if err != nil {
+			return nil, err
+		}
+	}
+	return batches, nil
+}
+
+// Find implements store.Store.
+func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
+	return layout.Find(ctx, s, log, from, ts)
+}
+
+// Remove implements store.Store.
+func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+	next := upTo
+	err := s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&next) },
+		`SELECT end_offset FROM purgelab_batches WHERE log = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset LIMIT 1 OFFSET $4`,
+		log, int64(after), int64(upTo), limit-1)
+	if err == nil {
+		err = s.write(ctx, func(exec executor) error {
+			_, err := exec(`DELETE FROM purgelab_batches WHERE log = $1 AND end_offset > $2 AND end_offset <= $3`, log, int64(after), int64(next))
+			return err
+		})
+	}
+	if err != nil {
+		return after, err
+	}
+	return next, nil
+}
+
+// Logs implements store.Store.
+func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
+	// The dot keeps libSQL's driver from converting a name that looks like a date.
+	err = s.query(ctx, func(rows *sql.Rows) error {
+		var log string
+		err := rows.Scan(&log)
+		logs = append(logs, strings.TrimPrefix(log, "."))
+		return err
+	}, `SELECT '.' || log FROM purgelab_logs WHERE log >= $1 AND log < $2 ORDER BY log`, prefix, prefix+"~")
+	return logs, err
+}
+
+// Drop implements store.Store.
+func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
+	state, err := s.Load(ctx, log)
+	if err != nil || state.Version == 0 {
+		return err == nil, err
+	}
+	if next, err := s.Remove(ctx, log, 0, state.End, limit); err != nil || next < state.End {
+		return false, err
+	}
+	err = s.write(ctx, func(exec executor) error {
+		changed, err := exec(`DELETE FROM purgelab_logs WHERE log = $1 AND version = $2`, log, state.Version)
+		if err == nil && changed == 0 {
+			return store.ErrConflict
+		}
+		return err
+	})
+	if errors.Is(err, store.ErrConflict) { // a late commit may have added batches
+		return false, nil
+	}
+	return err == nil, err
+}

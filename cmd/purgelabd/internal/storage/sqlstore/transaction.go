@@ -1,0 +1,109 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+
+	"purgelab/cmd/purgelabd/internal/storage/layout"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine/store"
+)
+
+// executor runs one statement of a transaction and returns the number of rows changed.
+type executor func(statement string, args ...any) (int64, error)
+
+// errEnough ends a query early without an error.
+var errEnough = errors.New("enough rows")
+
+// write runs a transaction. Only an error of COMMIT leaves the outcome unknown.
+//
+// It avoids sql.Tx, which after a failed COMMIT can return a connection to the
+// pool with its transaction still open.
+func (s *Store) write(ctx context.Context, body func(executor) error) error {
+	if s.turn != nil {
+		select {
+		case s.turn <- struct{}{}:
+			defer func() { <-s.turn }()
+		case <-ctx.Done():
+			return s.failedEarly(ctx.Err())
+		}
+	}
+	conn, err := s.db.Conn(ctx)
+	if err != nil {
+		return s.failedEarly(err)
+	}
+	defer conn.Close()
+	exec := func(statement string, args ...any) (int64, error) {
+		result, err := conn.ExecContext(ctx, s.bind(statement), args...)
+		if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
+	}
+
+	if _, err = exec(s.begin); err == nil {
+		err = body(exec)
+	}
+	if err != nil {
+		err = s.failedEarly(err)
+	} else if _, err = exec("COMMIT"); err != nil {
+		err = s.describe(err)
+	}
+	if err != nil {
+		if _, failed := exec("ROLLBACK"); failed != nil {
+			_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // closes the connection
+		}
+	}
+	return err
+}
+
+// query calls scan for each row, until it returns an error.
+func (s *Store) query(ctx context.Context, scan func(*sql.Rows) error, statement string, args ...any) error {
+	rows, err := s.db.QueryContext(ctx, s.bind(statement), args...)
+	if err != nil {
+		return s.failedEarly(err)
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := scan(rows); err == errEnough {
+			return nil
+		} else if err != nil && rows.Err() == nil && ctx.Err() == nil {
+			return &corrupt.Error{File: s.name, What: "row", Want: "the column types of the schema", Got: err}
+		} else if err != nil {
+			return s.failedEarly(err)
+		}
+	}
+	return s.failedEarly(rows.Err())
+}
+
+// failedEarly classifies the error, if any, of a call that has not sent COMMIT.
+func (s *Store) failedEarly(err error) error {
+	if err == nil || err == store.ErrConflict {
+		return err
+	}
+	return layout.NoEffect(s.describe(err))
+}
+
+func (s *Store) describe(err error) error {
+	if s.corrupt(err) {
+		return &corrupt.Error{File: s.name, What: "database", Want: "intact pages", Got: err}
+	}
+	return fmt.Errorf("%s: %w", s.name, err)
+}
+
+// bind rewrites $N for the SQLite family, which numbers such parameters by
+// order of appearance.
+func (s *Store) bind(statement string) string { return strings.ReplaceAll(statement, "$", s.parameter) }
+
+// insertBatches returns the INSERT of n batches into the log $1.
+func insertBatches(n int) string {
+	b := []byte("INSERT INTO purgelab_batches VALUES ")
+	for i := range n {
+		b = fmt.Appendf(b, "($1,$%d,$%d,$%d,$%d),", 4*i+2, 4*i+3, 4*i+4, 4*i+5)
+	}
+	return string(b[:len(b)-1])
+}

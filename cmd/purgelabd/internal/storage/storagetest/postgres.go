@@ -1,0 +1,94 @@
+package storagetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// startPostgres creates a cluster in a temporary directory and starts it.
+func startPostgres() (*Server, error) {
+	initdb, err := exec.LookPath("initdb")
+	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(debian) > 0 {
+		initdb, err = debian[len(debian)-1], nil
+	}
+	if err != nil {
+		return nil, errors.New("initdb of Postgres is not on PATH; make engines installs it")
+	}
+	ports, err := freePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{Addr: "127.0.0.1:" + ports[0]}
+	if s.dir, err = os.MkdirTemp("", "postgres"); err != nil {
+		return nil, err
+	}
+	s.args = []string{
+		filepath.Join(filepath.Dir(initdb), "postgres"), "-D", "data", "-p", ports[0],
+		"-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=",
+		"-c", "dynamic_shared_memory_type=mmap", // a killed server leaves nothing outside its directory
+	}
+	s.ready = func(ctx context.Context) error { return s.execute(ctx, "SELECT 1") }
+	s.workers = s.children
+	if err := s.initPostgres(initdb); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Server) initPostgres(initdb string) error {
+	if os.Geteuid() == 0 { // Postgres refuses to run as root
+		nobody, err := user.Lookup("nobody")
+		if err != nil {
+			return err
+		}
+		uid, _ := strconv.Atoi(nobody.Uid)
+		gid, _ := strconv.Atoi(nobody.Gid)
+		s.user = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
+		if err := os.Chown(s.dir, uid, gid); err != nil {
+			return err
+		}
+	}
+	if err := os.WriteFile(filepath.Join(s.dir, "password"), []byte(Password), 0o644); err != nil {
+		return err
+	}
+	init := s.command(initdb, "-D", "data", "--no-sync", "--no-locale", "-E", "UTF8", "-U", User, "-A", "scram-sha-256", "--pwfile", "password")
+	if out, err := init.CombinedOutput(); err != nil {
+		return fmt.Errorf("initdb: %w\n%s", err, out)
+	}
+	return s.Start()
+}
+
+// children lists the processes that the server has forked.
+func (s *Server) children() (pids []int) {
+	out, _ := exec.Command("pgrep", "-P", strconv.Itoa(s.cmd.Process.Pid)).Output() // orphans exit by themselves
+	for field := range strings.FieldsSeq(string(out)) {
+		if pid, err := strconv.Atoi(field); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+func (s *Server) execute(ctx context.Context, statement string) error {
+	conn, err := pgx.Connect(ctx, postgresURL(s.Addr, "postgres"))
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	_, err = conn.Exec(ctx, statement)
+	return err
+}
+
+func postgresURL(addr, database string) string {
+	return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", User, Password, addr, database)
+}
