@@ -45,28 +45,29 @@ func (e *ParseError) Unwrap() error { return e.Err }
 func Write(w io.Writer, events []Event) error {
 	b := bufio.NewWriter(w)
 	for i := range events {
-		e := &events[i]
-		var value []byte
-		var err error
-		if e.Type == Invoke {
-			value, err = EncodeRequest(e.Request)
-		} else {
-			value, err = encodeReply(e)
-		}
+		text, err := encodeLine(&events[i])
 		if err != nil {
 			return fmt.Errorf("history: event %d: %w", i+1, err)
 		}
-		out, err := marshal(line{&e.Process, e.Type.String(), e.Kind.String(), value, &e.Time, e.Partition})
-		if err != nil {
-			return fmt.Errorf("history: event %d: %w", i+1, err)
-		}
-		b.Write(out)
-		b.WriteByte('\n')
+		b.Write(text)
 	}
 	if err := b.Flush(); err != nil {
 		return fmt.Errorf("history: write: %w", err)
 	}
 	return nil
+}
+
+// encodeLine returns the line of an event, with its newline.
+func encodeLine(e *Event) (text []byte, err error) {
+	if e.Type == Invoke {
+		text, err = EncodeRequest(e.Request)
+	} else {
+		text, err = encodeReply(e)
+	}
+	if err == nil {
+		text, err = marshal(line{&e.Process, e.Type.String(), e.Kind.String(), text, &e.Time, e.Partition})
+	}
+	return append(text, '\n'), err
 }
 
 // maxLine bounds one line of a history: a poll may carry many records.

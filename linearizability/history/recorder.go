@@ -15,6 +15,7 @@ type Recorder struct {
 	events []Event
 	last   int64
 	open   map[int]open
+	spill  *spill // nil unless Spill was called
 }
 
 type open struct {
@@ -110,5 +111,7 @@ func (r *Recorder) end(now int64, e Event) {
 func (r *Recorder) add(now int64, e Event) {
 	r.last = max(r.last+1, now*1000)
 	e.Time = r.last
-	r.events = append(r.events, e)
+	if r.spill == nil || !r.spill.take(e) {
+		r.events = append(r.events, e)
+	}
 }

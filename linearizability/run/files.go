@@ -1,6 +1,7 @@
 package run
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -107,7 +108,12 @@ func Versions() map[string]string {
 }
 
 // WriteHistory writes the history as JSON lines.
-func (r *Result) WriteHistory(w io.Writer) error { return history.Write(w, r.History) }
+func (r *Result) WriteHistory(w io.Writer) error {
+	if r.spill != nil {
+		return r.spill.writeHistory(w)
+	}
+	return history.Write(w, r.History)
+}
 
 // WriteTrace writes the trace as NDJSON.
 func (r *Result) WriteTrace(w io.Writer) error {
@@ -115,14 +121,44 @@ func (r *Result) WriteTrace(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	t := traces.NewWriter(w, traces.Header{
+	lines, events, err := r.traceLines()
+	if err != nil {
+		return err
+	}
+	if err := traces.NewWriter(w, traces.Header{
 		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
-		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(), Events: traces.Count(r.Trace), Replay: r.Settings.Replay(), Settings: settings,
-	})
+		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(), Events: events, Replay: r.Settings.Replay(), Settings: settings,
+	}).Close(); err != nil {
+		return err
+	}
+	if _, err := lines.ReadString('\n'); err != nil {
+		return err
+	}
+	_, err = lines.WriteTo(w)
+	return err
+}
+
+// traceLines returns the trace with an empty header, because the real one states the
+// number of events.
+func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
+	if r.spill != nil {
+		return fromStart(r.spill.trace), r.spill.traceLen, nil
+	}
+	var b bytes.Buffer
+	t := traces.NewWriter(&b, traces.Header{})
 	for i := range r.Trace {
 		t.Observe(r.Trace[i])
 	}
-	return t.Close()
+	err = t.Close()
+	return bufio.NewReader(&b), t.Len(), err
+}
+
+func (r *Result) writeWorkload(w io.Writer) error {
+	if r.spill == nil {
+		return r.Workload.Write(w)
+	}
+	_, err := fromStart(r.spill.workload).WriteTo(w)
+	return err
 }
 
 // silent are the ways in which a disk wrote or read wrongly and said nothing.
@@ -196,7 +232,7 @@ func (r *Result) Write(dir string) error {
 		{HistoryFile, r.WriteHistory},
 		{TraceFile, r.WriteTrace},
 		{PlanFile, r.Plan.Write},
-		{ScriptFile, r.Workload.Write},
+		{ScriptFile, r.writeWorkload},
 		{RecordFile, func(w io.Writer) error { _, err := w.Write(append(text, '\n')); return err }},
 	}
 	if r.Rejection != "" {
@@ -206,12 +242,12 @@ func (r *Result) Write(dir string) error {
 		}{RejectedFile, func(w io.Writer) error { _, err := io.WriteString(w, r.Rejection); return err }})
 	}
 	for _, f := range files {
-		var b bytes.Buffer
-		if err := f.write(&b); err != nil {
-			return fmt.Errorf("run: %s: %w", f.name, err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, f.name), b.Bytes(), 0o644); err != nil {
+		file, err := os.Create(filepath.Join(dir, f.name))
+		if err != nil {
 			return fmt.Errorf("run: %w", err)
+		}
+		if err := errors.Join(f.write(file), file.Close()); err != nil {
+			return fmt.Errorf("run: %s: %w", f.name, err)
 		}
 	}
 	return nil

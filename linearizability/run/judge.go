@@ -13,9 +13,11 @@ import (
 	"purgelab/model"
 )
 
-// judge fills in the verdicts. If the simulation ended early nothing is shown to
-// hold, but what was seen to be violated is.
-func (r *Result) judge(ctx context.Context, m *simulation) {
+// judged returns the result with its verdicts. If the simulation ended early, a property
+// that was not violated is undecided.
+func (m *simulation) judged(ctx context.Context) *Result {
+	r := m.seen
+	r.Violations = m.watch.Violations()
 	add := func(v verdict.Verdict, property, reason string) {
 		r.Results = append(r.Results, verdict.Result{Verdict: v, Property: property, Reason: reason})
 	}
@@ -49,11 +51,19 @@ func (r *Result) judge(ctx context.Context, m *simulation) {
 	for _, x := range r.Results {
 		r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 	}
+	return r
+}
+
+func (r *Result) operations() ([]history.Op, error) {
+	if r.spill != nil {
+		return r.spill.operations()
+	}
+	return history.Pair(HistoryFile, r.History)
 }
 
 // linearizable checks the history.
 func (r *Result) linearizable(ctx context.Context) verdict.Result {
-	ops, err := history.Pair("history.jsonl", r.History)
+	ops, err := r.operations()
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
 	}

@@ -49,6 +49,8 @@ type Result struct {
 	Faults map[faults.Kind]int
 	// Rested and Served are the ticks that it took, see RestTicks and ServeTicks.
 	Rested, Served int64
+
+	spill *spill // nil unless the records are on disk; see Stream
 }
 
 // Bounds of simulated time.
@@ -63,9 +65,6 @@ const (
 // registration whose answer was lost opens a session that the history does not
 // show, so the judge could not tell whose turn it is to go.
 const sessionTable = 1 << 16
-
-// preallocatedOps bounds the operations for whose events a run allocates memory at its start.
-const preallocatedOps = 50_000
 
 // Run makes one run and judges it. An error means that it could not begin; what
 // goes wrong later is in the result. When ctx ends, the result holds what was
@@ -83,10 +82,7 @@ func run(ctx context.Context, s Settings, open func(replica.Config) (sim.Member,
 	if err != nil {
 		return nil, err
 	}
-	r := m.seen
-	r.Violations = m.watch.Violations()
-	r.judge(ctx, m)
-	return r, nil
+	return m.judged(ctx), nil
 }
 
 // simulation is a run before it is judged.
@@ -97,6 +93,7 @@ type simulation struct {
 	script  *script
 	cluster *sim.Cluster
 	inject  *faults.Injection
+	spill   *spill
 	stuck   string // what keeps the cluster from coming to rest
 	unmet   string // an intent that nobody carries out
 	seen    *Result
@@ -105,6 +102,11 @@ type simulation struct {
 }
 
 func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.Member, error)) (*simulation, error) {
+	return simulateTo(ctx, s, open, nil)
+}
+
+// simulateTo writes the records to sp, unless it is nil.
+func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim.Member, error), sp *spill) (*simulation, error) {
 	defects, err := defect.Parse(s.Defect)
 	if err != nil {
 		return nil, err
@@ -121,7 +123,7 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 	if err != nil {
 		return nil, err
 	}
-	m := &simulation{plan: s.Plan}
+	m := &simulation{plan: s.Plan, spill: sp}
 	if m.plan == nil {
 		if m.plan, err = s.draw(); err != nil {
 			return nil, err
@@ -138,10 +140,6 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 		m.watch.Sound()
 	}
 	m.trace = &tracer{check: m.watch, keep: !s.NoTrace, first: make([][]committed, shards), in: make([]int, shards)}
-	expected := min(s.Ops, preallocatedOps)
-	if m.trace.keep {
-		m.trace.events = make([]observe.Event, 0, 1000+expected*(s.Replicas+1))
-	}
 	var swarm *rand.Rand
 	if s.Plan == nil && s.Faults == string(faults.Swarm) {
 		swarm = sim.Split(s.Seed, "swarm")
@@ -157,10 +155,12 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 	if s.Script != nil {
 		m.script.play = s.Script.Play()
 	}
-	if m.script.keep = !s.NoTrace; m.script.keep {
-		m.script.steps = slices.Grow(m.script.steps, expected)
+	m.script.keep = !s.NoTrace
+	if sp != nil {
+		m.script.rec.Spill(sp.history)
+	} else {
+		m.preallocate(min(s.Ops, LongOps), s.Replicas)
 	}
-	m.script.rec.Grow(100 + expected*9/4) // two events per operation, and the registrations
 	m.watch.Design(design)
 	m.watch.Policy(policy)
 	if design == replica.ResetRecord {
@@ -178,6 +178,11 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 	m.inject = faults.Inject(m.cluster, m.plan, m.script.work.Fault)
 	m.stuck, m.ended = m.phases(ctx, s)
 	m.seen = m.result(s)
+	if sp != nil {
+		if err := sp.finish(m, m.seen); err != nil {
+			return nil, err
+		}
+	}
 	if m.stuck == "" && m.ended == nil {
 		begun := m.cluster.Now()
 		m.stuck, m.ended = m.serve(ctx, s)
@@ -187,6 +192,16 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 		m.unmet = m.cluster.Unsettled()
 	}
 	return m, nil
+}
+
+// preallocate makes room for the records of a number of operations, so that they are
+// seldom copied.
+func (m *simulation) preallocate(ops, replicas int) {
+	m.script.rec.Grow(100 + ops*9/4) // two events per operation, and the registrations
+	if m.trace.keep {
+		m.trace.events = make([]observe.Event, 0, 1000+ops*(replicas+1))
+		m.script.steps = slices.Grow(m.script.steps, ops)
+	}
 }
 
 func (m *simulation) result(s *Settings) *Result {
@@ -230,7 +245,7 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 	limit := last*sim.Millisecond + workLimit + int64(s.Ops)*opLimit
 	err = c.RunUntil(ctx, limit, func() bool {
 		m.leaveLost()
-		return c.Idle() || len(c.Refusals) > 0
+		return c.Idle() || len(c.Refusals) > 0 || m.spill != nil && !m.spill.drain(m, drainAt)
 	})
 	if err != nil && !errors.Is(err, sim.ErrTimeLimit) {
 		return "", err

@@ -1,0 +1,81 @@
+package history
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+
+	"purgelab/model/op"
+)
+
+// SpillFile is an empty file that a Recorder appends to and reads back.
+type SpillFile interface {
+	io.Writer
+	io.ReaderAt
+}
+
+// spill is the state of a Recorder that writes its events to a file.
+type spill struct {
+	file    SpillFile
+	out     *bufio.Writer
+	size    int64   // of the lines written to out
+	offsets []int64 // for each event in memory, the size when it was recorded
+	err     error
+}
+
+// Spill makes an empty recorder write events to f as they happen. It keeps only those of
+// purges in memory, because their intents become known later; Events returns only these.
+func (r *Recorder) Spill(f SpillFile) { r.spill = &spill{file: f, out: bufio.NewWriterSize(f, 64<<10)} }
+
+// SpillError returns the first error in writing the file.
+func (r *Recorder) SpillError() error {
+	if r.spill == nil || r.spill.err == nil {
+		return nil
+	}
+	return fmt.Errorf("history: write: %w", r.spill.err)
+}
+
+// take writes e to the file, or reports that the recorder must keep it.
+func (s *spill) take(e Event) bool {
+	if e.Kind == op.Purge {
+		s.offsets = append(s.offsets, s.size)
+		return false
+	}
+	if s.err == nil {
+		var text []byte
+		if text, s.err = encodeLine(&e); s.err == nil {
+			_, s.err = s.out.Write(text)
+			s.size += int64(len(text))
+		}
+	}
+	return true
+}
+
+// Spilled returns a function that writes the events recorded so far, as Write does. It
+// requires Spill, and reads that file on each call.
+func (r *Recorder) Spilled() (func(io.Writer) error, error) {
+	s := r.spill
+	if s.err == nil {
+		s.err = s.out.Flush()
+	}
+	file, size, offsets, kept := s.file, s.size, s.offsets, r.events
+	return func(w io.Writer) error {
+		in, out := bufio.NewReaderSize(io.NewSectionReader(file, 0, size), 64<<10), bufio.NewWriterSize(w, 64<<10)
+		copied := int64(0)
+		for i, offset := range offsets {
+			if _, err := io.CopyN(out, in, offset-copied); err != nil {
+				return fmt.Errorf("history: copy: %w", err)
+			}
+			copied = offset
+			text, err := encodeLine(&kept[i])
+			if err != nil {
+				return fmt.Errorf("history: %w", err)
+			}
+			out.Write(text)
+		}
+		if _, err := io.CopyN(out, in, size-copied); err != nil {
+			return fmt.Errorf("history: copy: %w", err)
+		}
+		return out.Flush()
+	}, r.SpillError()
+}

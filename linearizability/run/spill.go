@@ -1,0 +1,123 @@
+package run
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime"
+
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/workload"
+	"purgelab/traces"
+)
+
+// LongOps is the number of operations above which Stream keeps a run's records on disk.
+const LongOps = 50_000
+
+// Stream is Run with less memory. If the run has more than LongOps operations, it writes
+// the history, the trace and the workload to temporary files in dir, or in the system's
+// directory if dir is empty. History, Trace and Workload of the result are then empty, and
+// its methods read the files. The caller must close the result.
+func Stream(ctx context.Context, s Settings, dir string) (*Result, error) {
+	if err := s.Draw(); err != nil {
+		return nil, err
+	}
+	if s.Ops <= LongOps {
+		return Run(ctx, s)
+	}
+	return stream(ctx, s, dir)
+}
+
+func stream(ctx context.Context, s Settings, dir string) (*Result, error) {
+	sp := &spill{}
+	for _, f := range []**os.File{&sp.history, &sp.trace, &sp.workload} {
+		var err error
+		if *f, err = os.CreateTemp(dir, ".purgelab-*"); err != nil {
+			return nil, errors.Join(fmt.Errorf("run: %w", err), sp.close())
+		}
+		os.Remove((*f).Name()) // where an open file can be removed, a killed run leaves none
+	}
+	sp.events = traces.NewWriter(sp.trace, traces.Header{})
+	m, err := simulateTo(ctx, &s, nil, sp)
+	if err != nil {
+		return nil, errors.Join(err, sp.close())
+	}
+	return m.judged(ctx), nil
+}
+
+// Close releases the temporary files of Stream.
+func (r *Result) Close() error {
+	if r.spill == nil {
+		return nil
+	}
+	return r.spill.close()
+}
+
+// spill holds the records of a long run.
+type spill struct {
+	history, trace, workload *os.File
+
+	events *traces.Writer // to trace, with an empty header; nil after finish
+	err    error
+
+	// Set by finish.
+	traceLen     int
+	writeHistory func(io.Writer) error
+}
+
+// drainAt is how many trace events gather in memory before drain writes them.
+const drainAt = 4096
+
+// drain moves the trace and the workload from memory to the files, if there are at least
+// the given number of events. It reports whether all writes have succeeded so far.
+func (sp *spill) drain(m *simulation, events int) bool {
+	if len(m.trace.events) >= events && sp.err == nil {
+		for i := range m.trace.events {
+			sp.events.Observe(m.trace.events[i])
+		}
+		steps := workload.Script{Steps: m.script.steps}
+		sp.err = errors.Join(sp.events.Close(), steps.Write(sp.workload), m.script.rec.SpillError())
+		m.trace.events, m.script.steps = m.trace.events[:0], m.script.steps[:0]
+	}
+	return sp.err == nil
+}
+
+// finish completes the files and makes r read from them.
+func (sp *spill) finish(m *simulation, r *Result) error {
+	if sp.drain(m, 0) {
+		sp.writeHistory, sp.err = m.script.rec.Spilled()
+	}
+	if sp.err != nil {
+		return fmt.Errorf("run: temporary file: %w", sp.err)
+	}
+	sp.traceLen, sp.events = sp.events.Len(), nil
+	r.History, r.Trace, r.Workload, r.spill = nil, nil, &workload.Script{}, sp
+	return nil
+}
+
+// operations reads the history back for the checker.
+func (sp *spill) operations() ([]history.Op, error) {
+	runtime.GC() // the history takes the place of the simulation, which is unreachable now
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() { out.CloseWithError(sp.writeHistory(out)) }()
+	return history.ReadOps(HistoryFile, in)
+}
+
+func fromStart(f *os.File) *bufio.Reader {
+	return bufio.NewReaderSize(io.NewSectionReader(f, 0, math.MaxInt64), 64<<10)
+}
+
+func (sp *spill) close() (err error) {
+	for _, f := range []*os.File{sp.history, sp.trace, sp.workload} {
+		if f != nil {
+			err = errors.Join(err, f.Close())
+			os.Remove(f.Name())
+		}
+	}
+	return err
+}
