@@ -53,6 +53,7 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
@@ -214,7 +215,11 @@ func (j *Journal) add(n op.Number, r ref) {
 	if n <= j.syncedOp {
 		j.syncedOp = n - 1
 	}
-	j.index = append(j.index[:n-j.base-1], r)
+	j.index = j.index[:n-j.base-1]
+	if len(j.index) == cap(j.index) {
+		j.index = slices.Grow(j.index, max(len(j.index), 64)) // append would copy a long index five times
+	}
+	j.index = append(j.index, r)
 }
 
 // Sync makes everything appended durable. After an error the journal answers

@@ -50,12 +50,12 @@ func (r *Replica) adopt(m *transfer.Manifest) error {
 	for i := range p.Bookmarks {
 		p.Bookmarks[i].Position.Incarnation = r.cfg.Incarnation
 	}
-	x, _, err := r.cfg.decodeExtra(p.Extra)
+	x, sessions, err := r.cfg.decodeExtra(p.Extra)
 	if err != nil {
 		return err
 	}
 	x.Members, x.full = r.cfg.initialMembers(), true
-	p.Extra = x.encode()
+	p.Extra = x.encode(sessions)
 	return nil
 }
 

@@ -37,7 +37,7 @@ func (r *Replica) beginCheckpoint() error {
 		return err
 	}
 	u := &r.upkeep
-	u.checkpoint, u.checkpointOp, u.opsSinceCheckpoint = r.eng.Checkpoint(r.extra().encode()), r.applied, 0
+	u.checkpoint, u.checkpointOp, u.opsSinceCheckpoint = r.eng.Checkpoint(r.encodeExtra()), r.applied, 0
 	return nil
 }
 
@@ -132,11 +132,10 @@ type extra struct {
 // fullExtraMark is CBOR's undefined.
 const fullExtraMark = 0xf7
 
-func (r *Replica) extra() *extra {
-	return &extra{
-		Sessions: r.sessions.Entries(), Members: r.group.applied, Starts: r.lineage.starts, Agreed: r.lineage.agreed,
-		full: r.group.changed || len(r.lineage.spans) > 0,
-	}
+// encodeExtra returns the encoding of the replica's extra.
+func (r *Replica) encodeExtra() []byte {
+	x := extra{Members: r.group.applied, Starts: r.lineage.starts, Agreed: r.lineage.agreed, full: r.group.changed || len(r.lineage.spans) > 0}
+	return x.encode(r.sessions)
 }
 
 // restoreExtra sets the sessions, the membership and the lineage from a checkpoint.
@@ -150,11 +149,15 @@ func (r *Replica) restoreExtra(b []byte) error {
 	return nil
 }
 
-func (x *extra) encode() []byte {
+// encode returns the encoding of x, with the entries of sessions as Sessions.
+func (x *extra) encode(sessions *session.Table) []byte {
 	if !x.full {
-		return codec.Encode(x.Sessions)
+		return sessions.Append(nil)
 	}
-	return append([]byte{fullExtraMark}, codec.Encode(x)...)
+	b := sessions.Append(codec.AppendArray([]byte{fullExtraMark}, 4))
+	b = append(b, codec.Encode(x.Members)...)
+	b = append(b, codec.Encode(x.Starts)...)
+	return append(b, codec.Encode(x.Agreed)...)
 }
 
 // decodeExtra parses and validates either encoding. b is empty before the first checkpoint.

@@ -26,13 +26,31 @@ func Command(req *op.Request, at op.Timestamp) []byte {
 	return encodeCommand(&command{Time: at, Request: *req})
 }
 
-func encodeCommand(c *command) []byte { return codec.Encode(c) }
+func encodeCommand(c *command) []byte {
+	size := 56 // of a typical command without its payloads
+	for _, p := range c.Request.Payloads {
+		size += len(p) + 3
+	}
+	b := codec.AppendArray(make([]byte, 0, size), 5)
+	b = codec.AppendUint(b, c.Origin)
+	b = codec.AppendUint(b, c.Number)
+	b = codec.AppendInt(b, int64(c.Time))
+	b = codec.AppendInt(b, int64(c.Hint))
+	return codec.AppendRequest(b, &c.Request)
+}
 
 func decodeCommand(n op.Number, data []byte) (*command, error) {
 	c := new(command)
 	if len(data) > 0 && data[0] == replicatedMark {
 		data = data[1:]
 	}
+	d := codec.NewReader(data)
+	d.Array(5)
+	c.Origin, c.Number, c.Time, c.Hint = d.Uint(), d.Uint(), op.Timestamp(d.Int()), op.Offset(d.Int())
+	if d.Request(&c.Request); d.Done() {
+		return c, nil
+	}
+	*c = command{}
 	if err := codec.Decode(data, c); err != nil {
 		return nil, fmt.Errorf("decode the command of op %d: %w", n, err)
 	}

@@ -95,10 +95,10 @@ func TestUnknownBootProvesNothing(t *testing.T) {
 // A checkpoint that names a membership which no group can have is damaged.
 func TestUnusableMembershipIsRefused(t *testing.T) {
 	cfg := Config{Members: []int{1, 2, 3}, Sessions: 4}
-	x, _, err := cfg.decodeExtra(nil)
+	x, sessions, err := cfg.decodeExtra(nil)
 	require.NoError(t, err)
 	roundTrip := func() error {
-		_, _, err := cfg.decodeExtra(x.encode())
+		_, _, err := cfg.decodeExtra(x.encode(sessions))
 		return err
 	}
 	x.full = true

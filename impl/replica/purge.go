@@ -18,7 +18,7 @@ type purgeHost struct{ r *Replica }
 func (h purgeHost) Leading() bool                 { return h.r.raft.leading }
 func (h purgeHost) JournalEnd() op.Number         { return h.r.jr.Last() }
 func (h purgeHost) SyncJournal(n op.Number) error { return h.r.syncBeforeCheckpoint(n) }
-func (h purgeHost) CheckpointExtra() []byte       { return h.r.extra().encode() }
+func (h purgeHost) CheckpointExtra() []byte       { return h.r.encodeExtra() }
 func (h purgeHost) Emit(e observe.Event)          { h.r.emit(e) }
 
 func (h purgeHost) Answer(token uint64, reply op.Reply, n op.Number) { h.r.answer(token, reply, n) }

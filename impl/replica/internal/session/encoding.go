@@ -27,11 +27,16 @@ type (
 const arrayOfTwo = 0x82
 
 // MarshalCBOR implements cbor.Marshaler.
-func (e *Entry) MarshalCBOR() ([]byte, error) {
+func (e *Entry) MarshalCBOR() ([]byte, error) { return e.encode(), nil }
+
+func (e *Entry) encode() []byte {
 	if e.producer != nil {
-		return codec.Encode(&storedProducer{Producer: *e.producer, LastUsed: e.LastUsed}), nil
+		return codec.Encode(&storedProducer{Producer: *e.producer, LastUsed: e.LastUsed})
 	}
-	return codec.Encode(&storedSession{ID: e.ID, Sequence: e.Sequence, Reply: e.Reply, LastUsed: e.LastUsed}), nil
+	b := codec.AppendArray(make([]byte, 0, 64), 4) // a storedSession
+	b = codec.AppendUint(b, uint64(e.ID))
+	b = codec.AppendUint(b, uint64(e.Sequence))
+	return codec.AppendUint(codec.AppendReply(b, &e.Reply), uint64(e.LastUsed))
 }
 
 // UnmarshalCBOR implements cbor.Unmarshaler.
@@ -51,4 +56,41 @@ func (e *Entry) UnmarshalCBOR(b []byte) error {
 	}
 	*e = Entry{producer: &p.Producer, LastUsed: p.LastUsed}
 	return nil
+}
+
+// Append appends the encoding of Entries to b. Every checkpoint stores the whole table,
+// so Append encodes only the entries that changed since the last call.
+func (t *Table) Append(b []byte) []byte {
+	if t.entries == nil {
+		return append(b, codec.Encode(t.entries)...)
+	}
+	for i := len(t.ends); i < len(t.entries); i++ {
+		e := t.entries[i]
+		if e.index = i; e.encoded == nil {
+			e.encoded = e.encode()
+		}
+		t.encoded = append(t.encoded, e.encoded...)
+		t.ends = append(t.ends, len(t.encoded))
+	}
+	return append(codec.AppendArray(b, len(t.entries)), t.encoded...)
+}
+
+// touch notes that op n changed an entry.
+func (t *Table) touch(e *Entry, n op.Number) {
+	e.LastUsed = n
+	if e.encoded != nil {
+		e.encoded = nil
+		t.invalidate(e.index)
+	}
+}
+
+// invalidate shortens t.encoded to the entries before index i.
+func (t *Table) invalidate(i int) {
+	if i < len(t.ends) {
+		end := 0
+		if i > 0 {
+			end = t.ends[i-1]
+		}
+		t.encoded, t.ends = t.encoded[:end], t.ends[:i]
+	}
 }

@@ -77,5 +77,5 @@ func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 		p.Batches = slices.Delete(p.Batches, 0, 1)
 	}
 	p.Batches = append(p.Batches, batch{Sequence: b.Sequence, Count: int32(len(req.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp})
-	e.LastUsed = n
+	t.touch(e, n)
 }

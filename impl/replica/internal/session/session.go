@@ -28,6 +28,9 @@ type Entry struct {
 	LastUsed op.Number   // op of the last mutation, or of the registration
 
 	producer *producer // if not nil, only LastUsed is set
+
+	encoded []byte // nil after a change
+	index   int    // in Table.entries, as of the last Table.Append
 }
 
 // Table holds a bounded number of sessions.
@@ -37,6 +40,11 @@ type Table struct {
 	byID    map[op.Session]*Entry
 
 	byProducer map[int64]*Entry
+
+	// encoded is the encoding of the first len(ends) entries, none of which has changed
+	// since; ends[i] is where that of entry i ends.
+	encoded []byte
+	ends    []int
 }
 
 // NewTable returns an empty table for at most limit sessions.
@@ -82,6 +90,7 @@ func (t *Table) add(e *Entry) {
 		} else {
 			delete(t.byID, evicted.ID)
 		}
+		t.invalidate(oldest)
 		t.entries = slices.Delete(t.entries, oldest, oldest+1)
 	}
 	t.entries = append(t.entries, e)
@@ -139,6 +148,7 @@ func (t *Table) Record(n op.Number, req *op.Request, reply op.Reply) {
 	if idempotent(req) {
 		t.recordBatch(n, req, reply)
 	} else if e := t.byID[req.Session]; e != nil {
-		e.Sequence, e.Reply, e.LastUsed = req.Sequence, reply, n
+		e.Sequence, e.Reply = req.Sequence, reply
+		t.touch(e, n)
 	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,4 +58,22 @@ func TestEvictionAfterRestore(t *testing.T) {
 
 	_, err = Restore([]*Entry{nil}, 2)
 	require.ErrorContains(t, err, "entry 0 is null")
+}
+
+func TestAppendEqualsEncodedEntries(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	table := NewTable(30)
+	require.Equal(t, codec.Encode(table.Entries()), table.Append(nil))
+	for n := op.Number(1); n < 3000; n++ {
+		if entries := table.Entries(); len(entries) == 0 || r.IntN(4) == 0 {
+			table.Register(n)
+		} else if r.IntN(4) == 0 {
+			table.Record(n, &op.Request{Kind: op.Append, Batch: &op.Batch{Producer: r.Int64N(5)}}, op.Reply{})
+		} else {
+			table.Record(n, appendAs(entries[r.IntN(len(entries))].ID, op.Sequence(n)), op.Reply{Count: r.Uint32() >> r.IntN(32)})
+		}
+		if r.IntN(5) == 0 {
+			require.Equal(t, codec.Encode(table.Entries()), table.Append(nil))
+		}
+	}
 }

@@ -1,0 +1,86 @@
+package codec
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/model/op"
+)
+
+// fill sets fields by reflection, so that a field added to op.Request is covered.
+func fill(r *rand.Rand, v reflect.Value) {
+	if v.Kind() != reflect.Struct && r.IntN(3) == 0 {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fill(r, v.Field(i))
+		}
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(r, v.Elem())
+	case reflect.Slice:
+		n := 1 + r.IntN(30)
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		for i := range n {
+			fill(r, v.Index(i))
+		}
+	case reflect.String:
+		v.SetString(strings.Repeat("\xff", r.IntN(300)>>r.IntN(8)))
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int16, reflect.Int32, reflect.Int64:
+		v.SetInt(int64(r.Uint64()) >> r.IntN(64))
+	default:
+		v.SetUint(r.Uint64() >> r.IntN(64))
+	}
+}
+
+func readRequest(b []byte) (req op.Request, ok bool) {
+	d := NewReader(b)
+	d.Request(&req)
+	return req, d.Done()
+}
+
+func TestRequestAgreesWithLibrary(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	accepted := 0
+	for range 2000 {
+		var want op.Request
+		fill(r, reflect.ValueOf(&want).Elem())
+		b := AppendRequest(nil, &want)
+		require.Equal(t, Encode(&want), b)
+		got, ok := readRequest(b)
+		require.True(t, ok)
+		require.Equal(t, want, got)
+
+		_, ok = readRequest(b[:r.IntN(len(b))])
+		require.False(t, ok, "truncated")
+		for range 10 {
+			changed := slices.Clone(b)
+			changed[r.IntN(len(b))] = byte(r.Uint32())
+			if got, ok := readRequest(changed); ok {
+				var slow op.Request
+				require.NoError(t, Decode(changed, &slow))
+				require.Equal(t, slow, got)
+				accepted++
+			}
+		}
+	}
+	require.Positive(t, accepted)
+}
+
+func TestReplyAgreesWithLibrary(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 500 {
+		var reply op.Reply
+		fill(r, reflect.ValueOf(&reply).Elem())
+		require.Equal(t, Encode(&reply), AppendReply(nil, &reply))
+	}
+}
