@@ -1,11 +1,12 @@
 package meta
 
 import (
+	"errors"
 	"fmt"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"purgelab/impl/corrupt"
+	"purgelab/impl/framed"
+	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
 )
 
@@ -37,12 +38,19 @@ const (
 	// known, without waiting for the members that have not answered. What they hold
 	// is lost.
 	ForceIncarnation
+	// CreateTopic creates a named topic with all its partitions, and DeleteTopic removes
+	// it; see topic.go.
+	CreateTopic
+	DeleteTopic
+	// Barrier is a linearizable read. It needs no session and is not logged. A replica that
+	// has applied Answer.Op has seen every command that was answered before the call.
+	Barrier
 )
 
 // repeatable: the command needs no session.
 func (k Kind) repeatable() bool { return k == ReportStanding || k == SealPartition }
 
-var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation"}
+var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation", "create-topic", "delete-topic", "barrier"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && k > 0 {
@@ -80,6 +88,10 @@ type Request struct {
 	Believed []Belief `cbor:"8,keyasint,omitempty"`
 	// Standing is that of ReportStanding.
 	Standing *Standing `cbor:"9,keyasint,omitempty"`
+	// Name is the topic of CreateTopic and DeleteTopic.
+	Name string `cbor:"10,keyasint,omitempty"`
+	// Spec describes the topic of CreateTopic.
+	Spec *TopicSpec `cbor:"11,keyasint,omitempty"`
 }
 
 // Belief is the incarnation of a partition as a caller knows it.
@@ -91,8 +103,10 @@ type Belief struct {
 // valid refuses what no state could make legal.
 func (r *Request) valid() bool {
 	switch r.Kind {
-	case Register:
+	case Register, Barrier:
 		return true
+	case CreateTopic, DeleteTopic:
+		return r.Session != 0 && r.Sequence != 0 && r.Name != "" && (r.Kind == DeleteTopic || r.Spec != nil && r.Spec.Partitions > 0)
 	case ReportStanding, SealPartition:
 		return r.Incarnation != 0 && (r.Standing != nil) == (r.Kind == ReportStanding)
 	case CreatePartition, DeletePartition, RecreatePartition, PurgePartition, PurgeTopic, ForceIncarnation:
@@ -102,8 +116,8 @@ func (r *Request) valid() bool {
 }
 
 // Reply is the answer to a command: OK, SessionExpired, StaleSequence,
-// BadRequest, or one of the refusals that promise no effect (NotLeader,
-// Transient). What came of each partition is in Results.
+// BadRequest, one of the refusals that promise no effect (NotLeader,
+// Transient), or a refusal of a topic command (topic.go). What came of each partition is in Results.
 type Reply struct {
 	Code    op.Code    `cbor:"1,keyasint,omitempty"`
 	Session op.Session `cbor:"2,keyasint,omitempty"` // that Register opened
@@ -134,26 +148,22 @@ type command struct {
 	Request        Request
 }
 
-var encMode = func() cbor.EncMode {
-	m, err := cbor.CoreDetEncOptions().EncMode()
-	if err != nil {
-		panic(err)
-	}
-	return m
-}()
-
-func encode(c *command) []byte {
-	b, err := encMode.Marshal(c)
-	if err != nil {
-		panic(fmt.Sprintf("meta: encode command: %v", err)) // a command has no type that cannot be encoded
-	}
-	return b
-}
+func encode(c *command) []byte { return codec.Encode(c) }
 
 func decode(n op.Number, data []byte) (*command, error) {
 	c := new(command)
-	if err := cbor.Unmarshal(data, c); err != nil {
-		return nil, fmt.Errorf("decode the command of op %d: %w: %w", n, corrupt.ErrCorrupt, err)
+	if err := decodeStored(data, c); err != nil {
+		return nil, fmt.Errorf("decode the command of op %d: %w", n, err)
 	}
 	return c, nil
+}
+
+// decodeStored decodes a value from the disk. A value that does not decode is corrupt,
+// unless a later version wrote it.
+func decodeStored(b []byte, v any) error {
+	err := codec.Decode(b, v)
+	if err != nil && !errors.Is(err, framed.ErrVersion) {
+		return fmt.Errorf("%w: %w", corrupt.ErrCorrupt, err)
+	}
+	return err
 }

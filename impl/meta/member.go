@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/journal"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
@@ -98,18 +97,14 @@ func (c *Config) findMember() error {
 	case answer != record.Value:
 		return err
 	}
-	if err := cbor.Unmarshal(b, &c.member); err != nil {
-		return fmt.Errorf("%s: %w: %w", file, corrupt.ErrCorrupt, err)
+	if err := decodeStored(b, &c.member); err != nil {
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	return nil
 }
 
 func (c *Config) writeMember() error {
-	b, err := encMode.Marshal(&c.member)
-	if err != nil {
-		panic(fmt.Sprintf("meta: encode the member: %v", err)) // its type can be encoded
-	}
-	return record.Write(c.FS, "meta.member", c.Dir+"/member", c.identity(), b)
+	return record.Write(c.FS, "meta.member", c.Dir+"/member", c.identity(), codec.Encode(&c.member))
 }
 
 // RemovedError means that a member was removed before it was a voter.

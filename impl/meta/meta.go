@@ -104,6 +104,9 @@ type Answer struct {
 	Token  uint64
 	Reply  Reply
 	Leader int
+	// Op is the op that a replica must have applied for its state to reflect this answer.
+	// It is 0 if the command was refused before it was proposed.
+	Op op.Number
 }
 
 // Input is exactly one of a tick, a message, a call, or permission to do one
@@ -295,6 +298,9 @@ func (m *Machine) done() error {
 	b := m.batch
 	m.batch, m.pending = consensus.Batch{}, false
 	m.send(b.Late)
+	for _, read := range b.Reads {
+		m.resolve(read.Ctx-m.origin, Reply{}, read.Index)
+	}
 	for i := range b.Committed {
 		if err := m.apply(&b.Committed[i]); err != nil {
 			return err
@@ -312,16 +318,22 @@ func (m *Machine) send(ms []*raftpb.Message) {
 // call proposes a command. A refusal is definite: it never takes effect.
 func (m *Machine) call(c *Call) {
 	if !m.leading {
-		m.answer(c.Token, Reply{Code: op.NotLeader})
+		m.answer(c.Token, Reply{Code: op.NotLeader}, 0)
 		return
 	}
 	if !c.Request.valid() {
-		m.answer(c.Token, Reply{Code: op.BadRequest})
+		m.answer(c.Token, Reply{Code: op.BadRequest}, 0)
 		return
 	}
 	m.counter++
-	if err := m.node.Propose(encode(&command{Origin: m.origin, Number: m.counter, Request: *c.Request})); err != nil {
-		m.answer(c.Token, Reply{Code: op.Transient})
+	var err error
+	if c.Request.Kind == Barrier {
+		err = m.node.ReadIndex(m.origin + m.counter)
+	} else {
+		err = m.node.Propose(encode(&command{Origin: m.origin, Number: m.counter, Request: *c.Request}))
+	}
+	if err != nil {
+		m.answer(c.Token, Reply{Code: op.Transient}, 0)
 		return
 	}
 	m.waiting[m.counter] = c.Token
@@ -339,14 +351,18 @@ func (m *Machine) apply(e *raftlog.Entry) error {
 	}
 	reply, changed := m.state.execute(e.Op, &c.Request)
 	m.out.Changed = m.out.Changed || changed
-	if c.Origin != m.origin {
-		return nil
-	}
-	if token, ok := m.waiting[c.Number]; ok {
-		delete(m.waiting, c.Number)
-		m.answer(token, reply)
+	if c.Origin == m.origin {
+		m.resolve(c.Number, reply, e.Op)
 	}
 	return nil
+}
+
+// resolve answers the caller that waits for a proposal or a barrier, if there is one.
+func (m *Machine) resolve(number uint64, reply Reply, n op.Number) {
+	if token, ok := m.waiting[number]; ok {
+		delete(m.waiting, number)
+		m.answer(token, reply, n)
+	}
 }
 
 // followRole forgets who waits for the answers of a leadership that ended: their
@@ -363,8 +379,8 @@ func (m *Machine) followRole() {
 	m.term, m.leading = st.Term, leading
 }
 
-func (m *Machine) answer(token uint64, r Reply) {
-	m.out.Answers = append(m.out.Answers, Answer{Token: token, Reply: r, Leader: machineOf(m.node.Status().Leader)})
+func (m *Machine) answer(token uint64, r Reply, n op.Number) {
+	m.out.Answers = append(m.out.Answers, Answer{Token: token, Reply: r, Leader: machineOf(m.node.Status().Leader), Op: n})
 }
 
 // State as of the last op applied. It must only be read, and not kept over a
@@ -378,10 +394,11 @@ type View struct {
 	Applied, Last op.Number // Last is the end of the journal
 	Committed     op.Number
 	Pending       bool // a sync is due
+	Leader        int  // machine that leads in Term; 0 if unknown
 }
 
 // View reads the replica.
 func (m *Machine) View() View {
 	st := m.node.Status()
-	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending}
+	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending, Leader: machineOf(st.Leader)}
 }

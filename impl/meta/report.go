@@ -51,6 +51,7 @@ func (m *Machine) tell() {
 		return
 	}
 	m.reportLater = reportTicks
+	m.local = slices.DeleteFunc(m.local, func(l Local) bool { return m.state.Retired(l.Partition) })
 	for _, l := range m.local {
 		r := &Request{Kind: ReportStanding, Partition: l.Partition, Incarnation: l.Incarnation, Standing: &l.Standing}
 		if !m.news(r) {

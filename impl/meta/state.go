@@ -19,12 +19,19 @@ type State struct {
 	limit    int          // of sessions
 	gapEvery int
 	defects  defect.Set
+
+	// Every topic and partition number that was ever used is below these.
+	nextTopic     Topic
+	nextPartition op.Partition
 }
 
 // TopicState is a topic with all partitions that it ever had, by number.
 type TopicState struct {
 	Topic      Topic
 	Partitions []Partition
+	// Name and Spec are those of CreateTopic, or zero.
+	Name string
+	Spec TopicSpec
 }
 
 // Partition is one partition in its latest incarnation.
@@ -136,7 +143,14 @@ func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	case r.Sequence == x.last && !s.defectRepeatIntent(r):
 		return x.reply, false
 	}
-	reply = Reply{Results: s.perform(n, r)}
+	switch r.Kind {
+	case CreateTopic:
+		reply = s.createTopic(r)
+	case DeleteTopic:
+		reply = s.deleteTopic(r)
+	default:
+		reply = Reply{Results: s.perform(n, r)}
+	}
 	x := &s.sessions[i]
 	x.last, x.reply, x.used = r.Sequence, reply, n
 	return reply, slices.ContainsFunc(reply.Results, func(r Result) bool { return r.Code == op.OK })
@@ -237,6 +251,7 @@ func (s *State) create(at Placement) *Partition {
 	if !found {
 		s.topics = slices.Insert(s.topics, i, TopicState{Topic: at.Topic})
 	}
+	s.nextTopic, s.nextPartition = max(s.nextTopic, at.Topic+1), max(s.nextPartition, at.Partition+1)
 	t := &s.topics[i]
 	j, _ := slices.BinarySearchFunc(t.Partitions, at.Partition, func(p Partition, n op.Partition) int { return int(p.ID) - int(n) })
 	t.Partitions = slices.Insert(t.Partitions, j, Partition{Topic: at.Topic, ID: at.Partition})
