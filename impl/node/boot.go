@@ -1,21 +1,14 @@
 package node
 
-import (
-	"fmt"
-	"os"
+import "github.com/cespare/xxhash/v2"
 
-	"github.com/cespare/xxhash/v2"
-)
-
-// bootFile names the boot of this machine; it changes when the machine starts, and
-// at no other time.
-const bootFile = "/proc/sys/kernel/random/boot_id"
-
-// thisBoot is a number of the machine's boot, never 0.
-func thisBoot() (uint64, error) {
-	b, err := os.ReadFile(bootFile)
-	if err != nil {
-		return 0, fmt.Errorf("cannot read the machine's boot ID: %w", err)
+// BootID identifies the machine's current boot. It changes when the machine starts and at no
+// other time. It is 0 if the operating system does not provide one; a replica then treats
+// every unclean restart as a power loss.
+func BootID() uint64 {
+	name, err := bootName()
+	if err != nil || name == "" {
+		return 0
 	}
-	return xxhash.Sum64(b) | 1, nil
+	return xxhash.Sum64String(name) | 1
 }

@@ -1,14 +1,14 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
+	"purgelab/impl/consensus"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
 )
 
-// loop runs the machine until it is told to stop, or the machine does.
+// loop runs the replica until it fails or the node is stopped.
 func (n *Node) loop() {
 	defer close(n.done)
 	synced := make(chan struct{})
@@ -20,23 +20,23 @@ func (n *Node) loop() {
 	}()
 	err := n.run()
 	close(n.syncs)
-	<-synced // no file is let go under a sync
+	<-synced // no file is closed during an fsync
 	if n.links != nil {
 		n.links.leave(n)
 	}
-	if n.err = err; n.err == nil && n.late != nil {
-		n.err = n.step(replica.Input{Sync: n.late})
+	if err == nil && n.late != nil {
+		err = n.step(replica.Input{Sync: n.late})
 	}
-	// Else nothing more is done, not even to files: what is gathered in memory for
-	// them is lost, and the garbage collector closes them.
-	if n.err == nil && n.clean {
-		n.err = n.machine.Close()
+	// Without Close, buffered writes are lost, as in a process crash.
+	if err == nil && n.clean {
+		err = n.machine.Close()
 	}
 	n.machine = nil
-	n.err = errors.Join(n.err, n.lock.Close())
+	n.err = n.disk.Close(err)
+	n.calls.stop(n.why())
 }
 
-// run lets the machine do what there is to do, and waits when there is nothing.
+// run gives the replica turns, and waits when it has nothing to do.
 func (n *Node) run() error {
 	ticks := time.NewTicker(n.tick)
 	defer ticks.Stop()
@@ -47,20 +47,25 @@ func (n *Node) run() error {
 		if err == nil && !stop {
 			err = n.turn(ticked)
 		}
-		if n.next != nil && err == nil {
-			n.syncs <- n.next
-			n.next = nil
+		var sync func() error
+		if err == nil {
+			n.publish()
+			sync, n.next = n.next, nil
 		}
 		busy = n.work
 		n.ended = stop || err != nil
 		n.mu.Unlock()
+		if sync != nil {
+			n.syncs <- sync
+		}
+		n.flush()
 		if stop || err != nil {
 			return err
 		}
 	}
 }
 
-// wait returns when something came or is to be done.
+// wait returns when there is something to do.
 func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 	if busy {
 		select {
@@ -82,49 +87,68 @@ func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 	}
 }
 
-// sync makes a sync that the machine asked for, and goes straight on to the next
-// one if there is something to sync by then, since a disk that waits is time lost.
+// sync runs an fsync that the replica asked for. If the next batch is ready when it returns,
+// that batch is written and synced at once, so that the disk does not idle.
 func (n *Node) sync(call func() error) {
 	for call != nil {
 		result := &replica.SyncResult{Err: call()}
+		call = nil
 		n.mu.Lock()
 		if n.ended {
-			n.late, call = result, nil
-		} else {
-			err := n.step(replica.Input{Sync: result})
-			if err == nil && n.work {
-				err = n.step(replica.Input{Work: true}) // calls that came go into the batch after it
-			}
+			n.late = result
+		} else if n.failed = n.afterSync(result); n.failed == nil {
+			n.publish()
 			call, n.next = n.next, nil
-			if n.failed = err; err != nil || n.work {
-				n.in.signal()
-			}
+		}
+		if n.failed != nil || n.work {
+			n.in.signal()
 		}
 		n.mu.Unlock()
+		n.flush()
 	}
 }
 
-// turn takes in what has come and does one piece of work. n.mu is held.
+func (n *Node) afterSync(result *replica.SyncResult) error {
+	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
+		return err
+	}
+	return n.step(replica.Input{Work: true})
+}
+
+// turn gives the replica every waiting input and one piece of work. n.mu is held.
 func (n *Node) turn(ticked bool) error {
+	// A sole replica has no rival, so its election timer runs without waiting for the clock.
+	for ; n.headStart > 0 && n.machine.View().Role == consensus.Follower; n.headStart-- {
+		if err := n.step(replica.Input{Tick: true}); err != nil {
+			return err
+		}
+	}
+	n.headStart = 0
 	if ticked {
 		if err := n.step(replica.Input{Tick: true}); err != nil {
 			return err
 		}
 	}
-	n.in.take(&n.got)
-	for _, m := range n.got.messages {
-		msg, err := m.decode()
-		if err != nil {
-			return fmt.Errorf("node: message from replica %d: %w", m.from, err)
-		}
-		if err := n.step(replica.Input{Message: &msg}); err != nil {
+	got := &n.got
+	n.in.take(got)
+	if got.seal {
+		n.sealed = true
+		if err := n.step(replica.Input{Seal: true}); err != nil {
 			return err
 		}
 	}
-	for _, c := range n.got.calls {
-		n.token++
-		n.calls[n.token] = c
-		if err := n.step(replica.Input{Request: &replica.Request{Token: n.token, Op: c.req}}); err != nil {
+	if len(got.intents) > 0 {
+		if err := n.step(replica.Input{Intents: got.intents}); err != nil {
+			return err
+		}
+	}
+	for _, m := range got.messages {
+		if err := n.step(replica.Input{Message: m}); err != nil {
+			return err
+		}
+	}
+	for _, c := range n.calls.dequeue(got.calls) {
+		if err := n.request(c); err != nil {
 			return err
 		}
 	}
@@ -134,7 +158,17 @@ func (n *Node) turn(ticked bool) error {
 	return n.step(replica.Input{Work: true})
 }
 
-// step gives the machine one input and hands out what leaves it. n.mu is held.
+// request passes a call to the replica. n.mu is held.
+func (n *Node) request(c *Call) error {
+	n.lastToken = c.request.Token
+	if n.sealed { // a sealed replica would not answer
+		n.produced.answers = append(n.produced.answers, replica.Answer{Token: n.lastToken, Reply: op.Reply{Code: op.NotReady}})
+		return nil
+	}
+	return n.step(replica.Input{Request: &c.request})
+}
+
+// step gives the replica one input and collects its outputs. n.mu is held.
 func (n *Node) step(in replica.Input) error {
 	in.Now = n.now()
 	out, err := n.machine.Step(in)
@@ -145,22 +179,10 @@ func (n *Node) step(in replica.Input) error {
 	if out.Sync != nil {
 		n.next = out.Sync
 	}
-	for i := range out.Messages {
-		if n.links != nil {
-			if err := n.links.send(&out.Messages[i]); err != nil {
-				return err
-			}
-		}
-	}
-	for i := range out.Answers {
-		a := out.Answers[i]
-		if c := n.calls[a.Token]; c != nil {
-			delete(n.calls, a.Token)
-			c.answer <- a
-		}
-	}
+	n.produced.messages = append(n.produced.messages, out.Messages...)
+	n.produced.answers = append(n.produced.answers, out.Answers...)
 	return nil
 }
 
-// now is the wall clock, which does not fall while the node runs.
+// now is the wall clock in milliseconds. It never decreases while the node runs.
 func (n *Node) now() int64 { return n.begun.Add(time.Since(n.begun)).UnixMilli() }

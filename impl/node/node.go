@@ -1,79 +1,79 @@
-// Package node is the shell around the replica machine: real files, a real
-// clock, goroutines. The machine itself (package replica) is the one that the
-// simulator runs; nothing of it is written again here.
+// Package node runs a replica on real files, with a real clock and goroutines. The state
+// machine (package replica) is the one that the simulator runs; this package makes no
+// decisions of its own.
 //
-// A Node is one replica of one partition. Two goroutines give inputs to its machine,
-// one at a time. The first does nothing but this, over and over:
+// A Node is one replica of one partition. Two goroutines take turns with its state machine.
+// The first repeats these steps:
 //
-//	take in all that has come: ticks, messages, requests
-//	let the machine do one piece of disk work
-//	hand out what left the machine: messages, answers
+//	pass in the ticks, messages and requests that have arrived
+//	let the replica do one piece of disk work
+//	release the lock, then send the replica's messages and answers
 //
-// A second one makes the syncs of the journal. While it is in a sync the first
-// materializes and answers what the sync before made durable, and takes in
-// requests. These are written together when the sync ends, and share the next one,
-// which begins at once: that is group commit. There are no sockets yet: nodes of one
-// process send each other encoded messages over Links.
+// The second fsyncs the journal. Meanwhile the first applies and answers what the previous
+// fsync made durable, and accepts requests. Those are written together when the fsync
+// returns and share the next one (group commit).
 //
-// There is no metadata plane either: a purge comes with the number of its intent,
-// and a partition a majority of whose replicas lost their memory waits.
+// The package has no sockets and no metadata plane. Nodes of one process can use Links, and
+// a purge then carries the number of its intent. A server supplies Options.Send, and calls
+// Deliver, Learn and Seal.
 //
-// A Node answers a request once. What was not answered when the node stops, or
-// when the caller gives up, has an unknown outcome: it may have taken effect, or
-// take effect later.
+// A Node answers a request once. A request that ends in an error has an unknown outcome: it
+// may have taken effect, or take effect later.
 package node
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/durable"
 	"purgelab/impl/vfs/gatherfs"
-	"purgelab/impl/vfs/osfs"
-	"purgelab/model/op"
 )
 
-// gatherBytes is how much of each file of messages or bookmarks is in memory before
-// it is written.
+// gatherBytes is how much of each segment or bookmark file is buffered before it is written.
 const gatherBytes = 64 << 10
 
-// DefaultTick is the time between two ticks of the machine.
+// DefaultTick is the time between two ticks of the replica.
 const DefaultTick = 10 * time.Millisecond
 
-// dataFolder holds the files of the replica, beside the lock.
+// dataFolder is the default of Options.Dir.
 const dataFolder = "data"
 
-// Options of Open.
+// Options of Open and Format.
 type Options struct {
-	// Root is the folder of this replica. It is made if it is not there; its
-	// parent is.
+	// Root is the directory that holds the lock. It is created if its parent exists.
 	Root string
-	// Replica says who this is and how it behaves. FS, Dir and Rand are filled in,
-	// and BootID if it is 0; so are, with what suits a broker, HeartbeatTicks,
-	// ElectionTicks, CheckpointOps, Sessions and the budget of transfers.
+	// Dir is the replica's directory within Root; empty means "data". The directories of
+	// Replica.Base are relative to Root too.
+	Dir string
+	// Replica identifies the replica and sets its behaviour. FS, Dir and Rand are replaced.
+	// BootID, HeartbeatTicks, ElectionTicks, CheckpointOps, Sessions and Transfer.Budget get
+	// defaults if they are 0.
 	Replica replica.Config
 	// Tick is the time between two ticks; 0 means DefaultTick.
 	Tick time.Duration
-	// Links to the other replicas; nil for one that is alone.
+	// Links connect replicas in one process; nil for a sole replica or with Send.
 	Links *Links
+	// Send sends a message to another replica, or drops it. It is called in order and without
+	// the replica's lock. It should not block, and must not keep the pointer.
+	Send func(*replica.Message)
 	// Disk, if not nil, wraps the real files, to watch or to break them.
 	Disk func(vfs.FS) vfs.FS
 }
 
-// ErrStopped means that the node stopped before it answered. What was asked may
-// have taken effect.
+// ErrStopped means that the node stopped before it answered. The request may have taken effect.
 var ErrStopped = errors.New("node: stopped")
 
 // Node is a running replica. Its methods are safe for concurrent use.
@@ -81,9 +81,14 @@ type Node struct {
 	id    int
 	tick  time.Duration
 	links *Links
-	lock  *os.File
+	send  func(*replica.Message)
+	log   hclog.Logger
+	disk  *Disk
 	begun time.Time
+
 	in    inbox
+	out   outbox
+	calls callTable
 
 	stopping chan struct{} // closed to end loop
 	once     sync.Once
@@ -91,34 +96,28 @@ type Node struct {
 	done     chan struct{}
 	err      error // why loop ended; read after done
 
-	syncs chan func() error // to be made; at most one
+	syncs chan func() error // fsyncs to run; at most one
 
-	mu      sync.Mutex // guards what follows
-	machine *replica.Replica
-	got     received
-	calls   map[uint64]*call // not answered, by token
-	token   uint64
-	work    bool                // the machine has some
-	next    func() error        // sync that it asked for and nobody makes yet
-	failed  error               // why it stopped, if that was after a sync
-	ended   bool                // no more input
-	late    *replica.SyncResult // of the sync under way when it ended
+	mu        sync.Mutex // guards the fields below
+	machine   *replica.Replica
+	got       inputs
+	produced  outputs
+	lastToken uint64              // of the last call that left the inbox
+	headStart int                 // ticks that a sole replica gets at once
+	sealed    bool                // the replica is sealed, or will be when its fsync returns
+	work      bool                // the replica has disk work
+	next      func() error        // an fsync that it asked for and that has not started
+	failed    error               // the error with which it stopped after an fsync
+	ended     bool                // it takes no more input
+	late      *replica.SyncResult // of the fsync that was running when it ended
 }
 
-// call is a request that waits for its answer.
-type call struct {
-	req    *op.Request
-	answer chan replica.Answer // one
-}
-
-// Format makes the disk of a replica that is being created: once, before it is opened
-// for the first time. A folder without what it makes is not the one that the replica had.
+// Format prepares the directory of a new replica, once, before it is first opened. Open treats
+// an unformatted directory as a replaced disk.
 func Format(o Options) error {
-	real, err := files(o.Root)
+	disk, c, err := o.prepare()
 	if err == nil {
-		c := o.Replica
-		c.FS, c.Dir = real, dataFolder
-		err = replica.Format(c)
+		err = disk.Close(replica.Format(c))
 	}
 	if err != nil {
 		return fmt.Errorf("node: format %s: %w", o.Root, err)
@@ -126,70 +125,66 @@ func Format(o Options) error {
 	return nil
 }
 
-// files is the folder of a replica, which is made if it is not there.
-func files(root string) (vfs.FS, error) {
-	if err := errors.Join(makeFolder(root), makeFolder(filepath.Join(root, dataFolder))); err != nil {
-		return nil, err
-	}
-	return osfs.New(root)
-}
-
-// Open boots a replica from its folder and runs it. Errors are those of
-// replica.Open, and that the folder is in use.
+// Open recovers a replica from its directory and runs it. It returns the errors of
+// replica.Open and OpenDisk.
 func Open(o Options) (*Node, error) {
-	fail := func(err error) (*Node, error) { return nil, fmt.Errorf("node: open %s: %w", o.Root, err) }
-	real, err := files(o.Root)
-	if err != nil {
-		return fail(err)
+	disk, c, err := o.prepare()
+	var machine *replica.Replica
+	if err == nil {
+		if machine, err = replica.Open(c); err != nil {
+			err = disk.Close(err)
+		}
 	}
-	lock, err := lockFolder(o.Root)
 	if err != nil {
-		return fail(err)
-	}
-	machine, err := boot(o, real)
-	if err != nil {
-		lock.Close()
-		return fail(err)
+		return nil, fmt.Errorf("node: open %s: %w", o.Root, err)
 	}
 	n := &Node{
-		id: o.Replica.ID, machine: machine, tick: o.Tick, links: o.Links, lock: lock, begun: time.Now(),
-		stopping: make(chan struct{}), done: make(chan struct{}), calls: map[uint64]*call{},
-		syncs: make(chan func() error, 1), work: true,
+		id: c.ID, machine: machine, tick: cmp.Or(o.Tick, DefaultTick), links: o.Links, send: o.Send, log: c.Logger,
+		disk: disk, begun: time.Now(), stopping: make(chan struct{}), done: make(chan struct{}),
+		syncs: make(chan func() error, 1), work: true, sealed: machine.View().Sealed,
 	}
-	if n.tick == 0 {
-		n.tick = DefaultTick
+	n.in.wake, n.calls.byToken = make(chan struct{}, 1), map[uint64]*Call{}
+	if len(c.Members) == 1 {
+		n.headStart = 2 * c.ElectionTicks
 	}
-	n.in.wake = make(chan struct{}, 1)
+	n.publish()
 	if n.links != nil {
+		n.send = n.links.send
 		n.links.join(n)
 	}
 	go n.loop()
 	return n, nil
 }
 
-// boot opens the machine on the files in o.Root.
-func boot(o Options, real vfs.FS) (*replica.Replica, error) {
+// prepare locks Root, creates the replica's directory and completes its configuration.
+func (o *Options) prepare() (*Disk, replica.Config, error) {
 	c := o.Replica
 	fill(&c)
-	if c.BootID == 0 {
-		var err error
-		// Under a policy that syncs all nobody asks which boot it is.
-		if c.BootID, err = thisBoot(); err != nil && c.Policy != (replica.Policy{}) {
-			return nil, err
-		}
+	disk, err := OpenDisk(o.Root, c.BootID, o.Disk)
+	if err != nil {
+		return nil, c, err
 	}
-	if c.FS = real; o.Disk != nil {
-		c.FS = o.Disk(real)
+	c.FS, c.Dir = gatherfs.New(disk, gatherBytes, stored), cmp.Or(o.Dir, dataFolder)
+	c.Rand, c.SyncBeside, c.JournalRoom = NewRand(), true, true
+	if err = replica.CheckVersions(disk, c.Dir); err == nil || errors.Is(err, vfs.ErrNotExist) {
+		err = durable.Mkdir(disk, "node", c.Dir)
 	}
-	c.FS = gatherfs.New(c.FS, gatherBytes, stored)
-	c.Dir, c.Rand, c.SyncBeside, c.JournalRoom = dataFolder, randomness(), true, true
-	return replica.Open(c)
+	if err != nil {
+		return nil, c, disk.Close(err)
+	}
+	return disk, c, nil
 }
 
 // fill replaces unset values with defaults that suit a broker. At the default tick an
 // election begins after about half a second.
 func fill(c *replica.Config) {
 	host.SetTimeouts(c)
+	if c.BootID == 0 {
+		c.BootID = BootID()
+	}
+	if c.Logger == nil {
+		c.Logger = hclog.NewNullLogger()
+	}
 	c.CheckpointOps = cmp.Or(c.CheckpointOps, 10_000)
 	c.Sessions = cmp.Or(c.Sessions, 1024)
 	c.Transfer.Budget = cmp.Or(c.Transfer.Budget, tickBudget)
@@ -206,27 +201,6 @@ const tickBudget = 4 << 20
 func stored(path string) bool {
 	name := filepath.Base(path)
 	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
-}
-
-// Do asks for an operation and waits for its answer. An error says nothing about
-// whether it took effect. The request must not change before Do returns, and
-// what it holds must not change ever.
-func (n *Node) Do(ctx context.Context, req *op.Request) (replica.Answer, error) {
-	c := &call{req: req, answer: make(chan replica.Answer, 1)}
-	n.in.request(c)
-	select {
-	case a := <-c.answer:
-		return a, nil
-	case <-ctx.Done():
-		return replica.Answer{}, ctx.Err()
-	case <-n.done:
-		select {
-		case a := <-c.answer: // it came at the last moment
-			return a, nil
-		default:
-			return replica.Answer{}, n.why()
-		}
-	}
 }
 
 // View reads the replica between two of its steps.
@@ -279,24 +253,9 @@ func (n *Node) stop(clean bool) {
 	<-n.done
 }
 
-// makeFolder makes the folder of a replica; its name is durable.
-func makeFolder(root string) error {
-	if err := os.Mkdir(root, 0o755); err != nil {
-		if errors.Is(err, os.ErrExist) {
-			return nil
-		}
-		return err
-	}
-	parent, err := osfs.New(filepath.Dir(root))
-	if err != nil {
-		return err
-	}
-	return parent.SyncDir("node.mkdir.dirsync", ".")
-}
-
-// randomness is that of the operating system: election timers and identities of
-// one boot must differ from those of any other.
-func randomness() *mathrand.Rand {
+// NewRand returns a generator seeded by the operating system. The election timers and IDs of
+// one run of a replica must differ from those of any other.
+func NewRand() *mathrand.Rand {
 	var b [16]byte
 	if _, err := rand.Read(b[:]); err != nil {
 		panic(err) // it never fails

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"sync"
+
+	"purgelab/impl/replica"
+)
+
+// Limits of the messages that wait for a node. Further ones are lost, as on a network. An
+// empty inbox takes a message of any size.
+const (
+	inboxMessages = 1 << 14
+	inboxBytes    = 64 << 20
+)
+
+// inbox holds the inputs that the replica has not taken yet.
+type inbox struct {
+	mu   sync.Mutex
+	got  inputs
+	wake chan struct{} // holds one token if there is something to do
+}
+
+// inputs are kept in order within each kind.
+type inputs struct {
+	calls        []*Call
+	messages     []*replica.Message
+	messageBytes int
+	intents      []replica.Intent
+	seal         bool
+}
+
+// put changes the inputs and wakes the node.
+func (b *inbox) put(change func(*inputs)) {
+	b.mu.Lock()
+	change(&b.got)
+	b.mu.Unlock()
+	b.signal()
+}
+
+func (b *inbox) signal() {
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+}
+
+// take moves the inputs to into, and reuses the slices that into had.
+func (b *inbox) take(into *inputs) {
+	clear(into.calls)
+	clear(into.messages)
+	empty := inputs{calls: into.calls[:0], messages: into.messages[:0]}
+	b.mu.Lock()
+	*into, b.got = b.got, empty
+	b.mu.Unlock()
+}
+
+// Deliver queues a message from another replica; size is the length of its encoding. The
+// node keeps m. It never blocks.
+func (n *Node) Deliver(m *replica.Message, size int) {
+	n.in.put(func(in *inputs) {
+		if len(in.messages) < inboxMessages && in.messageBytes < inboxBytes {
+			in.messages = append(in.messages, m)
+			in.messageBytes += size
+		}
+	})
+}
+
+// Learn passes on intents that the metadata plane has committed, in ascending order.
+func (n *Node) Learn(intents []replica.Intent) {
+	n.in.put(func(in *inputs) { in.intents = append(in.intents, intents...) })
+}
+
+// Seal ends the replica's incarnation, as the metadata plane has decided.
+func (n *Node) Seal() { n.in.put(func(in *inputs) { in.seal = true }) }

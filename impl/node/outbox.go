@@ -1,0 +1,101 @@
+package node
+
+import (
+	"sync"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/replica"
+)
+
+// State is what a node published after its last turn. Reading it never waits for the disk.
+type State struct {
+	View     replica.View
+	Standing replica.Standing
+}
+
+// outputs are what the replica has produced and the node has not handed out yet.
+type outputs struct {
+	messages []replica.Message
+	answers  []replica.Answer
+	// orphaned, if not 0, is the last token that the replica had taken when it stopped leading.
+	orphaned uint64
+}
+
+// outbox lets outputs leave in order, without the lock of the replica.
+type outbox struct {
+	sending sync.Mutex // held while outputs leave
+	spare   outputs    // guarded by sending
+
+	mu      sync.Mutex
+	queued  outputs
+	state   State
+	changed chan struct{} // nil if nobody watches
+}
+
+// State returns the published state. It reflects every answer that the node has given.
+func (n *Node) State() State {
+	n.out.mu.Lock()
+	defer n.out.mu.Unlock()
+	return n.out.state
+}
+
+// Watch is State with a channel that is closed when the start or end offset, the generation,
+// the leader or the term changes. Done reports that the node has stopped.
+func (n *Node) Watch() (State, <-chan struct{}) {
+	o := &n.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.changed == nil {
+		o.changed = make(chan struct{})
+	}
+	return o.state, o.changed
+}
+
+// publish moves the state and the outputs of a turn to the outbox. n.mu is held.
+func (n *Node) publish() {
+	now := State{n.machine.View(), n.machine.Standing()}
+	o := &n.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	was, is := &o.state.View, &now.View
+	if was.Role == consensus.Leader && (is.Role != consensus.Leader || is.Term != was.Term) {
+		o.queued.orphaned = n.lastToken
+	}
+	moved := was.Facts.Start != is.Facts.Start || was.Facts.End != is.Facts.End || was.Facts.Generation != is.Facts.Generation
+	if o.changed != nil && (moved || was.Leader != is.Leader || was.Term != is.Term) {
+		close(o.changed)
+		o.changed = nil
+	}
+	o.state = now
+	o.queued.messages = append(o.queued.messages, n.produced.messages...)
+	o.queued.answers = append(o.queued.answers, n.produced.answers...)
+	n.produced.reset()
+}
+
+// flush hands out what was published. n.mu is not held.
+func (n *Node) flush() {
+	o := &n.out
+	o.sending.Lock()
+	defer o.sending.Unlock()
+	o.mu.Lock()
+	o.queued, o.spare = o.spare, o.queued
+	o.mu.Unlock()
+	if n.send != nil {
+		for i := range o.spare.messages {
+			n.send(&o.spare.messages[i])
+		}
+	}
+	for _, a := range o.spare.answers {
+		n.calls.resolve(a.Token, a, nil)
+	}
+	if o.spare.orphaned != 0 {
+		n.calls.failUpTo(o.spare.orphaned, ErrLeadershipLost)
+	}
+	o.spare.reset()
+}
+
+func (o *outputs) reset() {
+	clear(o.messages)
+	clear(o.answers)
+	*o = outputs{messages: o.messages[:0], answers: o.answers[:0]}
+}
