@@ -1,7 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"time"
@@ -9,7 +12,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/node"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
 )
 
 // Config describes one node. Only Dir is required.
@@ -52,12 +57,50 @@ type Config struct {
 
 	// Defects switches on known bugs, to test the checkers.
 	Defects defect.Set
-	// Trace, if not nil, receives the trace of the first partition that this node opens.
-	// It is complete when Close returns.
+	// Trace, if not nil, receives the trace of the first topic that is created while this node
+	// runs. It is complete when Close returns.
 	Trace io.Writer
 	// Logger may be nil.
 	Logger hclog.Logger
+
+	// wrapDisk lets tests watch or break the files.
+	wrapDisk func(vfs.FS) vfs.FS
 }
 
 // DefaultCompaction is used when Config.Compact is zero.
 var DefaultCompaction = replica.Compaction{Ops: 200_000, Bytes: 256 << 20, Keep: 20_000}
+
+// defaultSegmentBytes is larger than the simulator's, so that a large partition has fewer files.
+const defaultSegmentBytes = 8 << 20
+
+// complete fills in defaults and checks the result.
+func (c *Config) complete() error {
+	c.ID, c.Tick, c.SegmentBytes = cmp.Or(c.ID, 1), cmp.Or(c.Tick, node.DefaultTick), cmp.Or(c.SegmentBytes, defaultSegmentBytes)
+	c.Compact = cmp.Or(c.Compact, DefaultCompaction)
+	if c.CheckpointOps == 0 {
+		c.CheckpointOps = min(10_000, cmp.Or(c.Compact.Ops, 10_000))
+	}
+	if c.BootID == 0 {
+		c.BootID = node.BootID()
+	}
+	if c.Logger == nil {
+		c.Logger = hclog.NewNullLogger()
+	}
+	switch n := c.nodes(); {
+	case c.Dir == "":
+		return errors.New("no data directory was given")
+	case n != 1 && n != 3 && n != 5:
+		return fmt.Errorf("a cluster has 1, 3 or 5 nodes, not %d", n)
+	case c.ID < 1 || c.ID > n:
+		return fmt.Errorf("node ID %d is not between 1 and %d, the number of nodes", c.ID, n)
+	case n > 1 && c.PeerListener == nil:
+		return errors.New("a cluster of several nodes needs a peer listener")
+	case c.PeerTLS != nil && (c.PeerTLS.RootCAs == nil || c.PeerTLS.ClientCAs == nil):
+		return errors.New("peer TLS needs the cluster's own certificate authority")
+	case c.Tick < 0 || min(c.CheckpointOps, c.SegmentBytes, c.JournalBytes, c.Compact.Ops, c.Compact.Keep) < 0 || c.Compact.Bytes < 0:
+		return errors.New("the tick, file sizes and compaction thresholds must not be negative")
+	}
+	return nil
+}
+
+func (c *Config) nodes() int { return max(1, len(c.Peers)) }

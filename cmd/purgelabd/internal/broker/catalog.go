@@ -1,0 +1,138 @@
+package broker
+
+import (
+	"strconv"
+	"strings"
+
+	"purgelab/impl/meta"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// catalog is the set of topics as of one op of the metadata plane. It is never modified.
+type catalog struct {
+	topics     map[string]*topic
+	partitions map[op.Partition]*partition
+}
+
+// topic holds what is fixed when a topic is created.
+type topic struct {
+	name        string
+	id          meta.Topic
+	design      replica.Design
+	policy      replica.Policy
+	compactOnly bool
+	partitions  []*partition
+}
+
+// topic returns nil for an unknown name. c may be nil.
+func (c *catalog) topic(name string) *topic {
+	if c == nil {
+		return nil
+	}
+	return c.topics[name]
+}
+
+// partition returns nil for an unknown topic or index. c may be nil.
+func (c *catalog) partition(name string, index int) *partition {
+	if t := c.topic(name); t != nil && index >= 0 && index < len(t.partitions) {
+		return t.partitions[index]
+	}
+	return nil
+}
+
+// numbered returns nil for an unknown partition. c may be nil.
+func (c *catalog) numbered(id op.Partition) *partition {
+	if c == nil {
+		return nil
+	}
+	return c.partitions[id]
+}
+
+// findLeftovers lists the partitions that have a directory or an entry in the node record.
+func (b *Broker) findLeftovers() error {
+	b.leftover = map[op.Partition]bool{}
+	for id := range b.identity.get().Formatted {
+		b.leftover[id] = true
+	}
+	names, err := b.disk.List(partitionsDir)
+	for _, name := range names {
+		if id, err := strconv.ParseUint(strings.TrimSuffix(name, "/"), 10, 32); err == nil {
+			b.leftover[op.Partition(id)] = true
+		}
+	}
+	return err
+}
+
+// reconcile makes the node follow the plane's state as of op applied. It starts a supervisor for
+// each new partition and tells the others what has changed. It does not wait for them.
+func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
+	if err := b.inheritReplicas(s, applied); err != nil {
+		return err
+	}
+	old, next := b.catalog.Load(), &catalog{topics: map[string]*topic{}, partitions: map[op.Partition]*partition{}}
+	for _, state := range s.Topics() {
+		t := old.topic(state.Name)
+		created := t == nil || t.id != state.Topic
+		if created {
+			t = b.newTopic(&state)
+		}
+		next.topics[t.name] = t
+		for i, p := range t.partitions {
+			next.partitions[p.id] = p
+			p.follow(target{Partition: state.Partitions[i], applied: applied})
+			if created {
+				delete(b.leftover, p.id)
+				b.running.Go(p.supervise)
+			}
+		}
+	}
+	b.catalog.Store(next)
+
+	deleted := target{Partition: meta.Partition{Deleted: true}, applied: applied}
+	if old != nil {
+		for id, p := range old.partitions {
+			if next.partitions[id] == nil {
+				p.follow(deleted)
+			}
+		}
+	}
+	for id := range b.leftover {
+		if s.Retired(id) {
+			delete(b.leftover, id)
+			p := b.newPartition(&topic{}, id, 0)
+			p.follow(deleted)
+			b.running.Go(p.supervise)
+		}
+	}
+	return nil
+}
+
+// inheritReplicas runs once on a replacement disk, when its metadata replica has become a voter.
+// The state then includes all that the lost disk knew, so that disk can only have held replicas
+// that exist now. They count as formatted, and therefore rejoin as new members.
+func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
+	if !b.identity.get().Replacement {
+		return nil
+	}
+	return b.identity.update(func(r *nodeRecord) {
+		s.Each(func(p *meta.Partition) { r.Formatted[p.ID] = p.Incarnation })
+		r.Replacement, r.Applied = false, applied
+	})
+}
+
+func (b *Broker) newTopic(s *meta.TopicState) *topic {
+	t := &topic{
+		name: s.Name, id: s.Topic, design: replica.Design(s.Spec.Design), compactOnly: s.Spec.CompactOnly,
+		policy: replica.Policy{Messages: replica.Durability(s.Spec.Messages), Bookmarks: replica.Durability(s.Spec.Bookmarks)},
+	}
+	fresh, formatted := true, b.identity.get().Formatted
+	for i, p := range s.Partitions {
+		t.partitions = append(t.partitions, b.newPartition(t, p.ID, i))
+		fresh = fresh && formatted[p.ID] == 0 && p.Incarnation == 1
+	}
+	if fresh {
+		b.trace.begin(t)
+	}
+	return t
+}

@@ -1,0 +1,282 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/framed"
+	"purgelab/impl/host"
+	"purgelab/impl/meta"
+	"purgelab/impl/node"
+	"purgelab/impl/observe"
+	"purgelab/impl/record"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+const (
+	// superviseTicks is the interval at which a supervisor looks at its replica.
+	superviseTicks = 10
+	// The pause before a failed replica is opened again doubles from minRetry to maxRetry. It
+	// is reset once the replica has run for maxRetry.
+	minRetry = 100 * time.Millisecond
+	maxRetry = 30 * time.Second
+)
+
+// target is what the metadata plane says about a partition as of op applied.
+type target struct {
+	meta.Partition
+	applied op.Number
+}
+
+// partition supervises the local replica of one partition on a goroutine of its own, so that
+// a slow or failed replica does not hold up the others.
+type partition struct {
+	b     *Broker
+	topic *topic
+	id    op.Partition
+	index int // within the topic
+	log   hclog.Logger
+	node  atomic.Pointer[node.Node] // nil while the replica is down
+	wake  chan struct{}
+
+	mu      sync.Mutex
+	target  target
+	failure error      // why the replica is down; nil while it starts
+	last    node.State // of the replica when it went down
+	epoch   int32      // the highest leader epoch that was reported
+
+	// These belong to the supervisor.
+	incarnation op.Incarnation // of the running replica
+	told        int            // number of intents that it has learned
+	sealed      bool           // it was told to seal
+	retired     op.Incarnation // the directories below this incarnation are removed
+	damaged     error          // the corruption that stopped it
+	givenUp     bool           // reopening cannot help before the process restarts
+	retry       time.Duration
+	retryAt     time.Time
+}
+
+func (b *Broker) newPartition(t *topic, id op.Partition, index int) *partition {
+	return &partition{b: b, topic: t, id: id, index: index, log: b.log.With("topic", t.name, "index", index), wake: make(chan struct{}, 1)}
+}
+
+func (p *partition) root() string {
+	return filepath.Join(p.b.cfg.Dir, partitionsDir, fmt.Sprint(p.id))
+}
+
+// follow gives the supervisor a new target.
+func (p *partition) follow(t target) {
+	p.mu.Lock()
+	p.target = t
+	p.mu.Unlock()
+	signal(p.wake)
+}
+
+// supervise returns when the partition is removed or the broker stops.
+func (p *partition) supervise() {
+	ticks := time.NewTicker(superviseTicks * p.b.cfg.Tick)
+	defer ticks.Stop()
+	for p.b.ctx.Err() == nil {
+		p.mu.Lock()
+		t := p.target
+		p.mu.Unlock()
+		if !t.Deleted {
+			p.tend(&t)
+		} else if p.remove(t.applied) {
+			return
+		}
+		var stopped <-chan struct{}
+		if n := p.node.Load(); n != nil {
+			stopped = n.Done()
+		}
+		select {
+		case <-stopped:
+			p.failed(p.stop())
+		case <-p.wake:
+		case <-ticks.C:
+		case <-p.b.ctx.Done():
+		}
+	}
+	p.b.fail(p.stop())
+}
+
+// tend brings the replica in line with its target.
+func (p *partition) tend(t *target) {
+	if p.incarnation != t.Incarnation {
+		p.failed(p.stop())
+		p.incarnation, p.damaged = t.Incarnation, nil
+	}
+	if p.node.Load() == nil && !p.givenUp && !time.Now().Before(p.retryAt) {
+		p.failed(p.open(t))
+	}
+	n := p.node.Load()
+	if n == nil {
+		return
+	}
+	if t.Sealed && !p.sealed {
+		p.log.Warn("sealing the partition", "incarnation", t.Incarnation)
+		p.sealed = true
+		n.Seal()
+	}
+	if p.told < len(t.Intents) {
+		var intents []replica.Intent
+		for _, in := range t.Intents[p.told:] {
+			intents = append(intents, replica.Intent(in))
+		}
+		p.told = len(t.Intents)
+		n.Learn(intents)
+	}
+	state := n.State()
+	p.b.plane.stands(meta.Local{Partition: p.id, Incarnation: t.Incarnation, Standing: host.Standing(state.Standing)})
+	if !state.View.Copying && !state.View.Sealed {
+		p.retire(t)
+	}
+}
+
+// open starts the replica, after formatting it if this node has never run that incarnation.
+func (p *partition) open(t *target) error {
+	b, c := p.b, &p.b.cfg
+	o := node.Options{
+		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: c.wrapDisk,
+		Replica: replica.Config{
+			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
+			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true,
+			BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
+			Compact: c.Compact, CheckpointOps: c.CheckpointOps, SegmentBytes: c.SegmentBytes, JournalBytes: c.JournalBytes,
+		},
+	}
+	if b.identity.get().Formatted[p.id] < t.Incarnation {
+		if err := node.Format(o); err != nil {
+			return err
+		}
+		if err := p.record(t.applied, func(r *nodeRecord) { r.Formatted[p.id] = t.Incarnation }); err != nil {
+			return err
+		}
+	}
+	p.damaged = nil
+	n, err := node.Open(o)
+	if err != nil {
+		return err
+	}
+	p.told, p.sealed = 0, false
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failure != nil {
+		p.failure = nil
+		b.restarts.Add(1)
+		p.log.Info("restarted the replica")
+	}
+	p.node.Store(n)
+	return nil
+}
+
+// record changes the node record because of the plane's op applied.
+func (p *partition) record(applied op.Number, change func(*nodeRecord)) error {
+	err := p.b.identity.update(func(r *nodeRecord) {
+		r.Applied = max(r.Applied, applied)
+		change(r)
+	})
+	if errors.Is(err, record.ErrNotSynced) {
+		p.b.fail(err)
+	}
+	return err
+}
+
+// stop stops the replica cleanly, if it runs, and returns its error.
+func (p *partition) stop() error {
+	n := p.node.Load()
+	if n == nil {
+		return nil
+	}
+	err := n.Close()
+	p.mu.Lock()
+	p.last = n.State()
+	p.node.Store(nil)
+	p.mu.Unlock()
+	// A replica that met corruption rejoins as a new member, if the others can give it the data.
+	rejoins := p.topic.design != replica.ResetRecord && (p.b.cfg.nodes() > 1 || p.topic.policy != replica.Policy{})
+	if rejoins && errors.Is(err, corrupt.ErrCorrupt) {
+		p.damaged = err
+	}
+	return err
+}
+
+// failed decides when the replica is opened again after err, which may be nil.
+func (p *partition) failed(err error) {
+	if err == nil {
+		return
+	}
+	p.b.trace.end(p.topic, "a replica failed")
+	p.mu.Lock()
+	p.failure = err
+	p.mu.Unlock()
+	if p.givenUp = errors.Is(err, node.ErrSyncFailed) || errors.Is(err, framed.ErrVersion); p.givenUp {
+		p.log.Error("replica failed and stays down", "error", err)
+		return
+	}
+	p.backOff()
+	p.log.Error("replica failed, will restart", "delay", p.retry, "error", err)
+}
+
+func (p *partition) backOff() {
+	if time.Since(p.retryAt) > maxRetry {
+		p.retry = 0
+	}
+	p.retry = min(max(2*p.retry, minRetry), maxRetry)
+	p.retryAt = time.Now().Add(p.retry)
+}
+
+// retire removes the directories of earlier incarnations. The running one has its base.
+func (p *partition) retire(t *target) {
+	for p.retired = max(p.retired, t.First); p.retired < t.Incarnation; p.retired++ {
+		if err := os.RemoveAll(filepath.Join(p.root(), host.Dir(p.id, p.retired))); err != nil {
+			p.log.Warn("failed to remove an earlier incarnation; the next start tries again", "error", err)
+		}
+	}
+}
+
+// remove deletes the partition's files, and reports whether they are gone. The node record is
+// written first, so that a restart cannot bring the partition back from an older state.
+func (p *partition) remove(applied op.Number) bool {
+	if n := p.node.Swap(nil); n != nil {
+		n.Kill()
+	}
+	p.b.plane.forget(p.id)
+	if time.Now().Before(p.retryAt) {
+		return false
+	}
+	err := p.record(applied, func(r *nodeRecord) { delete(r.Formatted, p.id) })
+	if err == nil {
+		err = os.RemoveAll(p.root())
+	}
+	if err != nil {
+		p.backOff()
+		p.log.Warn("failed to remove a deleted partition, will retry", "directory", p.root(), "error", err)
+	}
+	return err == nil
+}
+
+// Observe implements observe.Sink for the partition's replica.
+func (p *partition) Observe(e observe.Event) {
+	switch e.Action {
+	case "CommitInstall":
+		p.b.snapshots.Add(1)
+		p.log.Info("installed a snapshot", "op", e.Op)
+	case "BecomeLeader":
+		p.log.Info("became leader", "term", e.Term)
+	case "Joined":
+		p.log.Info("rejoined as a voter")
+	case "NewIncarnation":
+		p.log.Warn("continuing in a new incarnation", "incarnation", e.Count, "agreed", e.Key, "forced", e.Kind == "forced")
+	}
+	p.b.trace.observe(p, &e)
+}

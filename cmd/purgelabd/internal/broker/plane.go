@@ -1,0 +1,266 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/host"
+	"purgelab/impl/meta"
+	"purgelab/impl/node"
+	"purgelab/model/op"
+)
+
+const (
+	// planeSessions is the size of the plane's session table. It must be equal on all nodes.
+	planeSessions = 4096
+	// planeInbox is the number of messages and calls that may wait for the plane.
+	planeInbox = 1024
+)
+
+// plane runs the metadata replica on one goroutine, which also fsyncs its journal.
+type plane struct {
+	b     *Broker
+	inbox chan planeInput
+
+	// These belong to the goroutine.
+	machine *meta.Machine
+	waiting map[uint64]chan<- meta.Answer // by token
+	token   uint64
+	term    uint64
+	floor   op.Number // a state older than this op is not used
+	changed bool      // the state differs from the catalog
+
+	mu        sync.Mutex
+	status    planeStatus
+	progress  chan struct{} // closed and replaced when status changes
+	standings map[op.Partition]meta.Local
+	unsent    bool // the machine does not have all standings
+}
+
+// planeInput is a message, or a request with the channel for its answer.
+type planeInput struct {
+	message *meta.Message
+	request *meta.Request
+	answer  chan<- meta.Answer // capacity 1; closed if the outcome is unknown
+}
+
+type planeStatus struct {
+	leader  int
+	applied op.Number // the catalog reflects this op
+	joining bool
+}
+
+func newPlane(b *Broker) *plane {
+	return &plane{
+		b: b, inbox: make(chan planeInput, planeInbox), waiting: map[uint64]chan<- meta.Answer{},
+		floor: b.identity.get().Applied, progress: make(chan struct{}), standings: map[op.Partition]meta.Local{},
+	}
+}
+
+func (p *plane) config(cluster uint64) meta.Config {
+	c := &p.b.cfg
+	return meta.Config{
+		ID: c.ID, Members: host.Members(c.nodes()), Cluster: cluster, FS: p.b.disk, Dir: metaDir, Sessions: planeSessions,
+		HeartbeatTicks: host.HeartbeatTicks, ElectionTicks: host.ElectionTicks, JournalBytes: c.JournalBytes,
+		Rand: node.NewRand(), Logger: c.Logger.Named("meta"), Defects: c.Defects,
+	}
+}
+
+// open opens the replica. damaged is the corruption that stopped it before, or nil.
+func (p *plane) open(damaged error) (err error) {
+	c := p.config(p.b.identity.get().Cluster)
+	c.Damaged = damaged
+	if p.machine, err = meta.Open(c); err != nil {
+		return err
+	}
+	if suspect := p.machine.Suspect(); suspect != nil {
+		c.Logger.Warn("metadata replica may have lost acknowledged writes, rejoining as a new member", "error", suspect)
+	}
+	p.changed = true
+	p.mu.Lock()
+	p.unsent = true
+	p.mu.Unlock()
+	// A sole replica has no rival, so its election timer runs without waiting for the clock.
+	for i := 0; len(c.Members) == 1 && i < 2*c.ElectionTicks && err == nil; i++ {
+		err = p.step(meta.Input{Tick: true})
+	}
+	return err
+}
+
+// run returns when the broker stops, or with an error that the replica cannot recover from.
+func (p *plane) run() error {
+	ticks := time.NewTicker(p.b.cfg.Tick)
+	defer ticks.Stop()
+	for {
+		err := p.publish()
+		if err != nil {
+			return err
+		}
+		select {
+		case <-p.b.ctx.Done():
+			return nil
+		case <-ticks.C:
+			p.passStandings()
+			err = p.step(meta.Input{Tick: true})
+		case in := <-p.inbox:
+			err = p.step(p.input(in))
+		}
+		if errors.Is(err, corrupt.ErrCorrupt) {
+			p.abandonCalls()
+			p.b.restarts.Add(1)
+			err = p.open(err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (p *plane) input(in planeInput) meta.Input {
+	if in.message != nil {
+		return meta.Input{Message: in.message}
+	}
+	p.token++
+	p.waiting[p.token] = in.answer
+	return meta.Input{Call: &meta.Call{Token: p.token, Request: in.request}}
+}
+
+// step gives the replica one input, and then lets it finish its disk work.
+func (p *plane) step(in meta.Input) error {
+	for {
+		out, err := p.machine.Step(in)
+		if err != nil {
+			return err
+		}
+		p.changed = p.changed || out.Changed
+		for i := range out.Messages {
+			p.b.sendPlaneMessage(&out.Messages[i])
+		}
+		for _, a := range out.Answers {
+			if c := p.waiting[a.Token]; c != nil {
+				delete(p.waiting, a.Token)
+				c <- a
+			}
+		}
+		if !out.Work {
+			return nil
+		}
+		in = meta.Input{Work: true}
+	}
+}
+
+// publish updates the catalog and the status from the replica.
+func (p *plane) publish() error {
+	v := p.machine.View()
+	if v.Term != p.term || v.Role != consensus.Leader {
+		p.abandonCalls()
+	}
+	p.term = v.Term
+	was, _ := p.watch()
+	now := planeStatus{leader: v.Leader, applied: was.applied, joining: p.machine.Joining()}
+	if !now.joining && v.Applied >= p.floor {
+		if p.changed {
+			if err := p.b.reconcile(p.machine.State(), v.Applied); err != nil {
+				return err
+			}
+		}
+		p.changed, p.floor, now.applied = false, v.Applied, v.Applied
+	}
+	if now != was {
+		p.mu.Lock()
+		p.status = now
+		p.mu.Unlock()
+		p.notify()
+	}
+	return nil
+}
+
+// abandonCalls ends the calls that the replica will not answer any more.
+func (p *plane) abandonCalls() {
+	for _, c := range p.waiting {
+		close(c)
+	}
+	clear(p.waiting)
+}
+
+// notify wakes those who watch the status.
+func (p *plane) notify() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.progress)
+	p.progress = make(chan struct{})
+}
+
+// watch returns the status, and a channel that is closed when it changes.
+func (p *plane) watch() (planeStatus, <-chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.status, p.progress
+}
+
+// until waits for a condition on the status.
+func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeStatus, error) {
+	for {
+		status, changed := p.watch()
+		if holds(status) {
+			return status, nil
+		}
+		if _, err := await(ctx, p.b, changed); err != nil {
+			return status, err
+		}
+	}
+}
+
+// offer queues an input unless the inbox is full.
+func (p *plane) offer(in planeInput) bool {
+	select {
+	case p.inbox <- in:
+		return true
+	default:
+		return false
+	}
+}
+
+// call gives a command to the local replica. After an error its outcome is unknown.
+func (p *plane) call(ctx context.Context, r *meta.Request) (meta.Answer, error) {
+	answer := make(chan meta.Answer, 1)
+	if !p.offer(planeInput{request: r, answer: answer}) {
+		return meta.Answer{Reply: meta.Reply{Code: op.Transient}}, nil
+	}
+	a, err := await(ctx, p.b, answer)
+	if err == nil && a.Token == 0 {
+		err = node.ErrLeadershipLost
+	}
+	return a, err
+}
+
+// stands notes the standing of a local replica, for the plane to report.
+func (p *plane) stands(l meta.Local) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.standings[l.Partition] != l {
+		p.standings[l.Partition], p.unsent = l, true
+	}
+}
+
+// forget drops the standing of a deleted partition.
+func (p *plane) forget(id op.Partition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.standings, id)
+}
+
+func (p *plane) passStandings() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unsent {
+		for _, l := range p.standings {
+			p.machine.Stands(l)
+		}
+	}
+	p.unsent = false
+}

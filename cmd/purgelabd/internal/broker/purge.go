@@ -1,0 +1,153 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"purgelab/impl/meta"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// A purge of a design with intents has two steps. The metadata plane commits an intent, which
+// the partition will carry out whatever happens. The partition's leader then reports when it has.
+// After the first step, no answer may claim that the purge had no effect.
+
+// purgerBit marks the sessions of RegisterPurger. A partition numbers its own sessions in the
+// same way as the plane does, and one of those must not be taken for a session of the plane.
+const purgerBit op.Session = 1 << 40
+
+// RegisterPurger opens a session of the metadata plane, for retry-safe purges. Its number is
+// unique in the cluster.
+func (b *Broker) RegisterPurger(ctx context.Context) (op.Session, error) {
+	res, err := b.execute(ctx, meta.Request{Kind: meta.Register})
+	if err != nil {
+		return 0, err
+	}
+	return res.Command.Session | purgerBit, nil
+}
+
+// commitIntents runs a purge command under the client's session, or under one of the node's.
+func (b *Broker) commitIntents(ctx context.Context, r meta.Request) (meta.Reply, error) {
+	run := b.execute
+	switch {
+	case r.Session == 0 && r.Sequence == 0:
+		run = b.executeOnce
+	case r.Session == 0 || r.Sequence == 0:
+		return meta.Reply{Code: op.BadRequest}, nil
+	case r.Session&purgerBit == 0 || r.Session == purgerBit:
+		return meta.Reply{Code: op.SessionExpired}, nil
+	}
+	r.Session &^= purgerBit
+	res, err := run(ctx, r)
+	return res.Command, err
+}
+
+// purge purges one partition through the metadata plane.
+func (b *Broker) purge(ctx context.Context, p *partition, req *op.Request) (replica.Answer, error) {
+	if req.Expected != nil && !p.topic.design.Agrees() {
+		return refusal(op.PolicyViolation), nil // each replica would test the condition at another op
+	}
+	reply, err := b.commitIntents(ctx, meta.Request{
+		Kind: meta.PurgePartition, Partition: p.id, Incarnation: req.Incarnation, Expected: req.Expected,
+		Session: req.Session, Sequence: req.Sequence,
+	})
+	switch {
+	case err != nil || reply.Code != op.OK:
+		return refusal(reply.Code), err
+	case len(reply.Results) != 1:
+		return refusal(op.StaleSequence), nil // the sequence number was used for another command
+	}
+	return b.awaitIntent(ctx, p, reply.Results[0], req)
+}
+
+// awaitIntent waits until the partition has settled the intent that the plane reported.
+func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Result, req *op.Request) (replica.Answer, error) {
+	switch {
+	case intent.Partition != p.id || intent.Code == op.OK && intent.Generation == 0:
+		return refusal(op.StaleSequence), nil // the sequence number was used for another command
+	case intent.Code == op.StaleIncarnation && intent.Incarnation < req.Incarnation:
+		return refusal(op.NotReady), nil // as a replica answers a request from its future
+	case intent.Code == op.StaleIncarnation:
+		// The partition adds its offsets to the refusal. Without an intent the request has no effect.
+		a, err := b.askPartition(ctx, p, &op.Request{Kind: op.Purge, Incarnation: req.Incarnation}, true)
+		if err != nil || a.Reply.Code != op.StaleIncarnation {
+			a = refusal(op.NotReady)
+		}
+		return a, nil
+	case intent.Code != op.OK:
+		return refusal(intent.Code), nil
+	}
+	wait := &op.Request{Kind: op.Purge, Intent: intent.Generation, Incarnation: req.Incarnation}
+	if p.topic.design.Agrees() {
+		// A leader learns an unconditional intent from the request. A client's retry may have
+		// dropped the condition, so this one makes the leader wait for the plane's version.
+		wait.Expected = &op.Position{}
+	}
+	a, err := b.askPartition(ctx, p, wait, true)
+	if err == nil && a.Reply.Code != op.OK && a.Reply.Code != op.Mismatch {
+		err = fmt.Errorf("the purge is committed, but the partition answered %v", a.Reply.Code)
+	}
+	return a, err
+}
+
+// askPartition sends a purge request to the partition's leader.
+func (b *Broker) askPartition(ctx context.Context, p *partition, req *op.Request, idempotent bool) (replica.Answer, error) {
+	req.Partition = p.id
+	to := 0
+	leader := func() (int, error) {
+		if b.catalog.Load().numbered(p.id) == nil {
+			return 0, errors.New("the topic was deleted during the purge")
+		}
+		if known := p.status().Leader; known != 0 {
+			to = known
+		} else {
+			to = to%b.cfg.nodes() + 1 // the local replica may be down
+		}
+		return to, nil
+	}
+	res, _, err := b.askLeader(ctx, leader, &query{Purge: req}, idempotent)
+	return replica.Answer{Reply: res.Purge, Leader: to, Op: res.Op}, err
+}
+
+// PurgeTopic purges every partition of a topic, from any node, and returns their replies by
+// index. Session and sequence are as in Do, or 0. An advance topic has no intents, so it refuses
+// a session with ErrInvalid. After any error but that and ErrUnknownTopic the outcome is unknown.
+func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session, sequence op.Sequence) ([]op.Reply, error) {
+	t, err := b.findTopic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	var intents meta.Reply
+	switch {
+	case t.compactOnly:
+		intents.Code = op.PolicyViolation
+	case t.design.Intents():
+		if intents, err = b.commitIntents(ctx, meta.Request{Kind: meta.PurgeTopic, Topic: t.id, Session: session, Sequence: sequence}); err != nil {
+			return nil, err
+		}
+		if intents.Code == op.OK && len(intents.Results) == 0 {
+			return nil, ErrUnknownTopic
+		}
+		if intents.Code == op.OK && len(intents.Results) != len(t.partitions) {
+			intents.Code = op.StaleSequence // the sequence number was used for another command
+		}
+	case session != 0 || sequence != 0:
+		return nil, fmt.Errorf("%w: a purge of a whole advance topic takes no session; purge each partition under a session of its own", ErrInvalid)
+	}
+	replies := make([]op.Reply, len(t.partitions))
+	for i, p := range t.partitions {
+		a := refusal(intents.Code)
+		if intents.Code == op.OK && t.design.Intents() {
+			a, err = b.awaitIntent(ctx, p, intents.Results[i], &op.Request{})
+		} else if intents.Code == op.OK {
+			a, err = b.askPartition(ctx, p, &op.Request{Kind: op.Purge}, false)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("purge partition %d: %w", i, err)
+		}
+		replies[i] = a.Reply
+	}
+	return replies, nil
+}

@@ -1,0 +1,126 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"purgelab/impl/node"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// lookupTimeout limits the check that a topic which this node does not know does not exist.
+const lookupTimeout = 2 * time.Second
+
+// Call is a submitted request.
+type Call struct {
+	kind op.Kind
+	wait func(context.Context) (replica.Answer, error)
+}
+
+// Wait returns the answer. An error means that the outcome is unknown. Every Call must
+// be waited for exactly once.
+func (c *Call) Wait(ctx context.Context) (replica.Answer, error) {
+	a, err := c.wait(ctx)
+	if c.kind == op.DeleteRecords && a.Reply.Code != op.OK {
+		a.Reply.Position.Offset = -1
+	}
+	return a, err
+}
+
+// Do runs a request on the local replica. An unknown topic or partition is answered with
+// op.UnknownPartition, overload with op.Transient, and a replica that is down after a failure
+// with op.StorageError. A follower answers op.NotLeader with a hint. req.Partition and
+// req.Intent are ignored. An error means an unknown outcome.
+//
+// A Purge of a design with intents (Design.Intents) goes through the metadata plane and works
+// on any node. Its Session and Sequence, if not 0, are those of RegisterPurger, and make a
+// retry safe. A Purge of an advance topic is an ordinary request of the partition.
+func (b *Broker) Do(ctx context.Context, topic string, partition int, req *op.Request) (replica.Answer, error) {
+	return b.Submit(topic, partition, req).Wait(ctx)
+}
+
+// Submit is Do without the wait. Requests reach the replica in the order of their Submit calls,
+// except that a purge through the metadata plane starts in Wait. The request must not change
+// afterwards.
+func (b *Broker) Submit(topic string, partition int, req *op.Request) *Call {
+	c, p := &Call{kind: req.Kind}, b.catalog.Load().partition(topic, partition)
+	n := p.running()
+	switch {
+	case b.ctx.Err() != nil:
+		c.wait = func(context.Context) (replica.Answer, error) { return replica.Answer{}, ErrClosed }
+	case p == nil:
+		c.wait = func(ctx context.Context) (replica.Answer, error) { return b.refuseUnknown(ctx, topic, partition), nil }
+	case p.topic.compactOnly && (req.Kind == op.Purge || req.Kind == op.DeleteRecords):
+		c.wait = refuse(op.PolicyViolation)
+	case req.Kind == op.Purge && p.topic.design.Intents():
+		c.wait = func(ctx context.Context) (replica.Answer, error) { return b.purge(ctx, p, req) }
+	case n == nil && p.status().Error != "":
+		c.wait = refuse(op.StorageError)
+	case n == nil:
+		c.wait = refuse(op.NotReady)
+	case req.Intent != 0:
+		plain := *req
+		plain.Intent = 0
+		c.wait = n.Submit(&plain).Wait
+	default:
+		c.wait = n.Submit(req).Wait
+	}
+	return c
+}
+
+func refusal(code op.Code) replica.Answer { return replica.Answer{Reply: op.Reply{Code: code}} }
+
+func refuse(code op.Code) func(context.Context) (replica.Answer, error) {
+	return func(context.Context) (replica.Answer, error) { return refusal(code), nil }
+}
+
+// refuseUnknown answers a request for a partition that was not in the catalog. The catalog may
+// have been stale, and the client should then try again.
+func (b *Broker) refuseUnknown(ctx context.Context, name string, index int) replica.Answer {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	t, err := b.findTopic(ctx, name)
+	if errors.Is(err, ErrUnknownTopic) || err == nil && (index < 0 || index >= len(t.partitions)) {
+		return refusal(op.UnknownPartition)
+	}
+	return refusal(op.NotReady)
+}
+
+// running returns the replica, or nil if it is down. p may be nil.
+func (p *partition) running() *node.Node {
+	if p == nil {
+		return nil
+	}
+	return p.node.Load()
+}
+
+// Wait blocks until the end offset of the local replica differs from after, its start offset,
+// generation or leader changes, or it stops. It may return early while the replica is down. Its
+// errors are ErrUnknownTopic, ErrClosed and those of ctx.
+func (b *Broker) Wait(ctx context.Context, topic string, partition int, after op.Offset) error {
+	p := b.catalog.Load().partition(topic, partition)
+	if p == nil {
+		return ErrUnknownTopic
+	}
+	n := p.running()
+	if n == nil {
+		_, err := await(ctx, b, time.After(minRetry))
+		return err
+	}
+	state, changed := n.Watch()
+	if state.View.Facts.End != after {
+		return nil
+	}
+	select {
+	case <-changed:
+	case <-n.Done():
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if b.ctx.Err() != nil {
+		return ErrClosed
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+
+	"purgelab/impl/host"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// termBits is the part of a leader epoch that holds the raft term. Terms restart in each
+// incarnation, so the incarnation is in the bits above.
+const termBits = 22
+
+// Topic is a topic as this node knows it.
+type Topic struct {
+	Name string
+	// ID is never reused: a topic that is deleted and created again has another one.
+	ID          uint32
+	Design      replica.Design
+	Policy      replica.Policy
+	CompactOnly bool
+	Partitions  []Partition
+}
+
+// Partition is a partition as this node's replica knows it. The values may be stale.
+type Partition struct {
+	Index       int
+	Leader      int   // node ID, 0 if unknown
+	Epoch       int32 // grows with each leader; never falls, also across incarnations
+	Replicas    []int
+	Incarnation op.Incarnation
+	// State is "serving", "starting", "joining", "copying", "sealed" or "failed".
+	State string
+	// Error is the reason of the state "failed".
+	Error string
+	// Generation, Start and End describe the applied state of the local replica.
+	Generation         op.Generation
+	Start, End         op.Offset
+	Applied, Committed op.Number
+}
+
+// Node is a member of the cluster. The addresses of a node that was not reached since
+// this one started are empty.
+type Node struct {
+	ID                  int
+	HTTPAddr, KafkaAddr string
+	Connected           bool
+}
+
+// Status summarises a node.
+type Status struct {
+	ID int
+	// Cluster is the cluster ID, or 0 until all nodes have met for the first time.
+	Cluster uint64
+	// Ready is true while the metadata plane has a leader and this node has caught up with it.
+	Ready bool
+	// Controller is the node that leads the metadata plane, or 0.
+	Controller int
+	Nodes      []Node
+	Topics     []Topic
+	// SnapshotsInstalled and Restarts count the state transfers that this process has
+	// installed and the replicas that it has restarted after a failure.
+	SnapshotsInstalled, Restarts uint64
+}
+
+// Status summarises the node.
+func (b *Broker) Status() Status {
+	plane, _ := b.plane.watch()
+	return Status{
+		ID: b.cfg.ID, Cluster: b.identity.get().Cluster, Ready: b.ready(plane), Controller: plane.leader,
+		Nodes: b.Nodes(), Topics: b.Topics(), SnapshotsInstalled: b.snapshots.Load(), Restarts: b.restarts.Load(),
+	}
+}
+
+// Nodes returns all nodes, sorted by ID.
+func (b *Broker) Nodes() []Node {
+	nodes := make([]Node, b.cfg.nodes())
+	for i := range nodes {
+		h, connected := b.peers.Peer(i + 1)
+		if i+1 == b.cfg.ID {
+			h, connected = b.hello(), true
+		}
+		nodes[i] = Node{ID: i + 1, HTTPAddr: h.HTTPAddr, KafkaAddr: h.KafkaAddr, Connected: connected}
+	}
+	return nodes
+}
+
+// Topics returns all topics, sorted by name.
+func (b *Broker) Topics() (topics []Topic) {
+	if c := b.catalog.Load(); c != nil {
+		for _, name := range slices.Sorted(maps.Keys(c.topics)) {
+			topics = append(topics, b.describe(c.topics[name]))
+		}
+	}
+	return topics
+}
+
+// Topic returns one topic.
+func (b *Broker) Topic(name string) (Topic, bool) {
+	t := b.catalog.Load().topic(name)
+	if t == nil {
+		return Topic{}, false
+	}
+	return b.describe(t), true
+}
+
+func (b *Broker) describe(t *topic) Topic {
+	out := Topic{
+		Name: t.name, ID: uint32(t.id), Design: t.design, Policy: t.policy, CompactOnly: t.compactOnly,
+		Partitions: make([]Partition, len(t.partitions)),
+	}
+	replicas := host.Members(b.cfg.nodes())
+	for i, p := range t.partitions {
+		out.Partitions[i] = p.status()
+		out.Partitions[i].Replicas = replicas
+	}
+	return out
+}
+
+// status describes the partition, except for its replicas.
+func (p *partition) status() Partition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n, v := p.node.Load(), p.last.View
+	if n != nil {
+		v = n.State().View
+	}
+	s := Partition{
+		Index: p.index, Incarnation: p.target.Incarnation, State: "starting",
+		Generation: v.Facts.Generation, Start: v.Facts.Start, End: v.Facts.End, Applied: v.Facts.Applied, Committed: v.Committed,
+	}
+	if v.Incarnation > 0 {
+		p.epoch = max(p.epoch, int32(min(v.Incarnation-1, 1<<(31-termBits)-1))<<termBits|int32(min(v.Term, 1<<termBits-1)))
+	}
+	s.Epoch = p.epoch
+	if n != nil && v.Incarnation == s.Incarnation {
+		s.Leader = v.Leader
+	}
+	switch {
+	case p.failure != nil:
+		s.State, s.Error = "failed", p.failure.Error()
+	case n == nil || v.Incarnation != s.Incarnation:
+	case v.Sealed:
+		s.State = "sealed"
+	case v.Copying:
+		s.State = "copying"
+	case v.Joining:
+		s.State = "joining"
+	case v.Serving:
+		s.State = "serving"
+	}
+	return s
+}
