@@ -113,7 +113,7 @@ func (b *Broker) load() (err error) {
 	if err := os.MkdirAll(filepath.Dir(filepath.Clean(c.Dir)), 0o755); err != nil {
 		return err
 	}
-	if b.disk, err = node.OpenDisk(c.Dir, c.BootID, c.wrapDisk); err != nil {
+	if b.disk, err = node.OpenDisk(c.Dir, c.BootID, c.WrapDisk); err != nil {
 		return err
 	}
 	dirs := []string{metaDir, partitionsDir}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/engine/store"
 	"purgelab/impl/node"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
@@ -41,6 +42,11 @@ type Config struct {
 	Design replica.Design
 	Policy replica.Policy
 
+	// Store, if not nil, holds the messages instead of segment files. StoreKind names its
+	// kind, which a data directory keeps for life. The caller closes the store after Close.
+	Store     store.Store
+	StoreKind string
+
 	// Compact says when a partition's journal is compacted. A replica that needs
 	// compacted entries receives a snapshot. The zero value selects DefaultCompaction.
 	Compact replica.Compaction
@@ -63,8 +69,9 @@ type Config struct {
 	// Logger may be nil.
 	Logger hclog.Logger
 
-	// wrapDisk lets tests watch or break the files.
-	wrapDisk func(vfs.FS) vfs.FS
+	// WrapDisk, if not nil, wraps the file system of the data directory and that of each
+	// partition, so that tests can watch or break them.
+	WrapDisk func(vfs.FS) vfs.FS
 }
 
 // DefaultCompaction is used when Config.Compact is zero.

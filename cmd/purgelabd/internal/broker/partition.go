@@ -146,7 +146,7 @@ func (p *partition) tend(t *target) {
 func (p *partition) open(t *target) error {
 	b, c := p.b, &p.b.cfg
 	o := node.Options{
-		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: c.wrapDisk,
+		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: c.WrapDisk,
 		Replica: replica.Config{
 			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
 			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true,

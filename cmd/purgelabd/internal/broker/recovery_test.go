@@ -173,7 +173,7 @@ func (f faultyFile) Sync(label vfs.Label) error {
 func TestFailedPartitionSparesItsSibling(t *testing.T) {
 	var writes, syncs atomic.Bool
 	c := startCluster(t, 1, func(c *Config) {
-		c.wrapDisk = func(fs vfs.FS) vfs.FS { return faultyDisk{fs, &writes, &syncs} }
+		c.WrapDisk = func(fs vfs.FS) vfs.FS { return faultyDisk{fs, &writes, &syncs} }
 	})
 	c.create(1, TopicConfig{Name: "a", Partitions: 2})
 	c.put("a", 0, "kept")
