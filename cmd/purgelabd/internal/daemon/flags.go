@@ -53,6 +53,7 @@ type Flags struct {
 	design, messages, bookmarks string
 
 	compactOps, compactKeep, compactMiB int
+	fileKiB                             int
 	tick, timeout                       time.Duration
 	connections, memoryMiB              int
 
@@ -90,13 +91,14 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 	fs.IntVar(&f.compactOps, "compact-ops", c.Ops, "compact a journal that holds more ops than this")
 	fs.IntVar(&f.compactMiB, "compact-mib", int(c.Bytes>>20), "compact a journal that is larger than this")
 	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that compaction keeps for slow replicas; -1: a tenth of --compact-ops")
+	fs.IntVar(&f.fileKiB, "file-kib", 0, "size at which journal and segment files roll; compaction drops whole files (default: 4 and 8 MiB)")
 	fs.DurationVar(&f.tick, "tick", 10*time.Millisecond, "Raft tick; an election starts after 30 to 60 ticks without a leader")
 	fs.DurationVar(&f.timeout, "request-timeout", 10*time.Second, "how long an HTTP request waits for its answer")
 	fs.IntVar(&f.connections, "max-connections", 1024, "most client connections of each API")
 	fs.IntVar(&f.memoryMiB, "request-memory", 256, "most `MiB` that the requests in progress hold together")
 
 	fs.StringVar(&f.bootIDFile, "boot-id-file", "", "`file` whose content changes whenever unsynced writes were lost (default: the kernel's boot ID)")
-	fs.StringVar(&f.trace, "trace", "", "new `file` that receives the trace of the first partition, for purgelab trace validate")
+	fs.StringVar(&f.trace, "trace", "", "new `file` that receives the trace of the first topic created, for purgelab trace validate")
 	fs.StringVar(&f.defect, "defect", "", "`name` of a bug to switch on; purgelab defects lists them")
 	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error or off")
 	fs.BoolVar(&f.logJSON, "log-json", false, "log one JSON object per line")
@@ -121,6 +123,7 @@ func (f *Flags) complete() (c broker.Config, s listen.Security, err error) {
 	}
 	c = broker.Config{
 		Dir: f.data, ID: f.id, Peers: f.peers, PeerTLS: s.TLS, Tick: f.tick,
+		JournalBytes: f.fileKiB << 10, SegmentBytes: f.fileKiB << 10,
 		Compact: replica.Compaction{Ops: f.compactOps, Bytes: int64(f.compactMiB) << 20, Keep: f.compactKeep},
 	}
 	return c, s, cmp.Or(
@@ -148,6 +151,8 @@ func (f *Flags) checkValues() error {
 		return errors.New("--compact-ops must be positive, and --compact-keep below it")
 	case f.compactMiB < 1 || f.compactMiB > maxMiB || f.memoryMiB < 1 || f.memoryMiB > maxMiB:
 		return fmt.Errorf("--compact-mib and --request-memory must be between 1 and %d", maxMiB)
+	case f.fileKiB < 0 || f.fileKiB > 1<<20:
+		return fmt.Errorf("--file-kib must be between 1 and %d", 1<<20)
 	case f.tick < time.Millisecond || f.tick > time.Hour || f.timeout < time.Millisecond || f.timeout > time.Hour:
 		return errors.New("--tick and --request-timeout must be between 1ms and 1h")
 	case f.connections < 1 || f.connections > 1<<20:

@@ -79,13 +79,6 @@ func (c *call) partition() (topic string, partition int, err error) {
 
 func (s *Server) do(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	answer, err := s.config.Broker.Do(c.ctx, topic, partition, request)
-	if err == nil && answer.Reply.Code == op.UnknownPartition {
-		// The topic may have been created through another node a moment ago.
-		if err := s.sync(c); err != nil {
-			return answer, err
-		}
-		answer, err = s.config.Broker.Do(c.ctx, topic, partition, request)
-	}
 	if err != nil && !request.Mutates() {
 		err = refuse(op.Transient, "the read got no answer: %v", err)
 	}
@@ -144,17 +137,16 @@ func newReply(request *op.Request, from *op.Reply) *reply {
 	return r
 }
 
-// forceIncarnation requires the incarnation that is to end, so that a retry cannot end the
-// next one too.
-func (s *Server) forceIncarnation(c *call) (response, error) {
-	var ending op.Incarnation
-	if _, err := decode(c.body, fields{"incarnation": integer(&ending, 1, math.MaxUint32)}); err != nil {
+func (s *Server) seal(c *call) (response, error) {
+	topic, partition, ending, err := c.ending()
+	if err != nil {
 		return nil, err
 	}
-	if ending == 0 {
-		return nil, badRequest("force-incarnation needs the field incarnation: the one to end")
-	}
-	topic, partition, err := c.partition()
+	return success, s.config.Broker.SealPartition(c.ctx, topic, partition, ending)
+}
+
+func (s *Server) forceIncarnation(c *call) (response, error) {
+	topic, partition, ending, err := c.ending()
 	if err != nil {
 		return nil, err
 	}
@@ -163,4 +155,17 @@ func (s *Server) forceIncarnation(c *call) (response, error) {
 		outcome
 		Incarnation op.Incarnation `json:"incarnation"`
 	}{success, next}, err
+}
+
+// ending reads which incarnation an operator wants to end. The number is required, so that
+// a retry cannot end the next one too.
+func (c *call) ending() (topic string, partition int, ending op.Incarnation, err error) {
+	if _, err = decode(c.body, fields{"incarnation": integer(&ending, 1, math.MaxUint32)}); err != nil {
+		return "", 0, 0, err
+	}
+	if ending == 0 {
+		return "", 0, 0, badRequest("this request needs the field incarnation: the one to end")
+	}
+	topic, partition, err = c.partition()
+	return topic, partition, ending, err
 }

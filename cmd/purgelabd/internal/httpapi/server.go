@@ -77,6 +77,7 @@ func New(c Config) *Server {
 		"/v1/topics/{topic}":       {"GET": s.getTopic, "PUT": s.createTopic, "DELETE": s.deleteTopic},
 		"/v1/topics/{topic}/purge": {"POST": s.purgeTopic},
 		"/v1/topics/{topic}/partitions/{partition}/{operation}":       {"POST": s.operate},
+		"/v1/topics/{topic}/partitions/{partition}/seal":              {"POST": s.seal},
 		"/v1/topics/{topic}/partitions/{partition}/force-incarnation": {"POST": s.forceIncarnation},
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, methods) })

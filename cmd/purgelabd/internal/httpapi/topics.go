@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -60,7 +61,7 @@ func describeAll(topics []broker.Topic) (all []topic) {
 
 // checkWritable protects the topic in which the Kafka API keeps committed offsets.
 func checkWritable(name string) error {
-	if name == "__consumer_offsets" {
+	if name == kafkaapi.OffsetsTopic {
 		return refuse(op.PolicyViolation, "only the Kafka API can change the topic %s", name)
 	}
 	return nil

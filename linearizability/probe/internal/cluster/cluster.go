@@ -96,6 +96,9 @@ func New(o Options) (_ *Cluster, err error) {
 	return c, nil
 }
 
+// PID returns the process ID of a node that is up.
+func (n *Node) PID() int { return n.process.cmd.Process.Pid }
+
 func (n *Node) boot() error {
 	return os.WriteFile(n.BootIDFile, fmt.Appendf(nil, "%x\n", rand.Uint64()), 0o644)
 }

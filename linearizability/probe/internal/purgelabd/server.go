@@ -19,8 +19,8 @@ import (
 // Target is a purgelabd cluster.
 var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Launch: launch, Open: open}
 
-// compactOps is so low that a node which misses a moment of traffic needs a state transfer.
-const compactOps = 16
+// compaction is so eager that a node which misses a moment of traffic needs a state transfer.
+var compaction = []string{"--compact-ops", "16", "--file-kib", "2"}
 
 func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err error) {
 	program := config.ServerBin
@@ -41,7 +41,10 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 		id := strconv.Itoa(i + 1)
 		args := []string{
 			program, "--data", n.DataDir, "--http", config.Addrs[i], "--kafka", "off", "--boot-id-file", n.BootIDFile,
-			"--compact-ops", strconv.Itoa(compactOps), "--defect", server.Defect,
+			"--defect", server.Defect,
+		}
+		if config.Faults {
+			args = append(args, compaction...)
 		}
 		if len(c.Nodes) > 1 {
 			peers, err := peerAddrs(c.Network, i, listeners)

@@ -1,0 +1,126 @@
+package httpapi_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/purgelabd/internal/httpapi"
+	"purgelab/cmd/purgelabd/internal/servertest"
+)
+
+const (
+	refused    = `{"code":"bad-request","effect":"none"}`
+	overloaded = `{"code":"transient","effect":"none"}`
+	purgeHead  = "POST /v1" + partition + "purge HTTP/1.1\r\nHost: localhost\r\n"
+)
+
+// send writes text on a new connection, which stays open.
+func (c client) send(text string) *net.TCPConn {
+	conn, err := net.Dial("tcp", c.addr)
+	require.NoError(c, err)
+	c.Cleanup(func() { conn.Close() })
+	require.NoError(c, conn.SetDeadline(time.Now().Add(servertest.Patience)))
+	_, err = io.WriteString(conn, text)
+	require.NoError(c, err)
+	return conn.(*net.TCPConn)
+}
+
+func (c client) statusOf(conn net.Conn) int {
+	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	require.NoError(c, err)
+	return r.StatusCode
+}
+
+func (c client) awaitMemory(ok func(bytes float64) bool) {
+	for end := time.Now().Add(servertest.Patience); !ok(c.want("GET /status", ``, 200, `{}`)["request_memory"].(float64)); {
+		require.True(c, time.Now().Before(end))
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func TestRefusedPurgesHaveNoEffect(t *testing.T) {
+	c := start(t, ``, "--advertise-http", "logs.invalid:80")
+	c.op("append", `{"payloads":["a"]}`, 200, `{}`)
+	purge := "POST " + partition + "purge"
+	header := func(name, value string) func(*http.Request) {
+		return func(r *http.Request) { r.Header.Set(name, value) }
+	}
+	host := func(name string) func(*http.Request) { return func(r *http.Request) { r.Host = name } }
+
+	// These are the headers that a browser sends for a page.
+	c.check(c.try(purge, nil, header("Origin", "https://page.invalid")), 403, refused)
+	c.check(c.try(purge, nil, header("Origin", "null")), 403, refused)
+	c.check(c.try(purge, nil, header("Sec-Fetch-Site", "same-site")), 403, refused)
+	c.check(c.try(purge, nil, host("page.invalid:9480")), 403, refused)
+	c.check(c.try("GET /topics", nil, host("localhost.invalid")), 403, refused)
+	for _, name := range []string{"localhost:1", "[::1]:1", "127.0.0.1", "Logs.invalid"} {
+		c.check(c.try("GET /status", nil, host(name)), 200, `{}`)
+	}
+
+	c.want("GET "+partition+"purge", ``, 405, refused)
+	c.want(purge+"?expected=i1:g0:0", ``, 400, refused)
+	c.want(purge+"/", ``, 404, refused)
+	c.want("POST /topics/t/purge", `{"expected":"i1:g0:0"}`, 400, refused)
+	c.want("DELETE /topics/t", `{"partition":1}`, 400, refused)
+	c.want("POST /topics/t/partitions/-0/purge", ``, 400, refused)
+	c.op("new-incarnation", ``, 404, refused)
+
+	// Each of these bodies would be a valid purge if its end were taken for granted.
+	for _, rest := range []string{"Content-Length: 30\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"} {
+		conn := c.send(purgeHead + rest)
+		require.NoError(t, conn.CloseWrite())
+		require.Equal(t, 400, c.statusOf(conn))
+	}
+	require.Equal(t, 413, c.statusOf(c.send(purgeHead+fmt.Sprintf("Content-Length: %d\r\n\r\n", httpapi.MaxBodyBytes+1))))
+	require.Equal(t, 431, c.statusOf(c.send(purgeHead+"X: "+strings.Repeat("x", 20<<10)+"\r\n\r\n")))
+	require.Equal(t, 400, c.statusOf(c.send("\x00\x01 not HTTP\r\n\r\n")))
+	chunked := func(body string) io.Reader { return io.MultiReader(strings.NewReader(body)) }
+	c.check(c.try(purge, chunked("{}"+strings.Repeat(" ", httpapi.MaxBodyBytes-1)), nil), 413, refused)
+
+	c.check(c.try("POST "+partition+"poll", chunked(`{"at":0}`), nil), 200, `{"records":[{"offset":0,"payload":"a"}]}`)
+	c.awaitMemory(func(n float64) bool { return n == 0 })
+}
+
+func TestSlowRequestsAreCutOff(t *testing.T) {
+	node := servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--request-timeout", "100ms"} }}).Nodes[0]
+	c := client{t, node.HTTP}
+	for _, conn := range []net.Conn{c.send(""), c.send(purgeHead), c.send(purgeHead + "Content-Length: 30\r\n\r\n{")} {
+		_, err := io.ReadAll(conn)
+		require.NoError(t, err, "the server must close the connection")
+	}
+}
+
+func TestMemoryOverloadIsRetriable(t *testing.T) {
+	c := start(t, ``, "--request-memory", "2", "--request-timeout", "1m")
+	body := func(size int) string { return `{"payloads":["` + strings.Repeat("x", size) + `"]}` }
+	c.op("append", body(1<<20+1), 413, refused)
+
+	// The server reserves memory for the bytes that arrive, not for those announced.
+	stalled := c.send(purgeHead + fmt.Sprintf("Content-Length: %d\r\n\r\n", 2<<20-100))
+	c.op("append", body(600<<10), 200, `{}`)
+	_, err := stalled.Write(make([]byte, 1<<20+1))
+	require.NoError(t, err)
+	c.awaitMemory(func(n float64) bool { return n == 2<<20-100 })
+	c.check(c.try("POST "+partition+"append", strings.NewReader(body(1000)), nil), 503, overloaded)
+	stalled.Close()
+	c.op("append", body(1000), 200, `{"position":"i1:g0:1"}`)
+}
+
+func TestTooManyConnectionsAreRefused(t *testing.T) {
+	node := servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--max-connections", "1"} }}).Nodes[0]
+	c := client{t, node.HTTP}
+	const status = "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n"
+	first := c.send(status)
+	require.Equal(t, 200, c.statusOf(first))
+	c.check(c.try("GET /status", nil, nil), 503, overloaded)
+	first.Close()
+	c.want("GET /status", ``, 200, `{}`)
+}
