@@ -6,6 +6,9 @@
 //	        removed later
 //	flat    one folder of segments and one file per bookmark: a purge empties them
 //
+// The tagged engine can keep its messages in a database instead of segment files: see
+// Remote and package store.
+//
 // Package enginetest holds the contract that every one of them must keep:
 //
 //   - Facts, Read, FirstAt and Bookmark show the state as of Applied, whatever
@@ -129,6 +132,8 @@ type Options struct {
 	Defects       defect.Set
 	// HighestOp is the last op of the journal.
 	HighestOp func() op.Number
+	// Store is used only by an engine whose messages are in a store.
+	Store StoreOptions
 }
 
 // Report says what an Open found and did.

@@ -177,7 +177,7 @@ func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Act
 
 // checkServing ends recovery once replay has caught up with everything on the disk.
 func (r *Replica) checkServing() {
-	if !r.serving && r.purger.CanServe() && r.applied >= max(r.eng.Facts().Front, r.lineage.baseLast()) {
+	if !r.serving && r.storeStatus().Fenced && r.purger.CanServe() && r.applied >= max(r.eng.Facts().Front, r.lineage.baseLast()) {
 		r.serving = true
 		r.emit(observe.Event{Action: "Serve"})
 	}
@@ -188,7 +188,7 @@ func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
 	if c.Request.Kind != op.Poll || reply.Code != op.OK || reply.Count == 0 {
 		r.reply(n, c, reply)
 	} else if token, ok := r.proposer.takeWaiter(c); ok {
-		r.reads.add(&read{token: token, req: &c.Request, phase: reading, generation: r.eng.Facts().Generation, reply: reply, op: n})
+		r.reads.add(&read{token: token, req: &c.Request, phase: reading, generation: r.eng.Facts().Generation, reply: reply, op: n, planned: n})
 	}
 }
 

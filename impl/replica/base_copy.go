@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
 	"purgelab/impl/journal"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/datadir"
@@ -72,6 +73,7 @@ type baseCopy struct {
 	pullTries    int  // unanswered requests to that machine
 	snapshotOnly bool // the base log is complete, but the snapshot went with a renounced member
 	haveSnapshot bool
+	pending      bool // the snapshot waits for the store
 
 	intents []Intent // learned during the copy
 }
@@ -146,7 +148,7 @@ func (c *baseCopy) missing() (next op.Number, more bool) {
 
 func (c *baseCopy) hasWork() bool {
 	_, more := c.missing()
-	return !more || c.source != nil || c.pull != nil && c.pull.Left() == 0
+	return !c.pending && (!more || c.source != nil || c.pull != nil && c.pull.Left() == 0)
 }
 
 // stepCopy processes an input while the base is incomplete.
@@ -161,7 +163,10 @@ func (r *Replica) stepCopy(in *Input) error {
 	case in.Tick && c.source == nil && more:
 		r.tickCopy(next)
 	case in.Work && c.pull != nil:
-		return r.baseSnapshotStep()
+		err := r.baseSnapshotStep()
+		if c.pending = errors.Is(err, engine.ErrPending); !c.pending {
+			return err
+		}
 	case in.Work && c.source != nil && more:
 		es, err := c.source.Entries(next, applyBytes)
 		if err != nil {

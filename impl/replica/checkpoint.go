@@ -101,6 +101,7 @@ func (r *Replica) removeOldDirStep() error {
 	done, err := r.dir.RemoveUnused()
 	if done {
 		r.upkeep.oldDirs = false
+		r.sweepStore()
 		r.emit(observe.Event{Action: "ReclaimOld"})
 	}
 	return r.retryUpkeep(err)

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
@@ -33,6 +34,13 @@ type Config struct {
 	Damaged error
 	// Base, if not nil, names the log that this incarnation inherits.
 	Base *Base
+	// Engine, if not nil, replaces the segment files of the ordered and advance designs; see
+	// tagged.Factory. The journal stays in Dir. The caller must run Output.Calls.
+	Engine engine.Factory
+	// RunCall runs a store call that the replica waits for, with a deadline. That happens only
+	// where no heartbeat is due: in a startup after corruption, in sealing, in copying a base from
+	// this machine, and in Records. If it is nil, such a call has no deadline.
+	RunCall func(*engine.Call)
 
 	HeartbeatTicks, ElectionTicks int
 	// CheckpointOps is the number of ops applied between checkpoints.
@@ -99,6 +107,6 @@ func (c *Config) identity() record.Identity {
 func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
 		FS: c.FS, Path: c.Dir, Identity: c.identity(), JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
-		OpenEngine: c.design().Storage.Open, Defects: c.Defects,
+		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand,
 	}}
 }

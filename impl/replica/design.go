@@ -49,7 +49,13 @@ func (d Design) with(v Variants) design.Design {
 	return design.Ordered()
 }
 
-func (c *Config) design() design.Design { return c.Design.with(c.Variants) }
+func (c *Config) design() design.Design {
+	d := c.Design.with(c.Variants)
+	if c.Engine != nil {
+		d.Storage = c.Engine
+	}
+	return d
+}
 
 // Variants modify the reset-record design. The zero value is the unmodified design.
 type Variants struct {

@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
 	"purgelab/impl/engine/tagged"
 	"purgelab/impl/framed"
 	"purgelab/impl/record"
@@ -23,6 +24,8 @@ import (
 //	leaves durability unknown               reboot to drop its page cache.
 //	a checksum or consistency check         It stops with a *corrupt.Error and sets a flag
 //	                                        that forces a full scan at the next startup.
+//
+// store.go describes the response to the errors of a store.
 
 // DiskError stops a replica after a disk error that leaves it unknown what is durable. The
 // machine must reboot before the replica is opened again. A restarted process could read
@@ -49,6 +52,10 @@ const retryTicks = 10
 
 // retryLater sets a delay of the scheduler if err permits a retry, and returns err otherwise.
 func (r *Replica) retryLater(delay *int, err error) error {
+	if errors.Is(err, engine.ErrPending) {
+		*delay = storeDelay
+		return nil
+	}
 	if err == nil || !datadir.Retryable(err) {
 		return err
 	}

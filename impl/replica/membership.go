@@ -171,5 +171,6 @@ func (r *Replica) checkJoined(m consensus.Membership) (joined bool, err error) {
 		return false, fmt.Errorf("record that member %x has joined: %w", r.dir.Member.ID, err)
 	}
 	r.group.joining = false
+	r.sweepStore()
 	return true, nil
 }

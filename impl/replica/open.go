@@ -47,6 +47,12 @@ func Format(cfg Config) error {
 // then that of the journal, the engine, a record or consensus.
 func Open(cfg Config) (*Replica, error) {
 	cfg.Incarnation = max(cfg.Incarnation, 1)
+	if cfg.Engine != nil && !cfg.Design.Agrees() {
+		return nil, fmt.Errorf("replica %d: the %v design supports only its own segment files", cfg.ID, cfg.Design)
+	}
+	if f, ok := cfg.Engine.(interface{ Volatile() bool }); ok && f.Volatile() {
+		cfg.Compact = Compaction{} // the journal is the only durable copy of the messages
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
@@ -209,6 +215,8 @@ func (r *Replica) openStorage() (err error) {
 	if r.eng, r.report.Engine, err = r.design.Storage.Open(o); err != nil {
 		return err
 	}
+	r.store.remote, _ = r.eng.(engine.Remote)
+	r.reads.bounded, _ = r.eng.(engine.BoundedReader)
 	if err := r.dir.VerifyIfFlagged(r.eng); err != nil {
 		return err
 	}

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"errors"
 	"slices"
 
+	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/contract"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
@@ -30,6 +32,8 @@ type read struct {
 	generation op.Generation // in which the range was planned
 	reply      op.Reply
 	op         op.Number // of an auto-commit poll; 0 for other reads
+	planned    op.Number // last applied op when the read was planned
+	pending    bool      // it waits for the store
 	stale      bool      // the request targets an earlier incarnation and is only refused
 }
 
@@ -43,6 +47,8 @@ type reads struct {
 	fresh       []*read     // waiting for the next round
 	rounds      []readRound // requested and not yet confirmed
 	active      []*read     // confirmed
+
+	bounded engine.BoundedReader // nil if the engine is none
 }
 
 type readRound struct {
@@ -132,7 +138,7 @@ func (r *Replica) failReads() {
 // hasReadWork reports whether some read can take a step.
 func (r *Replica) hasReadWork() bool {
 	for _, rd := range r.reads.active {
-		if rd.index <= r.applied {
+		if rd.index <= r.applied && !rd.pending {
 			return true
 		}
 	}
@@ -144,9 +150,11 @@ func (r *Replica) readStep() error {
 	kept := r.reads.active[:0]
 	for i, rd := range r.reads.active {
 		done := false
-		if rd.index <= r.applied {
+		if rd.index <= r.applied && !rd.pending {
 			var err error
-			if done, err = r.advanceRead(rd); err != nil {
+			if done, err = r.advanceRead(rd); errors.Is(err, engine.ErrPending) {
+				rd.pending = true
+			} else if err != nil {
 				if !datadir.Retryable(err) {
 					r.reads.active = append(kept, r.reads.active[i:]...)
 					return err
@@ -170,19 +178,29 @@ func (r *Replica) advanceRead(rd *read) (done bool, err error) {
 	case r.lostRange(rd):
 		return r.replan(rd), nil
 	case rd.phase == reading:
-		if rd.reply.Records, err = r.eng.Read(rd.reply.Position.Offset, int(rd.reply.Count)); err != nil {
+		if rd.reply.Records, err = r.readRecords(rd); err != nil {
 			return false, err
 		}
-		rd.phase = completing
+		rd.phase, rd.reply.Count = completing, uint32(len(rd.reply.Records))
 		return false, nil
 	}
 	r.served(rd, rd.reply)
 	return true, nil
 }
 
+// readRecords reads the planned range, or its beginning if the poll limits the size.
+func (r *Replica) readRecords(rd *read) ([]op.Record, error) {
+	from, count := rd.reply.Position.Offset, int(rd.reply.Count)
+	if rd.req.MaxBytes == 0 || rd.fixed() || r.reads.bounded == nil {
+		return r.eng.Read(from, count)
+	}
+	return r.reads.bounded.ReadBytes(from, count, int(rd.req.MaxBytes))
+}
+
 // planRead chooses the range of a poll. It answers a read that needs no records.
 func (r *Replica) planRead(rd *read) (done bool, err error) {
 	f := r.eng.Facts()
+	rd.planned = r.applied
 	if rd.stale {
 		r.answer(rd.token, contract.Refusal(f, op.StaleIncarnation), 0)
 		return true, nil
@@ -233,13 +251,17 @@ func (r *Replica) replan(rd *read) (done bool) {
 // answer, so that it retries under the same sequence number and gets the same range.
 func (r *Replica) readFailed(rd *read, err error) {
 	r.warn("failed to read messages", err)
-	if !rd.fixed() {
+	switch {
+	case rd.fixed():
+	case errors.Is(err, engine.ErrUnavailable):
+		r.refuse(rd.token, op.StorageError)
+	default:
 		r.refuse(rd.token, op.Transient)
 	}
 }
 
 // served answers a read and traces what the client saw.
 func (r *Replica) served(rd *read, reply op.Reply) {
-	r.answer(rd.token, reply, rd.op)
+	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: rd.token, Reply: reply, Op: rd.op}, needs: rd.planned, read: !rd.fixed()})
 	r.traceAnswer(rd.req, &reply)
 }

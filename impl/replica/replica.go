@@ -27,6 +27,7 @@
 //	purge.go              the link to the purge design
 //	schedule.go           which piece of disk work comes next
 //	checkpoint.go         checkpoints; compact.go: journal compaction
+//	store.go              waiting for a store that holds the messages
 //	open.go, errors.go    recovery at startup; the response to disk errors
 //	membership.go         rejoining the group after a data loss
 //	snapshot_*.go         state transfer to a replica that fell behind
@@ -87,6 +88,7 @@ type Replica struct {
 	reads    reads        // read.go
 	sched    scheduler    // schedule.go
 	upkeep   upkeep       // checkpoint.go
+	store    storeState   // store.go
 	group    membership   // membership.go
 	offers   offers       // snapshot_send.go
 	fetch    *fetch       // snapshot_fetch.go; nil if no snapshot is being fetched

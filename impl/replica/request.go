@@ -33,6 +33,8 @@ func (r *Replica) request(q Request) {
 	case q.Incarnation > r.cfg.Incarnation || r.applied < r.lineage.baseLast():
 		// The request targets a newer incarnation, or the base is not applied yet.
 		r.refuse(q.Token, op.NotReady)
+	case r.refusesForOutage(q.Op):
+		r.refuse(q.Token, op.StorageError)
 	case !r.raft.leading:
 		r.refuse(q.Token, op.NotLeader)
 	case !r.serving || r.stuck():

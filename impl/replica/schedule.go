@@ -19,12 +19,12 @@ type scheduler struct {
 // stuckTimeouts is how many election timeouts a leader may go without applying a committed op.
 const stuckTimeouts = 4
 
-// tickScheduler counts down the delays. A leader that cannot apply what it commits
+// tickScheduler counts down the delays. A leader that cannot apply or store what it commits
 // abstains, so that another replica takes over.
 func (r *Replica) tickScheduler() {
 	s := &r.sched
 	s.applyDelay, s.cleanupDelay, s.upkeepDelay = max(0, s.applyDelay-1), max(0, s.cleanupDelay-1), max(0, s.upkeepDelay-1)
-	if r.applied == r.committed || r.applied != s.stalledAt {
+	if r.storeStatus().Outage == nil && (r.applied == r.committed || r.applied != s.stalledAt) {
 		s.stalledTicks, s.stalledAt = 0, r.applied
 	} else {
 		s.stalledTicks++
@@ -55,7 +55,7 @@ func (r *Replica) hasLocalWork() bool {
 
 // canApply reports whether an op can be applied or a purge can take a step.
 func (r *Replica) canApply() bool {
-	if r.sched.applyDelay > 0 {
+	if r.sched.applyDelay > 0 || !r.storeStatus().Accepts {
 		return false
 	}
 	return r.hasOps() || r.purger.Running() && r.sched.cleanupDelay == 0 && (r.purger.Started() || r.canSyncForCheckpoint())

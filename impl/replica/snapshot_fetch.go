@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
@@ -284,6 +285,9 @@ func (r *Replica) fetched() bool {
 // stageStep takes one step of writing the bookmarks and the checkpoint of a fetched snapshot.
 func (r *Replica) stageStep() (done bool, err error) {
 	done, action, err := r.fetch.pull.Step()
+	if errors.Is(err, engine.ErrPending) {
+		return false, r.retryUpkeep(err)
+	}
 	if err != nil {
 		return false, r.fetchFailed(err)
 	}

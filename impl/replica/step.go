@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
@@ -11,7 +12,7 @@ import (
 
 // Input is exactly one of: a tick, a message, a request, the intents known to the
 // metadata plane, the order to seal, permission to do one piece of disk work, or the
-// result of an fsync.
+// result of an fsync or of a store call.
 type Input struct {
 	Now     int64 // milliseconds; never decreases
 	Tick    bool
@@ -23,6 +24,8 @@ type Input struct {
 	Work bool
 	Job  Job // the kind of Work; by default the replica chooses
 	Sync *SyncResult
+	// Call is one of Output.Calls that has run.
+	Call *engine.Call
 }
 
 // Output is what the caller must do after a step. Its slices are valid until the next
@@ -37,6 +40,9 @@ type Output struct {
 	// other steps, and passes the result as Input.Sync. Nothing that depends on the fsync
 	// is sent before then. It is set only with Config.SyncBeside, and one at a time.
 	Sync func() error
+	// Calls is store I/O; there is none without Config.Engine. The caller runs each call with a
+	// deadline, concurrently with other steps and calls, and then passes it as Input.Call.
+	Calls []*engine.Call
 }
 
 // SyncResult is the result of Output.Sync.
@@ -104,6 +110,10 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 		r.release()
 		r.purger.Reconcile(purgeHost{r})
 	}
+	if r.cfg.Engine != nil {
+		r.releaseAnswers()
+		r.out.Calls = r.dir.Calls.Take()
+	}
 	r.out.Work = r.hasWork()
 	return r.out, nil
 }
@@ -112,8 +122,13 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 func (r *Replica) running() bool { return r.sealed == nil && r.copy == nil }
 
 func (r *Replica) dispatch(in *Input) error {
+	if in.Tick && r.cfg.Engine != nil {
+		r.tickStore()
+	}
 	switch {
 	case r.sealed != nil:
+	case in.Call != nil:
+		return r.callFinished(in.Call)
 	case in.Seal && r.raft.stage == syncing:
 		r.ending = true // the result of the fsync decides what the log holds
 	case in.Seal:
@@ -175,11 +190,18 @@ func (r *Replica) send(to int, m Message) {
 	r.out.Messages = append(r.out.Messages, m)
 }
 
-// answer replies to a client. n is the op of the mutation that is answered, or 0.
+// answer replies to a client from the applied state. n is the op of the mutation that is
+// answered, or 0.
 func (r *Replica) answer(token uint64, reply op.Reply, n op.Number) {
-	leader := datadir.MachineOf(r.node.Status().Leader)
-	r.out.Answers = append(r.out.Answers, Answer{Token: token, Reply: reply, Leader: leader, Op: n})
+	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: token, Reply: reply, Op: n}, needs: r.applied})
 }
 
 // refuse answers a request that had no effect.
-func (r *Replica) refuse(token uint64, code op.Code) { r.answer(token, op.Reply{Code: code}, 0) }
+func (r *Replica) refuse(token uint64, code op.Code) {
+	r.sendAnswer(Answer{Token: token, Reply: op.Reply{Code: code}})
+}
+
+func (r *Replica) sendAnswer(a Answer) {
+	a.Leader = datadir.MachineOf(r.node.Status().Leader)
+	r.out.Answers = append(r.out.Answers, a)
+}

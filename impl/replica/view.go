@@ -38,6 +38,8 @@ type View struct {
 	Agreeing, Syncing bool
 	// Idle is true if no work is ready or waiting for a retry.
 	Idle bool
+	// Outage, if not nil, is why the store does not commit.
+	Outage error
 }
 
 // View returns a summary of the replica.
@@ -56,7 +58,8 @@ func (r *Replica) View() View {
 		v.Kept = r.lineage.opOf(e.Last)
 	}
 	v.Agreeing, v.Syncing = r.hasConsensusWork(), r.raft.stage == written && r.raft.batch.MustSync
-	v.Idle = !r.hasWork() && !r.sched.delayed()
+	v.Idle = !r.hasWork() && !r.sched.delayed() && len(r.store.unsent) == 0
+	v.Outage = r.storeStatus().Outage
 	return v
 }
 
@@ -72,6 +75,9 @@ func (r *Replica) Bookmarks() []engine.BookmarkEntry {
 func (r *Replica) Records(from op.Offset, max int) ([]op.Record, error) {
 	if r.eng == nil {
 		return nil, nil
+	}
+	if r.store.remote != nil {
+		return r.store.remote.ReadNow(from, max)
 	}
 	return r.eng.Read(from, max)
 }

@@ -168,14 +168,13 @@ func parseBatch(file string, at int64, b []byte) (batch, error) {
 	return x, nil
 }
 
-// records appends the payloads of the batch to out, the first skip left out, up
-// to max records in out.
-func (b *batch) records(out []op.Record, skip, max int) []op.Record {
-	rest := b.body
-	for i := 0; i < b.count && len(out) < max; i++ {
+// payloads returns the payloads of the batch from an offset on.
+func (b *batch) payloads(from op.Offset) []op.Payload {
+	out, rest := make([]op.Payload, 0, b.count), b.body
+	for o := b.base; o < b.end(); o++ {
 		n := binary.LittleEndian.Uint32(rest)
-		if i >= skip {
-			out = append(out, op.Record{Payload: op.Payload(rest[4 : 4+n]), Timestamp: b.ts})
+		if o >= from {
+			out = append(out, op.Payload(rest[4:4+n]))
 		}
 		rest = rest[4+n:]
 	}

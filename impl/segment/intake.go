@@ -20,6 +20,7 @@ type Intake struct {
 	sum    uint32 // that checksums begin with
 	pieces []Piece
 	failed error
+	sink   Sink // if not nil, it takes the batches in place of files
 
 	at   int // which piece is being written
 	h    vfs.File
@@ -62,6 +63,26 @@ func NewIntake(o Options, after op.Number, pieces []Piece) (*Intake, error) {
 	return in, nil
 }
 
+// Sink takes the batches of a snapshot in place of segment files.
+type Sink interface {
+	Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error
+	// Full reports whether the sink should get no more batches for now.
+	Full() bool
+}
+
+// ErrAbandoned means that a piece turned out wrong after a Sink had taken a part of it.
+var ErrAbandoned = errors.New("segment: a partly stored piece of the snapshot is wrong")
+
+// NewIntakeTo is NewIntake, but passes the verified batches to an empty sink.
+func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake {
+	in := &Intake{o: o, sink: sink, pieces: pieces, last: batch{op: after}}
+	in.begin(0)
+	return in
+}
+
+// Full reports whether the caller should wait before it fetches more.
+func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
+
 // Want is the next byte that is missing; false if nothing is.
 func (in *Intake) Want() (piece int, at int64, more bool) {
 	return in.at, in.size, in.at < len(in.pieces)
@@ -70,12 +91,19 @@ func (in *Intake) Want() (piece int, at int64, more bool) {
 // begin turns to a piece, of which nothing is there.
 func (in *Intake) begin(i int) {
 	in.at, in.ends = i, in.last
-	in.Restart()
+	in.reset()
 }
 
 // Restart forgets what there is of the present piece: it may be what makes the rest of
-// it wrong.
+// it wrong. A sink cannot forget, so Take then returns ErrAbandoned.
 func (in *Intake) Restart() {
+	if in.sink != nil && in.size > fileHeader {
+		in.failed = ErrAbandoned
+	}
+	in.reset()
+}
+
+func (in *Intake) reset() {
 	in.Close()
 	in.size, in.got, in.last = fileHeader, 0, in.ends
 	if in.at < len(in.pieces) {
@@ -150,7 +178,7 @@ func (in *Intake) Take(data []byte) error {
 	was := *in
 	back := func() { in.size, in.got, in.next, in.last = was.size, was.got, was.next, was.last }
 	in.buf = in.buf[:0]
-	if in.h == nil {
+	if in.h == nil && in.sink == nil {
 		in.buf = appendFileHeader(in.buf, in.owner, p.Base, in.before())
 	}
 	for rest := data; len(rest) > 0; {
@@ -173,6 +201,7 @@ func (in *Intake) Take(data []byte) error {
 		if in.next != p.End {
 			err.What, err.Want, err.Got = fmt.Sprintf("end of piece %d", p.Base), p.End, in.next
 		}
+		back()
 		in.Restart()
 		return err
 	}
@@ -189,6 +218,9 @@ func (in *Intake) Take(data []byte) error {
 // write puts the buffer where the batches from a byte on lie, after the header if
 // there is no file yet.
 func (in *Intake) write(from int64) error {
+	if in.sink != nil {
+		return in.pass()
+	}
 	if in.h != nil {
 		_, err := in.h.WriteAt("transfer.chunk.write", in.buf, from)
 		return err
@@ -205,9 +237,24 @@ func (in *Intake) write(from int64) error {
 	return nil
 }
 
+// pass hands the batches in the buffer to the sink.
+func (in *Intake) pass() error {
+	for rest := in.buf; len(rest) > 0; {
+		x, err := decodeBatch(in.name(), 0, rest, in.sum)
+		if err == nil {
+			err = in.sink.Append(x.op, x.base, x.ts, x.payloads(x.base))
+		}
+		if err != nil {
+			return err
+		}
+		rest = rest[x.size:]
+	}
+	return nil
+}
+
 // sync makes the present piece durable and turns to the next.
 func (in *Intake) sync() error {
-	if !in.defectSkipSync() {
+	if in.sink == nil && !in.defectSkipSync() {
 		if err := in.h.Sync("transfer.chunk.sync"); err != nil {
 			in.failed = fmt.Errorf("segment: intake %s: %w: %w", in.name(), ErrFailed, err)
 			return in.failed

@@ -17,34 +17,36 @@ const readAhead = 2048
 
 // Read returns records from an offset up to limit, at most max.
 func (l *Log) Read(from, limit op.Offset, max int) ([]op.Record, error) {
+	return l.ReadBytes(from, limit, max, 0)
+}
+
+// ReadBytes is Read, but ends with the record that brings the size of the payloads to maxBytes
+// or more. 0 is no limit.
+func (l *Log) ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if int64(max) > int64(limit-from) {
 		max = int(limit - from)
 	}
 	if max <= 0 {
 		return nil, nil
 	}
-	out := make([]op.Record, 0, min(max, 1024))
-	for i := l.search(from); i >= 0 && i < len(l.files) && len(out) < max; i++ {
+	page := Page{From: from, Max: max, MaxBytes: maxBytes, Records: make([]op.Record, 0, min(max, 1024))}
+	for i := l.search(from); i >= 0 && i < len(l.files) && !page.Full(); i++ {
 		f := l.files[i]
 		err := l.indexed(f)
-		if err != nil {
-			return nil, fmt.Errorf("segment: read offset %d: %w", from, err)
+		if err == nil {
+			err = l.scan(f, f.before(page.Next()), func(b *batch) bool {
+				page.add(b)
+				return !page.Full()
+			})
 		}
-		err = l.scan(f, f.before(from+op.Offset(len(out))), func(b *batch) bool {
-			next := from + op.Offset(len(out))
-			if b.end() > next {
-				out = b.records(out, int(next-b.base), max)
-			}
-			return len(out) < max
-		})
 		if err != nil {
 			return nil, fmt.Errorf("segment: read offset %d: %w", from, err)
 		}
 	}
-	if len(out) < max {
-		return nil, fmt.Errorf("segment: read offset %d: expected %d records, found %d", from, max, len(out))
+	if !page.Full() {
+		return nil, fmt.Errorf("segment: read offset %d: expected %d records, found %d", from, max, len(page.Records))
 	}
-	return out, nil
+	return page.Records, nil
 }
 
 // FirstAt finds the first record with a timestamp of at least ts, among those

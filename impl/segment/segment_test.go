@@ -301,10 +301,10 @@ func TestBatchRoundTrip(t *testing.T) {
 		require.Equal(t, base, x.base)
 		require.Equal(t, ts, x.ts)
 		require.EqualValues(t, len(b), x.size)
-		recs := x.records(nil, 0, 1000)
+		recs := x.payloads(base)
 		require.Len(t, recs, len(ps))
 		for i := range ps {
-			require.Equal(t, ps[i], recs[i].Payload)
+			require.Equal(t, ps[i], recs[i])
 		}
 		_, err = decodeBatch("f", 0, b, 98)
 		require.ErrorIs(t, err, corrupt.ErrCorrupt, "another owner's")

@@ -100,11 +100,7 @@ func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 
 // from is what is left of a batch from an offset in it on, as it travels.
 func (b *batch) from(start op.Offset) []byte {
-	var left []op.Payload
-	for _, r := range b.records(nil, int(start-b.base), b.count) {
-		left = append(left, r.Payload)
-	}
-	x := appendBatch(nil, 0, b.op, start, b.ts, left)
+	x := appendBatch(nil, 0, b.op, start, b.ts, b.payloads(start))
 	copy(x[8:], noSum[:])
 	return x
 }
@@ -123,8 +119,8 @@ func Messages(chunk []byte) (out []Sent, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for i, r := range b.records(nil, 0, b.count) {
-			out = append(out, Sent{Op: b.op, Offset: b.base + op.Offset(i), Payload: r.Payload})
+		for i, p := range b.payloads(b.base) {
+			out = append(out, Sent{Op: b.op, Offset: b.base + op.Offset(i), Payload: p})
 		}
 		at += b.size
 	}

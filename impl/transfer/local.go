@@ -9,6 +9,9 @@ func (p *Pull) Move(from engine.Export, max int) (more bool, err error) {
 	if !more {
 		return false, nil
 	}
+	if p.in.Full() {
+		return true, engine.ErrPending
+	}
 	data, err := from.Read(piece, at, max)
 	if err != nil {
 		return true, err

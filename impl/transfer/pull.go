@@ -96,10 +96,10 @@ func (p *Pull) Left() int64 {
 }
 
 // Ask is what to ask for now; nil while chunks are to come, unless again is set: they
-// did not. It can be put to any replica whose offer is the same.
+// did not. It is also nil while the engine's store is behind. It can be put to any replica whose offer is the same.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
-	if !more || p.coming > 0 && !again {
+	if !more || p.coming > 0 && !again || p.in.Full() {
 		return nil
 	}
 	p.coming = p.o.Window
@@ -140,7 +140,7 @@ var ErrMissing = errors.New("transfer: the snapshot is incomplete")
 
 // Step takes the next step of writing the rest, once no message is missing. After the
 // last one the home can be opened, and its record written. An error ends the pull, as
-// one of Take does.
+// one of Take does, unless it is engine.ErrPending.
 func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	switch {
 	case p.failed != nil:
@@ -152,15 +152,23 @@ func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	case p.seal == nil:
 		p.seal = p.imp.Seal()
 	}
-	if done, _, p.failed = p.seal.Step(); p.failed != nil || !done {
-		return false, "", p.failed
+	if done, _, err = p.seal.Step(); err != nil || !done {
+		if !errors.Is(err, engine.ErrPending) {
+			p.failed = err
+		}
+		return false, "", err
 	}
 	p.sealed = true
 	return true, "StageState", nil
 }
 
 // Close lets the files go. What is stored stays, for another Begin.
-func (p *Pull) Close() { p.in.Close() }
+func (p *Pull) Close() {
+	p.in.Close()
+	if imp, ok := p.imp.(interface{ Close() }); ok {
+		imp.Close()
+	}
+}
 
 // Staged is what a pull into a home was of; nil if the home is of none, or nothing can
 // be made of what it says, since nothing depends on it.

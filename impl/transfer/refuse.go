@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
+	"purgelab/impl/segment"
 	"purgelab/model/op"
 )
 
@@ -180,6 +181,9 @@ func (c *Chunk) check(offer uint64) error {
 // refusedChunk makes what a store says of the bytes of a chunk a refusal; an error of
 // a disk stays what it is.
 func refusedChunk(err error) error {
+	if errors.Is(err, segment.ErrAbandoned) {
+		return &Refusal{Reason: Contradiction, What: err.Error()}
+	}
 	var c *corrupt.Error
 	if errors.As(err, &c) {
 		return &Refusal{WrongChunk, fmt.Sprintf("%s, %s at byte %d", c.What, c.File, c.Offset), c.Want, c.Got}

@@ -40,15 +40,18 @@ type Sender struct {
 
 // offer is a checkpoint that is held for one receiver.
 type offer struct {
-	to     uint64
-	id     uint64
-	m      *Manifest
-	held   engine.Export
-	piece  int // the next chunk begins here
-	at     int64
-	chunks int // that were asked for and have not left
-	idle   int
+	to      uint64
+	id      uint64
+	m       *Manifest
+	held    engine.Export
+	piece   int // the next chunk begins here
+	at      int64
+	chunks  int // that were asked for and have not left
+	idle    int
+	waiting bool // for the engine's store, until Wake
 }
+
+func (x *offer) ready() bool { return x.chunks > 0 && !x.waiting }
 
 // NewSender has made no offer.
 func NewSender(o SenderOptions) *Sender {
@@ -129,7 +132,14 @@ func (s *Sender) Request(from uint64, q *Request) *Message {
 
 // Work tells whether Next has a chunk to send.
 func (s *Sender) Work() bool {
-	return (s.o.Budget == 0 || s.left > 0) && slices.ContainsFunc(s.offers, func(x *offer) bool { return x.chunks > 0 })
+	return (s.o.Budget == 0 || s.left > 0) && slices.ContainsFunc(s.offers, (*offer).ready)
+}
+
+// Wake makes Next try the offers again that waited for the engine's store.
+func (s *Sender) Wake() {
+	for _, x := range s.offers {
+		x.waiting = false
+	}
 }
 
 // Next is a chunk to be sent, while there is one within the budget, or that an offer
@@ -137,10 +147,13 @@ func (s *Sender) Work() bool {
 // again. The error is the disk's, and tells corruption.
 func (s *Sender) Next() (to uint64, m *Message, err error) {
 	for i, x := range s.offers {
-		if x.chunks == 0 || !s.Work() {
+		if !x.ready() || !s.Work() {
 			continue
 		}
 		data, err := x.held.Read(x.piece, x.at, s.o.ChunkBytes)
+		if x.waiting = errors.Is(err, engine.ErrPending); x.waiting {
+			continue
+		}
 		if errors.Is(err, engine.ErrGone) {
 			s.Drop(x.to)
 			return x.to, &Message{Drop: &Drop{x.id}}, nil

@@ -192,10 +192,15 @@ func (e *Engine) Bookmarks() []engine.BookmarkEntry {
 
 // Read implements engine.Engine.
 func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
+	return e.ReadBytes(from, max, 0)
+}
+
+// ReadBytes implements engine.BoundedReader.
+func (e *Engine) ReadBytes(from op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if err := e.facts.Check(from); err != nil {
 		return nil, err
 	}
-	return e.segs.Read(from, e.facts.End, max)
+	return e.segs.ReadBytes(from, e.facts.End, max, maxBytes)
 }
 
 // FirstAt implements engine.Engine.

@@ -30,6 +30,7 @@ import (
 // the slices that it returns belong to the caller.
 type Store interface {
 	// Load returns the latest state of a log, or the zero State if it does not exist.
+	// A store that fences a whole process returns ErrConflict from then on.
 	Load(ctx context.Context, log string) (State, error)
 
 	// Commit atomically replaces the state and appends batches, provided that the stored
@@ -67,6 +68,14 @@ type Store interface {
 	// Drop deletes at most limit rows, keys or objects of a log that is no longer needed, and
 	// its state last. It returns true when nothing is left, also if the log does not exist.
 	Drop(ctx context.Context, log string, limit int) (done bool, err error)
+}
+
+// Volatile reports whether a store loses its contents when the process ends, which it says with
+// a method Volatile() bool. A replica then never compacts its journal, and replays all of it at
+// startup.
+func Volatile(s Store) bool {
+	v, ok := s.(interface{ Volatile() bool })
+	return ok && v.Volatile()
 }
 
 // State holds the watermarks of a log. Every field fits a signed 64-bit column.

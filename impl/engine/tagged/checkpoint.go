@@ -21,6 +21,7 @@ type checkpoint struct {
 	Start, End op.Offset
 	Timestamp  op.Timestamp
 	Bookmarks  bookmark.Capture
+	InStore    bool // the messages are in a store
 	Extra      []byte
 }
 
@@ -36,7 +37,11 @@ func (c *checkpoint) encode() []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.End))
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.Timestamp))
 	b = binary.LittleEndian.AppendUint32(b, c.Bookmarks.Number)
-	b = binary.LittleEndian.AppendUint32(b, 0)
+	storage := uint32(0)
+	if c.InStore {
+		storage = 1
+	}
+	b = binary.LittleEndian.AppendUint32(b, storage)
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.Bookmarks.Length))
 	return append(b, c.Extra...)
 }
@@ -57,7 +62,8 @@ func decodeCheckpoint(file string, b []byte) (checkpoint, error) {
 			Number: binary.LittleEndian.Uint32(b[48:]),
 			Length: int64(binary.LittleEndian.Uint64(b[56:])),
 		},
-		Extra: b[checkpointBytes:],
+		InStore: binary.LittleEndian.Uint32(b[52:]) != 0,
+		Extra:   b[checkpointBytes:],
 	}, nil
 }
 

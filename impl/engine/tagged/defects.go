@@ -28,7 +28,7 @@ func defectDiscardCheckpoint(o engine.Options, cp checkpoint, m engine.Marker) (
 	}
 	cp = checkpoint{
 		Generation: cp.Generation, Settled: cp.Settled, Boundary: cp.Boundary, Applied: engine.Bootstrap,
-		Bookmarks: bookmark.Capture{Number: 1},
+		Bookmarks: bookmark.Capture{Number: 1}, InStore: cp.InStore,
 	}
 	return cp, writeCheckpoint(o.FS, "engine.open.forget", o.Dir, o.Identity, &cp)
 }
@@ -118,7 +118,7 @@ func (e *Engine) defectStartFromRecords() bool { return e.o.Defects.Has(defect.E
 // factsFromRecords takes the start offset from the first stored batch.
 func (e *Engine) factsFromRecords() engine.Facts {
 	f := e.facts
-	if base, _, ok := e.segs.BatchAt(f.Start); ok {
+	if base, _, ok := e.msgs.BatchAt(f.Start); ok {
 		f.Start = base
 	}
 	return f
@@ -132,7 +132,7 @@ func (e *Engine) defectDeleteTooMuch(kind engine.EffectKind) {
 	}
 	switch f := &e.facts; e.o.Defects {
 	case defect.WholeBatchDeleted:
-		if base, end, ok := e.segs.BatchAt(f.Start); ok && base < f.Start {
+		if base, end, ok := e.msgs.BatchAt(f.Start); ok && base < f.Start {
 			f.Start = min(end, f.End)
 		}
 	case defect.DeleteMovesBookmarks:

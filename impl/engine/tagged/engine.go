@@ -2,6 +2,7 @@
 // out by generation.
 //
 //	<dir>/marker                      which generation is the present one
+//	<dir>/store                       only with a store, which replaces the segments (Factory)
 //	<dir>/gen-<G>/checkpoint          facts as of an applied op
 //	<dir>/gen-<G>/seg-<base>.log      messages (package segment)
 //	<dir>/gen-<G>/bookmarks-<n>.log   bookmarks (package bookmark)
@@ -27,7 +28,7 @@
 //	+32  end         i64
 //	+40  timestamp   i64   of the last message ever appended
 //	+48  number      u32   of the bookmark log
-//	+52  zero        u32
+//	+52  storage     u32   0: segment files, 1: a store
 //	+56  length      i64   of the bookmark log that is durable
 //	+64  extra             the caller's
 package tagged
@@ -39,25 +40,28 @@ import (
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
 	"purgelab/impl/purge"
-	"purgelab/impl/segment"
 	"purgelab/model/op"
 )
 
 // Engine is not safe for concurrent use.
 type Engine struct {
-	o     engine.Options
+	o         engine.Options
+	factory   Factory
+	directory uint64   // ID of the data directory in the store
+	kept      []string // see engine.Remote.Keep
+
 	facts engine.Facts
 	cp    checkpoint // the last durable one
 	skip  op.Number  // ops up to here are never materialized into this generation
 
-	segs  *segment.Log
+	msgs  messageStore
 	marks *bookmark.Log
 
 	task      *Task // checkpoint under way
 	unclaimed bool  // Reclaim may find something
 	opened    engine.Facts
 
-	mark segment.Mark // of cp
+	mark mark // of cp
 }
 
 // Facts as of Applied.
@@ -65,7 +69,11 @@ func (e *Engine) Facts() engine.Facts {
 	if e.defectStartFromRecords() {
 		return e.factsFromRecords()
 	}
-	return e.facts
+	f := e.facts
+	if e.msgs.log != nil {
+		f.Front = max(f.Front, e.msgs.log.LastOp())
+	}
+	return f
 }
 
 // Extra is what the caller gave to the checkpoint that Open found, or to the
@@ -81,15 +89,20 @@ func (e *Engine) Bookmarks() []engine.BookmarkEntry { return e.marks.All() }
 // Read returns at most max records from an offset on, from disk. An offset
 // outside of start and end is a *RangeError, whatever the disk still holds.
 func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
+	return e.ReadBytes(from, max, 0)
+}
+
+// ReadBytes implements engine.BoundedReader.
+func (e *Engine) ReadBytes(from op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if err := e.facts.Check(from); err != nil {
 		return nil, err
 	}
-	return e.segs.Read(from, e.facts.End, max)
+	return e.msgs.ReadBytes(from, e.facts.End, max, maxBytes)
 }
 
 // FirstAt finds the first record with a timestamp of at least ts.
 func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error) {
-	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
+	return e.msgs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
 // MarkerMismatchError means that ops were committed past the boundary of a
@@ -113,6 +126,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	if f.Pending != nil && n > f.Pending.Boundary {
 		return &MarkerMismatchError{Want: *f.Pending, Got: n}
 	}
+	if err := e.msgs.ready(); err != nil {
+		return err
+	}
 	if n <= e.skip {
 		f.Applied = n
 		return nil
@@ -120,14 +136,14 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	var err error
 	switch eff.Kind {
 	case engine.Append:
-		err = e.segs.Append(n, f.End, eff.Timestamp, eff.Payloads)
+		err = e.msgs.Append(n, f.End, eff.Timestamp, eff.Payloads)
 	case engine.Store:
 		err = e.marks.Store(n, eff.Key, eff.Position)
 	case engine.Delete:
 		err = e.marks.Delete(n, eff.Key)
 	}
-	if err == nil {
-		err = e.segs.Passed(n)
+	if err == nil && e.msgs.segs != nil {
+		err = e.msgs.segs.Passed(n)
 	}
 	if err == nil {
 		err = e.marks.Passed(n)
@@ -137,6 +153,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	}
 	f.Take(n, eff)
 	e.defectDeleteTooMuch(eff.Kind)
+	if e.msgs.log != nil {
+		return e.msgs.log.Applied(n, f.Start)
+	}
 	return nil
 }
 
@@ -162,8 +181,8 @@ func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 			return more, err
 		}
 	}
-	if did, err := e.segs.Reclaim(e.cp.Start); did || err != nil {
-		more.Generation, more.Segment, more.Lowest = e.facts.Generation, did, e.segs.Lowest()
+	if did, err := e.msgs.Reclaim(e.cp.Start); did || err != nil {
+		more.Generation, more.Segment, more.Lowest = e.facts.Generation, did, e.msgs.segs.Lowest()
 		return more, err
 	}
 	if did, err := e.marks.Reclaim(e.cp.Bookmarks.Number); did || err != nil {
@@ -174,11 +193,11 @@ func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 }
 
 // Check reads some of the messages that Open took on trust.
-func (e *Engine) Check() (more bool, err error) { return e.segs.Check() }
+func (e *Engine) Check() (more bool, err error) { return e.msgs.Check() }
 
 // Close lets all files go; it syncs nothing.
 func (e *Engine) Close() {
-	e.segs.Close()
+	e.msgs.Close()
 	e.marks.Close()
 }
 

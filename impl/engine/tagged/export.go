@@ -7,14 +7,15 @@ import (
 	"purgelab/impl/bookmark"
 	"purgelab/impl/engine"
 	"purgelab/impl/segment"
+	"purgelab/model/op"
 )
 
 // export is a checkpoint.
 type export struct {
-	e      *Engine
-	point  engine.Point
-	pieces []segment.Source
-	files  *segment.Reader
+	e       *Engine
+	point   engine.Point
+	read    func(piece int, start op.Offset, at int64, max int) ([]byte, error)
+	release func()
 }
 
 // Export implements engine.Engine.
@@ -23,14 +24,17 @@ func (e *Engine) Export() (engine.Export, error) {
 	if cp.Applied <= engine.Bootstrap {
 		return nil, fmt.Errorf("%w: no checkpoint after op %d", engine.ErrNoPoint, cp.Applied)
 	}
-	pieces, known, err := e.segs.Pieces(cp.Start, e.mark)
+	x := &export{e: e}
+	find := x.findSegments
+	if e.msgs.log != nil {
+		find = x.findStored
+	}
+	pieces, err := find()
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("engine: export: %w", err)
-	case !known && cp.Start < cp.End:
-		return nil, fmt.Errorf("%w: the checkpoint of op %d is older than op %d, which is already on disk", engine.ErrNoPoint, cp.Applied, e.facts.Front)
-	case len(pieces) > 0 && cp.Start < e.facts.Start:
-		return nil, fmt.Errorf("%w: records were deleted since the checkpoint of op %d (start offset %d, now %d)", engine.ErrNoPoint, cp.Applied, cp.Start, e.facts.Start)
+		return nil, err
+	case cp.Start < cp.End && cp.Start < e.facts.Start:
+		return nil, x.deletedSince()
 	}
 	marks, err := bookmark.Table(bookmarkOptions(e.o, cp))
 	if err == nil {
@@ -39,12 +43,52 @@ func (e *Engine) Export() (engine.Export, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: export: %w", err)
 	}
-	x := &export{e: e, pieces: pieces, files: segment.NewReader(segmentOptions(e.o, cp)), point: engine.Point{
+	x.point = engine.Point{
 		Incarnation: e.o.Identity.Incarnation, Generation: cp.Generation, Settled: cp.Settled, Boundary: cp.Boundary,
 		Applied: cp.Applied, Start: cp.Start, End: cp.End, Timestamp: cp.Timestamp,
-		Extra: slices.Clone(cp.Extra), Bookmarks: marks, Pieces: segment.Travelling(pieces),
-	}}
+		Extra: slices.Clone(cp.Extra), Bookmarks: marks, Pieces: pieces,
+	}
 	return x, nil
+}
+
+func (x *export) deletedSince() error {
+	cp := &x.e.cp
+	return fmt.Errorf("%w: records were deleted since the checkpoint of op %d (start offset %d, now %d)", engine.ErrNoPoint, cp.Applied, cp.Start, x.e.facts.Start)
+}
+
+// findSegments returns the pieces of the checkpoint in segment files, and prepares to read them.
+func (x *export) findSegments() ([]segment.Piece, error) {
+	e, cp := x.e, &x.e.cp
+	sources, known, err := e.msgs.segs.Pieces(cp.Start, e.mark.segs)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("engine: export: %w", err)
+	case !known && cp.Start < cp.End:
+		return nil, fmt.Errorf("%w: the checkpoint of op %d is older than op %d, which is already on disk", engine.ErrNoPoint, cp.Applied, e.facts.Front)
+	}
+	files := segment.NewReader(segmentOptions(e.o, cp))
+	x.release = files.Close
+	x.read = func(piece int, start op.Offset, at int64, max int) ([]byte, error) {
+		return files.Read(sources[piece], start, at, max)
+	}
+	return segment.Travelling(sources), nil
+}
+
+// findStored is findSegments for a store.
+func (x *export) findStored() (pieces []segment.Piece, err error) {
+	e, cp := x.e, &x.e.cp
+	if cp.Start < cp.End {
+		// Pieces comes first, so that they are measured while a new checkpoint is written.
+		if pieces, err = e.msgs.log.Pieces(e.mark.log); cp.Start < e.facts.Start {
+			return nil, x.deletedSince()
+		}
+	}
+	reader := e.msgs.log.NewReader()
+	x.release = func() {}
+	x.read = func(piece int, start op.Offset, at int64, max int) ([]byte, error) {
+		return reader.Read(pieces[piece], start, at, max)
+	}
+	return pieces, err
 }
 
 // Point implements engine.Export.
@@ -52,16 +96,16 @@ func (x *export) Point() *engine.Point { return &x.point }
 
 // Read implements engine.Export.
 func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
-	if piece < 0 || piece >= len(x.pieces) {
-		return nil, fmt.Errorf("engine: export: piece %d does not exist; the snapshot has %d pieces", piece, len(x.pieces))
+	if piece < 0 || piece >= len(x.point.Pieces) {
+		return nil, fmt.Errorf("engine: export: piece %d does not exist; the snapshot has %d pieces", piece, len(x.point.Pieces))
 	}
 	start := x.e.facts.Start
 	if g := x.e.facts.Generation; g != x.point.Generation {
 		return nil, fmt.Errorf("%w: generation %d (snapshot of op %d) was purged; the current generation is %d", engine.ErrGone, x.point.Generation, x.point.Applied, g)
 	}
 	x.defectSendDeleted(&start)
-	return x.files.Read(x.pieces[piece], start, at, max)
+	return x.read(piece, start, at, max)
 }
 
 // Release implements engine.Export.
-func (x *export) Release() { x.files.Close() }
+func (x *export) Release() { x.release() }

@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/bookmark"
 	"purgelab/impl/engine"
+	"purgelab/impl/engine/internal/storelog"
 	"purgelab/impl/observe"
 	"purgelab/impl/purge"
 	"purgelab/impl/record"
@@ -20,6 +21,9 @@ type imported struct {
 	p  *engine.Point
 	cp checkpoint
 
+	factory Factory
+	log     *storelog.Log // receives the messages if there is a store
+
 	next func(*imported) (bool, error)
 }
 
@@ -32,10 +36,12 @@ type imported struct {
 //	marker                         a record, if there was a purge: complete
 //
 // Nobody opens the folder before the last step.
-func Import(o engine.ImportOptions, p *engine.Point) engine.Import {
-	return &imported{o: o, p: p, cp: checkpoint{
+func Import(o engine.ImportOptions, p *engine.Point) engine.Import { return newImport(Factory{}, o, p) }
+
+func newImport(f Factory, o engine.ImportOptions, p *engine.Point) engine.Import {
+	return &imported{factory: f, o: o, p: p, cp: checkpoint{
 		Generation: p.Generation, Settled: p.Settled, Boundary: p.Boundary, Applied: p.Applied,
-		Start: p.Start, End: p.End, Timestamp: p.Timestamp, Bookmarks: bookmark.Capture{Number: 1}, Extra: p.Extra,
+		Start: p.Start, End: p.End, Timestamp: p.Timestamp, Bookmarks: bookmark.Capture{Number: 1}, InStore: f.Store != nil, Extra: p.Extra,
 	}}
 }
 
@@ -63,7 +69,27 @@ func (m *imported) Begin() error {
 
 // Messages implements engine.Import.
 func (m *imported) Messages() (*segment.Intake, error) {
-	return segment.NewIntake(segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces)
+	if m.factory.Store == nil {
+		return segment.NewIntake(segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces)
+	}
+	// Each import fills a new log. The sweep drops that of an abandoned one.
+	directory := newDirectory(m.o.Options)
+	if err := m.factory.writeBinding(m.o.Options, directory); err != nil {
+		return nil, fmt.Errorf("engine: import: %w", err)
+	}
+	empty := m.cp
+	empty.Applied, empty.End = m.p.Boundary, m.p.Start
+	o := m.factory.logOptions(m.o.Options, directory, &empty)
+	o.New = true
+	m.log = storelog.Open(o)
+	return segment.NewIntakeTo(m.log, segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces), nil
+}
+
+// Close stops writing to the store.
+func (m *imported) Close() {
+	if m.log != nil {
+		m.log.Close()
+	}
 }
 
 // Seal implements engine.Import.
@@ -81,6 +107,11 @@ func (m *imported) Step() (done bool, did observe.Action, err error) {
 }
 
 func (m *imported) bookmarks() (bool, error) {
+	if m.log != nil {
+		if err := m.log.Sync(m.log.Mark()); err != nil {
+			return false, err
+		}
+	}
 	c, err := bookmark.WriteTable(bookmarkOptions(m.o.Options, &m.cp), m.p.Bookmarks)
 	if err != nil {
 		return false, err

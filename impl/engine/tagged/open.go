@@ -13,12 +13,17 @@ import (
 
 // Open boots the engine of a partition; see the package comment for the order.
 // What is damaged or contradicts itself is refused with a typed error.
-func Open(o engine.Options) (*Engine, engine.Report, error) {
+func Open(o engine.Options) (*Engine, engine.Report, error) { return Factory{}.open(o) }
+
+func (f Factory) open(o engine.Options) (*Engine, engine.Report, error) {
 	var r engine.Report
 	if err := engine.RefuseLayout(o.FS, "flat", o.Dir+"/purge.reset", o.Dir+"/purge.gen"); err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
 	if err := durable.Mkdir(o.FS, "engine.open", o.Dir); err != nil {
+		return nil, r, fmt.Errorf("engine: open: %w", err)
+	}
+	if err := f.startOver(o); err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
 	m, err := purge.Read(o.FS, o.Dir, o.Identity)
@@ -38,27 +43,27 @@ func Open(o engine.Options) (*Engine, engine.Report, error) {
 	case purge.Complete:
 		present = m.Generation
 	}
-	cp, err := bootCheckpoint(o, present, m)
+	e := &Engine{o: o, factory: f, unclaimed: true}
+	cp, err := e.bootCheckpoint(present, m)
 	if err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
-	segs, marks, sr, br, err := openGeneration(o, &cp)
+	e.msgs, e.marks, r.Segments, r.Bookmarks, err = e.openGeneration(&cp, false)
 	if err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
-	r.Segments, r.Bookmarks = sr, br
-	if err := defectLoadOldBookmarks(o, &cp, marks); err != nil {
+	if err := defectLoadOldBookmarks(o, &cp, e.marks); err != nil {
+		e.Close()
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
-	e := &Engine{o: o, segs: segs, marks: marks, unclaimed: true}
 	e.facts.Incarnation = o.Identity.Incarnation
 	e.use(&cp)
-	e.mark = segs.Found()
+	e.mark = e.msgs.found()
 	e.defectReplayPurgedOps(m)
 	if m.State == purge.Begun {
 		e.facts.Pending = &m
 	}
-	e.facts.Front = max(cp.Applied, segs.LastOp(), marks.LastOp(), m.Boundary)
+	e.facts.Front = max(cp.Applied, e.msgs.LastOp(), e.marks.LastOp(), m.Boundary)
 	e.opened = e.facts
 	r.Front = e.facts.Front
 	return e, r, nil
@@ -66,7 +71,8 @@ func Open(o engine.Options) (*Engine, engine.Report, error) {
 
 // bootCheckpoint reads the checkpoint of the present generation and makes sure
 // that it stays. Only generation 0 may be without one, from its beginning.
-func bootCheckpoint(o engine.Options, g op.Generation, m engine.Marker) (checkpoint, error) {
+func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, error) {
+	o := e.o
 	folder := purge.Folder(o.Dir, g)
 	if g == 0 {
 		if err := durable.Mkdir(o.FS, "engine.open", folder); err != nil {
@@ -87,21 +93,25 @@ func bootCheckpoint(o engine.Options, g op.Generation, m engine.Marker) (checkpo
 	if err := o.FS.SyncDir("engine.open.dirsync", folder); err != nil {
 		return cp, err
 	}
+	if e.directory, err = e.factory.bind(o, &cp, found); err != nil {
+		return cp, err
+	}
 	return defectDiscardCheckpoint(o, cp, m)
 }
 
-// openGeneration opens what a checkpoint speaks of.
-func openGeneration(o engine.Options, cp *checkpoint) (*segment.Log, *bookmark.Log, segment.Report, bookmark.Report, error) {
-	segs, sr, err := segment.Open(segmentOptions(o, cp))
+// openGeneration opens the messages and the bookmarks of a checkpoint. purged is true if a purge
+// has just written it.
+func (e *Engine) openGeneration(cp *checkpoint, purged bool) (messageStore, *bookmark.Log, segment.Report, bookmark.Report, error) {
+	msgs, sr, err := e.openMessages(cp, purged)
 	if err != nil {
-		return nil, nil, sr, bookmark.Report{}, err
+		return messageStore{}, nil, sr, bookmark.Report{}, err
 	}
-	marks, br, err := bookmark.Open(bookmarkOptions(o, cp))
+	marks, br, err := bookmark.Open(bookmarkOptions(e.o, cp))
 	if err != nil {
-		segs.Close()
-		return nil, nil, sr, br, err
+		msgs.Close()
+		return messageStore{}, nil, sr, br, err
 	}
-	return segs, marks, sr, br, nil
+	return msgs, marks, sr, br, nil
 }
 
 func segmentOptions(o engine.Options, cp *checkpoint) segment.Options {

@@ -4,6 +4,7 @@ import (
 	"purgelab/impl/bookmark"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/purge"
 	"purgelab/impl/record"
 	"purgelab/impl/segment"
@@ -31,7 +32,12 @@ func Proved(o engine.Options) ([]corrupt.Span, error) {
 		return out, err
 	}
 	out = append(out, record.Span(checkpointFile(o.Dir, present), cp.encode()))
-	messages, err := segment.Proved(segmentOptions(o, &cp))
+	var messages []corrupt.Span
+	if !cp.InStore {
+		messages, err = segment.Proved(segmentOptions(o, &cp))
+	} else if b, found, e := readBinding(o, o.Dir); found {
+		messages, err = []corrupt.Span{record.Span(bindingFile(o.Dir), codec.Encode(&b))}, e
+	}
 	if err != nil {
 		return nil, err
 	}

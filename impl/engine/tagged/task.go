@@ -6,7 +6,6 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/purge"
-	"purgelab/impl/segment"
 	"purgelab/model/op"
 )
 
@@ -16,7 +15,7 @@ type Task struct {
 	next func(*Task) (done bool, did observe.Action, err error)
 
 	cp       checkpoint    // to be written
-	mark     segment.Mark  // of it
+	mark     mark          // of it
 	syncFrom op.Offset     // of a checkpoint: segments that begin below are synced
 	marker   engine.Marker // of a purge
 }
@@ -35,9 +34,9 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	t := &Task{e: e, next: (*Task).syncSegments}
 	t.cp = checkpoint{
 		Generation: f.Generation, Settled: f.Settled, Boundary: f.Boundary, Applied: f.Applied,
-		Start: f.Start, End: f.End, Timestamp: f.LastTimestamp, Bookmarks: e.marks.Capture(), Extra: extra,
+		Start: f.Start, End: f.End, Timestamp: f.LastTimestamp, Bookmarks: e.marks.Capture(), InStore: e.msgs.log != nil, Extra: extra,
 	}
-	t.mark = e.segs.Mark()
+	t.mark = e.msgs.now()
 	t.defectSkipMessageSync()
 	e.task = t
 	return t
@@ -50,7 +49,13 @@ func (t *Task) syncSegments() (bool, observe.Action, error) {
 	if t.abandoned() {
 		return true, "", nil
 	}
-	next, done, err := t.e.segs.SyncNext(t.syncFrom, t.cp.End)
+	if log := t.e.msgs.log; log != nil {
+		if err := log.Sync(t.mark.log); err != nil {
+			return false, "", err
+		}
+		return t.syncBookmarks()
+	}
+	next, done, err := t.e.msgs.segs.SyncNext(t.syncFrom, t.cp.End)
 	if err != nil {
 		return false, "", fmt.Errorf("engine: checkpoint of op %d: %w", t.cp.Applied, err)
 	}
@@ -82,13 +87,15 @@ func (t *Task) syncNames() (bool, observe.Action, error) {
 		return true, "", nil
 	}
 	t.next = (*Task).syncNames
-	if !e.segs.NewNames() && !e.marks.NewNames() {
+	if (e.msgs.segs == nil || !e.msgs.segs.NewNames()) && !e.marks.NewNames() {
 		return t.record()
 	}
 	if err := e.o.FS.SyncDir("checkpoint.names", e.folder()); err != nil {
 		return false, "", fmt.Errorf("engine: checkpoint of op %d: %w", t.cp.Applied, err)
 	}
-	e.segs.Named()
+	if e.msgs.segs != nil {
+		e.msgs.segs.Named()
+	}
 	e.marks.Named()
 	t.next = (*Task).record
 	return false, "", nil
@@ -121,7 +128,7 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	t.defectLocalBoundary()
 	t.cp = checkpoint{
 		Generation: g, Settled: max(f.Settled, g), Boundary: t.marker.Boundary, Applied: n,
-		Timestamp: f.LastTimestamp, Extra: extra,
+		Timestamp: f.LastTimestamp, InStore: e.msgs.log != nil, Extra: extra,
 	}
 	t.cp.Bookmarks.Number = 1
 	return t
@@ -129,6 +136,9 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 
 func (t *Task) begin() (bool, observe.Action, error) {
 	e := t.e
+	if err := e.msgs.ready(); err != nil {
+		return false, "", err
+	}
 	if err := e.writeMarker(t.marker); err != nil {
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)
 	}
@@ -158,21 +168,21 @@ func (t *Task) complete() (bool, observe.Action, error) {
 	m := t.marker
 	m.State = purge.Complete
 	// First what may fail without a trace; the marker is the point of no return.
-	segs, marks, _, _, err := openGeneration(e.o, &t.cp)
+	msgs, marks, _, _, err := e.openGeneration(&t.cp, true)
 	if err != nil {
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)
 	}
 	if err := e.writeMarker(m); err != nil {
-		segs.Close()
+		msgs.Close()
 		marks.Close()
 		t.defectStartOver()
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)
 	}
 	e.Close()
-	e.segs, e.marks = segs, marks
+	e.msgs, e.marks = msgs, marks
 	applied := max(t.cp.Applied, e.facts.Applied)
 	e.use(&t.cp)
-	e.mark = segs.Mark()
+	e.mark = e.msgs.now()
 	e.facts.Applied = applied
 	e.facts.Front = max(applied, m.Boundary)
 	e.task, e.unclaimed = nil, true

@@ -29,6 +29,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 
 	"purgelab/impl/corrupt"
@@ -51,6 +52,9 @@ type Options struct {
 	JournalBytes, SegmentBytes int
 	OpenEngine                 func(engine.Options) (engine.Engine, engine.Report, error)
 	Defects                    defect.Set
+	// Calls and Rand serve an engine whose messages are in a store.
+	Calls *engine.Calls
+	Rand  *rand.Rand
 }
 
 // Dir is a replica's directory. It holds no open files and may be copied.
@@ -76,7 +80,20 @@ func (d *Dir) JournalPath() string { return d.journalPath(d.Member.DataDir) }
 
 // EngineOptions returns the options for an engine in the named data directory.
 func (d *Dir) EngineOptions(name string) engine.Options {
-	return engine.Options{FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, Defects: d.Defects}
+	return engine.Options{
+		FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, Defects: d.Defects,
+		Store: engine.StoreOptions{Calls: d.Calls, NewID: d.Rand.Uint64, First: name == Root},
+	}
+}
+
+// OtherPaths returns the paths of the data directories that are in use beside the active one.
+func (d *Dir) OtherPaths() (paths []string) {
+	for _, name := range []string{d.Member.Kept, d.Staging} {
+		if name != "" {
+			paths = append(paths, d.path(name))
+		}
+	}
+	return paths
 }
 
 func (d *Dir) path(name string) string {
@@ -94,17 +111,20 @@ func (d *Dir) openJournal(path string) (*journal.Journal, error) {
 	return jr, err
 }
 
-// Retryable reports whether err is a disk error after which nothing has changed, so
+// Retryable reports whether err is a disk or store error after which nothing has changed, so
 // that the failed step may be taken again.
 func Retryable(err error) bool {
+	if errors.Is(err, engine.ErrUnavailable) {
+		return true
+	}
 	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// IOError returns err if the disk could not be read, or has an unsupported format, so
+// IOError returns err if the disk or the store could not be read, or has an unsupported format, so
 // that its contents are unknown. It returns nil for errors that describe the contents,
 // such as a missing or corrupt file.
 func IOError(err error) error {
-	if errors.Is(err, framed.ErrVersion) {
+	if _, other := errors.AsType[*engine.StorageError](err); other || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) {
 		return err
 	}
 	if errors.Is(err, vfs.ErrCrashed) || vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {

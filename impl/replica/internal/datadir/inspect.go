@@ -97,6 +97,7 @@ func (d *Dir) hasSnapshot(name string, jr *journal.Journal) (bool, error) {
 func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
 	o := d.EngineOptions(name)
 	o.Defects, o.HighestOp = 0, func() op.Number { return last }
+	o.Store.Inspect = true
 	e, _, err := d.OpenEngine(o)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package design
 
 import (
 	"purgelab/impl/engine"
+	"purgelab/impl/engine/tagged"
 	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
@@ -12,7 +13,7 @@ import (
 func Advance() Design {
 	return Design{
 		Traits:  Traits{LogsPurges: true, Rejoins: true},
-		Storage: taggedStorage{},
+		Storage: tagged.Factory{},
 		rules:   advance{},
 	}
 }

@@ -18,7 +18,6 @@
 package design
 
 import (
-	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/model/op"
@@ -27,7 +26,8 @@ import (
 // Design is one way to purge a partition.
 type Design struct {
 	Traits
-	Storage Storage
+	// Storage is the engine of a replica that configures none.
+	Storage engine.Factory
 	rules   rules
 }
 
@@ -48,16 +48,6 @@ type Traits struct {
 	// TracesPending is true if the specification of the design models ops before
 	// they commit, so that journal writes and held requests are trace events.
 	TracesPending bool
-}
-
-// Storage is the engine that a design stores messages and bookmarks in.
-type Storage interface {
-	// Open recovers the engine in a data directory.
-	Open(engine.Options) (engine.Engine, engine.Report, error)
-	// Import writes a snapshot into a data directory.
-	Import(engine.ImportOptions, *engine.Point) engine.Import
-	// Proved lists the bytes whose corruption the engine must detect.
-	Proved(engine.Options) ([]corrupt.Span, error)
 }
 
 // rules are what a design contributes to a Purger. Each is documented at the Purger

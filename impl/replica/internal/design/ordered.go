@@ -1,7 +1,6 @@
 package design
 
 import (
-	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
 	"purgelab/impl/engine/tagged"
 	"purgelab/impl/observe"
@@ -15,7 +14,7 @@ import (
 func Ordered() Design {
 	return Design{
 		Traits:  Traits{UsesIntents: true, LogsPurges: true, Rejoins: true},
-		Storage: taggedStorage{},
+		Storage: tagged.Factory{},
 		rules:   ordered{},
 	}
 }
@@ -118,20 +117,3 @@ func (ordered) canServe(*Purger) bool      { return true }
 func (ordered) canCheckpoint(*Purger) bool { return true }
 
 func (ordered) describeBoot(*Purger, *observe.Event, *engine.Report, op.Number) {}
-
-// taggedStorage keeps each generation in a directory of its own.
-type taggedStorage struct{}
-
-func (taggedStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
-	e, report, err := tagged.Open(o)
-	if err != nil {
-		return nil, report, err // not a typed nil
-	}
-	return e, report, nil
-}
-
-func (taggedStorage) Import(o engine.ImportOptions, p *engine.Point) engine.Import {
-	return tagged.Import(o, p)
-}
-
-func (taggedStorage) Proved(o engine.Options) ([]corrupt.Span, error) { return tagged.Proved(o) }

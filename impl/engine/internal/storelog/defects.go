@@ -1,0 +1,34 @@
+package storelog
+
+import (
+	"context"
+
+	"purgelab/impl/segment"
+	"purgelab/model/op"
+)
+
+// This file holds the defects of this package; see package defect.
+
+// defects is the state that only defects need.
+type defects struct{ base, end op.Offset } // the last result of BatchAt
+
+// BatchAt returns the bounds of the batch that holds an offset, and waits for the store. The
+// defects that take a watermark from the records use it.
+func (l *Log) BatchAt(o op.Offset) (base, end op.Offset, ok bool) {
+	d := &l.defects
+	holds := func() bool { return d.base <= o && o < d.end }
+	for i := 0; i < len(l.buffer) && !holds(); i++ {
+		if b := l.buffer[i].batch; b != nil && b.Base() <= o {
+			d.base, d.end = b.Base(), b.End()
+		}
+	}
+	if !holds() && o < l.applied.End {
+		_ = l.wait(func(ctx context.Context) error { // after an error no batch is found
+			return l.scan(ctx, o, o+1, func(b *segment.Batch) bool {
+				d.base, d.end = b.Base(), b.End()
+				return false
+			})
+		})
+	}
+	return d.base, d.end, holds()
+}

@@ -1,0 +1,241 @@
+package storelog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/segment"
+	"purgelab/model/op"
+)
+
+// measureTicks is how long after a request for a snapshot the log keeps measuring its pieces.
+const measureTicks = 500
+
+// table divides the log into the pieces of a snapshot, whose manifest states the size and the
+// checksum of each. Appends keep it up to date in memory. The batches from before Open, and the
+// rest of a piece that a deletion has cut, are read and measured when a snapshot is wanted.
+type table struct {
+	// pieces are contiguous from the start to the end. Size is 0 if a piece is not measured.
+	pieces      []segment.Piece
+	wantedUntil int64 // tick
+	measuring   bool
+}
+
+func (t *table) reset(start, end op.Offset) {
+	if start < end {
+		t.pieces = []segment.Piece{{Base: start, End: end}}
+	}
+}
+
+func (t *table) add(b *segment.Batch, pieceBytes int) {
+	if k := len(t.pieces) - 1; k < 0 || t.pieces[k].Size == 0 || !fits(&t.pieces[k], b.Bytes(), pieceBytes) {
+		t.pieces = append(t.pieces, segment.EmptyPiece(b.Base()))
+	}
+	t.pieces[len(t.pieces)-1].Add(b.Bytes())
+}
+
+func fits(p *segment.Piece, data []byte, pieceBytes int) bool {
+	return p.Base == p.End || p.Size+int64(len(data)) <= int64(pieceBytes)
+}
+
+func (t *table) trim(start op.Offset) {
+	for len(t.pieces) > 0 && t.pieces[0].End <= start {
+		t.pieces = t.pieces[1:]
+	}
+	if len(t.pieces) > 0 && t.pieces[0].Base < start {
+		t.pieces[0] = segment.Piece{Base: start, End: t.pieces[0].End}
+	}
+}
+
+// unmeasured returns the index of the first piece that is not measured, or -1.
+func (t *table) unmeasured() int {
+	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
+}
+
+// measured splits p off the piece that it was measured for. It returns false if a deletion has
+// cut that piece meanwhile.
+func (t *table) measured(of, p segment.Piece) bool {
+	i := slices.Index(t.pieces, of)
+	switch {
+	case i < 0:
+	case p.End == of.End:
+		t.pieces[i] = p
+	case p.End > p.Base:
+		t.pieces[i].Base = p.End
+		t.pieces = slices.Insert(t.pieces, i, p)
+	}
+	return i >= 0
+}
+
+// measure reads the first piece of a range.
+func (l *Log) measure(ctx context.Context, of segment.Piece) (segment.Piece, error) {
+	p := segment.EmptyPiece(of.Base)
+	err := l.scan(ctx, of.Base, of.End, func(b *segment.Batch) bool {
+		data := b.Transferred(of.Base)
+		more := fits(&p, data, l.o.PieceBytes)
+		if more {
+			p.Add(data)
+		}
+		return more
+	})
+	if err != nil {
+		return segment.Piece{}, err
+	}
+	return p, nil
+}
+
+func (l *Log) pollTable() {
+	t := &l.table
+	if t.measuring || l.now >= t.wantedUntil {
+		return
+	}
+	i := t.unmeasured()
+	if i < 0 || t.pieces[i].End > l.stored.End {
+		return
+	}
+	t.measuring = true
+	of, p := t.pieces[i], segment.Piece{}
+	l.background(func(ctx context.Context) (err error) {
+		p, err = l.measure(ctx, of)
+		return err
+	}, func(err error) error {
+		if t.measuring = false; !t.measured(of, p) || err == nil {
+			return nil
+		}
+		if t.wantedUntil = 0; fatal(err) { // the next request for a snapshot tries again
+			return err
+		}
+		return nil
+	})
+}
+
+// Mark is the state of a log when a checkpoint begins.
+type Mark struct {
+	applied op.Number
+	last    segment.Piece // which later appends may extend
+}
+
+// Mark returns the present state.
+func (l *Log) Mark() Mark {
+	m := Mark{applied: l.applied.Applied}
+	if k := len(l.table.pieces); k > 0 {
+		m.last = l.table.pieces[k-1]
+	}
+	return m
+}
+
+// Sync returns engine.ErrPending until the store has committed everything up to a mark.
+func (l *Log) Sync(m Mark) error {
+	if s := l.Status(); !s.Fenced || s.Stored < m.applied {
+		return engine.ErrPending
+	}
+	return nil
+}
+
+// Pieces returns the pieces that hold the records from the start up to a mark. It returns
+// engine.ErrPending while it measures them.
+func (l *Log) Pieces(m Mark) ([]segment.Piece, error) {
+	t := &l.table
+	t.wantedUntil = l.now + measureTicks
+	for i := t.unmeasured(); i >= 0; i = t.unmeasured() {
+		if !l.o.Inspect {
+			return nil, engine.ErrPending
+		}
+		of, p := t.pieces[i], segment.Piece{}
+		err := l.wait(func(ctx context.Context) (err error) {
+			p, err = l.measure(ctx, of)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		t.measured(of, p)
+	}
+	var pieces []segment.Piece
+	for _, p := range t.pieces {
+		if p.Base >= m.last.End {
+			break
+		}
+		if p.End > m.last.End {
+			p = m.last
+		}
+		pieces = append(pieces, p)
+	}
+	return pieces, nil
+}
+
+// Reader reads the pieces of a snapshot. It holds one piece in memory.
+type Reader struct {
+	l    *Log
+	held *heldPiece
+}
+
+type heldPiece struct {
+	piece   segment.Piece
+	done    bool
+	batches [][]byte // as they are transferred
+	err     error
+}
+
+// NewReader returns a reader of this log's pieces.
+func (l *Log) NewReader() *Reader { return &Reader{l: l} }
+
+// Read returns whole batches of a piece from byte at on: as many as fit max bytes, but at least
+// one. It returns engine.ErrGone if the piece begins below start.
+func (r *Reader) Read(p segment.Piece, start op.Offset, at int64, max int) ([]byte, error) {
+	if p.Base < start {
+		return nil, fmt.Errorf("%w: read of piece %d: the start offset is %d", engine.ErrGone, p.Base, start)
+	}
+	if r.held == nil || r.held.done && r.held.piece != p {
+		r.fetch(p)
+	}
+	h := r.held
+	if !h.done {
+		return nil, engine.ErrPending
+	}
+	if h.err != nil {
+		r.held = nil
+		return nil, h.err
+	}
+	rest, position := h.batches, int64(segment.FirstByte)
+	for len(rest) > 0 && position < at {
+		position, rest = position+int64(len(rest[0])), rest[1:]
+	}
+	if position != at || len(rest) == 0 {
+		return nil, fmt.Errorf("%w: no batch of piece %d begins at byte %d", engine.ErrGone, p.Base, at)
+	}
+	var chunk []byte
+	for ; len(rest) > 0 && (chunk == nil || len(chunk)+len(rest[0]) <= max); rest = rest[1:] {
+		chunk = append(chunk, rest[0]...)
+	}
+	return chunk, nil
+}
+
+func (r *Reader) fetch(p segment.Piece) {
+	l, h := r.l, &heldPiece{piece: p}
+	r.held = h
+	do := func(ctx context.Context) error {
+		got := segment.EmptyPiece(p.Base)
+		err := l.scan(ctx, p.Base, p.End, func(b *segment.Batch) bool {
+			data := b.Transferred(p.Base)
+			got.Add(data)
+			h.batches = append(h.batches, data)
+			return true
+		})
+		if err == nil && got != p {
+			err = fmt.Errorf("%w: log %s has other records at offsets %d to %d than were committed", corrupt.ErrCorrupt, l.name, p.Base, p.End)
+		}
+		return err
+	}
+	if l.o.Inspect {
+		h.done, h.err = true, l.wait(do)
+		return
+	}
+	l.background(do, func(err error) error {
+		h.done, h.err = true, err
+		return nil
+	})
+}

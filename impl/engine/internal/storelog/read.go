@@ -1,0 +1,247 @@
+package storelog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/store"
+	"purgelab/impl/segment"
+	"purgelab/model/op"
+)
+
+const (
+	// readBytes is the size of one Read of the store.
+	readBytes = 1 << 20
+	// maxLookups is the number of look-ups that run at a time.
+	maxLookups = 8
+	// resultTicks is how long a result waits for a caller, who may have given up.
+	resultTicks = 50
+)
+
+// lookups are the reads that were started for callers. A caller gets engine.ErrPending and asks
+// again. Callers with the same query share one call.
+//
+// A result is judged only when a caller takes it. Removal may overtake a look-up, which then
+// finds a gap; but the start has moved, so no caller repeats that query.
+type lookups struct {
+	all     []*lookup
+	running int
+}
+
+// query is a read of count records, or, if count is 0, a search for a timestamp.
+type query struct {
+	from            op.Offset
+	count, maxBytes int
+	ts              op.Timestamp
+}
+
+type lookup struct {
+	query
+	done    bool
+	expires int64
+	// The result.
+	records []op.Record
+	batch   segment.Batch
+	err     error
+}
+
+func (q *lookups) expire(now int64) {
+	q.all = slices.DeleteFunc(q.all, func(x *lookup) bool { return x.done && x.expires <= now })
+}
+
+// lookUp returns the result of a query, or starts do to compute it.
+func (l *Log) lookUp(q query, do func(context.Context, *lookup) error) (*lookup, error) {
+	all := &l.lookups
+	for _, x := range all.all {
+		if x.query == q {
+			if !x.done {
+				return nil, engine.ErrPending
+			}
+			x.expires = l.now
+			return x, x.err
+		}
+	}
+	if all.running < maxLookups {
+		x := &lookup{query: q}
+		all.all, all.running = append(all.all, x), all.running+1
+		l.background(func(ctx context.Context) error { return do(ctx, x) }, func(err error) error {
+			x.done, x.err, x.expires = true, err, l.now+resultTicks
+			all.running--
+			return nil
+		})
+	}
+	return nil, engine.ErrPending
+}
+
+// ReadBytes returns at most max records from an offset up to limit, and ends with the record
+// that brings their size to maxBytes, unless that is 0. It reads only what the store has
+// committed.
+func (l *Log) ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error) {
+	count := int(min(op.Offset(max), limit-from))
+	switch {
+	case count <= 0:
+		return nil, nil
+	case from+op.Offset(count) <= l.stored.End:
+	case l.writer.outage != nil:
+		return nil, l.writer.outage
+	default:
+		return nil, engine.ErrPending
+	}
+	x, err := l.lookUp(query{from: from, count: count, maxBytes: maxBytes}, func(ctx context.Context, x *lookup) error {
+		page := segment.Page{From: from, Max: count, MaxBytes: maxBytes}
+		err := l.fill(ctx, &page, from+op.Offset(count))
+		x.records = page.Records
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.Clone(x.records), nil
+}
+
+// ReadNow returns at most max records from an offset on, and waits for the store.
+func (l *Log) ReadNow(from op.Offset, max int) ([]op.Record, error) {
+	page := segment.Page{From: from, Max: int(min(op.Offset(max), l.applied.End-from))}
+	to := min(from+op.Offset(page.Max), l.bufferBase())
+	if err := l.wait(func(ctx context.Context) error { return l.fill(ctx, &page, to) }); err != nil {
+		return nil, err
+	}
+	for _, c := range l.buffer {
+		if c.batch != nil && !page.Full() {
+			page.Add(c.batch)
+		}
+	}
+	return page.Records, nil
+}
+
+// bufferBase returns the offset below which all records are in the store.
+func (l *Log) bufferBase() op.Offset {
+	for _, c := range l.buffer {
+		if c.batch != nil {
+			return c.batch.Base()
+		}
+	}
+	return l.applied.End
+}
+
+// FirstAt finds the first record with a timestamp of at least ts, among those from start up
+// to limit, which is the end of the log.
+func (l *Log) FirstAt(ts op.Timestamp, start, limit op.Offset) (op.Offset, op.Timestamp, bool, error) {
+	if start == limit || ts > l.applied.Timestamp {
+		return 0, 0, false, nil
+	}
+	if l.fenced() && (l.stored.End <= start || l.stored.Timestamp < ts) {
+		for _, c := range l.buffer {
+			if b := c.batch; b != nil && b.End() > start && b.Timestamp() >= ts {
+				return max(b.Base(), start), b.Timestamp(), true, nil
+			}
+		}
+	}
+	x, err := l.lookUp(query{from: start, ts: ts}, func(ctx context.Context, x *lookup) (err error) {
+		x.batch, err = l.find(ctx, start, ts)
+		return err
+	})
+	if err != nil {
+		return 0, 0, false, err
+	}
+	return max(x.batch.Base(), start), x.batch.Timestamp(), true, nil
+}
+
+// find returns the first batch from an offset on whose timestamp is at least ts, which must
+// exist. It reads the preceding record too, because a lost batch would otherwise go unnoticed.
+func (l *Log) find(ctx context.Context, from op.Offset, ts op.Timestamp) (segment.Batch, error) {
+	row, found, err := l.o.Store.Find(ctx, l.name, from, ts)
+	if err != nil {
+		return segment.Batch{}, err
+	}
+	wrong := fmt.Errorf("%w: log %s has lost the first record at or after offset %d and timestamp %d", corrupt.ErrCorrupt, l.name, from, ts)
+	if !found || row.End <= from || row.Timestamp < ts {
+		return segment.Batch{}, wrong
+	}
+	b, err := l.decode(&row)
+	if err != nil || row.Base <= from {
+		return b, err
+	}
+	earlier := false
+	err = l.scan(ctx, row.Base-1, row.Base, func(before *segment.Batch) bool {
+		earlier = before.Timestamp() >= ts
+		return false
+	})
+	if err == nil && earlier {
+		err = wrong
+	}
+	return b, err
+}
+
+// Check verifies the state and every batch that the log needs, and waits for the store.
+func (l *Log) Check() (more bool, err error) {
+	var state store.State
+	err = l.wait(func(ctx context.Context) (err error) {
+		state, err = l.load(ctx)
+		return err
+	})
+	for next := l.applied.Start; err == nil && next < state.End; {
+		err = l.wait(func(ctx context.Context) error { // one deadline for each part
+			size := 0
+			return l.scan(ctx, next, state.End, func(b *segment.Batch) bool {
+				next, size = b.End(), size+len(b.Bytes())
+				return size < readBytes
+			})
+		})
+	}
+	return false, err
+}
+
+// fill adds the stored records below an offset to a page, until it is full.
+func (l *Log) fill(ctx context.Context, page *segment.Page, to op.Offset) error {
+	return l.scan(ctx, page.From, to, func(b *segment.Batch) bool {
+		page.Add(b)
+		return !page.Full()
+	})
+}
+
+// scan passes the batches that hold a range to visit, until that returns false. It verifies
+// that they are intact and contiguous.
+func (l *Log) scan(ctx context.Context, from, to op.Offset, visit func(*segment.Batch) bool) error {
+	for next := from; next < to; {
+		rows, err := l.o.Store.Read(ctx, l.name, next, to, readBytes)
+		if err != nil {
+			return err
+		}
+		if len(rows) == 0 {
+			return l.gap(next)
+		}
+		for i := 0; i < len(rows) && next < to; i++ {
+			row := &rows[i]
+			if row.Base > next || row.End <= next || row.Base < next && next > from {
+				return l.gap(next)
+			}
+			b, err := l.decode(row)
+			if err != nil || !visit(&b) {
+				return err
+			}
+			next = row.End
+		}
+	}
+	return nil
+}
+
+func (l *Log) gap(o op.Offset) error {
+	return fmt.Errorf("%w: log %s has lost the record at offset %d", corrupt.ErrCorrupt, l.name, o)
+}
+
+// decode verifies a batch, and that the store has indexed it as what it is.
+func (l *Log) decode(row *store.Batch) (segment.Batch, error) {
+	b, err := segment.DecodeBatch("log "+l.name, l.seed, row.Data)
+	if err != nil {
+		return b, fmt.Errorf("batch at offset %d: %w", row.Base, err)
+	}
+	if b.Base() != row.Base || b.End() != row.End || b.Timestamp() != row.Timestamp {
+		return b, fmt.Errorf("%w: log %s lists offsets %d to %d with timestamp %d, but the batch has offsets %d to %d with timestamp %d",
+			corrupt.ErrCorrupt, l.name, row.Base, row.End, row.Timestamp, b.Base(), b.End(), b.Timestamp())
+	}
+	return b, nil
+}

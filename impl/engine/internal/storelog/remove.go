@@ -1,0 +1,148 @@
+package storelog
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/impl/engine/store"
+	"purgelab/model/op"
+)
+
+// Removal is best effort, and no request waits for it. It runs one chunk at a time, with a
+// pause after each, so that a database with a single writer is never locked for long. Beside
+// appends the chunks are smaller and rarer, but they grow with the rate of appends, so that
+// removal keeps up. Nothing records its progress: after a restart it begins again at offset 0.
+const (
+	idleChunk, idlePause = 1024, 1 // batches, ticks
+	busyChunk, busyPause = 256, 10
+	maxChunk             = 4096
+	failurePause         = 100
+	// sweepTicks is the interval at which the logs of the replica are listed unprompted.
+	sweepTicks = 6000
+)
+
+// cleaner removes deleted batches and drops the logs that nothing needs.
+type cleaner struct {
+	running  bool
+	nextAt   int64 // earliest tick of the next call
+	appended int   // batches committed since the last chunk
+
+	removed, deleted op.Offset // batches that end in (removed, deleted] are still to be removed
+	sweepAt          int64     // tick at which the logs are listed again
+	unneeded         []string  // logs to drop
+}
+
+// Reclaim schedules the removal of the batches below start, which a durable checkpoint must
+// cover. It returns false, because nothing is removed yet.
+func (l *Log) Reclaim(start op.Offset) (bool, error) {
+	l.cleaner.deleted = max(l.cleaner.deleted, start)
+	return false, nil
+}
+
+// Sweep schedules a search for logs that nothing needs.
+func (l *Log) Sweep() { l.cleaner.sweepAt = 0 }
+
+func (l *Log) pollCleaner() {
+	c := &l.cleaner
+	switch {
+	case c.running || l.now < c.nextAt || !l.fenced() || l.o.InUse == nil:
+	case l.now >= c.sweepAt:
+		l.list()
+	case len(c.unneeded) > 0:
+		l.dropChunk()
+	case c.removed < c.deleted:
+		l.removeChunk()
+	}
+}
+
+// clean starts a call of the cleaner, and passes its result to then.
+func (l *Log) clean(pause int64, do func(context.Context) error, then func() error) {
+	c := &l.cleaner
+	c.running = true
+	l.background(do, func(err error) error {
+		if c.running, c.nextAt = false, l.now+pause; err != nil {
+			c.nextAt = l.now + failurePause
+			return nil
+		}
+		return then()
+	})
+}
+
+// chunk returns the size of the next chunk and the pause after it.
+func (c *cleaner) chunk() (limit int, pause int64) {
+	appended := c.appended
+	if c.appended = 0; appended == 0 {
+		return idleChunk, idlePause
+	}
+	return min(busyChunk+appended, maxChunk), busyPause
+}
+
+// removeChunk deletes by the end offset, so a batch that straddles the start stays.
+func (l *Log) removeChunk() {
+	c := &l.cleaner
+	limit, pause := c.chunk()
+	after, upTo := c.removed, c.deleted
+	deleted := c.deleted
+	l.clean(pause, func(ctx context.Context) (err error) {
+		after, err = l.o.Store.Remove(ctx, l.name, after, upTo, limit)
+		return err
+	}, func() error {
+		c.removed = min(after, deleted)
+		return nil
+	})
+}
+
+func (l *Log) dropChunk() {
+	c := &l.cleaner
+	limit, pause := c.chunk()
+	name, done := c.unneeded[0], false
+	l.clean(pause, func(ctx context.Context) (err error) {
+		done, err = l.o.Store.Drop(ctx, name, limit)
+		return err
+	}, func() error {
+		if done {
+			c.unneeded = c.unneeded[1:]
+		}
+		return nil
+	})
+}
+
+// list finds the logs of earlier generations and of data directories that are not in use.
+//
+// It decides after the listing. A data directory records its ID before its log is created, and
+// IDs are never used again, so a log that is listed and not needed will never be needed. It also
+// loads its own state, because a writer that was fenced must not drop its successor's logs.
+func (l *Log) list() {
+	c, own := &l.cleaner, l.stored
+	c.sweepAt = l.now + failurePause
+	due := c.sweepAt
+	var names []string
+	var state store.State
+	l.clean(0, func(ctx context.Context) (err error) {
+		if names, err = l.o.Store.Logs(ctx, l.o.Name.Prefix()); err == nil {
+			state, err = l.state(ctx)
+		}
+		return err
+	}, func() error {
+		if state.Writer != own.Writer || state.Version < own.Version {
+			return l.lost(state, own)
+		}
+		inUse, err := l.o.InUse()
+		if err != nil {
+			return nil // a failure of the local disk; the listing is repeated
+		}
+		c.unneeded = slices.DeleteFunc(names, func(name string) bool { return l.needs(name, inUse) })
+		if c.sweepAt == due { // Sweep was not called meanwhile
+			c.sweepAt = l.now + sweepTicks
+		}
+		return nil
+	})
+}
+
+func (l *Log) needs(name string, inUse []uint64) bool {
+	n, ok := store.ParseName(name)
+	if ok && n.Directory == l.o.Name.Directory {
+		return n.Generation >= l.o.Name.Generation
+	}
+	return !ok || slices.Contains(inUse, n.Directory)
+}

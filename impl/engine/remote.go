@@ -1,0 +1,134 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"purgelab/model/op"
+)
+
+// The errors of an engine whose messages are in a store (package store). A store that has
+// lost data, or holds other data than the journal, gives corrupt.ErrCorrupt.
+var (
+	// ErrPending means that the engine waits for a store call. Nothing has changed, and the
+	// caller tries again after a call has finished or a tick has passed.
+	ErrPending = errors.New("engine: waiting for the store")
+	// ErrUnavailable means that a store call failed. Nothing has changed, and the caller may
+	// try again.
+	ErrUnavailable = errors.New("engine: the store is unavailable")
+	// ErrFenced means that another writer has taken over the log. The engine is unusable, and
+	// opening it again would fence that writer in turn.
+	ErrFenced = errors.New("engine: fenced by another writer")
+)
+
+// Remote is an Engine whose messages are in a store. It never waits for the store, except in
+// ReadNow and Check: its methods start calls and return ErrPending. Apply buffers its effect,
+// and the engine commits the buffer in the background.
+type Remote interface {
+	// Status says how far the store has come.
+	Status() StoreStatus
+	// ReadNow is Read, but waits for the store.
+	ReadNow(from op.Offset, max int) ([]op.Record, error)
+	// Keep names the replica's other data directories that are in use, whose logs must stay. It
+	// must be up to date whenever a call finishes.
+	Keep(dirs []string)
+	// Sweep drops, in the background, the logs of data directories that are no longer in use.
+	Sweep()
+}
+
+// StoreStatus is the progress of a Remote.
+type StoreStatus struct {
+	// Fenced is true once the engine has checked its log and become its only writer. Until
+	// then Facts.Front may be too low.
+	Fenced bool
+	// Accepts is true if Apply would not return ErrPending.
+	Accepts bool
+	// Stored is the last op up to which the store has committed every effect.
+	Stored op.Number
+	// Outage, if not nil, is the error of the last attempt to commit. The engine keeps trying.
+	Outage error
+	// NeedsCheckpoint is true if deleted records cannot be removed before the next checkpoint.
+	NeedsCheckpoint bool
+}
+
+// StoreOptions are the Options that only a Remote needs.
+type StoreOptions struct {
+	Calls *Calls
+	// NewID returns a random number.
+	NewID func() uint64
+	// First is true for the data directory that a replica is created with.
+	First bool
+	// Inspect opens the engine only for Facts, Check and Export. It then writes nothing to the
+	// store, and waits for every call.
+	Inspect bool
+}
+
+// Call is a piece of store I/O that the driver of a replica runs.
+type Call struct {
+	do   func(context.Context) error
+	then func(error) error
+	err  error
+}
+
+// Run does the I/O. It may run on any goroutine, beside other calls and steps of the replica.
+// The driver limits its duration through ctx.
+func (c *Call) Run(ctx context.Context) { c.err = c.do(ctx) }
+
+// Err returns the result of Run.
+func (c *Call) Err() error { return c.err }
+
+// Finish hands the result to the engine, on the replica's goroutine. An error stops the replica.
+func (c *Call) Finish() error { return c.then(c.err) }
+
+// Poller is background work that needs store calls.
+type Poller interface {
+	// Poll starts the calls that are due. now counts ticks.
+	Poll(now int64)
+}
+
+// Calls collects the store calls of one replica for its driver.
+type Calls struct {
+	// Blocking runs a call to completion. If it is nil, the call runs without a deadline.
+	Blocking func(*Call)
+
+	now     int64
+	pollers []Poller
+	started []*Call
+}
+
+// Attach makes Take poll p, until Detach.
+func (q *Calls) Attach(p Poller) { q.pollers = append(q.pollers, p) }
+
+// Detach undoes Attach.
+func (q *Calls) Detach(p Poller) {
+	q.pollers = slices.DeleteFunc(q.pollers, func(x Poller) bool { return x == p })
+}
+
+// Start queues a call. do must not touch the engine's state; then receives its result.
+func (q *Calls) Start(do func(context.Context) error, then func(error) error) {
+	q.started = append(q.started, &Call{do: do, then: then})
+}
+
+// Wait runs a call at once and returns its result.
+func (q *Calls) Wait(do func(context.Context) error) error {
+	if q.Blocking == nil {
+		return do(context.Background())
+	}
+	c := &Call{do: do}
+	q.Blocking(c)
+	return c.err
+}
+
+// Tick advances the time by one tick.
+func (q *Calls) Tick() { q.now++ }
+
+// Take returns the calls that are due. The caller must Run and then Finish each of them.
+func (q *Calls) Take() []*Call {
+	for _, p := range q.pollers {
+		p.Poll(q.now)
+	}
+	calls := q.started
+	q.started = nil
+	return calls
+}

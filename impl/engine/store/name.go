@@ -1,0 +1,61 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"purgelab/impl/record"
+	"purgelab/model/op"
+)
+
+// Name identifies a log: one generation in one data directory of one replica. Replicas may
+// therefore share a store.
+type Name struct {
+	record.Identity
+	// Directory is 0 for the data directory that the replica was created with, and random for
+	// each later one, so that a name is never used again after its log was dropped.
+	Directory  uint64
+	Generation op.Generation
+}
+
+const nameFormat = "c%x-r%d-p%d-i%d-d%x-g%d"
+
+// String returns the name as a Store sees it.
+func (n Name) String() string {
+	return fmt.Sprintf(nameFormat, n.Cluster, n.Replica, n.Partition, n.Incarnation, n.Directory, n.Generation)
+}
+
+// Prefix is common to all logs of the same identity, and to no others.
+func (n Name) Prefix() string {
+	return fmt.Sprintf("c%x-r%d-p%d-i%d-", n.Cluster, n.Replica, n.Partition, n.Incarnation)
+}
+
+// ParseName is the inverse of String.
+func ParseName(s string) (n Name, ok bool) {
+	_, err := fmt.Sscanf(s, nameFormat, &n.Cluster, &n.Replica, &n.Partition, &n.Incarnation, &n.Directory, &n.Generation)
+	return n, err == nil && n.String() == s
+}
+
+// sweepChunk is the limit of each Drop of Sweep.
+const sweepChunk = 512
+
+// Sweep drops one machine's logs of deleted partitions and of earlier incarnations. It calls
+// keep after it has listed the logs, so keep may test whether the replica's directory exists.
+// A later Sweep finishes one that failed.
+func Sweep(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool) error {
+	logs, err := s.Logs(ctx, fmt.Sprintf("c%x-r%d-", cluster, machine))
+	if err != nil {
+		return fmt.Errorf("store: list logs: %w", err)
+	}
+	for _, log := range logs {
+		if n, ok := ParseName(log); !ok || keep(n.Partition, n.Incarnation) {
+			continue
+		}
+		for done := false; !done; {
+			if done, err = s.Drop(ctx, log, sweepChunk); err != nil {
+				return fmt.Errorf("store: drop log %s: %w", log, err)
+			}
+		}
+	}
+	return nil
+}

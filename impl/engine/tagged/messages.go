@@ -1,0 +1,70 @@
+package tagged
+
+import (
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/internal/storelog"
+	"purgelab/impl/segment"
+	"purgelab/model/op"
+)
+
+// messageStore holds the messages of one generation. Exactly one of segs and log is set, and the
+// embedded interface is that one.
+type messageStore struct {
+	messageLog
+	segs *segment.Log
+	log  *storelog.Log
+}
+
+// messageLog is what segment files and a store do alike. Package segment documents the methods.
+type messageLog interface {
+	Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error
+	ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error)
+	FirstAt(ts op.Timestamp, start, limit op.Offset) (op.Offset, op.Timestamp, bool, error)
+	BatchAt(o op.Offset) (base, end op.Offset, ok bool)
+	LastOp() op.Number
+	Reclaim(start op.Offset) (bool, error)
+	Check() (more bool, err error)
+	Close()
+}
+
+// mark is the state of the messages when a checkpoint begins.
+type mark struct {
+	segs segment.Mark
+	log  storelog.Mark
+}
+
+// openMessages opens the messages of a checkpoint. purged is true if a purge has just written it.
+func (e *Engine) openMessages(cp *checkpoint, purged bool) (messageStore, segment.Report, error) {
+	if e.factory.Store == nil {
+		segs, report, err := segment.Open(segmentOptions(e.o, cp))
+		return messageStore{messageLog: segs, segs: segs}, report, err
+	}
+	o := e.factory.logOptions(e.o, e.directory, cp)
+	o.New, o.HighestOp, o.InUse = purged, e.o.HighestOp(), e.otherDirectories
+	log := storelog.Open(o)
+	return messageStore{messageLog: log, log: log}, segment.Report{}, nil
+}
+
+func (m *messageStore) now() mark {
+	if m.log != nil {
+		return mark{log: m.log.Mark()}
+	}
+	return mark{segs: m.segs.Mark()}
+}
+
+// found returns the mark of the checkpoint that the messages were opened with. It is called
+// before any op is applied.
+func (m *messageStore) found() mark {
+	if m.log != nil {
+		return m.now()
+	}
+	return mark{segs: m.segs.Found()}
+}
+
+// ready returns engine.ErrPending if the store cannot take an op now.
+func (m *messageStore) ready() error {
+	if m.log != nil && !m.log.Status().Accepts {
+		return engine.ErrPending
+	}
+	return nil
+}

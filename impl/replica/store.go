@@ -1,0 +1,151 @@
+package replica
+
+import (
+	"purgelab/impl/engine"
+	"purgelab/impl/replica/internal/datadir"
+	"purgelab/model/op"
+)
+
+// With Config.Engine, the messages may be in a store (engine.Remote). The replica hands every
+// store call to its driver, so consensus continues however slow the store is. Work that needs
+// a result gets engine.ErrPending, and is retried when a call has finished.
+//
+//	commit ─ apply to the engine's buffer ─ store commit of many ops ─ answer
+//
+// An answer leaves only when the store has committed the state that it shows. While commits
+// fail, new requests are refused with StorageError. Mutations that are already in the log will
+// take effect, so their clients wait. A leader whose outage lasts lets another replica lead.
+//
+// A store that has lost data is handled like a corrupt file. The replica also stops if another
+// writer has fenced it (engine.ErrFenced), and if a call fails that it had to wait for
+// (engine.ErrUnavailable); after the latter it may be opened again.
+
+const (
+	// storeDelay is the delay of work that waits for a store call. The call's result ends it early.
+	storeDelay = 1
+	// removalTicks is the time from a deletion to the checkpoint that lets its removal begin.
+	removalTicks = 10
+)
+
+// storeState is the replica's side of a store.
+type storeState struct {
+	remote       engine.Remote  // nil if the messages are in files
+	unsent       []unsentAnswer // in the order in which they were made
+	deletedTicks int            // since a deletion that no checkpoint covers
+}
+
+// unsentAnswer waits until the store has committed the ops up to needs.
+type unsentAnswer struct {
+	Answer
+	needs op.Number
+	read  bool // the request has no effect
+}
+
+// storeStatus describes segment files as a store that is never behind.
+func (r *Replica) storeStatus() engine.StoreStatus {
+	if r.store.remote == nil {
+		return engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
+	}
+	return r.store.remote.Status()
+}
+
+// refusesForOutage reports whether a request gets StorageError. A follower that knows the leader
+// names it instead. A purge with an intent takes effect whatever the answer, so it is not refused.
+func (r *Replica) refusesForOutage(req *op.Request) bool {
+	if r.storeStatus().Outage == nil || req.Kind == op.Purge && r.design.UsesIntents {
+		return false
+	}
+	return r.raft.leading || r.node.Status().Leader == 0
+}
+
+func (r *Replica) answerOnceStored(a unsentAnswer) {
+	if r.store.remote == nil {
+		r.sendAnswer(a.Answer)
+	} else {
+		r.store.unsent = append(r.store.unsent, a)
+	}
+}
+
+// releaseAnswers sends the answers that the store has caught up with. In an outage it refuses the
+// reads among the others.
+func (r *Replica) releaseAnswers() {
+	s := &r.store
+	if len(s.unsent) == 0 || !r.running() {
+		return
+	}
+	status, kept := r.storeStatus(), s.unsent[:0]
+	for i := range s.unsent {
+		switch a := &s.unsent[i]; {
+		case a.needs <= status.Stored:
+			r.sendAnswer(a.Answer)
+		case a.read && status.Outage != nil:
+			r.refuse(a.Token, op.StorageError)
+		default:
+			kept = append(kept, *a)
+		}
+	}
+	clear(s.unsent[len(kept):])
+	s.unsent = kept
+}
+
+// callFinished passes the result of a store call to the engine.
+func (r *Replica) callFinished(c *engine.Call) error {
+	if r.running() && r.store.remote != nil {
+		r.store.remote.Keep(r.dir.OtherPaths())
+	}
+	if err := c.Finish(); err != nil {
+		return err
+	}
+	if err := c.Err(); err != nil {
+		r.warn("store call failed", err)
+	}
+	for _, delay := range []*int{&r.sched.applyDelay, &r.sched.upkeepDelay} {
+		if *delay == storeDelay {
+			*delay = 0
+		}
+	}
+	r.wakePending()
+	switch {
+	case r.running():
+		r.checkServing()
+		if f := r.fetch; f != nil && f.pull != nil {
+			r.requestNext(datadir.MachineOf(f.from))
+		}
+	case r.copy.pull != nil && r.copy.pullFrom != 0:
+		if q := r.copy.pull.Ask(false); q != nil {
+			r.sendBaseRequest(q)
+		}
+	}
+	return nil
+}
+
+// wakePending retries the reads and transfers that got engine.ErrPending.
+func (r *Replica) wakePending() {
+	for _, rd := range r.reads.active {
+		rd.pending = false
+	}
+	if r.offers.sender != nil {
+		r.offers.sender.Wake()
+	}
+	if r.copy != nil {
+		r.copy.pending = false
+	}
+}
+
+func (r *Replica) tickStore() {
+	r.dir.Calls.Tick()
+	r.wakePending()
+	s, u := &r.store, &r.upkeep
+	if !r.running() || !r.storeStatus().NeedsCheckpoint || u.checkpoint != nil {
+		s.deletedTicks = 0
+	} else if s.deletedTicks++; s.deletedTicks >= removalTicks {
+		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
+	}
+}
+
+// sweepStore drops the logs of data directories that have gone out of use.
+func (r *Replica) sweepStore() {
+	if r.store.remote != nil {
+		r.store.remote.Sweep()
+	}
+}

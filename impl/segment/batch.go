@@ -1,0 +1,98 @@
+package segment
+
+import (
+	"encoding/binary"
+
+	"purgelab/impl/corrupt"
+	"purgelab/model/op"
+)
+
+// Batch is an encoded batch outside a segment file. A store keeps batches in the same format
+// as the files, so a snapshot has one format whichever engine sends or receives it.
+type Batch struct{ b batch }
+
+// NewBatch encodes the messages of op n. seed begins the checksum and identifies the log.
+func NewBatch(seed uint32, n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) Batch {
+	size := batchHeader
+	for _, p := range payloads {
+		size += 4 + len(p)
+	}
+	b := appendBatch(make([]byte, 0, size), seed, n, base, ts, payloads)
+	return Batch{batch{op: n, base: base, ts: ts, count: len(payloads), size: int64(size), bytes: b, body: b[batchHeader:]}}
+}
+
+// DecodeBatch verifies and parses what Bytes returned. name is for the *corrupt.Error.
+func DecodeBatch(name string, seed uint32, data []byte) (Batch, error) {
+	b, err := decodeBatch(name, 0, data, seed)
+	if err == nil && b.size != int64(len(data)) {
+		err = &corrupt.Error{File: name, What: "batch size", Want: b.size, Got: len(data)}
+	}
+	return Batch{b}, err
+}
+
+// Bytes returns the encoding.
+func (b *Batch) Bytes() []byte { return b.b.bytes }
+
+// Base returns the offset of the first message.
+func (b *Batch) Base() op.Offset { return b.b.base }
+
+// End returns the offset after the last message.
+func (b *Batch) End() op.Offset { return b.b.end() }
+
+// Timestamp returns the timestamp of all messages.
+func (b *Batch) Timestamp() op.Timestamp { return b.b.ts }
+
+// Transferred returns the messages from an offset on, encoded as in a chunk of a snapshot.
+func (b *Batch) Transferred(from op.Offset) []byte {
+	if from > b.b.base {
+		return b.b.from(from)
+	}
+	data := append([]byte(nil), b.b.bytes...)
+	copy(data[8:], noSum[:])
+	return data
+}
+
+// EmptyPiece returns a piece that begins at base and has no batch yet.
+func EmptyPiece(base op.Offset) Piece { return Piece{Base: base, End: base, Size: FirstByte} }
+
+// Add extends the piece by the result of Bytes or of Transferred.
+func (p *Piece) Add(data []byte) {
+	p.End += op.Offset(leUint32(data[12:]))
+	p.Size += int64(len(data))
+	p.Sum = addSum(p.Sum, data)
+}
+
+// Page collects consecutive records up to a count and a size.
+type Page struct {
+	// From is the offset of the first record.
+	From op.Offset
+	// The page is full with Max records, or once the payloads reach MaxBytes, unless that is 0.
+	Max, MaxBytes int
+	Records       []op.Record
+
+	bytes int
+}
+
+// Next returns the offset of the next record that the page needs.
+func (p *Page) Next() op.Offset { return p.From + op.Offset(len(p.Records)) }
+
+// Full reports whether the page takes no more records.
+func (p *Page) Full() bool { return len(p.Records) >= p.Max || p.MaxBytes > 0 && p.bytes >= p.MaxBytes }
+
+// Add takes the records of a batch that begins at or below Next.
+func (p *Page) Add(b *Batch) { p.add(&b.b) }
+
+func (p *Page) add(b *batch) {
+	if b.end() <= p.Next() {
+		return
+	}
+	rest, skip := b.body, int(p.Next()-b.base)
+	for i := 0; i < b.count && !p.Full(); i++ {
+		n := binary.LittleEndian.Uint32(rest)
+		if i >= skip {
+			p.Records = append(p.Records, op.Record{Payload: op.Payload(rest[4 : 4+n]), Timestamp: b.ts})
+			p.bytes += int(n)
+		}
+		rest = rest[4+n:]
+	}
+}
