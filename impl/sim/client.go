@@ -436,7 +436,8 @@ func (c *Cluster) GiveUp(p int) {
 		cl := &c.clients[i]
 		switch cl.state {
 		case asking, waiting, pausing:
-			if call := cl.current(); call != nil && int(call.Request.Partition) == p {
+			// A recreation waits for the metadata plane, not for the partition.
+			if call := cl.current(); call != nil && int(call.Request.Partition) == p && cl.order.Renew == NoRenewal {
 				c.giveUp(cl)
 			}
 		}

@@ -2,8 +2,10 @@ package run
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -105,15 +107,22 @@ func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func
 
 // runSeed makes one run. Only a run that does not pass needs its trace, so runSeed records
 // none and simulates such a run again. While runs keep failing, it records the trace at once.
-func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) (*Result, error) {
+func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) (r *Result, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())
+		}
+		if err != nil {
+			err = fmt.Errorf("seed %d: %w", seed, err)
+		}
+	}()
 	if ctx.Err() != nil {
 		return nil, nil
 	}
 	s := w.Settings
 	s.Seed = seed
 	s.NoTrace = w.Traces == nil && (w.Out == "" || w.Observe == nil && !failing.Load())
-	r, err := Run(ctx, s)
-	if err != nil {
+	if r, err = Run(ctx, s); err != nil {
 		return nil, err
 	}
 	failing.Store(r.Verdict != verdict.Pass)
