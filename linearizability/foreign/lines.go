@@ -8,13 +8,14 @@ import (
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/model/op"
 )
 
 var (
 	lineFunctions = slices.Concat(Functions, []string{register, newIncarnation})
 	// The first requiredLineFields of lineFields must be present.
-	lineFields = [...]string{"process", "type", "f", "time", "value", "partition"}
+	lineFields = [...]string{"process", "type", "f", "time", "value", "partition", textfile.VersionField}
 	// valueOnly are fields of a value that no logger adds to an event for its own purposes.
 	valueOnly = []string{"payloads", "records", "position", "code", "strategy", "auto_commit", "accepted", "keep"}
 )
@@ -47,6 +48,11 @@ func (p *lineParser) event(v *form.Value) error {
 	}
 	var values [len(lineFields)]*form.Value
 	extra, err := p.pick(v, lineFields[:], values[:])
+	if version := values[len(values)-1]; version != nil {
+		if err := textfile.CheckVersion(version.Text); err != nil {
+			return version.Errorf("%v", err)
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"purgelab/linearizability/internal/textfile"
 	"purgelab/model"
 	"purgelab/model/op"
 )
@@ -96,6 +97,10 @@ func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map
 		words := strings.Fields(in.Text())
 		switch {
 		case len(words) == 0:
+		case words[0] == textfile.VersionField && len(words) == 2:
+			if err := textfile.CheckVersion(words[1]); err != nil {
+				return nil, &CertificateError{n, err}
+			}
 		case words[0] == partitionWord:
 			if len(words) != 2 {
 				return nil, &CertificateError{n, fmt.Errorf("expected \"partition NUMBER\", got %q", in.Text())}

@@ -20,7 +20,7 @@ var (
 	requiredFields = []string{"scenario", "says", "design"}
 	headerFields   = []string{
 		"scenario", "says", "origin", "replicas", "partitions", "design", "variant", "messages", "bookmarks",
-		"defect", "red", "listed", "refuses", "checkpoint", "segment", "journal", "compact",
+		"defect", "red", "listed", "refuses", "checkpoint", "segment", "journal", "compact", textfile.VersionField,
 	}
 )
 
@@ -144,6 +144,10 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 	}
 	seen[name] = true
 	switch name {
+	case textfile.VersionField:
+		if err := textfile.CheckVersion(value); err != nil {
+			return r.bad(at, "%v", err)
+		}
 	case "scenario":
 		s.Name = value
 	case "says":

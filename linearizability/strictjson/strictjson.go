@@ -46,6 +46,11 @@ func decode(text []byte, v any, known bool) error {
 	if rest := bytes.TrimSpace(text[end:]); len(rest) > 0 {
 		return at(bytes.Index(text[end:], rest[:1])+end, fmt.Errorf("unexpected text after the JSON value: %s", shorten(rest)))
 	}
+	current, err := withoutVersion(text)
+	if err != nil {
+		return at(0, err)
+	}
+	text = current
 	keys := scan(text[:end])
 	if keys.twice != "" {
 		return at(keys.at, fmt.Errorf("field %q is given twice", keys.twice))
@@ -54,7 +59,7 @@ func decode(text []byte, v any, known bool) error {
 	if known {
 		d.DisallowUnknownFields()
 	}
-	err := d.Decode(v)
+	err = d.Decode(v)
 	var typ *json.UnmarshalTypeError
 	switch {
 	case err == nil:

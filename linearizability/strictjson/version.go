@@ -1,0 +1,30 @@
+package strictjson
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+
+	"purgelab/linearizability/internal/textfile"
+)
+
+// versionField matches the format version, which is the first field of an object if it is given.
+var versionField = regexp.MustCompile(`^\s*\{(\s*"` + textfile.VersionField + `"\s*:\s*([^,}\s]+)\s*,?)`)
+
+// withoutVersion checks the format version of a text and replaces that field with spaces.
+func withoutVersion(text []byte) ([]byte, error) {
+	m := versionField.FindSubmatchIndex(text)
+	if m == nil {
+		return text, nil
+	}
+	if err := textfile.CheckVersion(string(text[m[4]:m[5]])); err != nil {
+		return nil, err
+	}
+	blank := bytes.Map(func(r rune) rune {
+		if r == '\n' {
+			return r // errors keep their line numbers
+		}
+		return ' '
+	}, text[m[2]:m[3]])
+	return slices.Concat(text[:m[2]], blank, text[m[3]:]), nil
+}
