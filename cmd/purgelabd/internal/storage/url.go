@@ -26,7 +26,9 @@ func Redact(raw string) string {
 	switch {
 	case scheme == "slatedb" && strings.HasPrefix(rest, "s3://"):
 		return scheme + ":" + Redact(rest)
-	case scheme == "memory" || scheme == "libsql" || scheme == "turso" || scheme == "slatedb":
+	case scheme == "memory":
+		return "memory:"
+	case scheme == "libsql" || scheme == "turso" || scheme == "slatedb":
 		if !strings.Contains(rest, "//") || strings.HasPrefix(rest, "///") {
 			return raw
 		}

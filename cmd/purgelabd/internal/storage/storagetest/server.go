@@ -115,7 +115,7 @@ func (s *Server) logFile() string { return filepath.Join(s.dir, "server.log") }
 // freePorts returns n loopback ports that were unused a moment ago. They lie
 // below the ephemeral range, so no client takes one while its server is down.
 func freePorts(n int) ([]string, error) {
-	const first, count = 20000, 12000
+	const first, count = 32000, 768 // above the ports of a probe
 	var ports []string
 	for i := 0; i < count && len(ports) < n; i++ {
 		port := strconv.Itoa(first + (os.Getpid()*16+int(portsTried.Add(1)))%count)
