@@ -21,6 +21,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/httpapi"
 	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/storage"
 )
 
 // drainTimeout is how long Close waits for the requests in progress.
@@ -118,8 +119,13 @@ func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
 
 // openBroker opens the broker and what it writes to.
 func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err error) {
-	if d.flags.storage != "" {
-		return usageError{errors.New("--storage: this build has only segment files")}
+	if url := d.flags.storage; url != "" {
+		db, err := storage.Open(ctx, url)
+		if err != nil {
+			return err
+		}
+		config.Store, config.StoreKind, d.closers = db, storage.Kind(url), append(d.closers, db.Close)
+		d.log.Info("opened storage", "url", storage.Redact(url))
 	}
 	if path := d.flags.trace; path != "" {
 		// An existing file may be the trace of a node that is still running.
