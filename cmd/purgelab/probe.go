@@ -2,8 +2,6 @@ package main
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -25,8 +23,7 @@ import (
 
 type probeCommand struct {
 	probe.Options
-	tls                    bool
-	tlsCA, tlsCert, tlsKey string
+	tls tlsFlags
 }
 
 // newProbeCmd is "purgelab probe".
@@ -84,10 +81,7 @@ the broker is unreachable, acknowledges no purge, or meets none of the faults.`,
 	fs.StringVar(&f.Server.Storage, "storage", "", "purgelabd: storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")
 	fs.StringArrayVar(&f.Server.Args, "server-arg", nil, "purgelabd: a further flag of every node, such as --messages=replicated; may be repeated")
 	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
-	fs.BoolVar(&f.tls, "tls", false, "connect with TLS; implied by the other TLS flags")
-	fs.StringVar(&f.tlsCA, "tls-ca", "", "PEM file of the authorities to trust (default: the system's)")
-	fs.StringVar(&f.tlsCert, "tls-cert", "", "PEM file of the client certificate")
-	fs.StringVar(&f.tlsKey, "tls-key", "", "PEM file of the client certificate's key")
+	f.tls.add(fs)
 	fs.StringVar(&f.Login.Mechanism, "sasl", probe.Mechanisms()[0], "Kafka's SASL mechanism: "+strings.Join(probe.Mechanisms(), ", "))
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
@@ -102,7 +96,7 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	if slices.Equal(f.Faults, []string{"none"}) {
 		f.Faults = nil
 	}
-	if f.TLS, err = f.tlsConfig(); err != nil {
+	if f.TLS, err = f.tls.config(); err != nil {
 		return &exitError{exitUsage, err}
 	}
 	f.Login.User, f.Login.Password = os.Getenv("PURGELAB_USER"), os.Getenv("PURGELAB_PASSWORD")
@@ -126,30 +120,6 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		err = printProbe(cmd.OutOrStdout(), r)
 	}
 	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
-}
-
-func (f *probeCommand) tlsConfig() (*tls.Config, error) {
-	if !f.tls && f.tlsCA == "" && f.tlsCert == "" && f.tlsKey == "" {
-		return nil, nil
-	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if f.tlsCA != "" {
-		pem, err := os.ReadFile(f.tlsCA)
-		if err != nil {
-			return nil, fmt.Errorf("--tls-ca: %w", err)
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--tls-ca: %s holds no PEM certificate", f.tlsCA)
-		}
-	}
-	if f.tlsCert != "" || f.tlsKey != "" {
-		pair, err := tls.LoadX509KeyPair(f.tlsCert, f.tlsKey)
-		if err != nil {
-			return nil, fmt.Errorf("--tls-cert and --tls-key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
 }
 
 // probeProgress prints the phases of a probe, with a bar during the workload.
