@@ -1,0 +1,255 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	natsclient "github.com/nats-io/nats.go"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+const (
+	benchClients = 16
+	benchTopic   = "bench"
+	benchPath    = "/v1/topics/" + benchTopic + "/partitions/0/"
+	// The servers take turns of this length, so that other load on the machine hits them alike.
+	benchTurn = 250 * time.Millisecond
+)
+
+var benchPayload = strings.Repeat("x", 100)
+
+// benchServer is a running broker with one topic. It fsyncs before it acknowledges.
+type benchServer struct {
+	*cluster.Cluster
+	broker target.Broker
+	addrs  []string
+}
+
+// startBenchServer starts NATS, or purgelabd if program is set.
+func startBenchServer(b *testing.B, program, design string, nodes int) benchServer {
+	o := Defaults("nats")
+	config := target.Config{Topic: benchTopic, Replicas: nodes, Local: true, Power: true, ServerBin: program}
+	if program != "" {
+		o.Target, config.Server = "purgelabd", Server{Design: design, Args: []string{"--kafka=127.0.0.1:0"}}
+	}
+	o.Out, o.Nodes = b.TempDir(), nodes
+	p, err := newProbe(o)
+	require.NoError(b, err)
+	c, err := cluster.New(cluster.Options{Nodes: nodes, Logs: o.Out})
+	require.NoError(b, err)
+	b.Cleanup(func() { require.NoError(b, c.Close()) })
+	require.NoError(b, p.start(b.Context(), c, &config))
+	broker, err := p.target.Open(config)
+	require.NoError(b, err)
+	_, err = p.createTopic(b.Context(), broker, c)
+	require.NoError(b, err)
+	return benchServer{c, broker, config.Addrs}
+}
+
+// leader waits for a leader and returns its client address.
+func (s benchServer) leader(b *testing.B) string {
+	node := 0
+	require.Eventually(b, func() bool {
+		var err error
+		if len(s.addrs) > 1 {
+			node, err = s.broker.(target.Replicated).Leader(b.Context())
+		}
+		return err == nil
+	}, time.Minute, 50*time.Millisecond)
+	return s.addrs[node]
+}
+
+// peakMemory returns the highest resident size of any node in MiB, or 0 without /proc.
+func (s benchServer) peakMemory() (mib float64) {
+	for _, n := range s.Nodes {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
+		_, rest, _ := strings.Cut(string(status), "VmHWM:")
+		var kib float64
+		_, _ = fmt.Sscan(rest, &kib)
+		mib = max(mib, kib/1024)
+	}
+	return mib
+}
+
+// A producer opens a connection, and returns a function that appends one message and waits
+// for its acknowledgement.
+type producer func(b *testing.B, addr string) func() error
+
+func natsProducer(b *testing.B, addr string) func() error {
+	conn, err := natsclient.Connect("nats://" + addr)
+	require.NoError(b, err)
+	b.Cleanup(conn.Close)
+	js, err := conn.JetStream()
+	require.NoError(b, err)
+	return func() error {
+		_, err := js.Publish(benchTopic+".b", []byte(benchPayload))
+		return err
+	}
+}
+
+func kafkaProducer(b *testing.B, addr string) func() error {
+	var status struct {
+		Nodes []struct{ HTTP, Kafka string }
+	}
+	h := target.NewHTTP(addr, nil)
+	defer h.Close()
+	require.NoError(b, h.Call(b.Context(), http.MethodGet, "/v1/status", "", nil, &status))
+	self := slices.IndexFunc(status.Nodes, func(n struct{ HTTP, Kafka string }) bool { return n.HTTP == addr })
+	client, err := kgo.NewClient(kgo.SeedBrokers(status.Nodes[self].Kafka), kgo.DefaultProduceTopic(benchTopic),
+		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	require.NoError(b, err)
+	b.Cleanup(client.Close)
+	return func() error {
+		return client.ProduceSync(context.Background(), kgo.StringRecord(benchPayload)).FirstErr()
+	}
+}
+
+func httpProducer(b *testing.B, addr string) func() error {
+	post := httpPoster(b, addr)
+	return func() error { return post("append", `{"payloads":["`+benchPayload+`"]}`) }
+}
+
+// httpPoster returns a function that runs an operation, and repeats it while it is refused.
+func httpPoster(b *testing.B, addr string) func(operation, body string) error {
+	client := &http.Client{Transport: &http.Transport{}}
+	b.Cleanup(client.CloseIdleConnections)
+	return func(operation, body string) error {
+		for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+			r, err := client.Post("http://"+addr+benchPath+operation, "application/json", strings.NewReader(body))
+			if err != nil {
+				return err
+			}
+			text, err := io.ReadAll(r.Body)
+			if r.Body.Close(); err != nil || r.StatusCode == http.StatusOK {
+				return err
+			}
+			if r.StatusCode != http.StatusServiceUnavailable || time.Now().After(end) {
+				return fmt.Errorf("%s: %s", r.Status, text)
+			}
+		}
+	}
+}
+
+// contender is a server with its clients and their measurements.
+type contender struct {
+	name      string
+	server    benchServer
+	clients   []func() error
+	elapsed   time.Duration
+	latencies []time.Duration
+}
+
+func (c *contender) turn(b *testing.B) {
+	var mu sync.Mutex
+	var group sync.WaitGroup
+	begin := time.Now()
+	for _, send := range c.clients {
+		group.Go(func() {
+			var own []time.Duration
+			for call := time.Now(); call.Sub(begin) < benchTurn; call = time.Now() {
+				if err := send(); err != nil {
+					b.Errorf("%s: %v", c.name, err)
+					return
+				}
+				own = append(own, time.Since(call))
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			c.latencies = append(c.latencies, own...)
+		})
+	}
+	group.Wait()
+	c.elapsed += time.Since(begin)
+}
+
+func (c *contender) rate() float64 { return float64(len(c.latencies)) / c.elapsed.Seconds() }
+
+func percentileMillis(d []time.Duration, percent int) float64 {
+	slices.Sort(d)
+	return d[len(d)*percent/100].Seconds() * 1000
+}
+
+// BenchmarkServerAppend compares purgelabd's two APIs with NATS JetStream. Each client appends
+// one message at a time. An iteration is one turn for each server.
+func BenchmarkServerAppend(b *testing.B) {
+	program := buildPurgelabd(b)
+	for _, nodes := range []int{1, 3} {
+		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
+			var all []*contender
+			add := func(name, program string, connect producer) {
+				c := &contender{name: name, server: startBenchServer(b, program, "advance", nodes)}
+				addr := c.server.leader(b)
+				for range benchClients {
+					send := connect(b, addr)
+					require.NoError(b, send())
+					c.clients = append(c.clients, send)
+				}
+				all = append(all, c)
+			}
+			add("nats", "", natsProducer)
+			add("kafka", program, kafkaProducer)
+			add("http", program, httpProducer)
+			for b.Loop() {
+				for _, c := range all {
+					c.turn(b)
+				}
+			}
+			b.ReportMetric(0, "ns/op")
+			for i, c := range all {
+				require.NotEmpty(b, c.latencies)
+				b.ReportMetric(c.rate(), c.name+"-appends/s")
+				b.ReportMetric(percentileMillis(c.latencies, 99), c.name+"-p99-ms")
+				b.ReportMetric(c.server.peakMemory(), c.name+"-MiB")
+				if i > 0 {
+					b.ReportMetric(c.rate()/all[0].rate(), c.name+"/nats")
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkServerPurge compares the median time of a purge of 10 million messages with that
+// of 10,000, on one node. Each purge directly follows the appends that filled the partition.
+func BenchmarkServerPurge(b *testing.B) {
+	const batch = 10_000
+	body := `{"payloads":[` + strings.Repeat(`"0123456789",`, batch-1) + `"0123456789"]}`
+	program := buildPurgelabd(b)
+	for _, design := range []string{"ordered", "advance"} {
+		b.Run(design, func(b *testing.B) {
+			sizes := [2]int{batch, 10_000_000}
+			var posters [2]func(operation, body string) error
+			var times [2][]time.Duration
+			for i := range posters {
+				posters[i] = httpPoster(b, startBenchServer(b, program, design, 1).addrs[0])
+			}
+			for b.Loop() {
+				for i, post := range posters {
+					for range sizes[i] / batch {
+						require.NoError(b, post("append", body))
+					}
+					begin := time.Now()
+					require.NoError(b, post("purge", ""))
+					times[i] = append(times[i], time.Since(begin))
+					time.Sleep(time.Second) // the removal of files must not slow the other server
+				}
+			}
+			small, large := percentileMillis(times[0], 50), percentileMillis(times[1], 50)
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(small, "10k-ms")
+			b.ReportMetric(large, "10M-ms")
+			b.ReportMetric(large/small, "ratio")
+		})
+	}
+}
