@@ -1,0 +1,202 @@
+package kafkaapi_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/impl/replica"
+)
+
+func newClient(t *testing.T, addrs []string, options ...kgo.Opt) (context.Context, *kgo.Client) {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(20*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))...)
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	ctx, cancel := context.WithTimeout(t.Context(), servertest.Patience)
+	t.Cleanup(cancel)
+	return ctx, client
+}
+
+func consume(ctx context.Context, t *testing.T, client *kgo.Client, count int) (records []*kgo.Record) {
+	for len(records) < count {
+		fetches := client.PollFetches(ctx)
+		require.NoError(t, fetches.Err())
+		records = append(records, fetches.Records()...)
+	}
+	return records
+}
+
+func TestRecordsSurvive(t *testing.T) {
+	c := servertest.Start(t, servertest.Options{})
+	for i, options := range [][]kgo.Opt{
+		{kgo.ProducerBatchCompression(kgo.NoCompression())},
+		{kgo.ProducerBatchCompression(kgo.GzipCompression())},
+		{kgo.ProducerBatchCompression(kgo.SnappyCompression())},
+		{kgo.ProducerBatchCompression(kgo.Lz4Compression())},
+		{kgo.ProducerBatchCompression(kgo.ZstdCompression())},
+		{kgo.MaxVersions(kversion.V0_11_0())},
+		{kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())},
+	} {
+		topic := "t" + strconv.Itoa(i)
+		ctx, client := newClient(t, c.KafkaAddrs(), append(options, kgo.DefaultProduceTopic(topic), kgo.ConsumeTopics(topic))...)
+		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, topic)
+		require.NoError(t, err)
+		sent := []*kgo.Record{
+			{Key: []byte("k"), Value: []byte(strings.Repeat("compressible", 50_000)), Timestamp: time.UnixMilli(5000)},
+			{Key: []byte{}, Value: nil, Timestamp: time.UnixMilli(1)},
+			{Value: []byte{}, Timestamp: time.UnixMilli(1 << 40), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{0xff}}, {Key: "h"}, {Value: []byte{}}}},
+		}
+		require.NoError(t, client.ProduceSync(ctx, sent...).FirstErr())
+		for j, got := range consume(ctx, t, client, len(sent)) {
+			want := sent[j]
+			require.Equal(t, []any{int64(j), want.Key, want.Value, want.Timestamp.UnixMilli()}, []any{got.Offset, got.Key, got.Value, got.Timestamp.UnixMilli()}, topic)
+			require.Equal(t, want.Headers, append([]kgo.RecordHeader(nil), got.Headers...), topic)
+		}
+	}
+}
+
+func TestHTTPSharesTheLog(t *testing.T) {
+	n := servertest.Start(t, servertest.Options{}).Nodes[0]
+	post := func(operation, body string) string {
+		resp, err := http.Post("http://"+n.HTTP+"/v1/topics/t/partitions/0/"+operation, "application/json", strings.NewReader(body))
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		require.NoError(t, err)
+		require.Equal(t, http.StatusOK, resp.StatusCode, "%s", text)
+		return string(text)
+	}
+	w := dial(t, n.Kafka)
+	w.create("t", 1)
+	w.do(produceRequest("t", newBatch(kmsg.Record{Key: []byte("k"), Value: []byte("from kafka"), TimestampDelta64: 5})))
+	post("append", `{"payloads": ["from http"]}`)
+
+	require.Contains(t, post("poll", `{"strategy": "first", "max": 1}`), `{"offset":0,"timestamp":5,"payload":"from kafka","key":"k"}`)
+	r := recordsOf(t, fetched(w.do(fetchRequest("t", 1<<20, 1)))[0], 1)[0]
+	require.Equal(t, "from http", string(r.Value))
+	require.Nil(t, r.Key)
+	require.WithinDuration(t, time.Now(), r.Timestamp, time.Hour)
+	require.EqualValues(t, 1, w.listOffset("t", 0, 6).Offset)
+}
+
+func TestOtherDesignsAreNotServed(t *testing.T) {
+	n := servertest.Start(t, servertest.Options{}).Nodes[0]
+	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: "t", Design: new(replica.Ordered)})
+	require.NoError(t, err)
+	w := dial(t, n.Kafka)
+	require.Empty(t, w.do(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Topics)
+	require.Equal(t, kerr.InvalidTopicException.Code, produced(w.do(produceRequest("t", batchOfSizes(1))))[0].ErrorCode)
+	deleted := w.do(&kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}}).(*kmsg.DeleteTopicsResponse)
+	require.Equal(t, kerr.InvalidTopicException.Code, deleted.Topics[0].ErrorCode)
+}
+
+func sequenced(sequence int32, size int) *kmsg.ProduceRequest {
+	b := batchOfSizes(size)
+	b.ProducerID, b.ProducerEpoch, b.FirstSequence = 9, 0, sequence
+	return produceRequest("t", b)
+}
+
+// The producer's state comes from a checkpoint in one case and from the journal in the other.
+func TestRetryAfterRestart(t *testing.T) {
+	for _, compactOps := range []string{"2", "1000"} {
+		c := servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--compact-ops", compactOps} }})
+		n := c.Nodes[0]
+		dial(t, n.Kafka).create("t", 1)
+		for range 2 {
+			w := dial(t, n.Kafka)
+			w.awaitTopic("t", 1)
+			for i := range int32(5) {
+				w.send(sequenced(i, 1))
+			}
+			for i := range int32(5) {
+				req := sequenced(i, 1)
+				encode(req)
+				p := produced(w.receive(req))[0]
+				require.Equal(t, "ok", errorName(p.ErrorCode))
+				require.EqualValues(t, i, p.BaseOffset)
+			}
+			require.EqualValues(t, 5, w.listOffset("t", 0, -1).Offset)
+			n.Stop()
+			n.Start()
+		}
+	}
+}
+
+func TestBatchDoesNotOvertakeARefusedOne(t *testing.T) {
+	w := dial(t, servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--request-memory", "1"} }}).Nodes[0].Kafka)
+	w.create("t", 1)
+	answer := func(sequence int32, size int) string {
+		p := produced(w.do(sequenced(sequence, size)))[0]
+		return fmt.Sprintf("%s offset=%d start=%d", errorName(p.ErrorCode), p.BaseOffset, p.LogStartOffset)
+	}
+	require.Equal(t, "UNKNOWN_PRODUCER_ID offset=-1 start=0", answer(40, 1))
+	require.Equal(t, "NOT_ENOUGH_REPLICAS offset=-1 start=-1", answer(0, 2<<20))
+	require.Equal(t, "OUT_OF_ORDER_SEQUENCE_NUMBER offset=-1 start=0", answer(1, 1))
+	require.Equal(t, "OUT_OF_ORDER_SEQUENCE_NUMBER offset=-1 start=0", answer(2, 1))
+	require.Equal(t, "ok offset=0 start=0", answer(0, 1))
+	require.Equal(t, "ok offset=1 start=0", answer(1, 1))
+}
+
+func leaderOf(t *testing.T, c *servertest.Cluster, topic string) (leader *servertest.Node) {
+	eventually(t, "a leader of "+topic, func() bool {
+		for _, leader = range c.Nodes {
+			if leader.Broker != nil {
+				if found, ok := leader.Broker.Topic(topic); ok && found.Partitions[0].Leader == leader.ID {
+					return true
+				}
+			}
+		}
+		return false
+	})
+	return leader
+}
+
+// Leaders stop while batches are in flight. Each record must be stored once and in order.
+func TestExactlyOnceAcrossLeaderChanges(t *testing.T) {
+	c := servertest.Start(t, servertest.Options{Nodes: 3})
+	ctx, client := newClient(t, c.KafkaAddrs(), kgo.DefaultProduceTopic("t"), kgo.ConsumeTopics("t"),
+		kgo.ProducerBatchMaxBytes(512), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.StopProducerOnDataLossDetected())
+	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 3, nil, "t")
+	require.NoError(t, err)
+
+	const rounds, each = 3, 1500
+	acknowledged := make(chan error, rounds*each)
+	for round := range rounds {
+		for i := round * each; i < (round+1)*each; i++ {
+			client.Produce(ctx, kgo.StringRecord(strconv.Itoa(i)), func(r *kgo.Record, err error) {
+				if err == nil && r.Offset != int64(i) {
+					err = fmt.Errorf("record %d was acknowledged at offset %d", i, r.Offset)
+				}
+				acknowledged <- err
+			})
+		}
+		var stopped *servertest.Node
+		for i := range each {
+			require.NoError(t, <-acknowledged)
+			if i == each/10 {
+				stopped = leaderOf(t, c, "t")
+				stopped.Stop()
+			}
+		}
+		stopped.Start()
+		c.AwaitReady()
+	}
+	for i, r := range consume(ctx, t, client, rounds*each) {
+		require.Equal(t, strconv.Itoa(i), string(r.Value))
+	}
+}

@@ -1,0 +1,152 @@
+package kafkaapi_test
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/cmd/purgelabd/internal/servertest"
+)
+
+// These tests run other people's programs. `make kafka-clients` installs them.
+var (
+	kafkaJars = flag.String("kafka-jars", "", "`directory` with the jars of testdata/pom.xml; switches on the tests with Apache Kafka")
+	kcatPath  = flag.String("kcat", "", "`program` kcat; switches on the test with it")
+)
+
+var codecNames = []string{"none", "gzip", "snappy", "lz4", "zstd"}
+
+func needFlag(t *testing.T, name string) {
+	if flag.Lookup(name).Value.String() == "" {
+		t.Skipf("needs -%s", name)
+	}
+}
+
+func java(class string, args ...string) []string {
+	return append([]string{
+		"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(*kafkaJars, "*"), class,
+	}, args...)
+}
+
+// run returns the standard output of a program that must succeed.
+func run(t *testing.T, input string, args []string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), servertest.Patience)
+	defer cancel()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
+	out, err := cmd.Output()
+	require.NoError(t, err, "%v\n%s%s", args, out, &stderr)
+	require.NotContains(t, stderr.String(), "not compressing")
+	return string(out)
+}
+
+func writeFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	return path
+}
+
+const kafkaProperties = `process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@%[2]s
+log.dirs=%[3]s
+log.retention.ms=-1
+log.cleaner.dedupe.buffer.size=4194304
+auto.create.topics.enable=false
+offsets.topic.num.partitions=1
+offsets.topic.replication.factor=1
+`
+
+// startKafka starts one node of Apache Kafka and returns its address.
+func startKafka(t *testing.T) string {
+	addr := servertest.FreeAddr(t)
+	config := writeFile(t, fmt.Sprintf(kafkaProperties, addr, servertest.FreeAddr(t), t.TempDir()))
+	run(t, "", java("kafka.tools.StorageTool", "format", "--cluster-id", "cHVyZ2VsYWItY2x1c3Rlcg", "--config", config))
+	args := java("kafka.Kafka", config)
+	var log bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr = &log, &log
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() {
+		if err := cmd.Wait(); t.Failed() {
+			t.Logf("Kafka ended with %v:\n%s", err, &log)
+		}
+	})
+	eventually(t, "Kafka's port", func() bool {
+		c, err := net.Dial("tcp", addr)
+		return err == nil && c.Close() == nil
+	})
+	w := dial(t, addr)
+	eventually(t, "Kafka's broker", func() bool { return len(w.do(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Brokers) == 1 })
+	return addr
+}
+
+// TestScriptsOnKafka shows that the scripts hold the answers of Apache Kafka. With -rewrite
+// it records them.
+func TestScriptsOnKafka(t *testing.T) {
+	needFlag(t, "kafka-jars")
+	runScripts(t, startKafka(t))
+}
+
+func TestKafkaTools(t *testing.T) {
+	needFlag(t, "kafka-jars")
+	addr := servertest.Start(t, servertest.Options{Nodes: 3}).Nodes[1].Kafka
+	tool := func(input, class string, args ...string) string {
+		return run(t, input, java("org.apache.kafka.tools."+class, append([]string{"--bootstrap-server", addr}, args...)...))
+	}
+	offsets := func(time string) string { return tool("", "GetOffsetShell", "--topic", "orders", "--time", time) }
+
+	require.Equal(t, "Created topic orders.\n", tool("", "TopicCommand", "--create", "--topic", "orders", "--partitions", "2"))
+	for _, codec := range codecNames[1:] { // the producer is idempotent, and sends the key k to partition 0
+		tool("k\t"+codec+"\n", "ConsoleProducer", "--topic", "orders", "--compression-codec", codec, "--reader-property", "parse.key=true")
+	}
+	require.Equal(t, "orders:0:4\norders:1:0\n", offsets("latest"))
+
+	cutoffs := writeFile(t, `{"version": 1, "partitions": [
+		{"topic": "orders", "partition": 0, "offset": 1}, {"topic": "orders", "partition": 1, "offset": 9}]}`)
+	out := tool("", "DeleteRecordsCommand", "--offset-json-file", cutoffs)
+	require.Contains(t, out, "partition: orders-0\tlow_watermark: 1\n")
+	require.Contains(t, out, "partition: orders-1\terror: org.apache.kafka.common.errors.OffsetOutOfRangeException")
+	require.Equal(t, "orders:0:1\norders:1:0\n", offsets("earliest"))
+	require.Equal(t, "orders:0:1\n", offsets("1000"))
+
+	require.Equal(t, "snappy\nlz4\nzstd\n",
+		tool("", "consumer.ConsoleConsumer", "--topic", "orders", "--partition", "0", "--offset", "earliest", "--max-messages", "3"))
+}
+
+func TestKcat(t *testing.T) {
+	needFlag(t, "kcat")
+	addr := servertest.Start(t, servertest.Options{}).Nodes[0].Kafka
+	w := dial(t, addr)
+	kcat := func(input string, args ...string) string {
+		return run(t, input, append([]string{*kcatPath, "-b", addr}, args...))
+	}
+	long := strings.Repeat("compressible ", 20)
+	for _, codec := range codecNames {
+		w.create(codec, 1)
+		kcat("a:"+long+"\nb:\n", "-P", "-t", codec, "-K:", "-Z", "-H", "h=1", "-z", codec, "-X", "enable.idempotence=true", "-d", "msg")
+		require.Equal(t, "0 a h=1 "+long+"\n1 b h=1 NULL\n", kcat("", "-C", "-t", codec, "-e", "-Z", "-X", "check.crcs=true", "-f", "%o %k %h %s\n"))
+	}
+	require.Contains(t, kcat("", "-L"), `topic "zstd" with 1 partitions`)
+	require.Equal(t, "gzip [0] offset 2\n", kcat("", "-Q", "-t", "gzip:0:-1"))
+
+	resume := []string{"-C", "-t", "none", "-p", "0", "-o", "stored", "-X", "group.id=g", "-X", "auto.offset.reset=earliest", "-e", "-f", "%o\n"}
+	require.Equal(t, "0\n1\n", kcat("", resume...))
+	kcat("c\n", "-P", "-t", "none")
+	require.Equal(t, "2\n", kcat("", resume...))
+}
