@@ -128,7 +128,7 @@ func FuzzProduce(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, version uint8, body []byte) {
 		want := kmsg.ProduceRequest{Version: int16(version % 9)}
-		got, err := readProduce(&frame{in: bufio.NewReader(bytes.NewReader(body)), lease: newLease(), left: len(body)}, want.Version)
+		got, err := readProduce(&frame{in: bufio.NewReader(bytes.NewReader(body)), budget: listen.NewBudget(64 << 20), lease: newLease(), left: len(body)}, want.Version)
 		if err != nil || want.ReadFrom(body) != nil { // kmsg also refuses a null topic
 			return
 		}

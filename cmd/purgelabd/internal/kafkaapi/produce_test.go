@@ -53,7 +53,7 @@ func TestRecordsSurvive(t *testing.T) {
 		{kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())},
 	} {
 		topic := "t" + strconv.Itoa(i)
-		ctx, client := newClient(t, c.KafkaAddrs(), append(options, kgo.DefaultProduceTopic(topic), kgo.ConsumeTopics(topic))...)
+		ctx, client := newClient(t, c.KafkaAddrs(), append(options, kgo.DefaultProduceTopic(topic))...)
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, topic)
 		require.NoError(t, err)
 		sent := []*kgo.Record{
@@ -62,6 +62,7 @@ func TestRecordsSurvive(t *testing.T) {
 			{Value: []byte{}, Timestamp: time.UnixMilli(1 << 40), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{0xff}}, {Key: "h"}, {Value: []byte{}}}},
 		}
 		require.NoError(t, client.ProduceSync(ctx, sent...).FirstErr())
+		client.AddConsumeTopics(topic)
 		for j, got := range consume(ctx, t, client, len(sent)) {
 			want := sent[j]
 			require.Equal(t, []any{int64(j), want.Key, want.Value, want.Timestamp.UnixMilli()}, []any{got.Offset, got.Key, got.Value, got.Timestamp.UnixMilli()}, topic)
@@ -150,6 +151,10 @@ func TestBatchDoesNotOvertakeARefusedOne(t *testing.T) {
 	require.Equal(t, "OUT_OF_ORDER_SEQUENCE_NUMBER offset=-1 start=0", answer(2, 1))
 	require.Equal(t, "ok offset=0 start=0", answer(0, 1))
 	require.Equal(t, "ok offset=1 start=0", answer(1, 1))
+
+	w.create("u", 2)
+	answers := produced(w.do(produceRequest("u", batchOfSizes(2<<20), batchOfSizes(1))))
+	require.Equal(t, []int16{kerr.NotEnoughReplicas.Code, 0}, []int16{answers[0].ErrorCode, answers[1].ErrorCode})
 }
 
 func leaderOf(t *testing.T, c *servertest.Cluster, topic string) (leader *servertest.Node) {
@@ -199,4 +204,20 @@ func TestExactlyOnceAcrossLeaderChanges(t *testing.T) {
 	for i, r := range consume(ctx, t, client, rounds*each) {
 		require.Equal(t, strconv.Itoa(i), string(r.Value))
 	}
+}
+
+func TestRetryOnTheNextLeader(t *testing.T) {
+	c := servertest.Start(t, servertest.Options{Nodes: 3})
+	require.Zero(t, dial(t, c.Nodes[0].Kafka).createTopic(kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: 1, ReplicationFactor: 3}, false))
+	produce := func(sequence int32) (offset int64) {
+		eventually(t, "an acknowledgement", func() bool {
+			p := produced(dial(t, leaderOf(t, c, "t").Kafka).do(sequenced(sequence, 1)))[0]
+			offset = p.BaseOffset
+			return p.ErrorCode == 0
+		})
+		return offset
+	}
+	require.Equal(t, []int64{0, 1}, []int64{produce(0), produce(1)})
+	leaderOf(t, c, "t").Stop()
+	require.Equal(t, []int64{0, 1, 2}, []int64{produce(0), produce(1), produce(2)})
 }

@@ -81,7 +81,7 @@ func (c *conn) accept(in *bufio.Reader) (*request, error) {
 			r.lease.Release()
 		}
 	}()
-	f := &frame{in: in, lease: r.lease, left: 4}
+	f := &frame{in: in, budget: c.budget, lease: r.lease, left: 4}
 	f.left = int(f.int32())
 	size := f.left
 	r.key, r.version, r.correlation = kmsg.Key(f.int16()), f.int16(), f.int32()
@@ -148,11 +148,12 @@ var errTruncated = errors.New("malformed request: a field extends beyond its end
 // frame reads the fields of one request from the connection. After an error, it returns
 // zero values.
 type frame struct {
-	in    *bufio.Reader
-	lease *listen.Lease
-	left  int // bytes that are not read yet
-	read  int // bytes read, other than record batches
-	err   error
+	in     *bufio.Reader
+	budget *listen.Budget
+	lease  *listen.Lease // of the request
+	left   int           // bytes that are not read yet
+	read   int           // bytes read, other than record batches
+	err    error
 }
 
 // take reserves the next n bytes.
@@ -205,11 +206,20 @@ func (f *frame) batch(header []byte) (b []byte, refusal error) {
 	beginning, _ := f.in.Peek(min(n, len(header))) // an error recurs below
 	copy(header, beginning)
 	if n > maxBatchBytes {
-		refusal = errBatchTooLarge
-	} else if b, refusal = f.lease.Read(f.in, n); !errors.Is(refusal, listen.ErrOverloaded) {
-		f.err = refusal
-		return b, refusal
+		_, f.err = f.in.Discard(n)
+		return nil, errBatchTooLarge
 	}
-	_, f.err = f.in.Discard(n - len(b))
-	return nil, refusal
+	// A lease of its own, so that a batch which is given up leaves room for the next.
+	partial := f.budget.Lease()
+	b, err := partial.Read(f.in, n)
+	partial.Release()
+	if err == nil {
+		err = f.lease.Grow(n)
+	}
+	if errors.Is(err, listen.ErrOverloaded) {
+		_, f.err = f.in.Discard(n - len(b))
+		return nil, err
+	}
+	f.err = err
+	return b, err
 }
