@@ -3,6 +3,7 @@ package node
 import (
 	"sync"
 
+	"purgelab/impl/engine"
 	"purgelab/impl/replica"
 )
 
@@ -27,6 +28,7 @@ type inputs struct {
 	messageBytes int
 	intents      []replica.Intent
 	seal         bool
+	stored       []*engine.Call // store calls that have run
 }
 
 // put changes the inputs and wakes the node.

@@ -27,6 +27,7 @@ func (n *Node) loop() {
 	if err == nil && n.late != nil {
 		err = n.step(replica.Input{Sync: n.late})
 	}
+	n.store.stop()
 	// Without Close, buffered writes are lost, as in a process crash.
 	if err == nil && n.clean {
 		err = n.machine.Close()
@@ -142,6 +143,11 @@ func (n *Node) turn(ticked bool) error {
 			return err
 		}
 	}
+	for _, c := range got.stored {
+		if err := n.step(replica.Input{Call: c}); err != nil {
+			return err
+		}
+	}
 	for _, m := range got.messages {
 		if err := n.step(replica.Input{Message: m}); err != nil {
 			return err
@@ -178,6 +184,9 @@ func (n *Node) step(in replica.Input) error {
 	n.work = out.Work
 	if out.Sync != nil {
 		n.next = out.Sync
+	}
+	for _, c := range out.Calls {
+		n.store.start(c, &n.in)
 	}
 	n.produced.messages = append(n.produced.messages, out.Messages...)
 	n.produced.answers = append(n.produced.answers, out.Answers...)

@@ -11,7 +11,8 @@
 //
 // The second fsyncs the journal. Meanwhile the first applies and answers what the previous
 // fsync made durable, and accepts requests. Those are written together when the fsync
-// returns and share the next one (group commit).
+// returns and share the next one (group commit). The calls of a message store
+// (replica.Config.Engine) each run on a goroutine of their own.
 //
 // The package has no sockets and no metadata plane. Nodes of one process can use Links, and
 // a purge then carries the number of its intent. A server supplies Options.Send, and calls
@@ -58,7 +59,7 @@ type Options struct {
 	// Dir is the replica's directory within Root; empty means "data". The directories of
 	// Replica.Base are relative to Root too.
 	Dir string
-	// Replica identifies the replica and sets its behaviour. FS, Dir and Rand are replaced.
+	// Replica identifies the replica and sets its behaviour. FS, Dir, Rand and RunCall are replaced.
 	// BootID, HeartbeatTicks, ElectionTicks, CheckpointOps, Sessions and Transfer.Budget get
 	// defaults if they are 0.
 	Replica replica.Config
@@ -84,6 +85,7 @@ type Node struct {
 	send  func(*replica.Message)
 	log   hclog.Logger
 	disk  *Disk
+	store *storeCalls
 	begun time.Time
 
 	in    inbox
@@ -129,6 +131,8 @@ func Format(o Options) error {
 // replica.Open and OpenDisk.
 func Open(o Options) (*Node, error) {
 	disk, c, err := o.prepare()
+	store := newStoreCalls()
+	c.RunCall = store.run
 	var machine *replica.Replica
 	if err == nil {
 		if machine, err = replica.Open(c); err != nil {
@@ -136,11 +140,12 @@ func Open(o Options) (*Node, error) {
 		}
 	}
 	if err != nil {
+		store.stop()
 		return nil, fmt.Errorf("node: open %s: %w", o.Root, err)
 	}
 	n := &Node{
 		id: c.ID, machine: machine, tick: cmp.Or(o.Tick, DefaultTick), links: o.Links, send: o.Send, log: c.Logger,
-		disk: disk, begun: time.Now(), stopping: make(chan struct{}), done: make(chan struct{}),
+		disk: disk, store: store, begun: time.Now(), stopping: make(chan struct{}), done: make(chan struct{}),
 		syncs: make(chan func() error, 1), work: true, sealed: machine.View().Sealed,
 	}
 	n.in.wake, n.calls.byToken = make(chan struct{}, 1), map[uint64]*Call{}

@@ -7,6 +7,7 @@
 //	plane.go      the goroutine that runs the metadata replica
 //	catalog.go    the topics that the plane's state describes
 //	partition.go  opening, restarting and removing the replica of one partition
+//	store.go      removing what deleted partitions leave in a message store
 //	request.go    client requests to the local replicas
 //	command.go    commands of the metadata plane, from any node
 //	topic.go      creating and deleting topics; purge.go: purges; operator.go: incarnations
@@ -67,6 +68,7 @@ type Broker struct {
 	// supervisor yet. It belongs to the plane's goroutine.
 	leftover map[op.Partition]bool
 	met      chan struct{} // holds one token if a peer has sent a hello
+	removed  chan struct{} // holds one token if a replica's directory was removed
 	caughtUp atomic.Bool   // a Sync has succeeded
 
 	snapshots, restarts atomic.Uint64
@@ -81,7 +83,8 @@ type Broker struct {
 
 // Open starts a node. It does not wait for the other nodes; see Ready.
 func Open(c Config) (*Broker, error) {
-	b := &Broker{cfg: c, met: make(chan struct{}, 1), done: make(chan struct{}), sessions: newSessionPool()}
+	b := &Broker{cfg: c, done: make(chan struct{}), sessions: newSessionPool()}
+	b.met, b.removed = make(chan struct{}, 1), make(chan struct{}, 1)
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	if err := b.load(); err != nil {
 		b.cancel()
@@ -99,6 +102,9 @@ func Open(c Config) (*Broker, error) {
 		b.caughtUp.Store(b.Sync(b.ctx) == nil)
 		b.plane.notify()
 	})
+	if c.Store != nil {
+		b.running.Go(b.sweepStore)
+	}
 	go b.shutDown()
 	return b, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
 	"purgelab/impl/framed"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
@@ -69,9 +70,11 @@ func (b *Broker) newPartition(t *topic, id op.Partition, index int) *partition {
 	return &partition{b: b, topic: t, id: id, index: index, log: b.log.With("topic", t.name, "index", index), wake: make(chan struct{}, 1)}
 }
 
-func (p *partition) root() string {
-	return filepath.Join(p.b.cfg.Dir, partitionsDir, fmt.Sprint(p.id))
+func (b *Broker) partitionRoot(id op.Partition) string {
+	return filepath.Join(b.cfg.Dir, partitionsDir, fmt.Sprint(id))
 }
+
+func (p *partition) root() string { return p.b.partitionRoot(p.id) }
 
 // follow gives the supervisor a new target.
 func (p *partition) follow(t target) {
@@ -149,7 +152,7 @@ func (p *partition) open(t *target) error {
 		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: c.WrapDisk,
 		Replica: replica.Config{
 			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
-			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true,
+			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true, Engine: c.engine(),
 			BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
 			Compact: c.Compact, CheckpointOps: c.CheckpointOps, SegmentBytes: c.SegmentBytes, JournalBytes: c.JournalBytes,
 		},
@@ -219,7 +222,12 @@ func (p *partition) failed(err error) {
 	p.mu.Lock()
 	p.failure = err
 	p.mu.Unlock()
-	if p.givenUp = errors.Is(err, node.ErrSyncFailed) || errors.Is(err, framed.ErrVersion); p.givenUp {
+	if _, misconfigured := errors.AsType[*engine.StorageError](err); misconfigured {
+		p.b.fail(err)
+		return
+	}
+	p.givenUp = errors.Is(err, node.ErrSyncFailed) || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrFenced)
+	if p.givenUp {
 		p.log.Error("replica failed and stays down", "error", err)
 		return
 	}
@@ -241,6 +249,7 @@ func (p *partition) retire(t *target) {
 		if err := os.RemoveAll(filepath.Join(p.root(), host.Dir(p.id, p.retired))); err != nil {
 			p.log.Warn("failed to remove an earlier incarnation; the next start tries again", "error", err)
 		}
+		signal(p.b.removed)
 	}
 }
 
@@ -262,6 +271,7 @@ func (p *partition) remove(applied op.Number) bool {
 		p.backOff()
 		p.log.Warn("failed to remove a deleted partition, will retry", "directory", p.root(), "error", err)
 	}
+	signal(p.b.removed)
 	return err == nil
 }
 

@@ -35,6 +35,8 @@ type Partition struct {
 	State string
 	// Error is the reason of the state "failed".
 	Error string
+	// Outage is the error of the last attempt to write to the message store, while that keeps failing.
+	Outage string
 	// Generation, Start and End describe the applied state of the local replica.
 	Generation         op.Generation
 	Start, End         op.Offset
@@ -137,6 +139,9 @@ func (p *partition) status() Partition {
 	s.Epoch = p.epoch
 	if n != nil && v.Incarnation == s.Incarnation {
 		s.Leader = v.Leader
+	}
+	if n != nil && v.Outage != nil {
+		s.Outage = v.Outage.Error()
 	}
 	switch {
 	case p.failure != nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"purgelab/impl/observe"
+	"purgelab/impl/replica"
 	"purgelab/model/op"
 	"purgelab/traces"
 )
@@ -39,6 +40,10 @@ func (t *tracer) begin(of *topic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.cfg.Trace == nil || t.writer != nil {
+		return
+	}
+	if of.design == replica.ResetRecord && t.cfg.nodes() > 1 {
+		t.cfg.Logger.Warn("not tracing a reset-record topic: in a cluster its specification needs the events of every leader", "topic", of.name)
 		return
 	}
 	t.writeHeader(of)
@@ -97,7 +102,7 @@ func (t *tracer) close() error {
 		return nil
 	}
 	if t.writer == nil {
-		t.cfg.Logger.Warn("the trace is empty, because no topic was created while the node ran")
+		t.cfg.Logger.Warn("the trace is empty, because no topic that can be traced was created while the node ran")
 		t.writeHeader(&topic{design: t.cfg.Design, policy: t.cfg.Policy})
 	}
 	return t.writer.Close()

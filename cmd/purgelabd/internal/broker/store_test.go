@@ -1,0 +1,47 @@
+package broker
+
+import (
+	"context"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/purgelabd/internal/storage"
+	"purgelab/impl/engine"
+	"purgelab/impl/replica"
+)
+
+func TestStoreHoldsTheMessages(t *testing.T) {
+	s, err := storage.Open(context.Background(), "memory:")
+	require.NoError(t, err)
+	t.Cleanup(func() { s.Close() })
+	c := startCluster(t, 3, func(c *Config) { c.Store, c.StoreKind = s, "memory" })
+	logs := func() int {
+		names, err := s.Logs(c.ctx, "")
+		require.NoError(t, err)
+		return len(names)
+	}
+	_, err = c.node(1).CreateTopic(c.ctx, TopicConfig{Name: "a", Design: new(replica.ResetRecord)})
+	require.ErrorIs(t, err, ErrInvalid)
+	for _, name := range []string{"a", "b"} {
+		c.create(1, TopicConfig{Name: name})
+		c.put(name, 0, numbered(3)...)
+	}
+	c.eventually("each replica has a log of its own", func() bool { return logs() == 6 })
+	require.NoError(t, c.node(2).DeleteTopic(c.ctx, "a"))
+	c.eventually("the deleted topic's logs are dropped", func() bool { return logs() == 3 })
+	c.stop(1, 2, 3)
+	c.start(1, 2)
+	require.Equal(t, numbered(3), c.read("b", 0))
+	segments, err := filepath.Glob(filepath.Join(c.configs[0].Dir, "partitions/*/*/*/seg-*"))
+	require.NoError(t, err)
+	require.Empty(t, segments)
+
+	c.configs[2].Store = nil
+	b, err := c.open(3)
+	require.NoError(t, err)
+	<-b.Done()
+	var mismatch *engine.StorageError
+	require.ErrorAs(t, b.Close(), &mismatch, "a node does not run on another kind of storage")
+}
