@@ -13,7 +13,7 @@ import (
 
 func buildPurgelabd(t testing.TB) string {
 	path := filepath.Join(t.TempDir(), "purgelabd")
-	out, err := exec.Command("go", "build", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }

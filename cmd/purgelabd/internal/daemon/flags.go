@@ -93,7 +93,7 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that compaction keeps for slow replicas; -1: a tenth of --compact-ops")
 	fs.IntVar(&f.fileKiB, "file-kib", 0, "size at which journal and segment files roll; compaction drops whole files (default: 4 and 8 MiB)")
 	fs.DurationVar(&f.tick, "tick", 10*time.Millisecond, "Raft tick; an election starts after 30 to 60 ticks without a leader")
-	fs.DurationVar(&f.timeout, "request-timeout", 10*time.Second, "how long an HTTP request waits for its answer")
+	fs.DurationVar(&f.timeout, "request-timeout", 10*time.Second, "how long an HTTP request waits for its answer; a slow client gets three times as long")
 	fs.IntVar(&f.connections, "max-connections", 1024, "most client connections of each API")
 	fs.IntVar(&f.memoryMiB, "request-memory", 256, "most `MiB` that the requests in progress hold together")
 

@@ -189,7 +189,7 @@ func FreeAddr(t testing.TB) string {
 func Binary(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "purgelabd")
-	out, err := exec.Command("go", "build", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }
