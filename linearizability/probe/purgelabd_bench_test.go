@@ -240,7 +240,7 @@ func BenchmarkServerPurge(b *testing.B) {
 						require.NoError(b, post("append", body))
 					}
 					begin := time.Now()
-					require.NoError(b, post("purge", ""))
+					require.NoError(b, post("purge", "{}"))
 					times[i] = append(times[i], time.Since(begin))
 					time.Sleep(time.Second) // the removal of files must not slow the other server
 				}

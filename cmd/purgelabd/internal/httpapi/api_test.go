@@ -130,12 +130,12 @@ func TestTopics(t *testing.T) {
 	c.want("PUT /topics/t", ``, 409, `{"code":"topic-exists"}`)
 	c.want("PUT /topics/..%2Fx", ``, 400, `{"code":"bad-request"}`)
 	c.want("PUT /topics/__consumer_offsets", ``, 409, `{"code":"policy-violation"}`)
-	c.want("POST /topics/t/partitions/2/purge", ``, 404, `{"code":"unknown-partition"}`)
+	c.want("POST /topics/t/partitions/2/purge", `{}`, 404, `{"code":"unknown-partition"}`)
 	c.want("POST /topics/t/partitions/1/append", `{"payloads":["a"]}`, 200, `{}`)
 
 	purge := `{` + numbered(c.want("POST /register-purger", ``, 200, `{}`)) + `}`
 	c.want("POST /topics/t/purge", purge, 400, `{"effect":"none"}`)
-	c.want("POST /topics/t/purge", ``, 200, `{"partitions":[{"code":"ok","position":"i1:g0:0"},{"code":"ok","position":"i1:g0:1"}]}`)
+	c.want("POST /topics/t/purge", `{}`, 200, `{"partitions":[{"code":"ok","position":"i1:g0:0"},{"code":"ok","position":"i1:g0:1"}]}`)
 	c.want("PUT /topics/ordered", `{"partitions":2}`, 201, `{"design":"ordered"}`)
 	for _, position := range []string{"i1:g1:0", "i1:g1:1"} { // the retry purges nothing
 		c.want("POST /topics/ordered/purge", purge, 200, `{"partitions":[{"code":"ok","position":"i1:g1:0"},{"code":"ok","position":"i1:g1:0"}]}`)
@@ -143,11 +143,11 @@ func TestTopics(t *testing.T) {
 	}
 
 	c.want("PUT /topics/kept", `{"compact_only":true}`, 201, `{}`)
-	c.want("POST /topics/kept/purge", ``, 409, `{"code":"policy-violation","effect":"none"}`)
+	c.want("POST /topics/kept/purge", `{}`, 409, `{"code":"policy-violation","effect":"none"}`)
 	require.Len(t, c.want("GET /topics", ``, 200, `{}`)["topics"], 3)
 	c.want("DELETE /topics/t", ``, 200, `{"code":"ok"}`)
 	c.want("GET /topics/t", ``, 404, `{"code":"unknown-partition"}`)
-	c.want("POST /topics/t/purge", ``, 404, `{"code":"unknown-partition"}`)
+	c.want("POST /topics/t/purge", `{}`, 404, `{"code":"unknown-partition"}`)
 	c.want("GET /status", ``, 200, `{"id":1,"ready":true}`)
 }
 

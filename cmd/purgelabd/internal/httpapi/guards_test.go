@@ -50,31 +50,34 @@ func TestRefusedPurgesHaveNoEffect(t *testing.T) {
 	c := start(t, ``, "--advertise-http", "logs.invalid:80")
 	c.op("append", `{"payloads":["a"]}`, 200, `{}`)
 	purge := "POST " + partition + "purge"
+	braces := func() io.Reader { return strings.NewReader(`{}`) }
 	header := func(name, value string) func(*http.Request) {
 		return func(r *http.Request) { r.Header.Set(name, value) }
 	}
 	host := func(name string) func(*http.Request) { return func(r *http.Request) { r.Host = name } }
 
 	// These are the headers that a browser sends for a page.
-	c.check(c.try(purge, nil, header("Origin", "https://page.invalid")), 403, refused)
-	c.check(c.try(purge, nil, header("Origin", "null")), 403, refused)
-	c.check(c.try(purge, nil, header("Sec-Fetch-Site", "same-site")), 403, refused)
-	c.check(c.try(purge, nil, host("page.invalid:9480")), 403, refused)
+	c.check(c.try(purge, braces(), header("Origin", "https://page.invalid")), 403, refused)
+	c.check(c.try(purge, braces(), header("Origin", "null")), 403, refused)
+	c.check(c.try(purge, braces(), header("Sec-Fetch-Site", "same-site")), 403, refused)
+	c.check(c.try(purge, braces(), host("page.invalid:9480")), 403, refused)
 	c.check(c.try("GET /topics", nil, host("localhost.invalid")), 403, refused)
 	for _, name := range []string{"localhost:1", "[::1]:1", "127.0.0.1", "Logs.invalid"} {
 		c.check(c.try("GET /status", nil, host(name)), 200, `{}`)
 	}
 
+	c.want("POST /topics/t/purge", ``, 400, refused)
+	c.want("POST /topics//t/purge", `{}`, 404, refused)
 	c.want("GET "+partition+"purge", ``, 405, refused)
-	c.want(purge+"?expected=i1:g0:0", ``, 400, refused)
+	c.want(purge+"?expected=i1:g0:0", `{}`, 400, refused)
 	c.want(purge+"/", ``, 404, refused)
 	c.want("POST /topics/t/purge", `{"expected":"i1:g0:0"}`, 400, refused)
 	c.want("DELETE /topics/t", `{"partition":1}`, 400, refused)
-	c.want("POST /topics/t/partitions/-0/purge", ``, 400, refused)
+	c.want("POST /topics/t/partitions/-0/purge", `{}`, 400, refused)
 	c.op("new-incarnation", ``, 404, refused)
 
 	// Each of these bodies would be a valid purge if its end were taken for granted.
-	for _, rest := range []string{"Content-Length: 30\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"} {
+	for _, rest := range []string{"Content-Length: 30\r\n\r\n{}", "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"} {
 		conn := c.send(purgeHead + rest)
 		require.NoError(t, conn.CloseWrite())
 		require.Equal(t, 400, c.statusOf(conn))

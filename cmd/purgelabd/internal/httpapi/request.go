@@ -12,9 +12,16 @@ import (
 // defaultPollRecords is the max of a poll that names none.
 const defaultPollRecords = 100
 
+// errEmptyPurge guards against a condition that got lost: curl -d @FILE, for example, sends an
+// empty body if the file is missing.
+var errEmptyPurge = badRequest("a purge needs a body; send {} for an unconditional one")
+
 // parseRequest reads the body of an operation of the contract. It refuses every field that
 // the operation would ignore.
 func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
+	if kind == op.Purge && len(body) == 0 {
+		return nil, errEmptyPurge
+	}
 	r := &op.Request{Kind: kind}
 	allowed, required := requestFields(r)
 	given, err := decode(body, allowed)

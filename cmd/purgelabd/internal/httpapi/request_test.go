@@ -17,7 +17,8 @@ var validRequests = []struct {
 	body string
 	want op.Request
 }{
-	{``, op.Request{Kind: op.Purge}},
+	{``, op.Request{Kind: op.Register}},
+	{`{}`, op.Request{Kind: op.Purge}},
 	{` {"expected":"i1:g2:3","session":4,"sequence":5} `, op.Request{Kind: op.Purge, Expected: &op.Position{Incarnation: 1, Generation: 2, Offset: 3}, Session: 4, Sequence: 5}},
 	{`{"payloads":["","é\u0000",{"base64":"/wA="}],"incarnation":2}`, op.Request{Kind: op.Append, Payloads: []op.Payload{"", "é\x00", "\xff\x00"}, Incarnation: 2}},
 	{`{}`, op.Request{Kind: op.Poll, Strategy: op.First, Max: 100}},
@@ -32,6 +33,7 @@ var invalidRequests = []struct {
 	kind          op.Kind
 	body, message string
 }{
+	{op.Purge, ``, "send {}"},
 	{op.Purge, `null`, "expected a JSON object"},
 	{op.Purge, ` `, "EOF"},
 	{op.Purge, `{"expected":null}`, `expected: expected a string, got "null"`},

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"path"
 	"strings"
 	"time"
 
@@ -69,7 +70,7 @@ type call struct {
 func New(c Config) *Server {
 	s := &Server{config: c, started: time.Now()}
 	mux := http.NewServeMux()
-	for path, methods := range map[string]map[string]endpoint{
+	for pattern, methods := range map[string]map[string]endpoint{
 		"/":                        nil,
 		"/v1/status":               {"GET": s.status},
 		"/v1/register-purger":      {"POST": s.registerPurger},
@@ -80,10 +81,19 @@ func New(c Config) *Server {
 		"/v1/topics/{topic}/partitions/{partition}/seal":              {"POST": s.seal},
 		"/v1/topics/{topic}/partitions/{partition}/force-incarnation": {"POST": s.forceIncarnation},
 	} {
-		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, methods) })
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, methods) })
 	}
+	// The mux would redirect a path with an empty or dot segment, and so aim the request at
+	// something that the client did not name.
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p := r.URL.EscapedPath(); p != path.Clean(p) {
+			s.serve(w, r, nil)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
 	s.http = http.Server{
-		Handler: mux, MaxHeaderBytes: maxHeaderBytes, ErrorLog: log.New(logWriter{c.Logger}, "", 0),
+		Handler: handler, MaxHeaderBytes: maxHeaderBytes, ErrorLog: log.New(logWriter{c.Logger}, "", 0),
 		ReadHeaderTimeout: c.Timeout, ReadTimeout: 4 * c.Timeout, WriteTimeout: 8 * c.Timeout, IdleTimeout: 12 * c.Timeout,
 	}
 	return s

@@ -140,6 +140,9 @@ func (s *Server) registerPurger(c *call) (response, error) {
 
 // purgeTopic purges every partition. If some fail, the response has the code of the first.
 func (s *Server) purgeTopic(c *call) (response, error) {
+	if len(c.body) == 0 {
+		return nil, errEmptyPurge
+	}
 	request, allowed := &op.Request{Kind: op.Purge}, fields{}
 	addSession(allowed, request)
 	_, err := decode(c.body, allowed)
