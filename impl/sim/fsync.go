@@ -14,8 +14,10 @@ import (
 func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	s := &m.members[h]
 	member := s.member
+	s.syncing = member
 	c.After(c.diskDelay(true), func() {
 		if s.member == member {
+			s.syncing = nil
 			c.step(m.ID, h, replica.Input{Sync: &replica.SyncResult{Err: fsync()}})
 		}
 	})

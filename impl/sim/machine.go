@@ -63,6 +63,7 @@ type machine struct {
 type slot struct {
 	member  Member // nil: down, or refused
 	working bool   // a work event is on the heap
+	syncing Member // that waits for the fsync it handed out; it may be of an earlier boot
 	boots   int
 	told    int // intents that this boot has learned
 	exists  bool
@@ -391,6 +392,9 @@ func (c *Cluster) Crash(ids []int, power bool, down int64) int {
 			continue
 		}
 		n++
+		if c.shutDown(m); !m.up {
+			continue
+		}
 		c.down(m, power)
 		c.schedule(down, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 	}

@@ -111,6 +111,8 @@ type Options struct {
 	// bytes of a segment or bookmark log a replica buffers before it writes them.
 	SyncBeside, JournalRoom    bool
 	ElectionTicks, WriteBuffer int
+	// CleanShutdowns lets some planned crashes follow an orderly shutdown.
+	CleanShutdowns bool
 	// ClockSkew is the largest difference between two wall clocks, in microseconds, and
 	// ClockDrift the largest error of a machine's tick interval, in percent.
 	ClockSkew  int64

@@ -50,7 +50,7 @@ func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 // break everything or disks, or memory, that the machine loses its disk from which a new
 // incarnation goes on. It has a generator of its own, too.
 func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
-	if class != All && class != Storage && class != Memory || r.IntN(3) > 0 {
+	if class != All && class != Storage && class != Memory && class != Mixed || r.IntN(3) > 0 {
 		return
 	}
 	p.Faults = append(p.Faults, Fault{At: begin, For: max(1, span-begin), Kind: LoseBase})

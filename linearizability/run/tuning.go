@@ -24,7 +24,9 @@ var parameters = []parameter{
 	{"async-fsync", 1, 1, []int{0, 1, 1}},
 	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},
 	{"preallocate", 1, 1, []int{0, 1}},
-	{"fsync-ms", 1, 20, []int{0, 0, 0, 8}},
+	{"fsync-ms", 1, 20, []int{0, 0, 0, 8, 20}},
+	{"disk-work-ms", 1, 3, []int{0, 0, 0, 1, 3}},
+	{"clean-shutdown", 1, 1, []int{0, 0, 1}},
 	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
 	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
 	{"election-ticks", 10, 100, []int{0, 0, 10, 15}},
@@ -33,7 +35,7 @@ var parameters = []parameter{
 	{"segment-bytes", 64, 1 << 30, []int{0, 0, 0, 128, 1 << 16}},
 	{"journal-bytes", 256, 1 << 24, []int{0, 0, 0, 256}},
 	{"compact-bytes", 1, 1 << 30, []int{0, 0, 0, 1000}},
-	{"payload-bytes", 1, 1 << 14, []int{0, 0, 0, 0, 0, 0, 0, 600}},
+	{"payload-bytes", 1, 1 << 14, append(make([]int, 27), 600, 600, 600, 600, 1<<14)},
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
 }
 
@@ -110,13 +112,15 @@ func (t tuning) drawn(s *Settings) tuning {
 // apply overrides the options of the simulator.
 func (t tuning) apply(o *sim.Options) {
 	o.SyncBeside, o.WriteBuffer, o.JournalRoom = t["async-fsync"] == 1, t["write-buffer"], t["preallocate"] == 1
-	o.Disk.MaxSync = int64(t["fsync-ms"]) * sim.Millisecond
+	o.Disk.MaxSync, o.Disk.Work = int64(t["fsync-ms"])*sim.Millisecond, int64(t["disk-work-ms"])*sim.Millisecond
+	o.CleanShutdowns = t["clean-shutdown"] == 1
 	o.ClockSkew, o.ClockDrift = int64(t["clock-skew-ms"])*sim.Millisecond, t["clock-drift"]
 	o.ElectionTicks = t["election-ticks"]
 	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
 	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)
 	o.SegmentBytes = cmp.Or(t["segment-bytes"], o.SegmentBytes)
 	o.JournalBytes = cmp.Or(t["journal-bytes"], o.JournalBytes)
+	o.Transfer.ChunkBytes *= 1 + t["payload-bytes"]/40 // a snapshot keeps its number of chunks
 	if n := t["compact-bytes"]; n > 0 {
 		o.Compact.Ops, o.Compact.Bytes = 0, int64(n)
 	}

@@ -11,8 +11,8 @@ import (
 
 // variedFaults are the fault profiles that a varied run draws from. Repeats add weight.
 var variedFaults = []faults.Class{
-	faults.All, faults.All, faults.All, faults.All, faults.All, faults.All,
-	faults.Swarm, faults.Swarm, faults.Swarm, faults.Swarm, faults.Storage, faults.Storage,
+	faults.All, faults.All, faults.All, faults.All, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed,
+	faults.Swarm, faults.Swarm, faults.Swarm, faults.Storage, faults.Storage,
 	faults.Memory, faults.PowerOff, faults.PowerOff, faults.Process, faults.Network, faults.Elections,
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
 }

@@ -1,0 +1,21 @@
+package sim
+
+// shutDown stops a machine's replicas in order, as a server does on SIGTERM, before one in
+// three planned crashes (Options.CleanShutdowns). A replica that waits for an fsync is not
+// stopped. The caller then takes the machine down, unless a fault during the shutdown has.
+func (c *Cluster) shutDown(m *machine) {
+	if !c.o.CleanShutdowns || c.powerRand.IntN(3) > 0 {
+		return
+	}
+	for h := range m.members {
+		s := &m.members[h]
+		r, ok := s.member.(interface{ Close() error })
+		if !ok || s.syncing == s.member {
+			continue
+		}
+		if err := r.Close(); err != nil {
+			c.stopped(m, h, err)
+		}
+		s.member = nil
+	}
+}

@@ -1,0 +1,131 @@
+package run
+
+import (
+	"bytes"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/verdict"
+)
+
+func requirePass(t *testing.T, s Settings) *Result {
+	t.Helper()
+	r, err := Run(t.Context(), s)
+	require.NoError(t, err)
+	_, reason := r.Red()
+	require.Equal(t, verdict.Pass, r.Verdict, "%s\n%s", reason, r.Settings.Replay())
+	return r
+}
+
+func TestVariedRunsPass(t *testing.T) {
+	for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 30); seed++ {
+		requirePass(t, Settings{Seed: seed, Vary: true, NoTrace: true})
+	}
+}
+
+// Whatever is fixed, every seed draws valid settings and keeps the fixed ones.
+func TestDrawKeepsFixedSettings(t *testing.T) {
+	for _, fixed := range []Settings{
+		{},
+		{Replicas: 3, Design: "ordered", Messages: "persisted", Ops: 300, Faults: "none"},
+		{PurgeAck: "mixed"},
+		{Design: "reset-record", Variant: "retry-sync"},
+		{Design: "reset-record", Recreate: 1},
+		{Design: "reset-record", Messages: "replicated"},
+		{Fixed: "compact-ops,hold,recreate", Faults: "transfer"},
+		{Tune: "sessions=0,compact-bytes=500"},
+	} {
+		fixed.Vary = true
+		flags := fixed.Flags()
+		require.NoError(t, fixed.Complete())
+		require.Equal(t, flags, fixed.Flags(), "Complete must leave the open settings open")
+		for seed := range uint64(200) {
+			s := fixed
+			s.Seed = seed
+			require.NoError(t, s.Draw())
+			require.False(t, s.Vary)
+			if fixed.Tune != "" {
+				require.Zero(t, s.tuning()["sessions"])
+				require.Equal(t, 500, s.tuning()["compact-bytes"])
+				continue
+			}
+			s.Vary, s.Fixed = true, fixed.Fixed // so that Flags lists defaults too
+			for i := 1; i < len(flags); i++ {
+				if want := flags[i]; !strings.HasPrefix(want, "--") {
+					require.Contains(t, strings.Join(s.Flags(), " "), flags[i-1]+" "+want)
+				}
+			}
+			require.False(t, s.Hold && fixed.fixed("hold"))
+		}
+	}
+}
+
+func TestEveryParameterIsDrawn(t *testing.T) {
+	set := map[string]int{}
+	const runs = 300
+	for seed := range uint64(runs) {
+		s := Settings{Seed: seed, Vary: true}
+		require.NoError(t, s.Draw())
+		for name := range s.tuning() {
+			set[name]++
+		}
+	}
+	for _, name := range TuningNames() {
+		require.Positive(t, set[name], name)
+		require.Less(t, set[name], runs, "%s never has its default", name)
+	}
+}
+
+// A parameter that the simulator ignored would explore nothing.
+func TestEveryParameterChangesTheRun(t *testing.T) {
+	outcome := func(tune string) string {
+		r := requirePass(t, Settings{Seed: 3, Ops: 100, Faults: "power", Messages: "replicated", CompactOps: 16, Tune: tune})
+		var b bytes.Buffer
+		require.NoError(t, r.WriteHistory(&b))
+		return b.String()
+	}
+	plain := outcome("")
+	for _, p := range parameters {
+		tune := tuning{p.name: p.varied[len(p.varied)-1]}
+		if p.name == "sessions" {
+			tune[p.name] = 2
+		}
+		require.True(t, plain != outcome(tune.String()), "%v changes nothing", tune)
+	}
+}
+
+func TestBadTuning(t *testing.T) {
+	for tune, want := range map[string]string{
+		"speed=1":               "expected NAME=NUMBER with one of the names async-fsync,",
+		"keys=1,":               "expected NAME=NUMBER",
+		"keys":                  "expected a number from 1 to 1000",
+		"keys=-1":               "expected a number from 1 to 1000",
+		"keys=1,keys=2":         "keys is set twice",
+		"election-ticks=12":     "expected a multiple of the heartbeat interval",
+		"compact-bytes=1000000": "requires compact-ops",
+	} {
+		require.ErrorContains(t, (&Settings{Tune: tune}).Complete(), want)
+		require.ErrorContains(t, (&Settings{Tune: tune, Vary: true, Fixed: "compact-ops"}).Complete(), want)
+	}
+}
+
+func TestReplayQuotesPaths(t *testing.T) {
+	var s Settings
+	require.NoError(t, s.Complete())
+	s.Faults, s.Workload = "my runs/it's $HOME;*.json", "~/a\nb"
+	out, err := exec.Command("sh", "-c", `purgelab() { printf '%s|' "$@"; }; `+s.Replay()).Output()
+	require.NoError(t, err)
+	require.Equal(t, "run|--seed|0|--workload|"+s.Workload+"|--faults|"+s.Faults+"|", string(out))
+}
+
+// With this defect two replicas reject each other's logs for ever.
+func TestLivelockEndsTheRun(t *testing.T) {
+	r, err := Run(t.Context(), Settings{Seed: 181, Ops: 120, Faults: "all", Defect: "anyone-leads", NoTrace: true})
+	require.NoError(t, err)
+	reason, _ := r.Violates("NoStuckReplica")
+	require.Contains(t, reason, "livelock")
+}
