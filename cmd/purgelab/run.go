@@ -65,10 +65,11 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 					return err
 				}
 			}
-			r, err := run.Run(cmd.Context(), s)
+			r, err := runOnce(cmd, s, out)
 			if err != nil {
 				return undecidedError("seed %d: %w", s.Seed, err)
 			}
+			defer r.Close()
 			logRun(logger(cmd), r)
 			if out != "" {
 				if err := rundir.Write(cmd.Context(), out, r); err != nil {

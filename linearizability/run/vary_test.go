@@ -2,12 +2,15 @@ package run
 
 import (
 	"bytes"
+	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
@@ -83,8 +86,13 @@ func TestEveryParameterIsDrawn(t *testing.T) {
 // A parameter that the simulator ignored would explore nothing.
 func TestEveryParameterChangesTheRun(t *testing.T) {
 	outcome := func(tune string) string {
-		r := requirePass(t, Settings{Seed: 3, Ops: 100, Faults: "power", Messages: "replicated", CompactOps: 16, Tune: tune})
 		var b bytes.Buffer
+		s := Settings{Seed: 3, Ops: 100, Faults: "power-all", Messages: "replicated", CompactOps: 16, Tune: tune}
+		r, err := run(t.Context(), s, func(c replica.Config) (sim.Member, error) {
+			fmt.Fprintf(&b, "%T %v %d %d\n", c.FS, c.JournalRoom, c.SegmentBytes, c.JournalBytes) // clients may not notice these
+			return replica.Open(c)
+		})
+		require.NoError(t, err)
 		require.NoError(t, r.WriteHistory(&b))
 		return b.String()
 	}
@@ -120,6 +128,18 @@ func TestReplayQuotesPaths(t *testing.T) {
 	out, err := exec.Command("sh", "-c", `purgelab() { printf '%s|' "$@"; }; `+s.Replay()).Output()
 	require.NoError(t, err)
 	require.Equal(t, "run|--seed|0|--workload|"+s.Workload+"|--faults|"+s.Faults+"|", string(out))
+}
+
+// Runs that once failed, with the settings that their seeds drew.
+func TestRegressions(t *testing.T) {
+	for name, s := range map[string]Settings{
+		"a recreation is pending when the only replica stops": {
+			Seed: 5332, Replicas: 1, Ops: 150, Recreate: 2, Faults: "all",
+			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,clock-skew-ms=3600000,clock-drift=30,election-ticks=10,journal-bytes=256,keys=20",
+		},
+	} {
+		t.Run(name, func(t *testing.T) { requirePass(t, s) })
+	}
 }
 
 // With this defect two replicas reject each other's logs for ever.
