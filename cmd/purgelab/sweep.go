@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/queue"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
@@ -23,6 +24,7 @@ import (
 // newSweepCmd is "purgelab sweep".
 func newSweepCmd() *cobra.Command {
 	var f runFlags
+	var remote queueFlags
 	var seeds, out string
 	var jobs int
 	var fresh, withTraces bool
@@ -37,13 +39,17 @@ grouped, and each group shows its shortest run.
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
 
+With --queue, the runs are made by 'purgelab worker' processes that share a NATS
+server with this command. The result is the same as without it.
+
 Repeating the command resumes an interrupted sweep and restarts a finished one.
 
 Exit codes: 0 every run passed, 1 a property is violated, 2 a run is undecided or
 was not executed, 3 bad usage.`,
 		Example: `  purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
-  purgelab sweep --seeds 1..200 --faults all --ops 60 --traces`,
+  purgelab sweep --seeds 1..200 --faults all --ops 60 --traces
+  purgelab sweep --seeds 1..1000000 --vary --queue nats://localhost:4222`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, to, err := parseSeeds(seeds)
@@ -60,6 +66,12 @@ was not executed, 3 bad usage.`,
 					return err
 				}
 			}
+			sweep := &run.Sweep{Settings: s, From: from, To: to, Jobs: jobs, Traces: validator}
+			disconnect, err := distribute(cmd, &remote, sweep)
+			if err != nil {
+				return err
+			}
+			defer disconnect()
 			if out == "" {
 				out = sweeps.DefaultDir(&s, from, to, withTraces)
 			}
@@ -73,25 +85,24 @@ was not executed, 3 bad usage.`,
 			b := newBarOf(cmd.ErrOrStderr(), total, "sweep, 0 failing", "runs")
 			resumed := 0
 			manyRuns()
-			sum, err := (&run.Sweep{
-				Settings: s, From: from, To: to, Jobs: jobs, Out: out, Traces: validator,
-				Resumed: func(done int) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: resuming: %d of %d runs are already done\n", done, total)
-					resumed = done
-				},
-				Progress: func(sum *run.Summary) {
-					if n := len(sum.Reds); n > 0 {
-						b.say(fmt.Sprintf("sweep, %d failing", n))
-					}
-					b.of(sum.Runs-resumed, total-resumed)
-				},
-			}).Run(cmd.Context())
+			sweep.Out = out
+			sweep.Resumed = func(done int) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: resuming: %d of %d runs are already done\n", done, total)
+				resumed = done
+			}
+			sweep.Progress = func(sum *run.Summary) {
+				if n := len(sum.Reds); n > 0 {
+					b.say(fmt.Sprintf("sweep, %d failing", n))
+				}
+				b.of(sum.Runs-resumed, total-resumed)
+			}
+			sum, err := sweep.Run(cmd.Context())
 			b.done()
 			if sum == nil {
 				return &exitError{exitUsage, err}
 			}
 			if err != nil && !interrupted(cmd.Context(), err) {
-				return err
+				return queueError(err)
 			}
 			if jsonWanted(cmd) {
 				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator)
@@ -114,7 +125,32 @@ was not executed, 3 bad usage.`,
 	cmd.Flags().BoolVar(&withTraces, "traces", false, "also validate the trace of every run with TLC")
 	addSpecFlag(cmd)
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
+	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
 	return cmd
+}
+
+// distribute makes a sweep use the queue that the flags name, if they name one.
+func distribute(cmd *cobra.Command, f *queueFlags, sweep *run.Sweep) (disconnect func(), err error) {
+	switch remote := cmd.Flags().Changed("queue"); {
+	case !remote && f.tls != (tlsFlags{}):
+		return nil, usageError("the TLS flags need --queue")
+	case !remote:
+		return func() {}, nil
+	case cmd.Flags().Changed("jobs"):
+		return nil, usageError("--jobs cannot be combined with --queue; give it to each worker")
+	}
+	traces := ""
+	if sweep.Traces != nil {
+		if traces, err = queue.Fingerprint(sweep.Traces); err != nil {
+			return nil, err
+		}
+	}
+	q, err := f.connect(cmd)
+	if err != nil {
+		return nil, err
+	}
+	sweep.Executor = q.Executor(sweep, traces)
+	return q.Close, nil
 }
 
 // parseSeeds reads A..B, or one seed.

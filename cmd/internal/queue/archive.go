@@ -1,0 +1,113 @@
+package queue
+
+import (
+	"archive/tar"
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"purgelab/linearizability/run"
+)
+
+// chunkBytes is the size of the messages of an object.
+const chunkBytes = 128 << 10
+
+// upload stores the run directories in dir as one tar archive.
+func upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) error {
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() {
+		chunks := bufio.NewWriterSize(out, chunkBytes)
+		w := tar.NewWriter(chunks)
+		out.CloseWithError(errors.Join(w.AddFS(os.DirFS(dir)), w.Close(), chunks.Flush()))
+	}()
+	_, err := store.Put(ctx, jetstream.ObjectMeta{Name: name}, in)
+	return err
+}
+
+// download calls read with the contents of an object, and then verifies its digest.
+func download(ctx context.Context, store jetstream.ObjectStore, name string, read func(io.Reader) error) error {
+	info, err := store.GetInfo(ctx, name)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(info.Size>>17)*time.Second)
+	defer cancel()
+	object, err := store.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	// A blocked read of an object ignores cancellation; one of a pipe does not.
+	in, out := io.Pipe()
+	context.AfterFunc(ctx, func() { out.CloseWithError(ctx.Err()) })
+	go func() {
+		_, err := io.Copy(out, object)
+		out.CloseWithError(errors.Join(err, object.Close()))
+	}()
+	if err := read(in); err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, in)
+	return err
+}
+
+// extract writes the directories of the given seeds. It looks names up in the list of files
+// that it expects, so no path comes from the archive. A local error is an *fs.PathError.
+func extract(r io.Reader, w *run.Sweep, seeds []uint64) error {
+	type file struct {
+		path     string
+		optional bool
+	}
+	expected := map[string]file{}
+	for _, seed := range seeds {
+		dir := w.RunDir(seed)
+		for _, name := range []string{run.RecordFile, run.HistoryFile, run.TraceFile, run.PlanFile, run.ScriptFile, run.RejectedFile} {
+			expected[filepath.Base(dir)+"/"+name] = file{filepath.Join(dir, name), name == run.RejectedFile}
+		}
+	}
+	for in := tar.NewReader(r); ; {
+		h, err := in.Next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if h.Typeflag == tar.TypeDir {
+			continue
+		}
+		f, ok := expected[h.Name]
+		if !ok || h.Typeflag != tar.TypeReg {
+			return fmt.Errorf("unexpected entry %.100q", h.Name)
+		}
+		delete(expected, h.Name)
+		if err := writeFile(f.path, in); err != nil {
+			return err
+		}
+	}
+	for name, f := range expected {
+		if !f.optional {
+			return fmt.Errorf("%s is missing", name)
+		}
+	}
+	return nil
+}
+
+func writeFile(path string, r io.Reader) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(struct{ io.Writer }{f}, r) // File.ReadFrom would report errors of r as its own
+	return errors.Join(err, f.Close())
+}

@@ -1,0 +1,171 @@
+package queue
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"purgelab/impl/transfer"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/workload"
+)
+
+// version is that of the messages and of the layout of a queue.
+const version = 1
+
+// Limits of what a queue carries.
+const (
+	maxTaskSeeds = 100
+	maxJobBytes  = 256 << 20
+)
+
+// header begins every message. Its fields keep their meaning in all versions.
+type header struct {
+	Version int    `json:"version"`
+	Build   string `json:"build"`
+	// Sweep is random for each start of a coordinator. It also names the job's object.
+	Sweep string `json:"sweep"`
+}
+
+// validID matches the results of rand.Text, which name sweeps and objects.
+var validID = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
+
+// job is what all tasks of a sweep share.
+type job struct {
+	header
+	Settings run.Settings `json:"settings"`
+	Checker  string       `json:"checker,omitempty"`
+	// Plan and Script are the contents of the files that Settings names.
+	Plan   string `json:"plan,omitempty"`
+	Script string `json:"script,omitempty"`
+	// Traces, if not empty, asks for trace validation; see Fingerprint.
+	Traces string `json:"traces,omitempty"`
+}
+
+// task asks a worker to run some seeds.
+type task struct {
+	header
+	Number int      `json:"number"`
+	Seeds  []uint64 `json:"seeds"` // ascending
+}
+
+// result answers a task with an outcome per seed, or with the error that stops the sweep.
+type result struct {
+	header
+	Number   int            `json:"number"`
+	Outcomes []*run.Outcome `json:"outcomes,omitempty"`
+	// Archive names the object with the directories of the runs that did not pass.
+	Archive string `json:"archive,omitempty"`
+	Error   string `json:"error,omitempty"`
+}
+
+type message interface{ head() *header }
+
+func (h *header) head() *header { return h }
+
+// decode parses a message. One of a newer version or another build gives ErrRefused.
+func decode(data []byte, m message, build string) error {
+	err := json.Unmarshal(data, m) // it decodes the header even if other fields have changed their types
+	switch h := m.head(); {
+	case h.Version > version:
+		return refusal("message version %d is unsupported; this program supports version %d", h.Version, version)
+	case err != nil:
+		return err
+	case h.Version < 1 || !validID.MatchString(h.Sweep):
+		return errors.New("the message has no version or no sweep ID")
+	case h.Build != build:
+		return refusal("the message is from build %.40q, but this program is build %q; run the same executable everywhere", h.Build, build)
+	}
+	return nil
+}
+
+func encodeJob(h header, s *run.Settings, traces string) ([]byte, error) {
+	var plan, script bytes.Buffer
+	if s.Plan != nil {
+		if err := s.Plan.Write(&plan); err != nil {
+			return nil, err
+		}
+	}
+	if s.Script != nil {
+		if err := s.Script.Write(&script); err != nil {
+			return nil, err
+		}
+	}
+	data, err := json.Marshal(job{header: h, Settings: *s, Checker: s.Checker, Plan: plan.String(), Script: script.String(), Traces: traces})
+	if len(data) > maxJobBytes {
+		return nil, refusal("the fault plan and the workload take %d bytes, but a queue carries at most %d", len(data), maxJobBytes)
+	}
+	return data, err
+}
+
+// settings returns the validated settings of a job. They never make a worker open a file.
+func (j *job) settings() (s run.Settings, err error) {
+	s = j.Settings
+	s.Checker = j.Checker
+	if j.Plan != "" {
+		if s.Plan, err = faults.Parse(s.Faults, strings.NewReader(j.Plan), cmp.Or(s.Replicas, 3)); err != nil {
+			return s, err
+		}
+	} else if s.Faults != "" && !slices.Contains(faults.Classes, faults.Class(s.Faults)) {
+		return s, fmt.Errorf("the job names the fault plan %.100q but does not contain it", s.Faults)
+	}
+	if j.Script != "" {
+		if s.Script, err = workload.Parse(s.Workload, strings.NewReader(j.Script)); err != nil {
+			return s, err
+		}
+	} else if s.Workload != "" {
+		return s, fmt.Errorf("the job names the workload %.100q but does not contain it", s.Workload)
+	}
+	err = s.Complete()
+	return s, err
+}
+
+func (t *task) check() error {
+	if len(t.Seeds) < 1 || len(t.Seeds) > maxTaskSeeds {
+		return fmt.Errorf("the task has %d seeds, expected 1 to %d", len(t.Seeds), maxTaskSeeds)
+	}
+	return nil
+}
+
+// check validates a result against the seeds of its task, and returns those that did not pass.
+func (r *result) check(seeds []uint64) (failed []uint64, err error) {
+	if len(r.Outcomes) != len(seeds) {
+		return nil, fmt.Errorf("%d outcomes for %d seeds", len(r.Outcomes), len(seeds))
+	}
+	for i, o := range r.Outcomes {
+		if o == nil || o.Seed != seeds[i] {
+			return nil, fmt.Errorf("the outcome of seed %d is missing", seeds[i])
+		}
+		if !possible(o) {
+			return nil, fmt.Errorf("seed %d has impossible counters", o.Seed)
+		}
+		for red := o.Red; red != nil; red = red.Trace {
+			if red.Seed != o.Seed || red.Verdict == verdict.Pass || red != o.Red && red.Trace != nil {
+				return nil, fmt.Errorf("seed %d has a malformed failure", o.Seed)
+			}
+		}
+		if o.Red != nil {
+			failed = append(failed, o.Seed)
+		}
+	}
+	if len(failed) > 0 && !validID.MatchString(r.Archive) {
+		return nil, fmt.Errorf("seed %d did not pass, but the result names no archive", failed[0])
+	}
+	return failed, nil
+}
+
+func possible(o *run.Outcome) bool {
+	if refused := o.Effects.Moves.Refused; refused != nil && len(refused) != len(transfer.Reasons) {
+		return false
+	}
+	least := min(o.Operations, int(o.Millis))
+	o.Effects.Each(func(_ string, n int) { least = min(least, n) })
+	return least >= 0
+}

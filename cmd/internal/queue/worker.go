@@ -1,0 +1,232 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
+
+	"purgelab/linearizability/run"
+)
+
+// Worker runs the tasks of a queue.
+type Worker struct {
+	// Jobs is the number of tasks at a time; one per core if 0.
+	Jobs int
+	// Validator is called for a sweep that validates traces.
+	Validator func() (*run.TraceJudge, error)
+
+	queue *Queue
+	runs  atomic.Int64
+
+	mu       sync.Mutex
+	sweep    string // whose job is loaded
+	template run.Sweep
+}
+
+// Fingerprint identifies the version of TLC and the modules of the specification, which
+// need not be the executable's own.
+func Fingerprint(v *run.TraceJudge) (string, error) {
+	entries, err := os.ReadDir(v.Spec)
+	if err != nil {
+		return "", err
+	}
+	h := xxhash.New()
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) == ".tla" {
+			text, err := os.ReadFile(filepath.Join(v.Spec, e.Name()))
+			if err != nil {
+				return "", err
+			}
+			h.Write(text)
+		}
+	}
+	return fmt.Sprintf("%s, specification %016x", v.Tool.Build, h.Sum64()), nil
+}
+
+// Run serves one sweep after another until ctx ends, and returns the number of runs that it
+// delivered. It gives unfinished tasks back. A sweep of another build gives ErrRefused.
+func (w *Worker) Run(ctx context.Context, q *Queue) (runs int, err error) {
+	w.queue = q
+	if _, err := q.owner(ctx); err != nil && ctx.Err() == nil {
+		return 0, fmt.Errorf("queue: %w", err)
+	}
+	q.notify("worker of build %s is serving queue %q", q.build, q.name)
+	g, ctx := errgroup.WithContext(ctx)
+	for range cmp.Or(w.Jobs, runtime.GOMAXPROCS(0)) {
+		g.Go(func() error {
+			for ctx.Err() == nil {
+				// Between sweeps the queue does not exist, so most errors are expected.
+				if err := q.fatal(w.serve(ctx)); err != nil {
+					return fmt.Errorf("queue: %w", err)
+				}
+				sleep(ctx, retryAfter)
+			}
+			return nil
+		})
+	}
+	err = g.Wait()
+	return int(w.runs.Load()), err
+}
+
+// serve takes tasks until a request fails.
+func (w *Worker) serve(ctx context.Context) error {
+	q := w.queue
+	tasks, err := q.js.Consumer(ctx, q.stream(), workersConsumer)
+	for err == nil && ctx.Err() == nil {
+		var m jetstream.Msg
+		if m, err = tasks.Next(jetstream.FetchMaxWait(time.Second)); err != nil {
+			break
+		}
+		if err = w.handle(ctx, m); err != nil {
+			_ = m.Nak() // if this is lost too, ackWait applies
+			if ctx.Err() == nil && q.fatal(err) == nil {
+				q.notify("giving a task back: %v", err)
+			}
+		}
+	}
+	return err
+}
+
+// handle runs a task, publishes the result and acknowledges the task.
+func (w *Worker) handle(ctx context.Context, m jetstream.Msg) error {
+	q := w.queue
+	var t task
+	if err := cmp.Or(decode(m.Data(), &t, q.build), t.check()); errors.Is(err, ErrRefused) {
+		return err
+	} else if err != nil {
+		q.notify("dropping a task: %v", err)
+		return m.Term()
+	}
+	defer keepAlive(m)()
+	sweep, err := w.load(ctx, &t)
+	if errors.Is(err, jetstream.ErrObjectNotFound) {
+		return m.Term() // its sweep is over
+	} else if err != nil {
+		return err
+	}
+	if sweep.Out, err = os.MkdirTemp("", "purgelab-worker-"); err != nil {
+		return refusal("cannot create a temporary directory: %w", err)
+	}
+	defer os.RemoveAll(sweep.Out)
+	r := &result{header: t.header, Number: t.Number}
+	failure := sweep.Execute(ctx, slices.Values(t.Seeds), func(o *run.Outcome) error {
+		if r.Outcomes = append(r.Outcomes, o); o.Red != nil && r.Archive == "" {
+			r.Archive = rand.Text()
+		}
+		return nil
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err := w.deliver(ctx, r, failure, sweep.Out); err != nil {
+		return err
+	}
+	return m.Ack()
+}
+
+// deliver publishes a result, after the runs in dir. If the task failed, it publishes that.
+func (w *Worker) deliver(ctx context.Context, r *result, failure error, dir string) error {
+	q := w.queue
+	data, err := json.Marshal(r)
+	if limit := q.conn.MaxPayload(); failure == nil && int64(len(data)) > limit {
+		failure = fmt.Errorf("a result of %d bytes exceeds the server's max_payload of %d", len(data), limit)
+	}
+	if failure = cmp.Or(failure, err); failure != nil {
+		host, _ := os.Hostname()
+		r = &result{header: r.header, Number: r.Number, Error: fmt.Sprintf("on %s: %.4000s", host, failure)}
+		if data, err = json.Marshal(r); err != nil {
+			return err
+		}
+	}
+	if r.Archive != "" {
+		store, err := q.js.ObjectStore(ctx, q.stream())
+		if err != nil {
+			return err
+		}
+		if err := upload(ctx, store, r.Archive, dir); err != nil {
+			return err
+		}
+	}
+	if _, err := q.js.Publish(ctx, q.subject("results"), data); err != nil {
+		return err
+	}
+	w.runs.Add(int64(len(r.Outcomes)))
+	return nil
+}
+
+// keepAlive tells the server that the task is in progress, until stop is called.
+func keepAlive(m jetstream.Msg) (stop func()) {
+	done := make(chan struct{})
+	go func() {
+		for tick := time.Tick(ackWait / 5); ; {
+			select {
+			case <-tick:
+				_ = m.InProgress() // a lost heartbeat only risks a duplicate
+			case <-done:
+				return
+			}
+		}
+	}()
+	return func() { close(done) }
+}
+
+// load returns a sweep that runs the seeds of a task one at a time.
+func (w *Worker) load(ctx context.Context, t *task) (run.Sweep, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.sweep == t.Sweep {
+		return w.template, nil
+	}
+	q := w.queue
+	store, err := q.js.ObjectStore(ctx, q.stream())
+	if err != nil {
+		return run.Sweep{}, err
+	}
+	var data []byte
+	if err := download(ctx, store, t.Sweep, func(r io.Reader) (err error) {
+		data, err = io.ReadAll(io.LimitReader(r, maxJobBytes))
+		return err
+	}); err != nil {
+		return run.Sweep{}, err
+	}
+	sweep, err := w.parseJob(data)
+	if err != nil {
+		return sweep, refusal("cannot run the sweep: %w", err)
+	}
+	w.sweep, w.template = t.Sweep, sweep
+	return sweep, nil
+}
+
+func (w *Worker) parseJob(data []byte) (sweep run.Sweep, err error) {
+	var j job
+	if err := decode(data, &j, w.queue.build); err != nil {
+		return sweep, err
+	}
+	sweep.Jobs = 1
+	if sweep.Settings, err = j.settings(); err != nil || j.Traces == "" {
+		return sweep, err
+	}
+	if sweep.Traces, err = w.Validator(); err != nil {
+		return sweep, err
+	}
+	own, err := Fingerprint(sweep.Traces)
+	if err == nil && own != j.Traces {
+		err = fmt.Errorf("it validates traces with %.100q, but this worker has %q", j.Traces, own)
+	}
+	return sweep, err
+}
