@@ -126,6 +126,7 @@ func (n *Node) turn(ticked bool) error {
 	}
 	n.headStart = 0
 	if ticked {
+		n.produced.ticked = true
 		if err := n.step(replica.Input{Tick: true}); err != nil {
 			return err
 		}

@@ -19,12 +19,14 @@ type outputs struct {
 	answers  []replica.Answer
 	// orphaned, if not 0, is the last token that the replica had taken when it stopped leading.
 	orphaned uint64
+	ticked   bool // a tick has passed
 }
 
 // outbox lets outputs leave in order, without the lock of the replica.
 type outbox struct {
-	sending sync.Mutex // held while outputs leave
-	spare   outputs    // guarded by sending
+	sending   sync.Mutex // held while outputs leave; guards the next two fields
+	spare     outputs
+	coalescer coalescer
 
 	mu      sync.Mutex
 	queued  outputs
@@ -69,6 +71,7 @@ func (n *Node) publish() {
 	o.state = now
 	o.queued.messages = append(o.queued.messages, n.produced.messages...)
 	o.queued.answers = append(o.queued.answers, n.produced.answers...)
+	o.queued.ticked = o.queued.ticked || n.produced.ticked
 	n.produced.reset()
 }
 
@@ -82,8 +85,9 @@ func (n *Node) flush() {
 	o.mu.Unlock()
 	if n.send != nil {
 		for i := range o.spare.messages {
-			n.send(&o.spare.messages[i])
+			o.coalescer.add(&o.spare.messages[i], n.send)
 		}
+		o.coalescer.flush(o.spare.ticked, n.send)
 	}
 	for _, a := range o.spare.answers {
 		n.calls.resolve(a.Token, a, nil)
