@@ -172,8 +172,11 @@ func (c *Checker) noteSession(p *part, id int, r *op.Request, reply *op.Reply, a
 			last = uses[len(uses)-1]
 		}
 		t := readSessions(m)
+		if t.oldest == 0 {
+			return // no eviction explains it, so the history checker rejects it
+		}
 		if _, present := t.last[r.Session]; present || !t.mayEvict(last) {
-			c.report(p, id, "SessionOnce", "refused session %d as expired, but it was not the least recently used of a full table", r.Session)
+			c.report(p, id, "SessionOnce", "refused session %d as expired, but it was not the least recently used", r.Session)
 			return
 		}
 		c.evicted[session{p.id, r.Session}] = true

@@ -36,6 +36,7 @@ var parameters = []parameter{
 	{"journal-bytes", 256, 1 << 24, []int{0, 0, 0, 256}},
 	{"compact-bytes", 1, 1 << 30, []int{0, 0, 0, 1000}},
 	{"payload-bytes", 1, 1 << 14, append(make([]int, 27), 600, 600, 600, 600, 1<<14)},
+	{"store-weight", 1, 1000, []int{0, 0, 0, 0, 0, 20}},
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
 }
 
@@ -129,6 +130,6 @@ func (t tuning) apply(o *sim.Options) {
 // tuneWorkload overrides the options of the workload.
 func (s *Settings) tuneWorkload(o workload.Options) workload.Options {
 	t := s.tuning()
-	o.Padding, o.Keys = t["payload-bytes"], t["keys"]
+	o.Padding, o.Keys, o.StoreWeight = t["payload-bytes"], t["keys"], t["store-weight"]
 	return o
 }

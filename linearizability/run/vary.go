@@ -85,7 +85,7 @@ func (s *Settings) drawn() Settings {
 	choose(s, "partitions", &d.Partitions, 1, 1, 1, 1, 1, 1, 2, 3)
 	if d.Script == nil {
 		choose(s, "clients", &d.Clients, 1, 2, 3, 4, 4, 4, 6, 8)
-		choose(s, "ops", &d.Ops, 60, 100, 150, 150, 200, 300)
+		choose(s, "ops", &d.Ops, 60, 100, 150, 150, 200, 200, 300, 500)
 		if !d.volatile() {
 			choose(s, "recreate", &d.Recreate, 0, 0, 0, 0, 0, 0, 1, 2)
 		}

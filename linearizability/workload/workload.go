@@ -55,6 +55,8 @@ type Options struct {
 	Padding int
 	// Keys is the number of consumers and groups that have bookmarks; 0 means 5.
 	Keys int
+	// StoreWeight multiplies the frequency of StoreBookmark; 0 means 1.
+	StoreWeight int
 }
 
 // Workload is the state of one run.
@@ -133,6 +135,9 @@ type family struct {
 	sample     func(*Workload, *partition) *op.Request
 }
 
+// stores is the place of StoreBookmark among the families.
+const stores = 2
+
 var families = []family{
 	{26, 24, sampleAppend},
 	{24, 24, samplePoll},
@@ -154,6 +159,9 @@ func (w *Workload) drawMix() {
 			f.calm, f.race = max(1, f.calm/3), f.race/3
 		case third > 4:
 			f.calm, f.race = 2*f.calm, 2*f.race
+		}
+		if i == stores && w.o.StoreWeight > 0 {
+			f.calm *= w.o.StoreWeight
 		}
 		w.mix = append(w.mix, f)
 	}
