@@ -221,3 +221,18 @@ func TestRetryOnTheNextLeader(t *testing.T) {
 	leaderOf(t, c, "t").Stop()
 	require.Equal(t, []int64{0, 1, 2}, []int64{produce(0), produce(1), produce(2)})
 }
+
+// The new topic does not know the producer, which must recover with a new epoch.
+func TestProducerOutlivesItsTopic(t *testing.T) {
+	ctx, client := newClient(t, servertest.Start(t, servertest.Options{}).KafkaAddrs(), kgo.DefaultProduceTopic("t"))
+	admin := kadm.NewClient(client)
+	for range 2 {
+		_, err := admin.CreateTopic(ctx, 1, 1, nil, "t")
+		require.NoError(t, err)
+		r, err := client.ProduceSync(ctx, kgo.StringRecord("a")).First()
+		require.NoError(t, err)
+		require.Zero(t, r.Offset)
+		_, err = admin.DeleteTopic(ctx, "t")
+		require.NoError(t, err)
+	}
+}
