@@ -8,15 +8,18 @@ SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-full check apidiff spec spec-full spec-nightly
+.PHONY: server engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
 BIN         := bin/purgelab
+SERVER      := bin/purgelabd
 OUT         ?= out
 PREFIX      ?= $(HOME)/.local
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 BROKERS     ?= nats:3 kafka kafka:3 rabbitmq pulsar $(if $(PURGELAB_IGGY),iggy)
 PROBES      ?= 4
+ENGINES     ?= all
 SEEDS       ?= 200
 SWEEP       ?= 1..500
 POLICIES    ?= 1..1000
@@ -38,9 +41,12 @@ build: ## bin/purgelab
 	@command -v $(GO) >/dev/null || { echo "make: Go is missing: install Go (the version is in go.mod) and put it on PATH" >&2; exit 3; }
 	$(GO) build -buildvcs=auto -o $(BIN) ./cmd/purgelab
 
-install: build ## install purgelab in PREFIX/bin (default ~/.local/bin)
+server: build ## bin/purgelabd; its libSQL engine needs a C compiler
+	$(GO) build -buildvcs=auto -o $(SERVER) ./cmd/purgelabd
+
+install: build server ## install purgelab and purgelabd in PREFIX/bin (default ~/.local/bin)
 	install -d "$(DESTDIR)$(PREFIX)/bin"
-	install -m 755 $(BIN) "$(DESTDIR)$(PREFIX)/bin/purgelab"
+	install -m 755 $(BIN) $(SERVER) "$(DESTDIR)$(PREFIX)/bin"
 	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo "Add $(PREFIX)/bin to PATH to run purgelab by name." ;; esac
 
 dist: ## archives for PLATFORMS, with SHA256SUMS, in out/dist
@@ -49,7 +55,7 @@ dist: ## archives for PLATFORMS, with SHA256SUMS, in out/dist
 	  name=purgelab-$${platform/\//-}; dir="$(OUT)/dist/$$name"; \
 	  echo "building $$dir.tar.gz"; \
 	  CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} \
-	    $(GO) build -buildvcs=auto -trimpath -o "$$dir/purgelab" ./cmd/purgelab; \
+	    $(GO) build -buildvcs=auto -trimpath -o "$$dir/" ./cmd/purgelab ./cmd/purgelabd; \
 	  cp -R README.md ARCHITECTURE.md LICENSE docs "$$dir"; \
 	  tar -C "$(OUT)/dist" -czf "$$dir.tar.gz" "$$name"; \
 	  rm -r "$$dir"; \
@@ -134,6 +140,41 @@ brokers: ## install and start the BROKERS, and require PROBES fault-free probes 
 	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
 	  -brokers "$(BROKERS)" -runs $(PROBES) -out "$(abspath $(OUT))/brokers"
 
+kafka-clients: ## compare purgelabd with Apache Kafka, and run kcat and Kafka's tools against it
+	@command -v kcat >/dev/null || { echo "make: install kcat" >&2; exit 3; }
+	mvn --batch-mode --quiet --strict-checksums -f cmd/purgelabd/internal/kafkaapi/testdata/pom.xml \
+	  dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(abspath $(OUT))/kafka-jars"
+	$(GO) test -count 1 -v ./cmd/purgelabd/internal/kafkaapi -run 'TestScripts|TestKafkaTools|TestKcat' \
+	  -kcat kcat -kafka-jars "$(abspath $(OUT))/kafka-jars"
+
+STORAGE   := ./cmd/purgelabd/internal/storage
+POSTGRES  := $(abspath .tools/postgres)
+SEAWEEDFS := $(abspath .tools/seaweedfs)
+SLATEDB   := $(abspath .tools/slatedb-0.17.0)
+
+engine-tools engines bench-engines: export PATH := $(PATH):$(POSTGRES)/bin:$(SEAWEEDFS)/bin
+engines bench-engines: export PURGELABD_SLATEDB := $(SLATEDB)
+
+# Under root the tests run Postgres as nobody, who may be unable to read .tools.
+engine-tools:
+	@conda() { \
+	  command -v micromamba >/dev/null || { echo "make: install $$2, or micromamba to fetch it" >&2; exit 3; }; \
+	  micromamba create --yes --quiet --prefix "$$1" --channel conda-forge "$$2"; \
+	}; \
+	command -v weed >/dev/null || conda "$(SEAWEEDFS)" seaweedfs=4.18; \
+	if command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then :; \
+	elif [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then apt-get update -qq; apt-get install -y -qq postgresql; \
+	else conda "$(POSTGRES)" postgresql; fi
+	@[ -d "$(SLATEDB)/slatedb" ] || python3 -m pip install --quiet --no-deps --no-compile --only-binary :all: --target "$(SLATEDB)" slatedb==0.17.0
+
+engines: engine-tools ## install and start what the storage ENGINES need; run scenarios and probes on each
+	$(GO) test $(STORAGE)/slatedb -count 1 -library "$(SLATEDB)"
+	cd $(STORAGE) && $(GO) test -count 1 -timeout 30m -parallel 8 -engines $(ENGINES)
+
+bench-engines: engine-tools ## measure deletion and appends on the storage ENGINES
+	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0 -engines $(ENGINES)
+	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 200x -timeout 0 -engines $(ENGINES)
+
 agree: ## compare both checkers with exhaustive searches on small random histories
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO' -timeout 0 -seeds 400
@@ -167,6 +208,8 @@ benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
+	$(GO) test -run '^$$' -bench Coordinator -benchtime 2x ./cmd/internal/queue
+	$(GO) test -run '^$$' -bench Workers -benchtime 2x ./cmd/purgelab
 	$(GO) test -run '^$$' -bench Recording -benchtime 5x ./linearizability/probe
 	$(GO) test -run '^$$' -bench . -benchmem -cpu 1 -benchtime 200ms $$($(GO) list ./impl/... | grep -v /impl/node)
 	$(GO) test ./impl/transfer -run '^$$' -bench Transfer -benchtime 1x -transfer-mib 1024

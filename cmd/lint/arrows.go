@@ -61,6 +61,12 @@ var arrows = []arrow{
 		From: []string{"traces", "traces/behaviours", "traces/guards", "traces/models", "traces/tlc"}, Never: []string{"model", "impl/replica", "impl/sim/...", "cmd/..."},
 		Why: "a trace is judged by the specification alone",
 	}, {
+		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/...", "github.com/minio/minio-go/..."},
+		Why: "purgelab links no database driver",
+	}, {
+		From: []string{"cmd/purgelabd/..."}, Never: []string{"model", "linearizability/check", "linearizability/foreign/...", "impl/sim/..."},
+		Why: "the server shares no logic with the checkers that test it",
+	}, {
 		From: []string{"traces/replay"}, Never: []string{"model", "impl/sim/...", "cmd/..."},
 		Why: "a replica is led through a behaviour by what it offers, and by its disk",
 	},
