@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -17,8 +16,8 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/op"
 )
 
 type checkCommand struct {
@@ -61,7 +60,7 @@ or an unreadable file.`,
 	f.checker = addChecker(cmd)
 	cmd.Flags().DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit per partition, after which the verdict is undecided (0 leaves only the limit on search steps)")
 	cmd.Flags().BoolVar(&f.merge, "merge", false, "check the files as one history, with one file per client and a common clock")
-	cmd.Flags().StringVar(&f.html, "html", "", "write a timeline of the violation to this `file`")
+	cmd.Flags().StringVar(&f.html, "html", "", "write a page with the violations on a timeline to this `file`")
 	cmd.Flags().StringVar(&f.certificate, "certificate", "", "write the linearization that proves a pass to this `file`")
 	cmd.Flags().StringVar(&f.verify, "verify", "", "verify the history against the certificate in this `file` instead of searching")
 	cmd.Flags().StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
@@ -90,13 +89,18 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	if (f.certificate != "" || f.verify != "") && len(histories) > 1 {
 		return usageError("--certificate and --verify take one history, but %d were given", len(histories))
 	}
-	code := exitPass
-	for _, paths := range histories {
-		o := contract.Options{Timeout: f.timeout, Checker: f.checker.value}
-		if f.html != "" {
-			o.HTML = pages(f.html, paths[0], len(histories) > 1, cmd.ErrOrStderr())
+	pages := make([]string, len(histories))
+	if f.html != "" {
+		pages = pageFiles(f.html, histories)
+		for _, page := range pages {
+			if err := prepareHTML(page, append([]string{f.verify}, files...)); err != nil {
+				return err
+			}
 		}
-		v, err := f.check(cmd, paths, &c, o)
+	}
+	code := exitPass
+	for i, paths := range histories {
+		v, err := f.check(cmd, paths, &c, pages[i])
 		if err != nil {
 			return err
 		}
@@ -122,7 +126,7 @@ type checkLine struct {
 	contract.Findings
 }
 
-func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Contract, o contract.Options) (verdict.Verdict, error) {
+func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Contract, page string) (verdict.Verdict, error) {
 	debug.SetGCPercent(readingGCPercent)
 	h, err := c.ReadMerged(paths, foreign.Format(f.format.value))
 	if err == nil && h.Len() > longHistory {
@@ -139,21 +143,25 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, c *contract.Con
 	case h.Len() == 0:
 		return 0, usageError("%s: no operations to check", h.Path)
 	}
-	report, err := c.Judge(cmd.Context(), h, o)
+	found, err := c.Judge(cmd.Context(), h, contract.Options{Timeout: f.timeout, Checker: f.checker.value})
 	if _, ok := errors.AsType[*foreign.Error](err); ok {
 		return 0, &exitError{exitUsage, err}
 	}
 	if err == nil && f.certificate != "" {
-		err = writeCertificate(cmd, f.certificate, c, h, report.Partitions)
+		err = writeCertificate(cmd, f.certificate, c, h, found.Partitions)
+	}
+	if err == nil && page != "" {
+		replay := replayCommand(cmd, paths, "semantics", "format", "commits", "allow", "delivery-limit", "checker", "timeout", "merge", "max-purge-delay")
+		err = writeHTML(cmd, page, checkPage(h, c, found, replay))
 	}
 	if err != nil {
 		return 0, err
 	}
 	if jsonWanted(cmd) {
-		line := checkLine{h.Path, report.Partitions, report.NotJudged, check.DecidedBy(report.Partitions), report.Total, report.Findings}
+		line := checkLine{h.Path, found.Partitions, found.NotJudged, check.DecidedBy(found.Partitions), found.Total, found.Findings}
 		return line.Verdict, writeJSON(cmd.OutOrStdout(), line)
 	}
-	return report.Total.Verdict, printCheck(cmd.OutOrStdout(), h, report)
+	return found.Total.Verdict, printCheck(cmd.OutOrStdout(), h, found)
 }
 
 func printCheck(out io.Writer, h *contract.History, report *contract.Report) error {
@@ -198,22 +206,45 @@ func printCheck(out io.Writer, h *contract.History, report *contract.Report) err
 	return nil
 }
 
-// pages opens the file for porcupine's page of a partition. Several histories,
-// and partitions after the first, get names of their own.
-func pages(html, name string, several bool, log io.Writer) func(op.Partition) (io.WriteCloser, error) {
-	return func(p op.Partition) (io.WriteCloser, error) {
-		file := html
-		ext := filepath.Ext(html)
-		stem := strings.TrimSuffix(html, ext)
-		if several {
-			base := filepath.Base(name)
-			stem += "-" + strings.TrimSuffix(base, filepath.Ext(base))
-			file = stem + ext
-		}
-		if p > 0 {
-			file = fmt.Sprintf("%s-p%d%s", stem, p, ext)
-		}
-		fmt.Fprintf(log, "purgelab: writing the timeline to %s\n", file)
-		return os.Create(file)
+// pageFiles names the page of each history. Several histories get the names of their
+// files as a suffix, and a number if those are equal.
+func pageFiles(html string, histories [][]string) []string {
+	if len(histories) == 1 {
+		return []string{html}
 	}
+	var files []string
+	ext := filepath.Ext(html)
+	for _, paths := range histories {
+		base := filepath.Base(paths[0])
+		stem := strings.TrimSuffix(html, ext) + "-" + strings.TrimSuffix(base, filepath.Ext(base))
+		file := stem + ext
+		for n := 2; slices.Contains(files, file); n++ {
+			file = fmt.Sprintf("%s-%d%s", stem, n, ext)
+		}
+		files = append(files, file)
+	}
+	return files
+}
+
+// checkPage builds the page of a checked history.
+func checkPage(h *contract.History, c *contract.Contract, found *contract.Report, replay string) report.Page {
+	total := found.Total
+	r := report.Checked(h, found.Partitions, report.Order)
+	r.Name, r.Verdict, r.Reason, r.Replay = h.Path, total.Verdict.String(), total.Reason, replay
+	page := report.Page{
+		Title: "purgelab check: " + h.Path, Verdict: r.Verdict, Runs: []report.Run{r},
+		Lead: fmt.Sprintf("%s in %s, checked against the contract %q.", plural(h.Len(), "operation"), plural(len(found.Partitions), "partition"), c.Name),
+	}
+	for _, p := range found.Partitions {
+		name := "partition " + cmp.Or(p.Name, fmt.Sprint(p.Partition))
+		row := report.Check{Layer: "history", Name: name, Verdict: p.Verdict.String(), Detail: cmp.Or(p.Reason, plural(p.Operations, "operation"))}
+		if p.Replies == 0 && p.Verdict == verdict.Pass {
+			row.Verdict, row.Detail = report.Undecided, "no reply can be checked"
+		}
+		page.Checks = append(page.Checks, row)
+	}
+	for _, n := range found.NotJudged {
+		page.Runs[0].Settings = append(page.Runs[0].Settings, report.Setting{Name: "not checked:", Value: n.String()})
+	}
+	return page
 }

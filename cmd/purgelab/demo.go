@@ -23,13 +23,14 @@ func newDemoCmd() *cobra.Command {
 		Long: `Check four topics (purge, retry, recovery and state transfer) in three layers:
 
   specification  TLC checks the models of the demo tier.
-  runs           Clusters of all three purge designs run under all faults. Their
-                 histories are checked for linearizability and their replicas
-                 against the invariants.
+  runs           Clusters of all three purge designs run under all faults, with
+                 settings drawn as by --vary. Their histories are checked for
+                 linearizability and their replicas against the invariants.
   traces         TLC validates traces of some of those runs.
 
 The demo also checks two recordings of real brokers, one healthy and one with a
-published bug. It prints a table of verdicts and writes report.html.
+published bug. It prints a table of verdicts and writes report.html, which compares
+the three designs and shows one bug step by step.
 
 A second table counts how often each topic occurred in each layer. A topic that did
 not occur is undecided. An "expected violation" is a known limit of a design and

@@ -1,12 +1,20 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/rundir"
+	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/report"
 )
 
 // newReportCmd is "purgelab report".
@@ -15,9 +23,10 @@ func newReportCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report RUN-DIR...",
 		Short: "Write an HTML report of saved runs",
-		Long: `Write one self-contained HTML report from run directories. It shows the verdicts,
-the faults that took effect and, for each run, a timeline of clients, replicas and
-faults. Verdicts are read from run.json; nothing is checked again.`,
+		Long: `Write one self-contained HTML report from run directories. It opens at the first
+violation, with a timeline of clients, replicas and faults and a stepper through the
+replicas' states. Verdicts are read from run.json; nothing is checked again. In the
+manual, docs/report.md describes the page.`,
 		Example: "  purgelab report out/seven --out seven.html",
 		Args:    someOf("RUN-DIR"),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
@@ -28,8 +37,10 @@ faults. Verdicts are read from run.json; nothing is checked again.`,
 			if err := makeFolder("out", filepath.Dir(out)); err != nil {
 				return err
 			}
-			if err := rundir.WritePage(out, page); err != nil {
-				return err
+			if err := rundir.WritePage(out, page); errors.As(err, &rundir.ReadError{}) {
+				return &exitError{exitUsage, err}
+			} else if err != nil {
+				return outError(err)
 			}
 			if jsonWanted(cmd) {
 				return writeJSON(cmd.OutOrStdout(), map[string]string{"report": out})
@@ -40,4 +51,58 @@ faults. Verdicts are read from run.json; nothing is checked again.`,
 	}
 	cmd.Flags().StringVar(&out, "out", rundir.ReportFile, "`file` to write")
 	return cmd
+}
+
+// prepareHTML creates the directory of an --html file, so that a bad path is refused
+// before the work is done. The page must not replace one of the inputs.
+func prepareHTML(file string, inputs []string) error {
+	page, err := os.Stat(file)
+	if err != nil {
+		return makeFolder("html", filepath.Dir(file))
+	}
+	if !page.Mode().IsRegular() {
+		return usageError("--html %s: not a regular file", file)
+	}
+	for _, name := range inputs {
+		if input, err := os.Stat(name); err == nil && os.SameFile(page, input) {
+			return usageError("--html %s: the page would replace an input file", file)
+		}
+	}
+	return nil
+}
+
+// writeHTML writes the page that --html asks for.
+func writeHTML(cmd *cobra.Command, file string, page report.Page) error {
+	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: writing the timeline to %s\n", file)
+	err := rundir.WritePage(file, page)
+	if errors.As(err, &atomicfile.CreateError{}) {
+		return usageError("--html: %w", err)
+	}
+	return err
+}
+
+// replayCommand returns the command line that runs cmd on args again, with those of the
+// named flags that the user has set.
+func replayCommand(cmd *cobra.Command, args []string, flags ...string) string {
+	words := []string{cmd.CommandPath()}
+	for _, arg := range args {
+		words = append(words, text.ShellWord(arg))
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if !slices.Contains(flags, f.Name) {
+			return
+		}
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			separator := " "
+			if f.NoOptDefVal != "" {
+				separator = "="
+			}
+			words = append(words, "--"+f.Name+separator+text.ShellWord(value))
+		}
+	})
+	return strings.Join(words, " ")
 }

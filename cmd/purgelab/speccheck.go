@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/report"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -21,6 +22,7 @@ type specCheck struct {
 	tier     *choice
 	settings []string
 	module   string
+	html     string
 	update   bool
 }
 
@@ -36,12 +38,14 @@ defect, witness or limit, a violation of one particular property. The number of
 states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
 
-A counterexample is printed as a table of steps when a model is named or fails.
+A counterexample is printed as a table of steps when a model is named or fails;
+--html also writes a page that shows the replicas' states after each step.
 Progress (states, depth, queue) goes to standard error once a minute.
 
 Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab spec check --tier demo
   purgelab spec check agreed-log --set MaxTerm=3
+  purgelab spec check defect-duplicate-purge-wipes --html why.html
   purgelab spec check mine.cfg --module MCOrderedLocal --workers 2
   purgelab spec check ordered-local --spec my-spec`,
 		ValidArgsFunction: completeModels,
@@ -58,6 +62,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: processors / workers)")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
+	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")
 	return cmd
 }
 
@@ -70,6 +75,11 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	}
 	if err := c.checkUsage(cmd, args, files); err != nil {
 		return err
+	}
+	if c.html != "" {
+		if err := prepareHTML(c.html, files); err != nil {
+			return err
+		}
 	}
 	dir, manifest, err := loadSpec(cmd)
 	if err != nil {
@@ -106,6 +116,11 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "updated %s in the manifest\n", plural(n, "model"))
 	}
+	if c.html != "" {
+		if err := writeHTML(cmd, c.html, specPage(cmd, outcomes, args)); err != nil {
+			return err
+		}
+	}
 	err = p.finish(outcomes)
 	if codeOf(err) == exitUndecided && len(files)+len(c.settings) > 0 {
 		for _, o := range outcomes {
@@ -115,6 +130,32 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	return err
+}
+
+// specPage builds the page of the outcomes. args, if any, name their models in order.
+func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) report.Page {
+	page := report.Page{Title: "purgelab spec check: " + plural(len(outcomes), "model"), Verdict: report.Pass}
+	for i, o := range outcomes {
+		if o.Verdict == tlc.Fail || o.Verdict == tlc.Undecided && page.Verdict == report.Pass {
+			page.Verdict = o.Verdict.String()
+		}
+		page.Models = append(page.Models, report.ModelOf(o))
+		if o.Result == nil || o.Result.Verdict != tlc.Fail {
+			continue
+		}
+		name, flags := o.Model.Name, []string{"spec", "set"}
+		if len(args) == len(outcomes) && isConfigFile(args[i]) {
+			name, flags = args[i], append(flags, "module")
+		}
+		page.Runs = append(page.Runs, report.Counterexample(o, replayCommand(cmd, []string{name}, flags...)))
+	}
+	if len(outcomes) == 1 {
+		page.Title = "purgelab spec check: " + outcomes[0].Model.Name
+	}
+	if page.Verdict == report.Pass && len(page.Runs) > 0 {
+		page.Lead = "The check passes because TLC found the violation that the model is meant to show."
+	}
+	return page
 }
 
 // checkUsage rejects flags that would be ignored, or would record wrong counts.

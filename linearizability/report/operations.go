@@ -8,10 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Operations makes the client lanes of a timeline from a recorded history,
-// whose times are thousandths of a millisecond. An operation of unknown outcome
-// ends where its client gave up; one without any end lasts to the end of the
-// history.
+// Operations summarizes a history that is in memory, in the order of the calls. The
+// history's times are thousandths of a millisecond. An operation of unknown outcome ends
+// where its client gave up, and one without a reply lasts to the end of the history.
 func Operations(events []history.Event) []Operation {
 	var out []Operation
 	open := map[int]int{} // process → index in out

@@ -2,159 +2,212 @@ package report
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"purgelab/impl/observe"
+	"purgelab/model/op"
 )
 
-// band is a stretch of a replica's life: down, booting or up, in one
-// generation.
-type band struct {
-	from, to   int64
-	state      string // down, booting, up
-	generation int
+// Bounds of the tracker's memory.
+const (
+	maxReplicas  = 99 // as in a trace's header
+	maxBookmarks = 16 // per replica
+	maxVersions  = 512
+)
+
+// replicaRows name the cells of replicaState.
+var replicaRows = []string{"status", "incarnation", "generation", "boundary", "applied op", "start", "end", "bookmarks"}
+
+// replicaState is a replica's state after an event. It is immutable once it is published.
+type replicaState struct {
+	down, serving, purging, leader bool
+
+	incarnation op.Incarnation
+	generation  op.Generation
+	boundary    op.Number // 0: none, or unknown if generation is not 0
+	applied     op.Number
+	start, end  op.Offset
+	bookmarks   *bookmarks
 }
 
-// life splits what a replica did into bands.
-func life(events []observe.Event, end int64) []band {
-	out := []band{{state: "up"}}
-	change := func(at int64, state string, generation int) {
-		b := &out[len(out)-1]
-		b.to = at
-		if b.from == b.to {
-			b.state, b.generation = state, generation
-			return
-		}
-		out = append(out, band{from: at, state: state, generation: generation})
-	}
-	for _, e := range events {
-		now := out[len(out)-1]
-		switch e.Action {
-		case "ProcessCrash", "PowerLoss":
-			change(e.Time, "down", now.generation)
-		case "Boot":
-			change(e.Time, "booting", int(e.Generation))
-		case "Serve":
-			change(e.Time, "up", now.generation)
-		case "PurgeComplete":
-			change(e.Time, now.state, int(e.Generation))
-		}
-	}
-	out[len(out)-1].to = end
-	return out
+// bookmarks is an immutable version of a replica's bookmarks.
+type bookmarks struct {
+	offsets    map[string]op.Offset
+	partial    bool      // there are others, whose values the trace does not give
+	since      op.Number // the op that made this version
+	generation op.Generation
 }
 
-// symbols are drawn around (0, 0), about 10 pixels wide.
-var symbols = map[observe.Action]struct{ path, class, words string }{
-	"PurgeBegin":     {"M-4 -6 L4 0 L-4 6 Z", "mark begin", "purge marker written"},
-	"PurgeSwitch":    {"M0 -6 L5 0 L0 6 L-5 0 Z", "mark switch", "switched to the new, empty generation"},
-	"PurgeComplete":  {"M-5 -5 H5 V5 H-5 Z", "mark complete", "purge recorded as complete"},
-	"PurgeDuplicate": {"M-5 -2 H5 V2 H-5 Z", "mark duplicate", "duplicate purge ignored"},
-	"ProcessCrash":   {"M-5 -5 L5 5 M5 -5 L-5 5", "mark crash", "process crash: the page cache survives"},
-	"PowerLoss":      {"M1 -8 L-5 1 L-1 1 L-2 8 L5 -2 L1 -2 Z", "mark power", "power loss: unsynced writes may be lost"},
-	"Boot":           {"M-3 0 a3 3 0 1 0 6 0 a3 3 0 1 0 -6 0", "mark boot", "boot"},
-	"Serve":          {"M0 -6 V6", "mark serve", "serving again"},
-	"Checkpoint":     {"M0 3 V7", "mark checkpoint", "checkpoint"},
-}
-
-// legendMarks explains the symbols, in the order in which a purge and a crash
-// show them.
-func legendMarks() []shape {
-	var out []shape
-	for _, m := range []struct {
-		action observe.Action
-		words  string
-	}{
-		{"PurgeBegin", "purge begun"}, {"PurgeSwitch", "generation switched"}, {"PurgeComplete", "purge complete"}, {"PurgeDuplicate", "duplicate purge"},
-		{"ProcessCrash", "process crash"}, {"PowerLoss", "power loss"}, {"Boot", "boot"}, {"Serve", "serving again"}, {"Checkpoint", "checkpoint"},
-	} {
-		s := symbols[m.action]
-		out = append(out, shape{Class: s.class, Path: s.path, Title: m.words})
+func (s *replicaState) cells() []string {
+	status := "recovering"
+	switch {
+	case s.down:
+		return []string{"down"}
+	case s.purging:
+		status = "purging"
+	case s.serving:
+		status = "serving"
 	}
-	return out
-}
-
-// replica draws one lane: bands, leadership as a line above them, and symbols.
-func (t Timeline) replica(p *picture, w window, y float64, id, part int) {
-	events := t.eventsOf(id, part)
-	for _, b := range life(events, t.end()) {
-		x, width, ok := w.clip(b.from, b.to)
-		if !ok {
-			continue
-		}
-		words := fmt.Sprintf("replica %d %s", id, b.state)
-		if b.state != "down" {
-			words += fmt.Sprintf(", generation %d", b.generation)
-		}
-		p.Shapes = append(p.Shapes, shape{
-			X: x, Y: y + 7, W: width, H: barHeight - 4, Class: "band " + b.state + " " + generationClass(b.generation),
-			Title: fmt.Sprintf("%s\n%d to %d ms", words, b.from, b.to),
-		})
+	if s.leader {
+		status += ", leader"
 	}
-	for _, l := range t.leads(id, part) {
-		if x, width, ok := w.clip(l.from, l.to); ok {
-			p.Shapes = append(p.Shapes, shape{
-				X: x, Y: y + 3, W: width, H: 3, Class: "lead",
-				Title: fmt.Sprintf("replica %d is leader from %d ms", id, l.from),
-			})
-		}
+	boundary := fmt.Sprintf("op %d", s.boundary)
+	if s.boundary == 0 {
+		boundary = "–"
 	}
-	for _, e := range events {
-		s, ok := symbols[e.Action]
-		if !ok || e.Time < w.from || e.Time > w.to {
-			continue
-		}
-		p.Shapes = append(p.Shapes, shape{
-			X: w.x(e.Time), Y: y + laneHeight/2, Class: s.class, Path: s.path,
-			Title: fmt.Sprintf("%s at %d ms: %s\n%s", e.Action, e.Time, s.words, facts(e)),
-		})
+	return []string{
+		status, fmt.Sprint(max(s.incarnation, 1)), fmt.Sprint(s.generation), boundary,
+		fmt.Sprint(s.applied), fmt.Sprint(s.start), fmt.Sprint(s.end), s.bookmarks.String(),
 	}
 }
 
-// facts says what an event carries.
-func facts(e observe.Event) string {
-	text := ""
-	if e.Op > 0 {
-		text = fmt.Sprintf("op %d, ", e.Op)
+func (b *bookmarks) String() string {
+	var list []string
+	for _, key := range slices.Sorted(maps.Keys(b.offsets)) {
+		list = append(list, fmt.Sprintf("%s=%d", shorten(key, 40), b.offsets[key]))
 	}
-	if e.Generation > 0 {
-		text += fmt.Sprintf("generation %d, ", e.Generation)
+	if b.partial {
+		list = append(list, "(some unknown)")
 	}
-	if e.Kind != "" {
-		text += e.Kind + ", "
+	if list == nil {
+		return "none"
 	}
-	return text + fmt.Sprintf("applied %d, start %d, end %d", e.Applied, e.Start, e.End)
+	return strings.Join(list, ", ")
 }
 
-// stretch is a piece of time.
-type stretch struct{ from, to int64 }
+// tracker reconstructs the states of one partition's replicas from their events.
+type tracker struct {
+	states []*replicaState // by replica - 1; replaced, not changed, by each event
+	// versions holds each replica's recent bookmarks. A Boot reports only how many
+	// bookmarks it loaded, so their values are looked up here.
+	versions [][]*bookmarks
+	term     uint64
+}
 
-// leads are the times in which a replica led: from its election until another
-// one is elected in a later term, or it goes down.
-func (t Timeline) leads(id, part int) []stretch {
-	var out []stretch
-	leading := false
-	var term uint64
-	stop := func(at int64) {
-		if leading {
-			out[len(out)-1].to = at
-			leading = false
+func newTracker(replicas int) *tracker {
+	t := &tracker{states: make([]*replicaState, replicas), versions: make([][]*bookmarks, replicas)}
+	for i := range t.states {
+		t.states[i] = &replicaState{down: true, bookmarks: &bookmarks{}}
+	}
+	return t
+}
+
+// observe applies an event and returns the states after it.
+func (t *tracker) observe(e *observe.Event) []*replicaState {
+	i := e.Replica - 1
+	s := *t.states[i]
+	t.states = slices.Clone(t.states)
+	t.states[i] = &s
+	if e.Incarnation > s.incarnation && e.Action == "Boot" {
+		t.term = 0 // terms restart
+	}
+	switch e.Action {
+	case "ProcessCrash", "PowerLoss", "BeginSequence", "Rejoin", "CommitInstall":
+		s.down, s.leader = true, false
+	case "Boot":
+		t.boot(&s, e)
+	case "Serve":
+		s.serving = true
+	case "BecomeLeader":
+		t.elect(&s, e.Term)
+	case "PurgeBegin", "ResetFrontier":
+		s.purging = true
+	case "ResetRecord":
+		s.generation, s.boundary = e.Generation, e.Op
+	case "UnlinkBookmarks":
+		t.setBookmarks(i, &s, bookmarks{since: e.Applied})
+	case "PurgeComplete":
+		if s.generation, s.purging = e.Generation, false; e.Op > 0 {
+			s.boundary = e.Op
+		}
+		t.setBookmarks(i, &s, bookmarks{since: e.Applied})
+	case "Materialize":
+		t.apply(&s, e)
+	}
+	if !s.down {
+		s.applied, s.start, s.end = e.Applied, e.Start, e.End
+	}
+	return t.states
+}
+
+func (t *tracker) elect(s *replicaState, term uint64) {
+	if term < t.term {
+		return
+	}
+	for i, other := range t.states {
+		if other != s && other.leader {
+			deposed := *other
+			deposed.leader = false
+			t.states[i] = &deposed
 		}
 	}
-	for _, e := range t.Events {
-		if int(e.Partition) != part {
-			continue
-		}
-		switch {
-		case e.Action == "BecomeLeader" && e.Replica == id:
-			stop(e.Time)
-			leading, term = true, e.Term
-			out = append(out, stretch{from: e.Time})
-		case e.Action == "BecomeLeader" && e.Term > term:
-			stop(e.Time)
-		case e.Replica == id && (e.Action == "ProcessCrash" || e.Action == "PowerLoss"):
-			stop(e.Time)
+	s.leader, t.term = true, term
+}
+
+func (t *tracker) apply(s *replicaState, e *observe.Event) {
+	if e.Kind != "store" && e.Kind != "delete" {
+		return
+	}
+	b := bookmarks{offsets: map[string]op.Offset{}, partial: s.bookmarks.partial, since: e.Op}
+	maps.Copy(b.offsets, s.bookmarks.offsets)
+	switch delete(b.offsets, e.Key); {
+	case e.Kind == "delete":
+	case len(b.offsets) < maxBookmarks:
+		b.offsets[e.Key] = e.Offset
+	default:
+		b.partial = true
+	}
+	t.setBookmarks(e.Replica-1, s, b)
+}
+
+// setBookmarks makes b the replica's bookmarks, and forgets the versions that it replaces.
+func (t *tracker) setBookmarks(i int, s *replicaState, b bookmarks) {
+	b.generation, s.bookmarks = s.generation, &b
+	list := t.versions[i]
+	for len(list) > 0 && list[len(list)-1].since >= b.since {
+		list = list[:len(list)-1]
+	}
+	t.versions[i] = append(list[max(len(list)-maxVersions+1, 0):], &b)
+}
+
+func (t *tracker) boot(s *replicaState, e *observe.Event) {
+	before := *s
+	*s = replicaState{incarnation: e.Incarnation, generation: e.Generation, boundary: e.Op, purging: e.Kind == "begun" || e.Resetting > 0}
+	// In ordered, Op is the boundary of the unfinished purge. Only reset-record sets Last.
+	if e.Kind == "begun" && e.Last == 0 {
+		if s.boundary = 0; before.generation == e.Generation {
+			s.boundary = before.boundary
 		}
 	}
-	stop(t.end())
-	return out
+	loaded := bookmarks{partial: e.Count > 0}
+	if b := t.bookmarksAt(e, before.applied); b != nil && len(b.offsets) == e.Count && !b.partial {
+		loaded = *b
+	}
+	loaded.since = e.Applied
+	t.setBookmarks(e.Replica-1, s, loaded)
+}
+
+// bookmarksAt finds the bookmarks at the op from which a replica boots: in its own past,
+// or in that of a replica that has come that far, which may have sent it a snapshot.
+func (t *tracker) bookmarksAt(boot *observe.Event, ownProgress op.Number) *bookmarks {
+	own := boot.Replica - 1
+	find := func(i int) *bookmarks {
+		for _, b := range slices.Backward(t.versions[i]) {
+			if b.since <= boot.Applied && b.generation == boot.Generation {
+				return b
+			}
+		}
+		return nil
+	}
+	if boot.Applied <= ownProgress {
+		return find(own)
+	}
+	for i, s := range t.states {
+		if i != own && s.applied >= boot.Applied {
+			return find(i)
+		}
+	}
+	return nil
 }

@@ -2,23 +2,31 @@ package report
 
 import (
 	"bytes"
-	"encoding/xml"
-	"errors"
+	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/model/op"
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
 )
 
-// sample is a page with everything on it: two clients, three replicas, a purge
-// that one replica finishes only after a power loss, and a cut link.
+// markup runs a script or makes a request if a page fails to treat it as text.
+const markup = `</script><img/src=x/onerror=console.error(1)><!--`
+
+// sample is a page with every table and two runs. In them, replica 1 purges at the wrong
+// op, and replica 3 finishes the purge only after a power loss.
 func sample() Page {
 	t := Timeline{Replicas: 3, Partitions: 1, Faults: []Fault{{"link 1 to 3 cut", 300, 520}, {"lossy network", 100, 900}}}
 	r := rand.New(rand.NewPCG(1, 2))
@@ -43,15 +51,8 @@ func sample() Page {
 		}
 	}
 	t.Operations = append(t.Operations, Operation{Process: 9, Name: "purge", Start: 380, End: 470, Outcome: "ok", Generation: 1})
-	ev := func(at int64, id int, a observe.Action, op, gen int) {
-		t.Events = append(t.Events, observe.Event{Time: at, Replica: id, Action: a, Generation: 0, Op: 0})
-		e := &t.Events[len(t.Events)-1]
-		for range op {
-			e.Op++
-		}
-		for range gen {
-			e.Generation++
-		}
+	ev := func(at int64, id int, a observe.Action, n op.Number, g op.Generation) {
+		t.Events = append(t.Events, observe.Event{Time: at, Replica: id, Action: a, Op: n, Generation: g})
 	}
 	for id := 1; id <= 3; id++ {
 		ev(0, id, "Boot", 0, 0)
@@ -69,7 +70,7 @@ func sample() Page {
 			at += 50
 		}
 		ev(at+9, id, "PurgeSwitch", 41, 1)
-		ev(at+15, id, "PurgeComplete", 41, 1)
+		ev(at+15, id, "PurgeComplete", []op.Number{40, 41, 41}[id-1], 1)
 		if id == 3 {
 			ev(at+22, id, "Serve", 0, 1)
 		}
@@ -80,6 +81,7 @@ func sample() Page {
 	ev(920, 2, "Serve", 60, 1)
 	ev(1000, 1, "PurgeDuplicate", 70, 1)
 	ev(1200, 1, "Checkpoint", 80, 1)
+	slices.SortStableFunc(t.Events, func(a, b observe.Event) int { return int(a.Time - b.Time) })
 	return Page{
 		Title: "purgelab demo", Lead: "Design ordered, persisted, 3 replicas.", Verdict: Fail,
 		Checks: []Check{
@@ -91,6 +93,10 @@ func sample() Page {
 		Faults: []Counter{{"planned", "power-loss", 3}, {"effects", "messages lost", 1234}, {"effects", "process crashes", 12}, {"effects", "power losses", 0}},
 		Runs: []Run{
 			{Name: "seed 7", Verdict: Fail, Property: "Linearizable", Reason: "no order explains the history", Replay: "purgelab run --seed 7",
+				Violations: []Violation{
+					{Property: "BoundaryAgreement", Reason: "op 41 here and op 40 there", At: 427, Replica: 2},
+					{Property: "NoStuckReplica", At: 1500, Partition: AnyPartition},
+				},
 				Settings: []Setting{{"replicas", "3"}, {"faults", "all"}}, Timeline: t, Porcupine: `<html><body><script>let a = "<p>";</script>hello "porcupine"</body></html>`},
 			{Name: "seed 8", Verdict: Pass, Timeline: t},
 		},
@@ -98,92 +104,140 @@ func sample() Page {
 	}
 }
 
+// checkedSample checks a history in which a poll returns a purged message. The times
+// exceed what a JavaScript number holds exactly.
+func checkedSample(t *testing.T) Page {
+	var lines []string
+	add := func(process, partition int, f, request, reply string) {
+		for _, e := range [][2]string{{"invoke", request}, {"ok", reply}} {
+			lines = append(lines, fmt.Sprintf(`{"process":%d,"type":%q,"f":%q,"value":%s,"time":%d,"partition":%d}`,
+				process, e[0], f, e[1], 1<<60+1000*len(lines), partition))
+		}
+	}
+	add(0, 0, "append", `{"payloads":["other"]}`, `{"position":"i1:g0:0"}`)
+	add(0, 1, "append", `{"payloads":["`+markup+`"]}`, `{"position":"i1:g0:0"}`)
+	add(1, 1, "purge", `{"intent":1}`, `{"position":"i1:g1:0"}`)
+	add(2, 1, "poll", `{"strategy":"first","max":10}`, `{"position":"i1:g1:0","records":["`+markup+`"]}`)
+	file := filepath.Join(t.TempDir(), "history.jsonl")
+	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644))
+	c, err := contract.Find("restart")
+	require.NoError(t, err)
+	h, err := c.Read(file, foreign.Auto)
+	require.NoError(t, err)
+	found, err := c.Judge(t.Context(), h, contract.Options{})
+	require.NoError(t, err)
+	r := Checked(h, found.Partitions, Order)
+	r.Verdict, r.Replay = Fail, markup
+	return Page{Title: markup, Verdict: Fail, Runs: []Run{r}}
+}
+
+// counterexampleSample has two replicas that purge at different floors.
+func counterexampleSample(t *testing.T) Page {
+	var trace []tlc.Step
+	add := func(action, last, first, second string) {
+		s := tlc.Step{Number: len(trace) + 1, Action: action}
+		const rest = `, up |-> TRUE, held |-> 0, bm |-> (k1 :> [o |-> 2, op |-> 1] @@ k2 :> [o |-> -1, op |-> 0])]`
+		for _, b := range [][2]string{
+			{"rep", "(r1 :> [" + first + rest + " @@ r2 :> [" + second + rest + ")"}, {"last", last},
+			{"log", `<<[k |-> "append", id |-> "` + markup + `"]>>`},
+		} {
+			v, err := tlc.ParseValue(b[1])
+			require.NoError(t, err)
+			s.State = append(s.State, tlc.Binding{Name: b[0], Value: v})
+		}
+		trace = append(trace, s)
+	}
+	add("Initial predicate", `[a |-> "Init"]`, "gen |-> 0, floor |-> 0", "gen |-> 0, floor |-> 0")
+	add("PurgeLocally", `[a |-> "PurgeLocally", r |-> r1, g |-> 1]`, "gen |-> 1, floor |-> 1", "gen |-> 0, floor |-> 0")
+	add("PurgeLocally", `[a |-> "PurgeLocally", r |-> r2, g |-> 1]`, "gen |-> 1, floor |-> 1", "gen |-> 1, floor |-> 0")
+	o := models.Outcome{Verdict: tlc.Fail, Result: &tlc.Result{Verdict: tlc.Fail, Property: "BoundaryAgreement", Trace: trace}}
+	return Page{Verdict: Fail, Runs: []Run{Counterexample(o, "purgelab spec check mine.cfg")}}
+}
+
 func render(t *testing.T, p Page) string {
 	var b bytes.Buffer
 	require.NoError(t, Write(&b, p))
-	if name := os.Getenv("REPORT_OUT"); name != "" {
-		require.NoError(t, os.WriteFile(name, b.Bytes(), 0o644))
-	}
+	require.LessOrEqual(t, b.Len(), MaxBytes)
 	return b.String()
 }
 
-func TestPageIsSelfContained(t *testing.T) {
+// dataOf returns the JSON of a page's first run.
+func dataOf(t *testing.T, html string) (d runData) {
+	_, text, _ := strings.Cut(html, `<script type="application/json">`)
+	text, _, _ = strings.Cut(text, "</script>")
+	require.NoError(t, json.Unmarshal([]byte(text), &d))
+	return d
+}
+
+func TestPageIsSelfContainedAndDeterministic(t *testing.T) {
 	html := render(t, sample())
-	require.Empty(t, regexp.MustCompile(`(?i)(src|href|url)\s*[=(]\s*["']?(https?:)?//`).FindAllString(html, -1))
-	require.NotContains(t, html, "<link")
-	require.NotContains(t, html, "@import")
+	require.Empty(t, regexp.MustCompile(`(?i)(src|href|url)\s*[=(]|<link|@import`).FindAllString(html, -1))
 	require.NotContains(t, html, "ZgotmplZ", "the template refused a value")
+	require.Equal(t, html, render(t, sample()))
 }
 
 func TestPageShowsVerdicts(t *testing.T) {
-	html := render(t, sample())
+	p := sample()
+	slices.Reverse(p.Runs)
+	html := render(t, p)
 	require.Contains(t, html, `<span class="badge big fail">fail</span>`)
 	require.Contains(t, html, `purgelab run --seed 7 --defect local-boundary`)
 	require.Contains(t, html, `120,418`)
-	// What was not judged is shown as undecided.
-	require.Contains(t, html, `<td>trace</td><td>seed 7</td>`)
-	require.Equal(t, Undecided, class(""))
-	require.Regexp(t, `tile undecided"><b>trace</b>`, html)
-	// The red run is unfolded, the green one is not.
-	require.Equal(t, 1, strings.Count(html, `<details class="run" open>`))
-	require.Equal(t, 1, strings.Count(html, `<details class="run">`))
-}
-
-func TestPageEscapes(t *testing.T) {
-	html := render(t, sample())
-	require.NotContains(t, html, `"<a&b>"`)
-	require.NotContains(t, html, `<script>`, "porcupine's page must stay inside its frame")
+	require.Contains(t, html, `tile undecided"><b>trace</b>`, "an empty verdict is undecided")
 	require.Contains(t, html, `srcdoc="&lt;html&gt;`)
+	require.Less(t, strings.Index(html, Promise("BoundaryAgreement")), strings.Index(html, "<h2>Verdicts"), "the failed run comes first")
 }
 
-// TestPicturesAreXML parses every picture, and finds its lanes in it.
-func TestPicturesAreXML(t *testing.T) {
-	html := render(t, sample())
-	pictures := regexp.MustCompile(`(?s)<svg.*?</svg>`).FindAllString(html, -1)
-	require.NotEmpty(t, pictures)
-	for _, p := range pictures {
-		for d := xml.NewDecoder(strings.NewReader(p)); ; {
-			_, err := d.Token()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			require.NoError(t, err, p)
+func TestCheckedHistory(t *testing.T) {
+	html := render(t, checkedSample(t))
+	require.NotContains(t, html, "<img")
+	require.Contains(t, html, "A purged message is never read again.")
+	d := dataOf(t, html)
+	require.Equal(t, []violationData{{At: 8, Partition: 1}}, d.Violations)
+	var rows []int
+	for _, o := range d.Operations.Items {
+		rows = append(rows, o.Involved[0])
+	}
+	require.Equal(t, []int{0, 1, 2, 3}, rows)
+	require.Equal(t, opData{
+		Client: "1", Partition: 1, PartitionName: "1", Name: "purge", Start: 5, End: 6, Outcome: "ok", Request: "purge of intent 1", Reply: "i1:g1:0",
+		Line: "5", Call: "1152921504606850976", Return: "1152921504606851976", Involved: map[int]int{0: 2},
+	}, d.Operations.Items[2])
+}
+
+func TestCounterexampleUsesTheRowsOfATrace(t *testing.T) {
+	d := dataOf(t, render(t, counterexampleSample(t)))
+	require.Equal(t, []string{"r1", "r2"}, d.Columns)
+	require.Equal(t, []string{"status", "generation", "boundary", "bookmarks", "held"}, d.Rows)
+	last := d.Steps.Items[2]
+	require.Equal(t, 2, last.Replica)
+	require.Equal(t, "purges everything that its own journal holds: generation 1", last.Text)
+	require.Equal(t, map[int][]string{0: {"serving", "1", "op 1", "k1=2", "0"}, 1: {"serving", "1", "op 0", "k1=2", "0"}}, last.States)
+	require.Equal(t, []string{"[append(id=" + markup + ")]"}, last.Shared)
+}
+
+func TestEveryPropertyHasAPromise(t *testing.T) {
+	glossary, err := os.ReadFile("../../docs/glossary.md")
+	require.NoError(t, err)
+	names := []string{tlc.Deadlock, tlc.Assumption, tlc.Assertion}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]\\w+)` \\|").FindAllSubmatch(glossary, -1) {
+		names = append(names, string(m[1]))
+	}
+	configs, err := filepath.Glob("../../spec/*/*.cfg")
+	require.NoError(t, err)
+	checked := regexp.MustCompile(`(?m)^(?:INVARIANTS?|PROPERTY|PROPERTIES)\b(.*(?:\n +\w.*)*)`)
+	for _, file := range configs {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, m := range checked.FindAllSubmatch(text, -1) {
+			names = append(names, strings.Fields(string(m[1]))...)
 		}
 	}
-	for _, lane := range []string{"faults", "client 0", "client 4", "replica 1", "replica 3"} {
-		require.Contains(t, html, ">"+lane+"</div>")
+	require.Subset(t, names, []string{"TraceAccepted", "RefinesPartition", "NeverResumes"})
+	for _, name := range names {
+		require.NotContains(t, Promise(name), name)
 	}
-}
-
-func TestLifeOfAReplica(t *testing.T) {
-	tl := sample().Runs[0].Timeline
-	var got []string
-	for _, b := range life(tl.eventsOf(3, 0), 1500) {
-		got = append(got, fmt.Sprintf("%d-%d %s g%d", b.from, b.to, b.state, b.generation))
-	}
-	require.Equal(t, []string{
-		"0-4 booting g0", "4-421 up g0", "421-458 down g0", "458-483 booting g0", "483-490 booting g1", "490-1500 up g1",
-	}, got)
-}
-
-func TestLeadership(t *testing.T) {
-	tl := sample().Runs[0].Timeline
-	require.Equal(t, []stretch{{8, 800}}, tl.leads(2, 0), "until it crashes")
-	require.Equal(t, []stretch{{850, tl.end()}}, tl.leads(1, 0))
-	require.Empty(t, tl.leads(3, 0))
-}
-
-func TestCloseUpCoversTheSlowestReplica(t *testing.T) {
-	ups := sample().Runs[0].Timeline.purges(3)
-	require.Len(t, ups, 1)
-	require.Less(t, ups[0].from, int64(400))
-	require.Greater(t, ups[0].to, int64(483))
-	require.Contains(t, ups[0].title, "op 41")
-}
-
-func TestEmptyRunHasNoPicture(t *testing.T) {
-	require.Empty(t, draw(Timeline{Replicas: 3}))
-	require.NotContains(t, render(t, Page{Title: "x", Runs: []Run{{Name: "y"}}}), "<svg")
+	require.Contains(t, Promise("Mine"), "Mine")
 }
 
 func TestGroupsHaveScalesOfTheirOwn(t *testing.T) {

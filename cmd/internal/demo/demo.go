@@ -11,9 +11,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"purgelab/cmd/internal/rundir"
+	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
@@ -74,13 +76,16 @@ type demo struct {
 	page    report.Page
 	verdict verdict.Verdict
 	samples []sample
+	// counterexamples are the sections of the models that TLC found violated.
+	counterexamples []report.Run
+	tally           tally
 	// How often each topic occurred in models that passed, in runs that were decided,
 	// and in traces that were accepted.
 	inModels, inRuns, inTraces counts
 }
 
 func newDemo(o Options) *demo {
-	return &demo{Options: o, begun: time.Now(), verdict: verdict.Pass}
+	return &demo{Options: o, begun: time.Now(), verdict: verdict.Pass, tally: tally{}}
 }
 
 // Run runs the demo and writes its report. When ctx ends, the remaining checks are
@@ -125,7 +130,35 @@ func (d *demo) finish() (*Result, error) {
 	if d.Missing != "" {
 		d.page.Lead += " TLC is missing: " + d.Missing
 	}
+	d.page.Comparison = d.tally.comparison()
+	d.page.Runs = withExampleFirst(append(d.counterexamples, d.page.Runs...))
 	return r, rundir.WritePage(r.Report, d.page)
+}
+
+// exampleModel has the bug with which the report opens: a retried purge deletes a newer message.
+const exampleModel = "defect-duplicate-purge-wipes"
+
+// withExampleFirst moves the bug that the report shows step by step to the front. Without
+// TLC, it is an expected violation of a simulated run. A real failure still precedes it.
+func withExampleFirst(sections []report.Run) []report.Run {
+	i := slices.IndexFunc(sections, func(r report.Run) bool { return r.Name == exampleModel })
+	if i < 0 {
+		i = slices.IndexFunc(sections, func(r report.Run) bool { return r.Verdict == report.Listed })
+	}
+	if i < 0 {
+		return sections
+	}
+	example := sections[i]
+	example.Name = "One bug, step by step: " + example.Name
+	return slices.Insert(slices.Delete(sections, i, i+1), 0, example)
+}
+
+// specArgument repeats the user's --spec in a replay command.
+func (d *demo) specArgument() string {
+	if d.SpecFlag == "" {
+		return ""
+	}
+	return " --spec " + text.ShellWord(d.SpecFlag)
 }
 
 func verdictOf(v tlc.Verdict) verdict.Verdict {

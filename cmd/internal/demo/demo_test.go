@@ -173,6 +173,27 @@ func TestRunsAndSamplesShowEveryTopic(t *testing.T) {
 	require.Equal(t, allTopics.String(), inSamples.String())
 }
 
+func TestPageLeadsWithTheComparisonAndOneBug(t *testing.T) {
+	_, page := finished(t, func(d *demo) {
+		add := func(design string, replicas int, v verdict.Verdict) {
+			results := []verdict.Result{{Property: "Linearizable", Verdict: v}}
+			d.tally.add(&run.Result{Settings: run.Settings{Design: design, Replicas: replicas}, Verdict: v, Results: results})
+		}
+		add("ordered", 3, verdict.Pass)
+		add("advance", 3, verdict.Pass)
+		add("advance", 5, verdict.Undecided)
+		add("reset-record", 3, verdict.Fail)
+		add("reset-record", 3, verdict.Pass)
+		add("reset-record", 1, verdict.Pass)
+		for _, name := range []string{"another", exampleModel} {
+			result := &tlc.Result{Verdict: tlc.Fail, Property: "NoFreshLoss"}
+			d.addModel(models.Outcome{Model: models.Model{Name: name}, Result: result, Verdict: tlc.Pass})
+		}
+	})
+	require.Regexp(t, `(?s)not checked.*held in 1 run<.*undecided in 1 of 2 runs.*broken in 1 of 2 runs.*`+
+		`<h2>One bug, step by step: `+exampleModel+`.*<h2>Verdicts`, page)
+}
+
 func TestInterruptedDemoIsUndecided(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -31,11 +31,10 @@ func (d *demo) checkModels(ctx context.Context) {
 // addModel records one outcome. Only a model that holds adds to the coverage: a
 // counterexample shows a topic, but verifies nothing about it.
 func (d *demo) addModel(o models.Outcome) {
-	m := report.Model{Name: o.Model.Name, Module: o.Model.Module, Expected: o.Model.Expect, Got: o.Got(), Why: o.Model.Why, Verdict: o.Verdict.String()}
+	m := report.ModelOf(o)
 	c := report.Check{Layer: layerModels, Name: o.Model.Name, Detail: o.Problem}
 	var seen counts
 	if o.Result != nil {
-		m.Distinct, m.Depth, m.Seconds = int(o.Result.Distinct), o.Result.Depth, o.Result.Seconds
 		seen = countModel(o.Result)
 		c.Seconds, c.Topics = o.Result.Seconds, seen.String()
 	}
@@ -46,6 +45,9 @@ func (d *demo) addModel(o models.Outcome) {
 		d.inModels.add(seen)
 	default:
 		c.Detail = "found the expected counterexample to " + o.Model.Expect
+	}
+	if o.Result != nil && o.Result.Verdict == tlc.Fail {
+		d.counterexamples = append(d.counterexamples, report.Counterexample(o, "purgelab spec check "+o.Model.Name+d.specArgument()))
 	}
 	d.page.Models = append(d.page.Models, m)
 	d.add(c, verdictOf(o.Verdict))

@@ -30,7 +30,7 @@ import (
 const compactOps = 6
 
 // configurations are the clusters that the demo runs, each under all faults. Weights
-// divide the runs among them. The report opens with the first one.
+// divide the runs among them.
 var configurations = []struct {
 	design                       string
 	replicas, compactOps, weight int
@@ -73,7 +73,14 @@ func (d *demo) checkRuns(ctx context.Context) error {
 	var observed sim.Effects
 	injected := map[faults.Kind]int{}
 	for _, c := range configurations {
-		s := run.Settings{Design: c.design, Replicas: c.replicas, CompactOps: c.compactOps, Faults: string(faults.All)}
+		// The seed draws what is not set here. All designs get the policies and positions
+		// under which they promise the most, so that they can be compared. The specification
+		// has no write buffer, so it would reject the trace of a process crash that loses one.
+		s := run.Settings{
+			Design: c.design, Replicas: c.replicas, CompactOps: c.compactOps, Faults: string(faults.All),
+			Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
+			Vary: true, Fixed: "compact-ops", Tune: "write-buffer=0,payload-bytes=0",
+		}
 		if err := s.Complete(); err != nil {
 			return err
 		}
@@ -91,6 +98,11 @@ func (d *demo) checkRuns(ctx context.Context) error {
 		for k, n := range sum.Faults {
 			injected[k] += n
 		}
+		if len(sum.Reds) > 0 { // a run with a violation, even an expected one, shows more
+			maps.DeleteFunc(bySeed, func(seed uint64, _ counts) bool {
+				return !slices.ContainsFunc(sum.Reds, func(r run.Red) bool { return r.Seed == seed })
+			})
+		}
 		for _, seed := range sampleSeeds(unexpected(&s, sum.Reds), bySeed) {
 			s.Seed = seed
 			if err := d.keep(ctx, s); err != nil {
@@ -99,18 +111,39 @@ func (d *demo) checkRuns(ctx context.Context) error {
 		}
 	}
 	d.page.Faults = effects.Counters(injected, &observed)
-	return d.findRetriedPurge(ctx)
+	for topic := range searches {
+		if slices.ContainsFunc(d.samples, func(s sample) bool { return s.topics[topic] > 0 }) {
+			continue
+		}
+		if err := d.findSample(ctx, topic); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// findRetriedPurge adds a sample in which a retried purge reaches the log twice. The
-// metadata plane absorbs most retries, so only a few runs in a hundred have one in
-// their trace. The search also stops at a run that does not pass, and reports it.
-func (d *demo) findRetriedPurge(ctx context.Context) error {
-	s := run.Settings{Design: "ordered", Replicas: 3, Faults: string(faults.Network)}
+// searches say where to look for a topic that no sample shows. This is usual for retry:
+// the metadata plane absorbs most retries, so few traces have one.
+var searches = [numTopics]struct {
+	faults     faults.Class
+	compactOps int
+	found      string
+}{
+	purge:    {faults.Process, 0, "a purge completes"},
+	retry:    {faults.Network, 0, "a retried purge is committed twice"},
+	recovery: {faults.Process, 0, "a replica recovers"},
+	transfer: {faults.Transfer, compactOps, "a snapshot is installed"},
+}
+
+// findSample adds a sample whose trace shows a topic. The search also stops at a run that
+// does not pass, and reports it.
+func (d *demo) findSample(ctx context.Context, topic int) error {
+	search := searches[topic]
+	s := run.Settings{Design: "ordered", Replicas: 3, Faults: string(search.faults), CompactOps: search.compactOps}
 	if err := s.Complete(); err != nil {
 		return err
 	}
-	step, done := d.Stage("searching for a run that commits one purge twice", d.Runs)
+	step, done := d.Stage("searching for a run in which "+search.found, d.Runs)
 	defer done()
 	for s.Seed = 1; s.Seed <= uint64(d.Runs); s.Seed++ {
 		r, err := run.Run(ctx, s)
@@ -121,13 +154,13 @@ func (d *demo) findRetriedPurge(ctx context.Context) error {
 			return fmt.Errorf("seed %d: %w", s.Seed, err)
 		}
 		step()
-		if r.Verdict == verdict.Pass && countEvents(s.Design, r.Trace)[retry] == 0 {
+		if r.Verdict == verdict.Pass && countEvents(s.Design, r.Trace)[topic] == 0 {
 			continue
 		}
 		seen := countRun(r)
 		c := report.Check{
 			Layer: layerRuns, Name: clusterName(&s), Topics: seen.String(),
-			Detail: fmt.Sprintf("seed %d, network faults only: a retried purge is committed twice", s.Seed),
+			Detail: fmt.Sprintf("seed %d, %s faults only: %s", s.Seed, s.Faults, search.found),
 		}
 		if r.Verdict == verdict.Pass {
 			d.inRuns.add(seen)
@@ -156,6 +189,7 @@ func (d *demo) sweep(ctx context.Context, s run.Settings, n int) (*run.Summary, 
 			if r.Verdict != verdict.Undecided {
 				bySeed[r.Settings.Seed] = countRun(r)
 			}
+			d.tally.add(r)
 		},
 	}
 	sum, err := sweep.Run(ctx)
@@ -263,7 +297,15 @@ func (d *demo) keep(ctx context.Context, s run.Settings) error {
 	if err != nil {
 		return err
 	}
-	d.samples = append(d.samples, sample{name, dir, stored.Trace, countEvents(s.Design, r.Trace)})
-	d.page.Runs = append(d.page.Runs, stored.Section())
+	trace, err := traces.ReadFile(filepath.Join(dir, run.TraceFile))
+	if err != nil {
+		return err
+	}
+	section := stored.Section()
+	if r.Verdict == verdict.Fail && !slices.ContainsFunc(section.Violations, func(v report.Violation) bool { return !v.Expected }) {
+		section.Verdict = report.Listed
+	}
+	d.samples = append(d.samples, sample{name, dir, trace, countEvents(s.Design, r.Trace)})
+	d.page.Runs = append(d.page.Runs, section)
 	return nil
 }

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"time"
 
+	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
@@ -59,11 +61,11 @@ func (d *demo) addTrace(i int, r traces.Report, seconds float64) {
 	if len(r.Rejections) > 0 {
 		first := r.Rejections[0]
 		c.Detail = fmt.Sprintf("rejected at line %d: %s", first.Line, first.Reason)
-		c.Replay = "purgelab trace validate " + text.ShellWord(filepath.Join(s.dir, run.TraceFile))
-		if d.SpecFlag != "" {
-			c.Replay += " --spec " + text.ShellWord(d.SpecFlag)
-		}
-		d.page.Runs[i].Rejection = first.Explain(run.TraceFile)
+		c.Replay = "purgelab trace validate " + text.ShellWord(filepath.Join(s.dir, run.TraceFile)) + d.specArgument()
+		section := &d.page.Runs[i]
+		rejected := report.Violation{Property: run.TraceAccepted, Reason: c.Detail, Replay: c.Replay}
+		section.Violations = slices.Insert(section.Violations, 0, rundir.Rejected(rejected, first.Line, first.Event))
+		section.Verdict, section.Rejection = report.Fail, first.Explain(run.TraceFile)
 	}
 	d.add(c, verdictOf(r.Verdict))
 }

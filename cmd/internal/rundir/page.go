@@ -3,6 +3,7 @@ package rundir
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"purgelab/cmd/internal/atomicfile"
@@ -26,6 +27,9 @@ func Page(dirs []string) (report.Page, error) {
 		total = verdict.Worst(total, r.record.Verdict)
 		p.Runs = append(p.Runs, r.Section())
 		p.Checks = append(p.Checks, r.checks()...)
+	}
+	if len(p.Runs) == 1 {
+		p.Title = "purgelab run: " + p.Runs[0].Name
 	}
 	p.Verdict = total.String()
 	return p, nil
@@ -52,7 +56,7 @@ func (r *Run) name() string {
 func (r *Run) Section() report.Run {
 	s := r.record.Settings
 	out := report.Run{
-		Name: r.name(), Verdict: r.record.Verdict.String(), Replay: r.record.Replay, Rejection: r.rejection, Porcupine: r.porcupine,
+		Name: r.name(), Verdict: r.record.Verdict.String(), Replay: r.record.Replay, Rejection: r.rejection, Violations: r.violations(),
 		Settings: []report.Setting{
 			{Name: "seed", Value: fmt.Sprint(s.Seed)}, {Name: "design", Value: s.Design}, {Name: "replicas", Value: fmt.Sprint(s.Replicas)},
 			{Name: "partitions", Value: fmt.Sprint(s.Partitions)}, {Name: "clients", Value: fmt.Sprint(s.Clients)},
@@ -61,21 +65,15 @@ func (r *Run) Section() report.Run {
 		},
 		Timeline: report.Timeline{
 			Replicas: s.Replicas, Partitions: s.Partitions,
-			Operations: report.Operations(r.history), Events: r.events, Faults: faultIntervals(r.plan),
+			ReadOperations: r.operations, ReadEvents: r.events, Faults: r.faultIntervals(),
 		},
 	}
 	if s.Defect != "" {
 		out.Settings = append(out.Settings, report.Setting{Name: "defect", Value: s.Defect})
 	}
-	if v := r.record.Violations; len(v) > 0 {
-		out.Property, out.Reason = v[0].Property, text.Reason(v[0].Property, v[0].String())
-	} else {
-		for _, x := range r.record.Results {
-			if x.Verdict != verdict.Pass {
-				out.Property, out.Reason = x.Property, text.Reason(x.Property, x.Reason)
-				break
-			}
-		}
+	if i := slices.IndexFunc(r.record.Results, func(x verdict.Result) bool { return x.Verdict != verdict.Pass }); i >= 0 {
+		x := r.record.Results[i]
+		out.Property, out.Reason = x.Property, text.Reason(x.Property, x.Reason)
 	}
 	out.Faults = effects.Counters(r.record.Faults, &r.record.Effects)
 	return out
@@ -120,28 +118,32 @@ func layerOf(property string) string {
 	return "replicas"
 }
 
-// faultIntervals returns the faults that have a duration. Crashes are omitted because
-// the timeline shows them in the lanes of the replicas.
-func faultIntervals(p *faults.Plan) []report.Fault {
+// faultIntervals returns the planned faults of the kinds that took effect. Crashes are
+// omitted because the trace says when they really happened.
+func (r *Run) faultIntervals() []report.Fault {
 	var out []report.Fault
-	for _, f := range p.Faults {
-		name := string(f.Kind)
+	for _, f := range r.plan.Faults {
 		switch f.Kind {
-		case faults.ProcessCrash, faults.PowerLoss, faults.CrashAt:
+		case faults.ProcessCrash, faults.PowerLoss, faults.CrashAt, faults.CrashAmid:
 			continue
-		case faults.Partition, faults.Isolate:
-			var who []string
-			for _, id := range f.Replicas {
-				if id == 0 {
-					who = append(who, "leader")
-				} else {
-					who = append(who, fmt.Sprint(id))
-				}
+		}
+		if r.record.Faults[f.Kind] == 0 {
+			continue
+		}
+		var targets []string
+		for _, id := range f.Replicas {
+			if id == 0 {
+				targets = append(targets, "the leader")
+			} else {
+				targets = append(targets, fmt.Sprintf("replica %d", id))
 			}
-			name += " " + strings.Join(who, ",")
-			if f.OneWay != "" {
-				name += " " + f.OneWay
-			}
+		}
+		name := effects.FaultLabel(f.Kind)
+		if f.OneWay != "" {
+			name += ", " + f.OneWay + "bound"
+		}
+		if len(targets) > 0 {
+			name += " (" + strings.Join(targets, ", ") + ")"
 		}
 		out = append(out, report.Fault{Name: name, From: f.At, To: f.At + f.For})
 	}

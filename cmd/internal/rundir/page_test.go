@@ -1,10 +1,14 @@
 package rundir
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -19,4 +23,45 @@ func TestReplayOfChecks(t *testing.T) {
 	require.Len(t, got, 2)
 	require.Equal(t, "purgelab run --seed 7", got[0].Replay)
 	require.Equal(t, "purgelab sweep --seeds 7..7 --traces", got[1].Replay)
+}
+
+func TestViolationsArePlacedInTime(t *testing.T) {
+	r := Run{dir: t.TempDir()}
+	require.NoError(t, r.record.Settings.Complete())
+	require.NoError(t, os.WriteFile(filepath.Join(r.dir, run.TraceFile), []byte(`{"format":"purgelab-trace","version":1}
+{"t":3,"replica":1,"action":"Boot"}
+{"t":5,"replica":2,"partition":1,"action":"Boot"}
+{"t":6,"replica":3,"action":"Boot"}`), 0o644))
+	r.record.Millis = 99
+	r.record.Violations = []invariant.Violation{{Property: "OffsetUnique", At: 40}, {Property: "OffsetUnique", At: 50, Replica: 1}}
+	r.record.Results = []verdict.Result{
+		{Property: "AckDurable", Verdict: verdict.Pass},
+		{Property: "NoStuckReplica", Verdict: verdict.Fail},
+		{Property: "OffsetUnique", Verdict: verdict.Fail},
+		{Property: "Linearizable", Verdict: verdict.Fail, Reason: "partition 2: duplicate: m1 twice", Shown: []verdict.Shown{{Call: 7001, Return: 9000}}},
+		{Property: run.TraceAccepted, Verdict: verdict.Fail, Reason: "line 3 of trace.ndjson: no"},
+	}
+	var got []string
+	for _, v := range r.violations() {
+		got = append(got, fmt.Sprintf("%s at %d, partition %d, replica %d, event %d, %t %q", v.Property, v.At, v.Partition, v.Replica, v.Event, v.Answered, v.Promise))
+	}
+	require.Equal(t, []string{
+		`TraceAccepted at 5, partition 1, replica 2, event 2, false ""`,
+		`Linearizable at 9, partition 2, replica 0, event 0, false "an append takes effect once"`,
+		`OffsetUnique at 40, partition 0, replica 0, event 0, true ""`,
+		`NoStuckReplica at 99, partition -1, replica 0, event 0, false ""`,
+	}, got)
+}
+
+func TestSameSeedGivesTheSamePage(t *testing.T) {
+	page := func() string {
+		r, err := run.Run(t.Context(), run.Settings{Seed: 3, Design: "reset-record", Faults: "all", Ops: 100})
+		require.NoError(t, err)
+		dir := t.TempDir()
+		require.NoError(t, Write(t.Context(), dir, r))
+		text, err := os.ReadFile(filepath.Join(dir, ReportFile))
+		require.NoError(t, err)
+		return string(text)
+	}
+	require.Equal(t, page(), page())
 }

@@ -1,36 +1,26 @@
 // Package rundir writes and reads the directory of a run and builds its HTML report.
 //
-// A run directory holds the files of run.Result.Write, report.html and, if the
-// history is not linearizable, porcupine's visualization of each failing partition.
-// It never holds files of two different runs.
+// A run directory holds the files of run.Result.Write and report.html. It never holds
+// files of two different runs.
 package rundir
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"purgelab/impl/observe"
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/verdict"
-	"purgelab/model/op"
-	"purgelab/traces"
 )
 
 // ReportFile is the name of the HTML report in the directory of a run or of the demo.
 const ReportFile = "report.html"
 
-func porcupineFile(p op.Partition) string { return fmt.Sprintf("porcupine-p%d.html", p) }
-
-// Files lists the files in dir that a run writes.
+// Files lists the files in dir that a run writes. Earlier versions also wrote porcupine's pages.
 func Files(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -76,13 +66,15 @@ func Clear(dir string) error {
 }
 
 // Write writes the directory of a run.
-func Write(ctx context.Context, dir string, r *run.Result) error {
+func Write(_ context.Context, dir string, r *run.Result) error {
 	if err := r.Write(dir); err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
-	if err := visualize(ctx, dir, r); err != nil {
-		return err
-	}
+	return WriteReport(dir)
+}
+
+// WriteReport writes ReportFile from the other files in dir.
+func WriteReport(dir string) error {
 	page, err := Page([]string{dir})
 	if err != nil {
 		return err
@@ -90,63 +82,27 @@ func Write(ctx context.Context, dir string, r *run.Result) error {
 	return WritePage(filepath.Join(dir, ReportFile), page)
 }
 
-// visualize writes porcupine's page for each partition that is not linearizable.
-func visualize(ctx context.Context, dir string, r *run.Result) error {
-	if !slices.ContainsFunc(r.Checked, func(c check.Result) bool { return c.Verdict == verdict.Fail }) {
-		return nil
-	}
-	ops, err := history.Pair(run.HistoryFile, r.History)
-	if err != nil {
-		return err
-	}
-	o := r.CheckOptions()
-	o.HTML = func(p op.Partition) (io.WriteCloser, error) {
-		return os.Create(filepath.Join(dir, porcupineFile(p)))
-	}
-	_, _, err = check.Check(ctx, ops, o)
-	return err
-}
-
-// Run is the content of a run directory.
+// Run is a run directory. Its history and trace are read only when a page is written.
 type Run struct {
-	// Trace is the parsed trace file.
-	Trace *traces.Trace
-
+	dir       string
 	record    run.Record
-	history   []history.Event
-	events    []observe.Event
 	plan      *faults.Plan
 	rejection string // why the specification rejects the trace; empty if it does not
-	porcupine string // visualization of the first failing partition
 }
 
-// Read reads a run directory.
+// Read reads the small files of a run directory.
 func Read(dir string) (*Run, error) {
 	record, err := run.ReadRecord(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{record: record}
-	f, err := os.Open(filepath.Join(dir, run.HistoryFile))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	if r.history, err = history.Parse(f.Name(), f); err != nil {
-		return nil, err
-	}
-	if r.Trace, err = traces.ReadFile(filepath.Join(dir, run.TraceFile)); err != nil {
-		return nil, err
-	}
-	for _, l := range r.Trace.Lines {
-		r.events = append(r.events, l.Event)
-	}
+	r := &Run{dir: dir, record: record}
 	p, err := os.Open(filepath.Join(dir, run.PlanFile))
 	if err != nil {
 		return nil, err
 	}
 	defer p.Close()
-	if r.plan, err = faults.Parse(p.Name(), p, r.record.Settings.Replicas); err != nil {
+	if r.plan, err = faults.Parse(p.Name(), p, record.Settings.Replicas); err != nil {
 		return nil, err
 	}
 	rejected, err := os.ReadFile(filepath.Join(dir, run.RejectedFile))
@@ -154,16 +110,5 @@ func Read(dir string) (*Run, error) {
 		return nil, err
 	}
 	r.rejection = string(rejected)
-	for part := range r.record.Settings.Partitions {
-		page, err := os.ReadFile(filepath.Join(dir, porcupineFile(op.Partition(part))))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		r.porcupine = string(page)
-		break
-	}
 	return r, nil
 }

@@ -1,0 +1,90 @@
+package rundir
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/cmd/internal/text"
+	"purgelab/impl/observe"
+	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/judge"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
+)
+
+// run.json gives the place of these two violations only in the text of their reasons.
+var (
+	historyReason = regexp.MustCompile(`^partition (\d+): (.*)`)
+	traceReason   = regexp.MustCompile(`^line (\d+) of `)
+)
+
+// violations returns the first violation of each property, the earliest first. One
+// without a time, such as a stuck replica, is placed at the end of the run.
+func (r *Run) violations() []report.Violation {
+	s := &r.record.Settings
+	var out []report.Violation
+	for _, x := range r.record.Results {
+		if x.Verdict != verdict.Fail {
+			continue
+		}
+		v := report.Violation{
+			Property: x.Property, Reason: text.Reason(x.Property, x.Reason), Replay: s.ReplayOf(x.Property),
+			Expected: guarantee.Listed(guarantee.SubjectOf(s), x.Property), At: r.record.Millis, Partition: report.AnyPartition,
+		}
+		i := slices.IndexFunc(r.record.Violations, func(seen invariant.Violation) bool { return seen.Property == x.Property })
+		switch {
+		case i >= 0:
+			seen := r.record.Violations[i]
+			v.Reason = text.Reason(x.Property, seen.String())
+			v.At, v.Partition, v.Replica, v.Answered = seen.At, int(seen.Partition), seen.Replica, seen.Replica == 0
+		case x.Property == run.TraceAccepted:
+			r.placeInTrace(&v)
+		case len(x.Shown) > 0:
+			placeInHistory(&v, x.Shown)
+		}
+		out = append(out, v)
+	}
+	slices.SortStableFunc(out, func(a, b report.Violation) int { return cmp.Compare(a.At, b.At) })
+	return out
+}
+
+func placeInHistory(v *report.Violation, shown []verdict.Shown) {
+	if m := historyReason.FindStringSubmatch(v.Reason); m != nil {
+		v.Partition, _ = strconv.Atoi(m[1])
+		class, note, _ := strings.Cut(m[2], ": ")
+		if promise := (&judge.Reason{Class: judge.Class(class)}).Promise(); promise != "" {
+			v.Class, v.Promise, v.Reason = class, promise, "partition "+m[1]+": "+note
+		}
+	}
+	for _, s := range shown {
+		s.Call, s.Return = s.Call/1000, s.Return/1000
+		v.Shown, v.At = append(v.Shown, s), max(s.Call, s.Return)
+	}
+}
+
+func (r *Run) placeInTrace(v *report.Violation) {
+	m := traceReason.FindStringSubmatch(v.Reason)
+	if m == nil {
+		return
+	}
+	rejected, _ := strconv.Atoi(m[1])
+	line := 1 // the header
+	// Writing the page reads the trace again, and reports an error then.
+	_ = r.scanTrace(func(e observe.Event) bool {
+		if line++; line == rejected {
+			*v = Rejected(*v, line, e)
+		}
+		return line < rejected
+	})
+}
+
+// Rejected places a violation at the event on a line of a run's trace.
+func Rejected(v report.Violation, line int, e observe.Event) report.Violation {
+	v.At, v.Partition, v.Replica, v.Event = e.Time, int(e.Partition), e.Replica, line-1
+	return v
+}

@@ -1,0 +1,273 @@
+package report
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	browser = flag.String("browser", "", "run the browser tests with this Chromium `program`")
+	pages   = flag.String("pages", "", "also open the pages that match this `pattern`, and save a screenshot beside each")
+)
+
+func TestBrowser(t *testing.T) {
+	if *browser == "" {
+		t.Skip("needs -browser")
+	}
+	program, err := exec.LookPath(*browser)
+	require.NoError(t, err)
+	options := slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
+		chromedp.ExecPath(program), chromedp.DisableGPU, chromedp.Flag("no-sandbox", os.Geteuid() == 0),
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+	})
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	defer cancel()
+	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
+	defer cancel()
+	ctx, cancel = chromedp.NewContext(ctx)
+	defer cancel()
+	b := &tab{ctx: ctx}
+	require.NoError(t, chromedp.Listen(ctx, b.observe))
+
+	test := func(name string, steps func(*tab)) {
+		t.Run(name, func(t *testing.T) {
+			b.t = t
+			steps(b)
+			require.Empty(t, b.takeProblems())
+		})
+	}
+	test("problems are noticed", testProblemsAreNoticed)
+	test("violations and stepper", testStepper)
+	test("zoom and pan", testZoomAndPan)
+	test("checked history", testCheckedHistory)
+	test("counterexample", testCounterexample)
+	test("long run", testLongRun)
+	if *pages != "" {
+		files, _ := filepath.Glob(*pages)
+		require.NotEmpty(t, files, "-pages %s", *pages)
+		for _, file := range files {
+			test(filepath.Base(file), func(b *tab) { testPage(b, file) })
+		}
+	}
+}
+
+func testProblemsAreNoticed(b *tab) {
+	b.open(b.save(markup))
+	problems := strings.Join(b.takeProblems(), "\n")
+	require.Contains(b.t, problems, "request")
+	require.Contains(b.t, problems, "log")
+}
+
+func testStepper(b *tab) {
+	b.show(sample())
+	b.expect(".violation:not([hidden]) .promise", Promise("BoundaryAgreement"))
+	require.Contains(b.t, b.texts(".violation:not([hidden]) .link"), "power loss of replica 3 at 421 ms")
+	b.expect(".steps [aria-current] .culprit", "completes a purge: op 41, generation 1 ← violation")
+	b.expect("[data-row=boundary] .conflict", "op 40", "op 41")
+	b.expect("[data-row=generation] .changed", "0 1")
+
+	b.click("[name=previous]")
+	b.expect(".state .conflict:is(td)")
+	b.expect("[data-row=generation] .differs", "1", "0")
+	b.keys(".stepper", kb.ArrowRight)
+	b.expect("[data-row=boundary] .conflict", "op 40", "op 41")
+	b.keys(".stepper", kb.Home)
+	b.expect("[data-row=status] td", "recovering", "down", "down")
+
+	b.click(".tabs button:last-child")
+	b.expect(".violation:not([hidden]) .promise", Promise("NoStuckReplica"))
+	b.expect(".state caption code", "Checkpoint")
+
+	b.click("details.run > summary")
+	b.do(chromedp.WaitVisible("details.run .timeline .op"))
+}
+
+func testZoomAndPan(b *tab) {
+	b.show(sample())
+	// The overview's viewport is the part of the run that the timeline shows.
+	view := func() [2]float64 {
+		return evaluate[[2]float64](b, `(box => [box.x, box.width])(document.querySelector('.viewport').getBBox())`)
+	}
+	opening := view()
+	b.click("[name=zoom-in]")
+	require.InDelta(b.t, opening[1]/2, view()[1], 1)
+	b.keys(".timeline", "-")
+	require.InDelta(b.t, opening[1], view()[1], 1)
+	b.keys(".timeline", kb.ArrowRight)
+	require.InDelta(b.t, opening[0]+opening[1]/5, view()[0], 1)
+
+	b.keys(".timeline", "v")
+	require.Equal(b.t, opening, view())
+	y := evaluate[float64](b, `document.querySelector('.timeline').getBoundingClientRect().y + 40`)
+	held := func(p *input.DispatchMouseEventParams) { p.Buttons = 1 }
+	b.do(chromedp.MouseEvent(chromedp.MousePressed, 500, y, chromedp.ButtonLeft, held),
+		chromedp.MouseEvent(chromedp.MouseMoved, 800, y, chromedp.ButtonLeft, held),
+		chromedp.MouseEvent(chromedp.MouseReleased, 800, y, chromedp.ButtonLeft))
+	require.Less(b.t, view()[0], opening[0])
+	b.expect(".details dd")
+
+	b.click("[name=all]")
+	require.Greater(b.t, view()[1], 1000.0)
+}
+
+func testCheckedHistory(b *tab) {
+	b.show(checkedSample(b.t))
+	b.expect("h1", markup)
+	b.expect("text.pin", "1", "2", "3")
+	b.click(".timeline .op.culprit")
+	b.expect(".details code", "append "+markup, "i1:g0:0 at time 0")
+	b.keys(".timeline", kb.ArrowDown)
+	b.expect(".details code", "purge of intent 1", "i1:g1:0")
+	b.click(".decisive .number")
+	b.expect(".details code", "poll first max 10", "i1:g1:0 "+markup)
+	b.expect("img")
+
+	b.click("[name=all]")
+	require.Len(b.t, b.texts(".timeline .op"), 3, "the page opens at the violation's partition")
+	b.keys("[name=partition]", kb.Home)
+	require.Len(b.t, b.texts(".timeline .op"), 4)
+	b.keys("[name=client]", kb.End)
+	b.expect("text.pin", "3")
+	require.Len(b.t, b.texts(".timeline .op"), 1)
+}
+
+func testCounterexample(b *tab) {
+	b.show(counterexampleSample(b.t))
+	b.expect("[data-row=boundary] .conflict", "op 1", "op 0")
+	b.expect("[data-row=log] td", "[append(id="+markup+")]")
+	b.click(".steps li:nth-child(2) button")
+	b.expect("[data-row=generation] .changed", "0 1")
+	b.expect("td.conflict")
+	b.expect("img")
+}
+
+func testLongRun(b *tab) {
+	b.show(Page{Runs: []Run{longRun(60_000, "append m1", func() {})}})
+	b.expect("text.pin", "2")
+	require.Contains(b.t, b.texts(".omitted")[0], "of 60,000 operations")
+	b.expect(".timeline .left-out")
+	b.click(".involved .number")
+	b.expect("text.pin", "1")
+	b.click("[name=all]")
+	require.NotEmpty(b.t, b.texts(".timeline .left-out"))
+}
+
+// testPage opens a page that a command wrote, and presses every button of every run.
+func testPage(b *tab, file string) {
+	b.open(file)
+	picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+	require.NoError(b.t, err)
+	require.NoError(b.t, os.WriteFile(strings.TrimSuffix(file, ".html")+".png", picture, 0o644))
+	evaluate[chromedp.Void](b, `document.querySelectorAll('details.run').forEach(d => { d.open = true; })`)
+	_, err = chromedp.Run(b.ctx, chromedp.Poll[bool](`[...document.querySelectorAll('.viewer')].every(v => v.querySelector('script + div:not(.settings)'))`))
+	require.NoError(b.t, err)
+	evaluate[chromedp.Void](b, `document.querySelectorAll('button').forEach(b => b.click())`)
+}
+
+// tab drives one browser tab, and records console messages and requests as problems.
+type tab struct {
+	t   *testing.T
+	ctx context.Context
+
+	mu       sync.Mutex
+	problems []string
+}
+
+func (b *tab) observe(event any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch e := event.(type) {
+	case *runtime.EventExceptionThrown:
+		b.problems = append(b.problems, "exception: "+e.ExceptionDetails.Exception.Description)
+	case *runtime.EventConsoleAPICalled:
+		b.problems = append(b.problems, fmt.Sprint("console: ", e.Type))
+	case *log.EventEntryAdded:
+		b.problems = append(b.problems, "log: "+e.Entry.Text)
+	case *network.EventRequestWillBeSent:
+		if e.Request.URL != e.DocumentURL || !strings.HasPrefix(e.DocumentURL, "file:") {
+			b.problems = append(b.problems, "request: "+e.Request.URL)
+		}
+	}
+}
+
+func (b *tab) takeProblems() (problems []string) {
+	evaluate[chromedp.Void](b, "0") // earlier events arrive before the reply
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	problems, b.problems = b.problems, nil
+	return problems
+}
+
+func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, time.Minute)
+	defer cancel()
+	require.NoError(b.t, chromedp.Do(ctx, steps...))
+}
+
+func evaluate[T any](b *tab, expression string) T {
+	b.t.Helper()
+	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression))
+	require.NoError(b.t, err)
+	return v
+}
+
+func (b *tab) save(html string) string {
+	file := filepath.Join(b.t.TempDir(), "page.html")
+	require.NoError(b.t, os.WriteFile(file, []byte(html), 0o644))
+	return file
+}
+
+func (b *tab) open(file string) {
+	path, err := filepath.Abs(file)
+	require.NoError(b.t, err)
+	b.do(chromedp.EmulateViewport(1280, 1000), chromedp.Navigate((&url.URL{Scheme: "file", Path: path}).String()))
+}
+
+func (b *tab) show(p Page) { b.open(b.save(render(b.t, p))) }
+
+// click clicks the middle of the first element that matches.
+func (b *tab) click(selector string) {
+	b.t.Helper()
+	at := evaluate[[2]float64](b, fmt.Sprintf(`(e => {
+		e.scrollIntoView({block: 'nearest'});
+		const box = e.getBoundingClientRect();
+		return [box.x + box.width / 2, box.y + box.height / 2];
+	})(document.querySelector(%q))`, selector))
+	b.do(chromedp.MouseClickXY(at[0], at[1]))
+}
+
+func (b *tab) keys(selector, keys string) {
+	b.t.Helper()
+	evaluate[chromedp.Void](b, fmt.Sprintf(`document.querySelector(%q).focus()`, selector))
+	b.do(chromedp.KeyEvent(keys))
+}
+
+func (b *tab) texts(selector string) []string {
+	b.t.Helper()
+	return evaluate[[]string](b, fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.textContent)`, selector))
+}
+
+// expect checks the texts of all elements that match.
+func (b *tab) expect(selector string, want ...string) {
+	b.t.Helper()
+	require.Equal(b.t, append([]string{}, want...), b.texts(selector), selector)
+}

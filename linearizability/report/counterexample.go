@@ -1,0 +1,252 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/traces/models"
+	"purgelab/traces/tlc"
+)
+
+// maxRows bounds the replicas and the variables of a counterexample.
+const maxRows = 64
+
+// ModelOf returns the row of a model that TLC has checked.
+func ModelOf(o models.Outcome) Model {
+	m := Model{Name: o.Model.Name, Module: filepath.Base(o.Model.Module), Expected: o.Model.Expect, Got: o.Got(), Why: o.Model.Why, Verdict: o.Verdict.String()}
+	if o.Problem != "" {
+		m.Got += ": " + o.Problem
+	}
+	if o.Result != nil {
+		m.Distinct, m.Depth, m.Seconds = int(o.Result.Distinct), o.Result.Depth, o.Result.Seconds
+	}
+	return m
+}
+
+// Counterexample returns the section that steps through the violation in an outcome.
+func Counterexample(o models.Outcome, replay string) Run {
+	trace := o.Result.Trace
+	v := Violation{Property: o.Result.Property, Reason: o.Result.Reason, At: int64(len(trace)), Event: len(trace), Expected: o.Verdict == tlc.Pass}
+	r := Run{Name: o.Model.Name, Verdict: Fail, Replay: replay, Counterexample: trace}
+	if v.Expected {
+		r.Verdict, v.Reason = Listed, sentence(o.Model.Why)
+	}
+	if o.Model.Defect != "" {
+		v.Reason += " The bug " + o.Model.Defect + " is switched on in this model."
+	}
+	if len(trace) > 0 {
+		v.Reason += fmt.Sprintf(" The model checker TLC reached the violation at step %d.", len(trace))
+	}
+	r.Violations = []Violation{v}
+	return r
+}
+
+// fieldRows gives fields of the specification's replicas the names that the rows of a
+// trace have, in the same order.
+var fieldRows = []struct{ field, row string }{
+	{"up", "status"}, {"gen", "generation"}, {"boundary", "boundary"}, {"floor", "boundary"},
+	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"},
+}
+
+// modelState is a state of a model as cells: by column and row, and of shared variables.
+type modelState struct {
+	replicas map[string]map[string]string
+	shared   map[string]string
+}
+
+func (c *collector) readCounterexample() {
+	trace, d := c.run.Counterexample, &c.data
+	if len(trace) == 0 {
+		return
+	}
+	d.Counterexample, d.Columns, d.Rows = true, replicaNames(trace[0]), nil
+	for _, s := range trace {
+		c.splitState(s) // collects the names of all rows
+	}
+	rank := func(row string) uint {
+		return uint(slices.Index(replicaRows, row)) // others, at -1, come last
+	}
+	slices.SortStableFunc(d.Rows, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.Sort(d.Shared)
+	for i, s := range trace {
+		c.states.offer(int64(len(trace)-i), func() (step, int) { return c.modelStep(i+1, s) })
+	}
+}
+
+// replicaNames returns the domain of the variable rep. A model of one replica has mem instead.
+func replicaNames(s tlc.Step) []string {
+	if _, ok := s.Lookup("mem"); ok {
+		return []string{"replica"}
+	}
+	rep, _ := s.Lookup("rep")
+	var names []string
+	for _, key := range rep.Keys[:min(len(rep.Keys), maxRows)] {
+		names = append(names, excerpt.Name(key.String()))
+	}
+	return names
+}
+
+// splitState assigns each variable to the replicas, if it is a function of them, or to
+// the shared cells.
+func (c *collector) splitState(s tlc.Step) modelState {
+	d := &c.data
+	state := modelState{map[string]map[string]string{}, map[string]string{}}
+	put := func(cells map[string]string, names *[]string, name, text string) {
+		if name = excerpt.Name(name); !slices.Contains(*names, name) && len(*names) < maxRows {
+			*names = append(*names, name)
+		}
+		cells[name] = excerpt.Message(text)
+	}
+	putField := func(column, field string, v tlc.Value) {
+		if state.replicas[column] == nil {
+			state.replicas[column] = map[string]string{}
+		}
+		row, text := replicaCell(field, v)
+		put(state.replicas[column], &d.Rows, row, text)
+	}
+	single := slices.Equal(d.Columns, []string{"replica"})
+	for _, b := range s.State {
+		v := b.Value.Sorted()
+		switch perReplica := v.Shape == tlc.Function && len(v.Keys) > 0 && slices.Contains(d.Columns, v.Keys[0].String()); {
+		case b.Name == "last": // shown with the action
+		case single && b.Name == "up":
+			putField("replica", b.Name, v)
+		case single && b.Name == "mem":
+			for k, field := range v.Keys {
+				putField("replica", field.Text, v.Items[k])
+			}
+		case perReplica && b.Name == "rep":
+			for r, key := range v.Keys {
+				for k, field := range v.Items[r].Keys {
+					putField(key.String(), field.Text, v.Items[r].Items[k])
+				}
+			}
+		case perReplica:
+			for r, key := range v.Keys {
+				putField(key.String(), b.Name, v.Items[r])
+			}
+		case v.Shape == tlc.Record && b.Name == "disk":
+			for k, field := range v.Keys {
+				put(state.shared, &d.Shared, "disk."+field.Text, plain(v.Items[k]))
+			}
+		default:
+			put(state.shared, &d.Shared, b.Name, plain(v))
+		}
+	}
+	return state
+}
+
+var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "replay": "recovering", "FALSE": "down"}
+
+// replicaCell words one field of a replica as a trace would.
+func replicaCell(field string, v tlc.Value) (row, text string) {
+	row, text = field, plain(v)
+	for _, f := range fieldRows {
+		if f.field == field {
+			row = f.row
+		}
+	}
+	switch row {
+	case "status":
+		text = cmp.Or(statusWords[text], text)
+	case "boundary":
+		text = "op " + text
+	case "bookmarks":
+		text = cmp.Or(modelBookmarks(v), "none")
+	}
+	return row, text
+}
+
+// modelBookmarks prints a bookmark, which is a record whose offset o is -1 if there is
+// none, or a function from keys to bookmarks.
+func modelBookmarks(v tlc.Value) string {
+	if offset, ok := v.Field("o"); ok {
+		return strings.TrimPrefix(offset.Text, "-1")
+	}
+	if v.Shape != tlc.Function {
+		return plain(v)
+	}
+	var list []string
+	for i, key := range v.Keys {
+		if offset := modelBookmarks(v.Items[i]); offset != "" {
+			list = append(list, plain(key)+"="+offset)
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// plain prints a value without TLA+ notation. An op, which is a record whose field k
+// is its kind, becomes kind(fields).
+func plain(v tlc.Value) string {
+	if v.Shape == tlc.Atom {
+		return strings.Trim(v.Text, `"`)
+	}
+	kind, _ := v.Field("k")
+	isOp := strings.HasPrefix(kind.Text, `"`)
+	var parts []string
+	for i, item := range v.Items {
+		switch {
+		case len(v.Keys) == 0:
+			parts = append(parts, plain(item))
+		case !isOp || v.Keys[i].Text != "k":
+			parts = append(parts, plain(v.Keys[i])+"="+plain(item))
+		}
+	}
+	text := strings.Join(parts, ", ")
+	switch {
+	case isOp:
+		return plain(kind) + "(" + text + ")"
+	case v.Shape == tlc.Tuple:
+		return "[" + text + "]"
+	}
+	return "{" + text + "}"
+}
+
+// parameterWords name the fields of the variable last.
+var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
+
+func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
+	d, a := &c.data, actions[s.Action]
+	out := step{Number: number, Time: int64(number), Action: excerpt.Name(s.Action), Kind: a.kind, States: map[int][]string{}}
+	var facts []string
+	if last, _ := s.Lookup("last"); last.Shape == tlc.Record && s.Back == 0 {
+		last = last.Sorted()
+		for i, key := range last.Keys {
+			value := plain(last.Items[i])
+			word, known := parameterWords[key.Text]
+			switch {
+			case key.Text == "a":
+			case key.Text == "r" && slices.Contains(d.Columns, value):
+				out.Replica = slices.Index(d.Columns, value) + 1
+			case known:
+				facts = append(facts, word+value)
+			default:
+				facts = append(facts, key.Text+"="+value)
+			}
+		}
+	}
+	if s.Back > 0 {
+		facts = append(facts, fmt.Sprintf("from step %d", s.Back))
+	}
+	out.Text = stepText(a, strings.Join(facts, ", "))
+	size := eventSize + len(out.Text)
+	if len(s.State) == 0 {
+		return out, size // the state stays as it is
+	}
+	state := c.splitState(s)
+	cells := func(names []string, values map[string]string) (list []string) {
+		for _, name := range names {
+			list, size = append(list, values[name]), size+len(values[name])+3
+		}
+		return list
+	}
+	for i, column := range d.Columns {
+		out.States[i] = cells(d.Rows, state.replicas[column])
+	}
+	out.Shared = cells(d.Shared, state.shared)
+	return out, size
+}

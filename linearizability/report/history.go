@@ -1,0 +1,179 @@
+package report
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/broker"
+	"purgelab/linearizability/verdict"
+	"purgelab/model"
+	"purgelab/model/op"
+)
+
+// unknownReply stands for the reply of an operation whose outcome is unknown.
+const unknownReply = "unknown"
+
+// ReadOperations streams the history of a simulated run, whose times are thousandths of
+// a millisecond. It holds only the operations in flight.
+func ReadOperations(in *history.Reader) iter.Seq2[Operation, error] {
+	return func(yield func(Operation, error) bool) {
+		inFlight := map[int]history.Event{}
+		var now int64
+		for {
+			e, err := in.Next()
+			if errors.Is(err, io.EOF) {
+				break
+			} else if err != nil {
+				yield(Operation{}, err)
+				return
+			}
+			now = e.Time
+			if call, ok := inFlight[e.Process]; e.Type == history.Invoke {
+				inFlight[e.Process] = e
+			} else if delete(inFlight, e.Process); ok && !yield(simulated(&call, &e, e.Type.String()), nil) {
+				return
+			}
+		}
+		for _, process := range slices.Sorted(maps.Keys(inFlight)) {
+			call := inFlight[process]
+			if !yield(simulated(&call, &history.Event{Time: now}, "open"), nil) {
+				return
+			}
+		}
+	}
+}
+
+func simulated(call, end *history.Event, outcome string) Operation {
+	o := Operation{
+		Process: call.Process, Partition: int(call.Partition), Name: call.Kind.String(), Line: call.Line, Generation: -1,
+		Start: call.Time / 1000, End: end.Time / 1000, Outcome: outcome,
+		Request: model.DescribeRequest(call.Request), Reply: cmp.Or(end.Note, unknownReply),
+	}
+	if end.Reply != nil {
+		o.Reply = model.DescribeReply(call.Request, end.Reply)
+		if end.Type == history.OK && end.Reply.Code != op.OK {
+			o.Outcome = "error"
+		}
+	}
+	return o
+}
+
+// Checked returns the section of a history that a contract has checked. The unit is
+// Microseconds if the file's times are known to be that, and otherwise Order. The caller
+// adds the name, the verdict and the replay command.
+func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
+	clock := clockOf(h, unit)
+	r := Run{Timeline: Timeline{Unit: unit, ReadOperations: func(yield func(Operation, error) bool) {
+		for i := range h.Len() {
+			if !yield(recorded(h, i, unit, clock), nil) {
+				return
+			}
+		}
+	}}}
+	for _, p := range partitions {
+		for _, found := range p.Violations {
+			v := Violation{
+				Property: check.Property, Class: string(found.Class), Promise: found.Promise, Partition: int(p.Partition),
+				Reason: strings.TrimPrefix(found.Reason, string(found.Class)+": "),
+			}
+			for _, s := range found.Shown {
+				v.Shown = append(v.Shown, retimed(s, unit, clock))
+			}
+			last := v.Shown[len(v.Shown)-1]
+			v.At = max(last.Call, last.Return)
+			r.Violations = append(r.Violations, v)
+		}
+	}
+	slices.SortStableFunc(r.Violations, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
+	return r
+}
+
+// clockOf returns the function that maps the instants of a history to a unit.
+func clockOf(h *contract.History, unit Unit) func(instant int64) int64 {
+	if unit != Order {
+		return func(instant int64) int64 {
+			t, _ := strconv.ParseInt(h.TimeText(instant), 10, 64)
+			return t
+		}
+	}
+	instants := make([]int64, 0, 2*h.Len())
+	for i := range h.Ours {
+		instants = append(instants, h.Ours[i].Call, h.Ours[i].Return)
+	}
+	for i := range h.Foreign {
+		instants = append(instants, h.Foreign[i].Call, h.Foreign[i].Return)
+	}
+	slices.Sort(instants)
+	instants = slices.Compact(instants)
+	return func(instant int64) int64 {
+		i, _ := slices.BinarySearch(instants, instant)
+		return int64(i + 1)
+	}
+}
+
+// retimed moves an operation to the timeline's clock. Order keeps the file's times as labels.
+func retimed(s verdict.Shown, unit Unit, clock func(int64) int64) verdict.Shown {
+	if _, _, s.CallTime, s.ReturnTime = s.Labels(); unit != Order {
+		s.CallTime, s.ReturnTime = "", ""
+	}
+	if s.Call = clock(s.Call); s.Return > 0 {
+		s.Return = clock(s.Return)
+	}
+	return s
+}
+
+// recorded describes operation i of a history.
+func recorded(h *contract.History, i int, unit Unit, clock func(int64) int64) Operation {
+	var o Operation
+	var outcome history.Outcome
+	var code op.Code
+	if h.Ours != nil {
+		x := &h.Ours[i]
+		outcome = x.Outcome
+		o = Operation{
+			Process: x.Process, Partition: int(x.Request.Partition), Name: x.Request.Kind.String(), Line: x.Line, Start: x.Call, End: x.Return,
+			Request: model.DescribeRequest(x.Request), Reply: outcome.String(),
+		}
+		if x.Reply != nil {
+			o.Reply, code = model.DescribeReply(x.Request, x.Reply), x.Reply.Code
+		}
+	} else {
+		x := &h.Foreign[i]
+		outcome, code = x.Outcome, x.Answer.Code
+		o = Operation{
+			Process: x.Process, Partition: int(x.Partition), Name: x.F, Line: x.Line, Start: x.Call, End: x.Return,
+			Request: broker.DescribeRequest(x), Reply: broker.DescribeAnswer(x),
+		}
+	}
+	o.Generation, o.ProcessName, o.PartitionName = -1, h.ProcessName(o.Process), h.PartitionName(op.Partition(o.Partition))
+	if o.File, o.Line = h.Locate(o.Line); o.File == h.Path {
+		o.File = ""
+	}
+	if unit == Order {
+		o.CallTime, o.ReturnTime = h.TimeText(o.Start), h.TimeText(o.End)
+	}
+	if o.End == history.Never {
+		o.End, o.ReturnTime = o.Start, "never"
+	}
+	o.Start, o.End = clock(o.Start), clock(o.End)
+	switch {
+	case outcome == history.Unknown:
+		o.Outcome = "info"
+	case outcome == history.NoEffect:
+		o.Outcome = "fail"
+	case code != op.OK:
+		o.Outcome = "error"
+	default:
+		o.Outcome = "ok"
+	}
+	return o
+}

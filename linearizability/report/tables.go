@@ -1,0 +1,118 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+)
+
+// This file has the helpers with which the template lays out its tables.
+
+// class is the CSS class of a verdict. An unknown verdict is undecided.
+func class(verdict string) string {
+	switch verdict {
+	case Pass, Fail:
+		return verdict
+	case Listed:
+		return "listed"
+	}
+	return Undecided
+}
+
+// Label returns the text shown for a verdict. An unknown verdict is undecided.
+func Label(verdict string) string {
+	if verdict == Listed {
+		return "expected violation"
+	}
+	return class(verdict)
+}
+
+// share is the length of a counter's bar, as a percentage of the longest.
+func share(n int, all []Counter) int {
+	most := 1
+	for _, c := range all {
+		most = max(most, c.N)
+	}
+	return max(n*100/most, min(n, 1))
+}
+
+// groups splits counters by group, in the order in which groups first appear.
+func groups(all []Counter) [][]Counter {
+	var out [][]Counter
+	for _, c := range all {
+		i := 0
+		for i < len(out) && out[i][0].Group != c.Group {
+			i++
+		}
+		if i == len(out) {
+			out = append(out, nil)
+		}
+		out[i] = append(out[i], c)
+	}
+	return out
+}
+
+// thousands prints 1234567 as 1,234,567.
+func thousands(n int) string {
+	s := fmt.Sprint(n)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// layer is a group of checks for the summary tiles.
+type layer struct {
+	Name                 string
+	Pass, Bad, Undecided int
+	Listed               int
+}
+
+// Verdict is the worst of the layer.
+func (l layer) Verdict() string {
+	switch {
+	case l.Bad > 0:
+		return Fail
+	case l.Undecided > 0 || l.Pass+l.Listed == 0:
+		return Undecided
+	}
+	return Pass
+}
+
+// Words counts the layer's verdicts.
+func (l layer) Words() string {
+	var parts []string
+	for _, p := range []struct {
+		n    int
+		word string
+	}{{l.Bad, "fail"}, {l.Undecided, "undecided"}, {l.Pass, "pass"}, {l.Listed, "with expected violations"}} {
+		if p.n > 0 {
+			parts = append(parts, fmt.Sprintf("%s %s", thousands(p.n), p.word))
+		}
+	}
+	return strings.Join(parts, " · ")
+}
+
+// layers counts checks by layer, in the order in which layers first appear.
+func layers(checks []Check) []layer {
+	var out []layer
+	for _, c := range checks {
+		i := 0
+		for i < len(out) && out[i].Name != c.Layer {
+			i++
+		}
+		if i == len(out) {
+			out = append(out, layer{Name: c.Layer})
+		}
+		switch c.Verdict {
+		case Pass:
+			out[i].Pass++
+		case Fail:
+			out[i].Bad++
+		case Listed:
+			out[i].Listed++
+		default:
+			out[i].Undecided++
+		}
+	}
+	return out
+}
