@@ -48,8 +48,6 @@ type StoreStatus struct {
 	Stored op.Number
 	// Outage, if not nil, is the error of the last attempt to commit. The engine keeps trying.
 	Outage error
-	// NeedsCheckpoint is true if deleted records cannot be removed before the next checkpoint.
-	NeedsCheckpoint bool
 }
 
 // StoreOptions are the Options that only a Remote needs.

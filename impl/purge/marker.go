@@ -145,8 +145,11 @@ func Folders(fs vfs.FS, dir string) ([]op.Generation, error) {
 	for _, name := range names {
 		digits, dir := strings.CutSuffix(name, "/")
 		digits, gen := strings.CutPrefix(digits, "gen-")
+		if !dir || !gen {
+			continue
+		}
 		g, err := strconv.ParseUint(digits, 10, 32)
-		if !dir || !gen || err != nil || strconv.FormatUint(g, 10) != digits {
+		if err != nil || strconv.FormatUint(g, 10) != digits {
 			continue
 		}
 		out = append(out, op.Generation(g))

@@ -167,6 +167,9 @@ func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Act
 	}
 	r.applied = n
 	r.upkeep.opsSinceCheckpoint++
+	if eff.Kind == engine.Advance {
+		r.scheduleRemoval()
+	}
 	if r.cfg.Sink != nil {
 		r.emit(effectEvent(action, n, &eff, end))
 	}

@@ -18,6 +18,7 @@ type upkeep struct {
 	checkpointOp       op.Number   // last op that it covers
 	opsSinceCheckpoint int         // ops applied since the last checkpoint began
 	durable            op.Number   // last op that a durable checkpoint covers
+	removalDelay       int         // ticks until a checkpoint is due for a deletion; 0 if none is
 
 	// Each flag says that there may be work of one kind.
 	reclaim bool // remove purged or deleted data
@@ -29,6 +30,24 @@ type upkeep struct {
 
 func (r *Replica) checkpointDue() bool {
 	return r.upkeep.opsSinceCheckpoint >= r.cfg.CheckpointOps && r.canSyncForCheckpoint() && r.purger.CanCheckpoint()
+}
+
+// removalTicks is the time from a deletion to the checkpoint that lets its removal begin.
+const removalTicks = 10
+
+// scheduleRemoval follows a deletion of records; see Config.PromptRemoval.
+func (r *Replica) scheduleRemoval() {
+	if u := &r.upkeep; u.removalDelay == 0 && (r.cfg.PromptRemoval || r.store.remote != nil) {
+		u.removalDelay = removalTicks
+	}
+}
+
+func (r *Replica) tickRemoval() {
+	u := &r.upkeep
+	if u.removalDelay == 1 {
+		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
+	}
+	u.removalDelay = max(0, u.removalDelay-1)
 }
 
 // beginCheckpoint begins a checkpoint of the applied state.

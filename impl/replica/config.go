@@ -61,6 +61,12 @@ type Config struct {
 	// SyncBeside hands journal fsyncs to the caller (Output.Sync), so that the replica can
 	// take other steps while the disk is busy.
 	SyncBeside bool
+	// PromptRemoval begins a checkpoint soon after each deletion of records, so that an idle
+	// partition frees the space too. With a store that always happens.
+	PromptRemoval bool
+	// StorageErrors refuses requests with StorageError while a disk error keeps an op from being
+	// applied. Otherwise they are accepted at first, and later refused with NotReady.
+	StorageErrors bool
 	// Compact says when the journal drops ops that a checkpoint covers. A replica that
 	// needs such ops gets a snapshot instead, within the limits of Transfer.
 	Compact  Compaction

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/hashicorp/go-hclog"
+
 	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
@@ -59,9 +61,27 @@ func (r *Replica) retryLater(delay *int, err error) error {
 	if err == nil || !datadir.Retryable(err) {
 		return err
 	}
-	r.warn("disk I/O failed, will retry", err)
+	r.warnRetry("disk I/O failed, will retry", err)
 	*delay = retryTicks
 	return nil
+}
+
+func (r *Replica) retryApply(err error) error {
+	if r.sched.applyErr = nil; err != nil && datadir.Retryable(err) {
+		r.sched.applyErr = err
+	}
+	return r.retryLater(&r.sched.applyDelay, err)
+}
+
+// warnMillis is the least time between two warnings about work that is retried.
+const warnMillis = 5000
+
+func (r *Replica) warnRetry(msg string, err error) {
+	level := hclog.Debug
+	if r.now >= r.quietUntil {
+		level, r.quietUntil = hclog.Warn, r.now+warnMillis
+	}
+	r.logError(level, msg, err)
 }
 
 func (r *Replica) retryUpkeep(err error) error { return r.retryLater(&r.sched.upkeepDelay, err) }

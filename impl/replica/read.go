@@ -250,7 +250,7 @@ func (r *Replica) replan(rd *read) (done bool) {
 // readFailed ends a read after a disk error. The client of an auto-commit poll gets no
 // answer, so that it retries under the same sequence number and gets the same range.
 func (r *Replica) readFailed(rd *read, err error) {
-	r.warn("failed to read messages", err)
+	r.warnRetry("failed to read messages", err)
 	switch {
 	case rd.fixed():
 	case errors.Is(err, engine.ErrUnavailable):

@@ -63,6 +63,8 @@ type Replica struct {
 	log    hclog.Logger
 	report Report
 
+	quietUntil int64 // see warnRetry
+
 	// The current step.
 	now int64
 	out Output

@@ -11,6 +11,8 @@ type scheduler struct {
 	// a bookmark cleanup, and before upkeep or the install of a snapshot.
 	applyDelay, cleanupDelay, upkeepDelay int
 
+	applyErr error // the disk error of the last attempt to apply or purge, or nil
+
 	// stalledTicks counts how long committed ops have waited with stalledAt applied.
 	stalledTicks int
 	stalledAt    op.Number
@@ -129,13 +131,13 @@ func (r *Replica) localStep() error {
 	return nil
 }
 
-func (r *Replica) applyStep(ops int) error { return r.retryLater(&r.sched.applyDelay, r.applyOps(ops)) }
+func (r *Replica) applyStep(ops int) error { return r.retryApply(r.applyOps(ops)) }
 
 // exclusivePurgeStep takes a step of a purge that ops wait for. It abandons a checkpoint
 // that is waiting after a disk error.
 func (r *Replica) exclusivePurgeStep() error {
 	r.upkeep.checkpoint = nil
-	return r.retryLater(&r.sched.applyDelay, r.purgeStep())
+	return r.retryApply(r.purgeStep())
 }
 
 // cleanOrApply alternates between the steps of a bookmark cleanup and applying ops. A

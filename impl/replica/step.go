@@ -180,6 +180,7 @@ func (r *Replica) tick() {
 	r.retryReads()
 	r.tickMembership()
 	r.defectCompactPastCheckpoint()
+	r.tickRemoval()
 	r.tickFetch()
 	r.tickOffers()
 }

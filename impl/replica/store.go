@@ -20,18 +20,13 @@ import (
 // writer has fenced it (engine.ErrFenced), and if a call fails that it had to wait for
 // (engine.ErrUnavailable); after the latter it may be opened again.
 
-const (
-	// storeDelay is the delay of work that waits for a store call. The call's result ends it early.
-	storeDelay = 1
-	// removalTicks is the time from a deletion to the checkpoint that lets its removal begin.
-	removalTicks = 10
-)
+// storeDelay is the delay of work that waits for a store call. The call's result ends it early.
+const storeDelay = 1
 
 // storeState is the replica's side of a store.
 type storeState struct {
-	remote       engine.Remote  // nil if the messages are in files
-	unsent       []unsentAnswer // in the order in which they were made
-	deletedTicks int            // since a deletion that no checkpoint covers
+	remote engine.Remote  // nil if the messages are in files
+	unsent []unsentAnswer // in the order in which they were made
 }
 
 // unsentAnswer waits until the store has committed the ops up to needs.
@@ -43,10 +38,14 @@ type unsentAnswer struct {
 
 // storeStatus describes segment files as a store that is never behind.
 func (r *Replica) storeStatus() engine.StoreStatus {
-	if r.store.remote == nil {
-		return engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
+	s := engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
+	if r.store.remote != nil {
+		s = r.store.remote.Status()
 	}
-	return r.store.remote.Status()
+	if s.Outage == nil && r.cfg.StorageErrors {
+		s.Outage = r.sched.applyErr
+	}
+	return s
 }
 
 // refusesForOutage reports whether a request gets StorageError. A follower that knows the leader
@@ -97,7 +96,7 @@ func (r *Replica) callFinished(c *engine.Call) error {
 		return err
 	}
 	if err := c.Err(); err != nil {
-		r.warn("store call failed", err)
+		r.warnRetry("store call failed", err)
 	}
 	for _, delay := range []*int{&r.sched.applyDelay, &r.sched.upkeepDelay} {
 		if *delay == storeDelay {
@@ -135,12 +134,6 @@ func (r *Replica) wakePending() {
 func (r *Replica) tickStore() {
 	r.dir.Calls.Tick()
 	r.wakePending()
-	s, u := &r.store, &r.upkeep
-	if !r.running() || !r.storeStatus().NeedsCheckpoint || u.checkpoint != nil {
-		s.deletedTicks = 0
-	} else if s.deletedTicks++; s.deletedTicks >= removalTicks {
-		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
-	}
 }
 
 // sweepStore drops the logs of data directories that have gone out of use.

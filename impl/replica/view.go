@@ -38,7 +38,7 @@ type View struct {
 	Agreeing, Syncing bool
 	// Idle is true if no work is ready or waiting for a retry.
 	Idle bool
-	// Outage, if not nil, is why the store does not commit.
+	// Outage, if not nil, is why requests are refused with StorageError.
 	Outage error
 }
 
