@@ -24,6 +24,7 @@ type partition struct {
 	Partition   int            `json:"partition"`
 	State       string         `json:"state"`
 	Error       string         `json:"error,omitzero"`
+	Outage      string         `json:"outage,omitzero"` // the current error of an external store
 	Leader      int            `json:"leader"`
 	Incarnation op.Incarnation `json:"incarnation"`
 	Generation  op.Generation  `json:"generation"`
@@ -45,7 +46,8 @@ func describe(t broker.Topic) topic {
 	}
 	for _, p := range t.Partitions {
 		d.Partitions = append(d.Partitions, partition{
-			Partition: p.Index, State: p.State, Error: p.Error, Leader: p.Leader, Incarnation: p.Incarnation,
+			Partition: p.Index, State: p.State, Error: p.Error, Outage: p.Outage,
+			Leader: p.Leader, Incarnation: p.Incarnation,
 			Generation: p.Generation, Start: p.Start, End: p.End, Committed: p.Committed, Applied: p.Applied,
 		})
 	}
