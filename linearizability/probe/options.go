@@ -165,14 +165,16 @@ func (o *Options) complete() error {
 func (o *Options) checkServer() error {
 	s := &o.Server
 	launches := s.Defect != "" || s.Storage != "" || len(s.Args) > 0
-	own := s.Storage == "" || strings.HasPrefix(s.Storage, "memory:") || strings.Contains(s.Storage, "{node}") || strings.Contains(s.Storage, "{data}")
+	scheme, _, _ := strings.Cut(s.Storage, ":")
+	embedded := slices.Contains([]string{"libsql", "turso", "slatedb"}, scheme)
+	perNode := strings.Contains(s.Storage, "{node}") || strings.Contains(s.Storage, "{data}")
 	switch {
 	case (launches || s.Design != "") && o.Target != purgelabd.Target.Name:
 		return errors.New("--design, --defect, --storage and --server-arg apply only to the target purgelabd")
 	case launches && !o.local():
 		return errors.New("--defect, --storage and --server-arg apply to a server that the probe starts")
-	case !own && o.Nodes > 1:
-		return errors.New("--storage must contain {node} or {data}, because each node needs a store of its own")
+	case embedded && !perNode && o.Nodes > 1:
+		return errors.New("--storage must contain {node} or {data}, because each node needs an embedded store of its own")
 	}
 	_, err := defect.Parse(s.Defect)
 	if err == nil && s.Design != "" {

@@ -32,8 +32,8 @@ func TestInvalidOptions(t *testing.T) {
 		`design "order"`:                       func(o *Options) { o.Target, o.Server.Design = "purgelabd", "order" },
 		`unknown defect "x"`:                   func(o *Options) { o.Target, o.Server.Defect = "purgelabd", "x" },
 		"a server that the probe starts":       func(o *Options) { o.Target, o.Addrs, o.Server.Defect = "purgelabd", addr, "stale-read" },
-		"a store of its own": func(o *Options) {
-			o.Target, o.Nodes, o.Server.Storage = "purgelabd", 3, "postgres://me:hunter2@localhost/db"
+		"store of its own": func(o *Options) {
+			o.Target, o.Nodes, o.Server.Storage = "purgelabd", 3, "turso:log.db"
 		},
 		"needs --fault-command":    func(o *Options) { o.Faults = []string{"command"} },
 		"must not contain a login": func(o *Options) { o.Addrs = []string{"me:hunter2@localhost:1"} },
