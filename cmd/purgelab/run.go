@@ -40,7 +40,7 @@ With --out, the directory receives:
   trace.ndjson    the replicas' steps, for 'purgelab trace validate'
   faults.json     the fault plan, for --faults
   workload.jsonl  the client requests, for --workload
-  report.html     verdicts and a timeline
+  report.html     the violations, a timeline and the replicas' states
 
 --log-level debug logs every client operation, and trace adds every replica step.
 

@@ -112,6 +112,7 @@ func (c *Cluster) seal(m *machine, h int, p *meta.Partition) {
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	v := s.member.View()
+	s.unsettled = v.Joining || v.Sealed || v.Copying
 	if s.copying = v.Copying; v.Copying || v.Sealed {
 		return
 	}
@@ -195,6 +196,8 @@ func (c *Cluster) settling(h int) bool {
 			if v := s.member.View(); v.Joining || v.Sealed || v.Copying {
 				return true
 			}
+		} else if s.unsettled && c.o.Replicas == 1 {
+			return true // it is down, and its disk is the only copy
 		}
 	}
 	return false

@@ -73,6 +73,7 @@ type slot struct {
 	formatted       op.Incarnation // the latest one for which its disk was formatted
 	shift           op.Number
 	copying, sealed bool
+	unsettled       bool           // it was joining, sealed or copying when it was last opened
 	damaged         error          // why it stopped
 	stands          *meta.Standing // as told to the plane's replica in this boot
 }

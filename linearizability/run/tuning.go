@@ -49,6 +49,16 @@ func TuningNames() []string {
 	return names
 }
 
+// KeepToSpecification stops Vary from drawing the parameters that the specification does not
+// model, with which it can reject the trace of a correct run.
+func (s *Settings) KeepToSpecification() {
+	for _, name := range []string{"write-buffer", "clean-shutdown"} {
+		if !strings.Contains(s.Tune, name+"=") {
+			s.Tune = strings.TrimSuffix(name+"=0,"+s.Tune, ",")
+		}
+	}
+}
+
 // tuning holds the parameters that are set, by name.
 type tuning map[string]int
 
