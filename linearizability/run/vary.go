@@ -84,7 +84,12 @@ func (s *Settings) drawn() Settings {
 	choose(s, "hold", &d.Hold, false, false, true)
 	choose(s, "partitions", &d.Partitions, 1, 1, 1, 1, 1, 1, 2, 3)
 	if d.Script == nil {
-		choose(s, "clients", &d.Clients, 1, 2, 3, 4, 4, 4, 6, 8)
+		if d.Messages == "replicated" || d.Bookmarks == "replicated" {
+			// A new incarnation leaves every client's request with an unknown outcome, and
+			// the checkers' work grows exponentially with their number.
+			choose(s, "clients", &d.Clients, 1, 2, 3, 3, 4)
+		}
+		choose(s, "clients", &d.Clients, 1, 2, 3, 4, 4, 6, 6, 8)
 		choose(s, "ops", &d.Ops, 60, 100, 150, 150, 200, 200, 300, 500)
 		if !d.volatile() {
 			choose(s, "recreate", &d.Recreate, 0, 0, 0, 0, 0, 0, 1, 2)
