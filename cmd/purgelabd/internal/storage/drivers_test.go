@@ -46,8 +46,7 @@ func open(t testing.TB, db storagetest.Database) storage.Store {
 }
 
 // eventually retries until attempt returns nil.
-func eventually(t testing.TB, attempt func() error) {
-	t.Helper()
+func eventually(t require.TestingT, attempt func() error) {
 	deadline := time.Now().Add(patience)
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		err := attempt()

@@ -1,0 +1,163 @@
+package storage_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/cmd/purgelabd/internal/storage/storagetest"
+	"purgelab/impl/engine/store"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// Every append of the benchmarks has this many records of this many bytes.
+const benchRecords, benchBytes = 100, 16
+
+// bench is one node with an advance topic, which the benchmarks call without a network.
+type bench struct {
+	b       *testing.B
+	broker  *broker.Broker
+	append  op.Request
+	removed atomic.Int64 // the offset up to which removal is complete
+}
+
+func newBench(b *testing.B, db storagetest.Database, messages replica.Durability) *bench {
+	x := &bench{b: b}
+	x.broker = servertest.Start(b, servertest.Options{
+		Args: func(int) []string {
+			return []string{"--storage", db.URL(), "--design", "advance", "--messages", messages.String()}
+		},
+		Configure: func(c *broker.Config) { c.Store = watchedStore{c.Store, &x.removed} },
+	}).Nodes[0].Broker
+	_, err := x.broker.CreateTopic(b.Context(), broker.TopicConfig{Name: topic})
+	require.NoError(b, err)
+	x.append = op.Request{Kind: op.Append, Payloads: slices.Repeat([]op.Payload{op.Payload(strings.Repeat("x", benchBytes))}, benchRecords)}
+	x.time(x.append)
+	return x
+}
+
+func (x *bench) time(req op.Request) (time.Duration, op.Reply) {
+	start := time.Now()
+	reply := do(x.b, x.broker, topic, req)
+	return time.Since(start), reply
+}
+
+// appendAll submits n appends and then waits for them.
+func (x *bench) appendAll(n int) {
+	calls := make([]*broker.Call, n)
+	for i := range calls {
+		req := x.append
+		calls[i] = x.broker.Submit(topic, 0, &req)
+	}
+	for _, call := range calls {
+		answer, err := call.Wait(x.b.Context())
+		require.NoError(x.b, err)
+		require.Equal(x.b, op.OK, answer.Reply.Code)
+	}
+}
+
+// appendWhile returns the latencies of one append after the other.
+func (x *bench) appendWhile(more func(done int) bool) (latencies []time.Duration) {
+	for more(len(latencies)) {
+		latency, _ := x.time(x.append)
+		latencies = append(latencies, latency)
+	}
+	return latencies
+}
+
+// deleteAll deletes all records, and appends until they are removed.
+func (x *bench) deleteAll() (answer time.Duration, appends []time.Duration) {
+	answer, reply := x.time(op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true})
+	return answer, x.appendWhile(func(int) bool { return x.removed.Load() < int64(reply.Position.Offset) })
+}
+
+type watchedStore struct {
+	store.Store
+	removed *atomic.Int64
+}
+
+func (s watchedStore) Volatile() bool { return store.Volatile(s.Store) }
+
+func (s watchedStore) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+	next, err := s.Store.Remove(ctx, log, after, upTo, limit)
+	if err == nil {
+		s.removed.Store(int64(next))
+	}
+	return next, err
+}
+
+func percentile(samples []time.Duration, p int) float64 {
+	slices.Sort(samples)
+	return samples[(len(samples)-1)*p/100].Seconds() * 1000
+}
+
+// BenchmarkDeleteRecords alternates deletions of 1,000 and 1,000,000 records. It
+// compares their median latencies, and the 99th percentile of appends during the
+// large removal with that of as many appends after it.
+func BenchmarkDeleteRecords(b *testing.B) {
+	for _, e := range storagetest.Engines(b) {
+		b.Run(e.Name, func(b *testing.B) {
+			x := newBench(b, e.New(b), replica.Persisted)
+			var small, large, removing, idle []time.Duration
+			fill := func(records int) {
+				x.time(op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true})
+				for left := records / benchRecords; left > 0; left -= 250 {
+					x.appendAll(min(left, 250))
+				}
+				time.Sleep(300 * time.Millisecond) // the checkpoint after the deletion above ends
+			}
+			for b.Loop() {
+				fill(1_000)
+				answer, _ := x.deleteAll()
+				small = append(small, answer)
+
+				fill(1_000_000)
+				answer, appends := x.deleteAll()
+				large, removing = append(large, answer), append(removing, appends...)
+				idle = append(idle, x.appendWhile(func(done int) bool { return done < len(appends) })...)
+			}
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(percentile(small, 50), "ms/delete-1k")
+			b.ReportMetric(percentile(large, 50)/percentile(small, 50), "1M/1k")
+			b.ReportMetric(percentile(idle, 99), "ms/idle-p99")
+			b.ReportMetric(percentile(removing, 99)/percentile(idle, 99), "removing/idle")
+		})
+	}
+}
+
+// BenchmarkAppend alternates appends with a loop on the bare driver, which stores
+// as many bytes in one transaction for each group of appends that are in flight together.
+// Both wait for the database's commit. A persisted append also waits for an fsync of the journal.
+func BenchmarkAppend(b *testing.B) {
+	for _, e := range storagetest.Engines(b) {
+		for _, messages := range []replica.Durability{replica.Replicated, replica.Persisted} {
+			for _, inFlight := range []int{1, 32} {
+				b.Run(fmt.Sprintf("%s/%v/%d", e.Name, messages, inFlight), func(b *testing.B) {
+					x, bare := newBench(b, e.New(b), messages), e.New(b).Bare(b)
+					values := slices.Repeat([][]byte{make([]byte, benchRecords*benchBytes)}, inFlight)
+					var ours, theirs time.Duration
+					b.ReportAllocs()
+					for b.Loop() {
+						start := time.Now()
+						x.appendAll(inFlight)
+						middle := time.Now()
+						bare(values)
+						ours, theirs = ours+middle.Sub(start), theirs+time.Since(middle)
+					}
+					b.ReportMetric(0, "ns/op")
+					b.ReportMetric(float64(b.N*inFlight)/ours.Seconds(), "appends/s")
+					b.ReportMetric(theirs.Seconds()/ours.Seconds(), "of-bare")
+				})
+			}
+		}
+	}
+}
