@@ -35,6 +35,9 @@ type backend struct {
 	db     storagetest.Database // nil for segment files
 	dir    string               // the node's data directory
 	seen   int64                // the records below this offset have been seen in the storage
+	// replayed is the end of the records that a replay of the journal has written again.
+	// They may share an object, which stays until all its records are deleted.
+	replayed int64
 
 	removalFails   atomic.Bool
 	failedRemovals atomic.Int64
@@ -204,7 +207,7 @@ func (f *fixture) connect(checks require.TestingT, node *servertest.Node) *clien
 func (f *fixture) restart() {
 	f.node.Stop()
 	if f.inMemory() {
-		f.db = f.engine.New(f.tb)
+		f.db, f.replayed = f.engine.New(f.tb), f.seen
 	}
 	f.node.Start()
 }
@@ -220,7 +223,7 @@ func (b *backend) expectStored(t testing.TB, checks require.TestingT, first, end
 		for offset := range end {
 			stored := bytes.Contains(contents, []byte(value(0, offset)))
 			switch {
-			case stored && offset < first:
+			case stored && offset < first && first >= b.replayed:
 				pending = fmt.Errorf("record %d is still in the storage", offset)
 			case stored || offset < first:
 			case b.db == nil && offset >= b.seen:

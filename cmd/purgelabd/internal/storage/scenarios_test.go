@@ -235,7 +235,7 @@ func do(t testing.TB, b *broker.Broker, topic string, req op.Request) (reply op.
 	eventually(t, func() error {
 		answer, err := b.Do(t.Context(), topic, 0, &req)
 		require.NoError(t, err)
-		if reply = answer.Reply; reply.Code == op.NotLeader || reply.Code == op.Transient {
+		if reply = answer.Reply; reply.Code == op.NotLeader || reply.Code == op.NotReady || reply.Code == op.Transient {
 			return errors.New(reply.Code.String())
 		}
 		return nil

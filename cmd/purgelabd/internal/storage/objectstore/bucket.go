@@ -26,3 +26,6 @@ const (
 
 // ErrNotFound means that an object does not exist.
 var ErrNotFound = errors.New("no such object")
+
+// errBusy marks an answer that asks the client to repeat a write.
+var errBusy = errors.New("the service is busy")

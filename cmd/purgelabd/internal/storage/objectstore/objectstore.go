@@ -25,8 +25,10 @@ import (
 	"purgelab/model/op"
 )
 
-// objectsPerRead bounds one call of Read.
-const objectsPerRead = 32
+const (
+	objectsPerRead = 32 // bounds one call of Read
+	openAttempts   = 5  // after Open, the engine repeats failed calls
+)
 
 // Store implements store.Store.
 type Store struct {
@@ -37,6 +39,17 @@ type Store struct {
 // Open checks the schema version of a bucket, or writes it if there is none. It
 // refuses a service that ignores the conditions of writes, which could not fence.
 func Open(ctx context.Context, b Bucket) (*Store, error) {
+	err := prepare(ctx, b)
+	for attempt := 1; attempt < openAttempts && errors.Is(err, errBusy); attempt++ {
+		err = prepare(ctx, b)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Store{bucket: b}, nil
+}
+
+func prepare(ctx context.Context, b Bucket) error {
 	schema := []byte(strconv.Itoa(layout.Schema))
 	stored, _, err := b.Get(ctx, schemaKey)
 	if errors.Is(err, ErrNotFound) {
@@ -45,19 +58,19 @@ func Open(ctx context.Context, b Bucket) (*Store, error) {
 		}
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := layout.CheckSchema(string(stored)); err != nil {
-		return nil, err
+		return err
 	}
 	for _, unmet := range []string{Absent, strings.Repeat("0", 32)} {
 		if _, err := b.Put(ctx, schemaKey, schema, unmet); err == nil {
-			return nil, errors.New("the object store ignores If-Match or If-None-Match, so it cannot fence a second writer")
+			return errors.New("the object store ignores If-Match or If-None-Match, so it cannot fence a second writer")
 		} else if !errors.Is(err, store.ErrConflict) {
-			return nil, err
+			return err
 		}
 	}
-	return &Store{bucket: b}, nil
+	return nil
 }
 
 // Volatile reports whether the logs are lost when the process ends.

@@ -80,6 +80,9 @@ func (s *s3) Put(ctx context.Context, key string, data []byte, ifMatch string) (
 		return "", store.ErrConflict
 	}
 	err = fmt.Errorf("s3: put %s: %w", key, err)
+	if response.StatusCode/100 == 5 || response.Code == "ConditionalRequestConflict" {
+		return "", fmt.Errorf("%w: %w", errBusy, err)
+	}
 	// S3 refuses a request with a 4xx status before it acts on it.
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" || response.StatusCode/100 == 4 {
 		return "", layout.NoEffect(err)
