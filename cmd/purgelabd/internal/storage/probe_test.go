@@ -59,14 +59,16 @@ func probeEngine(t *testing.T, binary string, e storagetest.Engine, server *stor
 		t.Run(e.Name+"/"+c.design, func(t *testing.T) {
 			o := probe.Defaults("purgelabd")
 			o.ServerBin, o.Nodes, o.Server.Design = binary, c.nodes, c.design
-			o.Faults, o.FaultInterval, o.Clients, o.Rate = []string{"kill"}, 500*time.Millisecond, 4, 150
+			o.Duration, o.Clients, o.Rate = 6*time.Second, 4, 150
+			o.Faults, o.FaultInterval = []string{"kill"}, 500*time.Millisecond
 			if server != nil && c.nodes == 1 {
-				o.Faults = append(o.Faults, "command")
+				o.Faults, o.Duration = []string{"command", "kill"}, 15*time.Second
 				o.FaultCommand, o.HealCommand = killOnCommand(t, server)
 			}
-			// A loaded machine may need longer to inject every fault and to acknowledge a purge.
+			// Each fault waits for an acknowledged append, so the kill of the node shows that
+			// it had recovered from that of the database. A loaded machine needs longer to get there.
 			var result *probe.Result
-			for o.Duration = 6 * time.Second; o.Duration < patience; o.Duration *= 3 {
+			for ; o.Duration < 3*time.Minute; o.Duration *= 3 {
 				o.Out, o.Server.Storage = probeDir(t), probeURL(t, e)
 				var err error
 				result, err = probe.Run(t.Context(), o)
@@ -114,7 +116,7 @@ func probeURL(t *testing.T, e storagetest.Engine) string {
 
 func effects(r *probe.Result, fault string) (n int) {
 	for _, f := range r.Faults {
-		if f.Fault == fault && f.Effect {
+		if strings.HasPrefix(f.Fault, fault) && f.Effect {
 			n++
 		}
 	}

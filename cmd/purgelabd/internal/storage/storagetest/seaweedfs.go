@@ -44,6 +44,7 @@ func startSeaweedFS() (*Server, error) {
 	}
 	for i, service := range []string{"s3", "master", "volume", "filer"} {
 		s.args = append(s.args, "-"+service+".port="+ports[2*i], "-"+service+".port.grpc="+ports[2*i+1])
+		s.litter = append(s.litter, filepath.Join(os.TempDir(), "seaweedfs-"+service+"-grpc-"+ports[2*i+1]+".sock"))
 	}
 	s.ready = func(ctx context.Context) error {
 		_ = client.MakeBucket(ctx, bucket, minio.MakeBucketOptions{}) // it exists after a restart

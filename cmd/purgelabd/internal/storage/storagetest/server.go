@@ -2,6 +2,7 @@ package storagetest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -24,6 +25,7 @@ type Server struct {
 	dir     string
 	user    *syscall.Credential // nil for the current user
 	args    []string
+	litter  []string // files that the server creates outside dir
 	ready   func(context.Context) error
 	workers func() []int // processes that leave the server's process group; may be nil
 
@@ -71,7 +73,11 @@ func (s *Server) Kill() {
 // Close kills the server and removes its data.
 func (s *Server) Close() error {
 	s.Kill()
-	return os.RemoveAll(s.dir)
+	err := os.RemoveAll(s.dir)
+	for _, file := range s.litter {
+		err = errors.Join(err, os.RemoveAll(file))
+	}
+	return err
 }
 
 func (s *Server) running() bool {
