@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -99,17 +98,13 @@ func (d *sqlDatabase) Bare(t testing.TB) func([][]byte) {
 	execute(t, db, "CREATE TABLE IF NOT EXISTS bare (id BIGINT PRIMARY KEY, data BYTEA)")
 	var id int64
 	return func(values [][]byte) {
-		execute(t, db, "BEGIN")
-		for chunk := range slices.Chunk(values, 128) {
-			var rows []string
-			var args []any
-			for _, value := range chunk {
-				id++
-				rows = append(rows, fmt.Sprintf("(%s%d,%[1]s%[3]d)", parameter, len(args)+1, len(args)+2))
-				args = append(args, id, value)
-			}
-			execute(t, db, "INSERT INTO bare VALUES "+strings.Join(rows, ","), args...)
+		var rows []string
+		var args []any
+		for _, value := range values {
+			id++
+			rows = append(rows, fmt.Sprintf("(%s%d,%[1]s%[3]d)", parameter, len(args)+1, len(args)+2))
+			args = append(args, id, value)
 		}
-		execute(t, db, "COMMIT")
+		execute(t, db, "INSERT INTO bare VALUES "+strings.Join(rows, ","), args...)
 	}
 }

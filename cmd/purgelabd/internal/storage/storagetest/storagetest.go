@@ -41,7 +41,7 @@ type Database interface {
 	// Interrupt makes writes fail until heal is called.
 	Interrupt(testing.TB) (heal func())
 	// Bare returns a function that stores values with the bare driver, in one
-	// transaction that is as durable as a commit. No store may be open.
+	// statement or request that is as durable as a commit. No store may be open.
 	Bare(testing.TB) func(values [][]byte)
 }
 
