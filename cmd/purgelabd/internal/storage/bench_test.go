@@ -134,6 +134,28 @@ func BenchmarkDeleteRecords(b *testing.B) {
 	}
 }
 
+// BenchmarkRead reads a log that was written one small batch per commit, which is
+// the worst case of an object store.
+func BenchmarkRead(b *testing.B) {
+	const batches = 2000
+	for _, e := range storagetest.Engines(b) {
+		b.Run(e.Name, func(b *testing.B) {
+			s, state := open(b, e.New(b)), store.State{Version: 1}
+			require.NoError(b, s.Commit(b.Context(), "log", state, nil))
+			for range batches {
+				next, batch := appendOne(state, 1)
+				require.NoError(b, s.Commit(b.Context(), "log", next, batch))
+				state = next
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				require.Len(b, readAll(b, s, "log", 0), batches)
+			}
+			b.ReportMetric(float64(b.N*batches)/b.Elapsed().Seconds(), "batches/s")
+		})
+	}
+}
+
 // BenchmarkAppend alternates appends with a loop on the bare driver, which stores
 // as many bytes in one transaction for each group of appends that are in flight together.
 // Both wait for the database's commit. A persisted append also waits for an fsync of the journal.

@@ -65,7 +65,7 @@ func appendOne(state store.State, writer int64) (store.State, []store.Batch) {
 	return state, []store.Batch{batch}
 }
 
-func readAll(t *testing.T, s store.Store, log string, from op.Offset) (all []store.Batch) {
+func readAll(t testing.TB, s store.Store, log string, from op.Offset) (all []store.Batch) {
 	for {
 		batches, err := s.Read(t.Context(), log, from, math.MaxInt64, 1<<20)
 		require.NoError(t, err)

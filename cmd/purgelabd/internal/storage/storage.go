@@ -37,7 +37,8 @@ type Store interface {
 }
 
 // Open opens a database, and creates its schema if it has none. It fails if
-// the server is unreachable or the schema has another version.
+// the server is unreachable or the schema has another version. Each call of the
+// store times out after 10 s.
 func Open(ctx context.Context, url string) (Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
@@ -45,7 +46,7 @@ func Open(ctx context.Context, url string) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open storage: %w", err)
 	}
-	return s, nil
+	return limited{s}, nil
 }
 
 func open(ctx context.Context, url string) (Store, error) {

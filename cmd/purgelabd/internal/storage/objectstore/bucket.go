@@ -12,10 +12,16 @@ type Bucket interface {
 	// Put writes an object and returns its new tag. The object must have the tag
 	// ifMatch, unless that is Absent or Any; otherwise Put returns store.ErrConflict.
 	Put(ctx context.Context, key string, data []byte, ifMatch string) (tag string, err error)
-	// List returns, in order, the first limit keys that have the prefix and are greater than after.
-	List(ctx context.Context, prefix, after string, limit int) ([]string, error)
+	// List returns, in order, the first limit objects whose keys have the prefix and are greater than after.
+	List(ctx context.Context, prefix, after string, limit int) ([]Entry, error)
 	// Delete deletes those of the objects that exist.
 	Delete(ctx context.Context, keys []string) error
+}
+
+// Entry is one object of a listing.
+type Entry struct {
+	Key  string
+	Size int
 }
 
 // Conditions of Put other than a tag.

@@ -23,6 +23,7 @@ func batchesPrefix(log string) string { return logsPrefix + log + ".batches." }
 type object struct {
 	end, base       op.Offset
 	version, writer int64
+	size            int // known only from a listing
 }
 
 func (o object) key(log string) string {
@@ -39,13 +40,14 @@ func (s *Store) list(ctx context.Context, log, after string, limit int) ([]objec
 	if err := layout.CheckName(log); err != nil {
 		return nil, err
 	}
-	keys, err := s.bucket.List(ctx, batchesPrefix(log), after, limit)
+	entries, err := s.bucket.List(ctx, batchesPrefix(log), after, limit)
 	if err != nil {
 		return nil, layout.NoEffect(err)
 	}
-	objects := make([]object, len(keys))
-	for i, key := range keys {
-		o := &objects[i]
+	objects := make([]object, len(entries))
+	for i, entry := range entries {
+		o, key := &objects[i], entry.Key
+		o.size = entry.Size
 		_, err := fmt.Sscanf(strings.TrimPrefix(key, batchesPrefix(log)), "%d.%d.%d.%d", &o.end, &o.base, &o.version, &o.writer)
 		if err != nil || o.key(log) != key {
 			return nil, &corrupt.Error{File: batchesPrefix(log), What: "object key", Want: "END.BASE.VERSION.WRITER", Got: fmt.Sprintf("%q", key)}

@@ -66,19 +66,19 @@ func (m *Memory) Put(ctx context.Context, key string, data []byte, ifMatch strin
 }
 
 // List implements Bucket.
-func (m *Memory) List(ctx context.Context, prefix, after string, limit int) (keys []string, err error) {
+func (m *Memory) List(ctx context.Context, prefix, after string, limit int) (entries []Entry, err error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	first := max(prefix, after+"\x00")
 	for _, g := range atLeast(m.groups, group(first)) {
 		for _, key := range atLeast(m.keys[g], first) {
-			if len(keys) == limit || !strings.HasPrefix(key, prefix) {
-				return keys, ctx.Err()
+			if len(entries) == limit || !strings.HasPrefix(key, prefix) {
+				return entries, ctx.Err()
 			}
-			keys = append(keys, key)
+			entries = append(entries, Entry{key, len(m.objects[key].data)})
 		}
 	}
-	return keys, ctx.Err()
+	return entries, ctx.Err()
 }
 
 // Delete implements Bucket.

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine/store"
@@ -26,8 +28,9 @@ import (
 )
 
 const (
-	objectsPerRead = 32 // bounds one call of Read
-	openAttempts   = 5  // after Open, the engine repeats failed calls
+	objectsPerRead = 128 // bounds one call of Read
+	parallelReads  = 16
+	openAttempts   = 5 // after Open, the engine repeats failed calls
 )
 
 // Store implements store.Store.
@@ -124,36 +127,54 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	if err != nil || from >= r.End {
 		return nil, err
 	}
-	size := 0
-	for after := keyAfter(log, from); len(batches) == 0; {
-		objects, err := s.list(ctx, log, after, objectsPerRead)
-		if err != nil || len(objects) == 0 {
+	page := max(1, min(int(to-from), maxBytes, objectsPerRead))
+	for after := keyAfter(log, from); len(batches) == 0; page = objectsPerRead {
+		listed, err := s.list(ctx, log, after, page)
+		if err != nil {
 			return nil, err
 		}
-		after = objects[len(objects)-1].key(log)
-		for _, o := range objects {
-			if !r.committed(o) {
+		var wanted []object
+		size, last := 0, len(listed) < page
+		for _, o := range listed {
+			if len(wanted) > 0 && size >= maxBytes {
+				last = false
+				break
+			}
+			if after = o.key(log); !r.committed(o) {
 				continue
 			}
 			if o.base >= to {
-				return batches, nil
+				last = true
+				break
 			}
-			stored, err := s.get(ctx, log, o)
-			if err != nil {
-				return nil, err
-			}
-			// The whole object is returned even above maxBytes, so that it is not fetched again.
-			for _, b := range stored {
-				if b.End > from && b.Base < to {
-					batches, size = append(batches, b), size+len(b.Data)
-				}
-			}
-			if len(batches) > 0 && size >= maxBytes {
-				return batches, nil
-			}
+			wanted, size = append(wanted, o), size+o.size
+		}
+		if batches, err = s.getAll(ctx, log, wanted); err != nil {
+			return nil, err
+		}
+		batches = slices.DeleteFunc(batches, func(b store.Batch) bool { return b.End <= from || b.Base >= to })
+		if last {
+			break
 		}
 	}
 	return batches, nil
+}
+
+// getAll reads several objects at a time, because a slow producer leaves one object per batch.
+func (s *Store) getAll(ctx context.Context, log string, objects []object) ([]store.Batch, error) {
+	batches := make([][]store.Batch, len(objects))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelReads)
+	for i, o := range objects {
+		group.Go(func() (err error) {
+			batches[i], err = s.get(ctx, log, o)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(batches...), nil
 }
 
 // get returns the batches of an object, or none if it has just been removed.
@@ -206,16 +227,16 @@ func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, l
 // Logs implements store.Store. It lists one key of each log and skips the others.
 func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
 	for after := ""; ; {
-		keys, err := s.bucket.List(ctx, logsPrefix+prefix, after, 1)
-		if err != nil || len(keys) == 0 {
+		first, err := s.bucket.List(ctx, logsPrefix+prefix, after, 1)
+		if err != nil || len(first) == 0 {
 			slices.Sort(logs) // "a-b." precedes "a."
 			return logs, layout.NoEffect(err)
 		}
-		log, _, _ := strings.Cut(strings.TrimPrefix(keys[0], logsPrefix), ".")
+		log, _, _ := strings.Cut(strings.TrimPrefix(first[0].Key, logsPrefix), ".")
 		if layout.CheckName(log) == nil && !slices.Contains(logs, log) {
 			logs = append(logs, log)
 		}
-		after = max(keys[0], stateKey(log))
+		after = max(first[0].Key, stateKey(log))
 	}
 }
 
@@ -224,9 +245,13 @@ func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	if err := layout.CheckName(log); err != nil {
 		return false, err
 	}
-	keys, err := s.bucket.List(ctx, batchesPrefix(log), "", limit)
+	entries, err := s.bucket.List(ctx, batchesPrefix(log), "", limit)
 	if err != nil {
 		return false, layout.NoEffect(err)
+	}
+	var keys []string
+	for _, entry := range entries {
+		keys = append(keys, entry.Key)
 	}
 	if err := s.bucket.Delete(ctx, keys); err != nil || len(keys) == limit {
 		return false, err

@@ -33,18 +33,18 @@ func newLog(t *testing.T) (*Memory, *Store) {
 	return m, s
 }
 
-// commit appends one batch of n records as writer.
+// commit appends one batch of n records as writer, and deletes all earlier records.
 func commit(t *testing.T, s *Store, writer int64, n op.Offset) (store.Batch, error) {
 	state, err := s.Load(t.Context(), "log")
 	require.NoError(t, err)
 	b := store.Batch{Base: state.End, End: state.End + n, Data: []byte{byte(writer)}}
-	return b, s.Commit(t.Context(), "log", store.State{Version: state.Version + 1, Writer: writer, End: b.End}, []store.Batch{b})
+	return b, s.Commit(t.Context(), "log", store.State{Version: state.Version + 1, Writer: writer, Start: b.Base, End: b.End}, []store.Batch{b})
 }
 
-func keys(t *testing.T, m *Memory) []string {
-	keys, err := m.List(t.Context(), batchesPrefix("log"), "", math.MaxInt)
+func objects(t *testing.T, m *Memory) []Entry {
+	entries, err := m.List(t.Context(), batchesPrefix("log"), "", math.MaxInt)
 	require.NoError(t, err)
-	return keys
+	return entries
 }
 
 func TestObjectsOfCrashedWritersAreIgnoredAndRemoved(t *testing.T) {
@@ -71,7 +71,7 @@ func TestObjectsOfCrashedWritersAreIgnoredAndRemoved(t *testing.T) {
 		after, err = s.Remove(ctx, "log", after, 3, 4)
 		require.NoError(t, err)
 	}
-	require.Empty(t, keys(t, m))
+	require.Empty(t, objects(t, m))
 }
 
 func TestStateForgetsWritersWhoseBatchesAreGone(t *testing.T) {
@@ -104,7 +104,7 @@ func TestDamagedObjects(t *testing.T) {
 	m, s := newLog(t)
 	_, err := commit(t, s, 1, 3)
 	require.NoError(t, err)
-	for _, key := range []string{stateKey("log"), keys(t, m)[0]} {
+	for _, key := range []string{stateKey("log"), objects(t, m)[0].Key} {
 		intact, _, err := m.Get(t.Context(), key)
 		require.NoError(t, err)
 		variants := [][]byte{append(bytes.Clone(intact), 0)}

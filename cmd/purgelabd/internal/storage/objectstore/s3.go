@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/url"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -90,7 +91,7 @@ func (s *s3) Put(ctx context.Context, key string, data []byte, ifMatch string) (
 	return "", err
 }
 
-func (s *s3) List(ctx context.Context, prefix, after string, limit int) (keys []string, err error) {
+func (s *s3) List(ctx context.Context, prefix, after string, limit int) (entries []Entry, err error) {
 	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, MaxKeys: min(limit, 1000), FetchOwner: new(false)}
 	if after != "" {
 		options.StartAfter = s.prefix + after
@@ -99,11 +100,11 @@ func (s *s3) List(ctx context.Context, prefix, after string, limit int) (keys []
 		if object.Err != nil {
 			return nil, fmt.Errorf("s3: list %s: %w", prefix, object.Err)
 		}
-		if keys = append(keys, object.Key[len(s.prefix):]); len(keys) == limit {
+		if entries = append(entries, Entry{strings.TrimPrefix(object.Key, s.prefix), int(object.Size)}); len(entries) == limit {
 			break
 		}
 	}
-	return keys, ctx.Err() // the iterator ends silently with its context
+	return entries, ctx.Err() // the iterator ends silently with its context
 }
 
 func (s *s3) Delete(ctx context.Context, keys []string) error {

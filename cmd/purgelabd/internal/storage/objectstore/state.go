@@ -90,9 +90,11 @@ func (s *Store) record(ctx context.Context, log string, goodEnough func(record) 
 	return r, nil
 }
 
-// pruneTerms drops the terms of which no object is left.
+// pruneTerms drops the terms below the start of which no object is left.
 func (s *Store) pruneTerms(ctx context.Context, log string, r record) (record, error) {
 	first, err := s.list(ctx, log, "", 1)
-	r.Terms = slices.DeleteFunc(slices.Clone(r.Terms), func(t term) bool { return len(first) == 0 || t.End < first[0].end })
+	r.Terms = slices.DeleteFunc(slices.Clone(r.Terms), func(t term) bool {
+		return t.End <= r.Start && (len(first) == 0 || t.End < first[0].end)
+	})
 	return r, err
 }

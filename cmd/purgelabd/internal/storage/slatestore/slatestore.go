@@ -234,6 +234,7 @@ func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	} else if err != nil {
 		return false, err
 	}
+	s.locks.Delete(log)
 	err = classify(s.db.Flush(ctx))
 	return err == nil, err
 }

@@ -37,6 +37,9 @@ func (s *Store) write(ctx context.Context, body func(executor) error) error {
 		return s.failedEarly(err)
 	}
 	defer conn.Close()
+	if s.singleWriter { // its statements are short, and an abandoned COMMIT would have an unknown outcome
+		ctx = context.WithoutCancel(ctx)
+	}
 	exec := func(statement string, args ...any) (int64, error) {
 		result, err := conn.ExecContext(ctx, s.bind(statement), args...)
 		if err != nil {
@@ -91,6 +94,9 @@ func (s *Store) failedEarly(err error) error {
 func (s *Store) describe(err error) error {
 	if s.corrupt(err) {
 		return &corrupt.Error{File: s.name, What: "database", Want: "intact pages", Got: err}
+	}
+	if strings.HasPrefix(err.Error(), s.name+": ") {
+		return err
 	}
 	return fmt.Errorf("%s: %w", s.name, err)
 }

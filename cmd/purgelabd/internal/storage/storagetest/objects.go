@@ -21,10 +21,10 @@ import (
 type objects struct{ bucket objectstore.Bucket }
 
 func (o objects) Contents(t testing.TB) (contents []byte) {
-	keys, err := o.bucket.List(t.Context(), "", "", math.MaxInt)
+	entries, err := o.bucket.List(t.Context(), "", "", math.MaxInt)
 	require.NoError(t, err)
-	for _, key := range keys {
-		data, _, err := o.bucket.Get(t.Context(), key)
+	for _, entry := range entries {
+		data, _, err := o.bucket.Get(t.Context(), entry.Key)
 		if !errors.Is(err, objectstore.ErrNotFound) {
 			require.NoError(t, err)
 		}

@@ -1,0 +1,60 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"purgelab/impl/engine/store"
+	"purgelab/model/op"
+)
+
+// callTimeout bounds one call of a database. The engine's tasks have no such bound,
+// because one of them may read thousands of small objects.
+const callTimeout = 10 * time.Second
+
+// limited applies callTimeout to every call.
+type limited struct{ Store }
+
+func (l limited) Volatile() bool { return store.Volatile(l.Store) }
+
+func (l limited) Load(ctx context.Context, log string) (store.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Load(ctx, log)
+}
+
+func (l limited) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Commit(ctx, log, next, batches)
+}
+
+func (l limited) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) ([]store.Batch, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Read(ctx, log, from, to, maxBytes)
+}
+
+func (l limited) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Find(ctx, log, from, ts)
+}
+
+func (l limited) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Remove(ctx, log, after, upTo, limit)
+}
+
+func (l limited) Logs(ctx context.Context, prefix string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Logs(ctx, prefix)
+}
+
+func (l limited) Drop(ctx context.Context, log string, limit int) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.Store.Drop(ctx, log, limit)
+}
