@@ -26,7 +26,9 @@ const (
 )
 
 const (
+	// Size limits of control messages, and of raft messages of the plane, whose entries are small.
 	maxControlBytes = 64 << 10
+	maxPlaneBytes   = 256 << 10
 	// maxServing limits the queries of other nodes that are in progress here.
 	maxServing = 1024
 	// serveTimeout ends such a query. The asking node has given up by then.
@@ -109,6 +111,9 @@ func decodePeerMessage(from, to int, payload []byte) (*replica.Message, *control
 		}
 		if m.From != from || m.To != to {
 			return nil, nil, fmt.Errorf("a message from node %d to node %d arrived from node %d at node %d", m.From, m.To, from, to)
+		}
+		if m.Partition == meta.OwnPartition && len(payload) > maxPlaneBytes {
+			return nil, nil, fmt.Errorf("a message of the metadata plane has %d bytes; the limit is %d", len(payload), maxPlaneBytes)
 		}
 		return m, nil, nil
 	case len(payload) > 0 && payload[0] == kindControl && len(payload) <= maxControlBytes:

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
+	"purgelab/traces"
 )
 
 // member is the raft member ID of a node's replica. That of a founder is the node's ID.
@@ -40,6 +42,27 @@ func TestLostDiskRejoinsBySnapshot(t *testing.T) {
 	c.create(1, TopicConfig{Name: "later"})
 	c.put("later", 0, "x")
 	require.EqualValues(t, 1, c.member(1, "later"))
+}
+
+// A snapshot cannot be explained without the events of its sender.
+func TestTraceEndsBeforeASnapshot(t *testing.T) {
+	c := startCluster(t, 3, func(c *Config) { c.Compact = replica.Compaction{Ops: 20} })
+	c.stop(3)
+	c.create(1, TopicConfig{Name: "a"})
+	c.put("a", 0, numbered(100)...)
+	var text bytes.Buffer
+	c.configs[2].Trace = &text
+	c.start(3)
+	c.awaitEnd(3, "a", 100)
+	require.NotZero(t, c.node(3).Status().SnapshotsInstalled)
+	c.stop(3)
+	trace, err := traces.Read(&text, "trace")
+	require.NoError(t, err)
+	require.Equal(t, traces.Boot, trace.Lines[0].Action)
+	for _, l := range trace.Lines {
+		require.NotEqual(t, traces.StageManifest, l.Action)
+		require.Zero(t, l.End)
+	}
 }
 
 // Two empty directories are a majority, and must not form a cluster or elect a leader.
