@@ -8,8 +8,9 @@ import (
 	"purgelab/impl/engine"
 )
 
-// storeTimeout limits one call of a message store.
-const storeTimeout = 10 * time.Second
+// storeTimeout limits one task of the engine, which may make thousands of requests. The
+// store bounds each of those itself.
+const storeTimeout = 10 * time.Minute
 
 // storeCalls runs the calls of an engine that keeps its messages in a store.
 type storeCalls struct {

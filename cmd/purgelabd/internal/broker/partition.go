@@ -152,7 +152,8 @@ func (p *partition) open(t *target) error {
 		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: c.WrapDisk,
 		Replica: replica.Config{
 			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
-			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true, Engine: c.engine(),
+			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true,
+			Engine: c.engine(), PromptRemoval: true, StorageErrors: true,
 			BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
 			Compact: c.Compact, CheckpointOps: c.CheckpointOps, SegmentBytes: c.SegmentBytes, JournalBytes: c.JournalBytes,
 		},
