@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -33,6 +34,10 @@ type cluster struct {
 	inbox    []Message
 	faults   []*faultfs.Set // per disk, nil: none
 	stopped  map[int]error  // replicas that stopped although their disk did not crash
+
+	engines map[int]engine.Factory // by machine; see store_test.go
+	calls   []storeCall            // not run yet
+	hung    bool                   // store calls do not return
 }
 
 func (c *cluster) Observe(e observe.Event) { c.events = append(c.events, e) }
@@ -73,6 +78,9 @@ func (c *cluster) boot(id int) error {
 	c.boots++
 	cfg.BootID = 1 + c.losses[id]
 	cfg.ID, cfg.FS, cfg.Rand = id, c.disks[id-1].FS(), rand.New(rand.NewPCG(uint64(id), uint64(c.boots)))
+	if f := c.engines[id]; f != nil {
+		cfg.Engine = f
+	}
 	if s := c.faults[id-1]; s != nil {
 		cfg.FS = s.Wrap(cfg.FS)
 	}
@@ -106,12 +114,15 @@ func (c *cluster) step(id int, in Input) (work bool) {
 		c.replicas[id-1] = nil
 		return false
 	}
-	if c.faults[id-1] != nil && err != nil {
+	if (c.faults[id-1] != nil || c.engines != nil) && err != nil {
 		c.replicas[id-1], c.stopped[id] = nil, err
 		return false
 	}
 	require.NoError(c.t, err)
 	c.inbox = append(c.inbox, out.Messages...)
+	for _, call := range out.Calls {
+		c.calls = append(c.calls, storeCall{r, call})
+	}
 	for _, a := range out.Answers {
 		c.answers[a.Token] = a.Reply
 	}
@@ -121,7 +132,7 @@ func (c *cluster) step(id int, in Input) (work bool) {
 // settle delivers messages and does work until nothing is left to do.
 func (c *cluster) settle() {
 	for range 10000 {
-		busy := false
+		busy := c.runCalls()
 		for id := range c.replicas {
 			if r := c.replicas[id]; r != nil && r.hasWork() {
 				c.step(id+1, Input{Work: true})

@@ -111,7 +111,6 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 		r.purger.Reconcile(purgeHost{r})
 	}
 	if r.cfg.Engine != nil {
-		r.releaseAnswers()
 		r.out.Calls = r.dir.Calls.Take()
 	}
 	r.out.Work = r.hasWork()

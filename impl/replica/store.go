@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
@@ -60,31 +62,23 @@ func (r *Replica) refusesForOutage(req *op.Request) bool {
 func (r *Replica) answerOnceStored(a unsentAnswer) {
 	if r.store.remote == nil {
 		r.sendAnswer(a.Answer)
-	} else {
+	} else if !r.tryAnswer(&a, r.store.remote.Status()) {
 		r.store.unsent = append(r.store.unsent, a)
 	}
 }
 
-// releaseAnswers sends the answers that the store has caught up with. In an outage it refuses the
-// reads among the others.
-func (r *Replica) releaseAnswers() {
-	s := &r.store
-	if len(s.unsent) == 0 || !r.running() {
-		return
+// tryAnswer sends an answer if the store has caught up with it, and refuses a read that would
+// have to wait for the end of an outage.
+func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
+	switch {
+	case a.needs <= status.Stored:
+		r.sendAnswer(a.Answer)
+	case a.read && status.Outage != nil:
+		r.refuse(a.Token, op.StorageError)
+	default:
+		return false
 	}
-	status, kept := r.storeStatus(), s.unsent[:0]
-	for i := range s.unsent {
-		switch a := &s.unsent[i]; {
-		case a.needs <= status.Stored:
-			r.sendAnswer(a.Answer)
-		case a.read && status.Outage != nil:
-			r.refuse(a.Token, op.StorageError)
-		default:
-			kept = append(kept, *a)
-		}
-	}
-	clear(s.unsent[len(kept):])
-	s.unsent = kept
+	return true
 }
 
 // callFinished passes the result of a store call to the engine.
@@ -106,6 +100,8 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	r.wakePending()
 	switch {
 	case r.running():
+		status := r.storeStatus()
+		r.store.unsent = slices.DeleteFunc(r.store.unsent, func(a unsentAnswer) bool { return r.tryAnswer(&a, status) })
 		r.checkServing()
 		if f := r.fetch; f != nil && f.pull != nil {
 			r.requestNext(datadir.MachineOf(f.from))

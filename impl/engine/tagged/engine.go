@@ -126,8 +126,8 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	if f.Pending != nil && n > f.Pending.Boundary {
 		return &MarkerMismatchError{Want: *f.Pending, Got: n}
 	}
-	if err := e.msgs.ready(); err != nil {
-		return err
+	if log := e.msgs.log; log != nil && !log.Status().Accepts {
+		return engine.ErrPending
 	}
 	if n <= e.skip {
 		f.Applied = n

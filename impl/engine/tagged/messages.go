@@ -1,7 +1,6 @@
 package tagged
 
 import (
-	"purgelab/impl/engine"
 	"purgelab/impl/engine/internal/storelog"
 	"purgelab/impl/segment"
 	"purgelab/model/op"
@@ -59,12 +58,4 @@ func (m *messageStore) found() mark {
 		return m.now()
 	}
 	return mark{segs: m.segs.Found()}
-}
-
-// ready returns engine.ErrPending if the store cannot take an op now.
-func (m *messageStore) ready() error {
-	if m.log != nil && !m.log.Status().Accepts {
-		return engine.ErrPending
-	}
-	return nil
 }

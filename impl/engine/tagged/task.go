@@ -136,8 +136,10 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 
 func (t *Task) begin() (bool, observe.Action, error) {
 	e := t.e
-	if err := e.msgs.ready(); err != nil {
-		return false, "", err
+	if log := e.msgs.log; log != nil {
+		if err := log.End(t.cp.Applied); err != nil {
+			return false, "", err
+		}
 	}
 	if err := e.writeMarker(t.marker); err != nil {
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)

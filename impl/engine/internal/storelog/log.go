@@ -85,10 +85,10 @@ type Log struct {
 	defects defects // defects.go
 }
 
-// change is an op that appended a batch or moved the start.
+// change is an op that appended a batch, moved the start or ended the log.
 type change struct {
 	after store.State    // without Version and Writer
-	batch *segment.Batch // nil if the op moved the start
+	batch *segment.Batch // nil if the op appended nothing
 }
 
 // Open returns a log that fences itself in the background. It makes no call.
@@ -162,6 +162,19 @@ func (l *Log) Applied(n op.Number, start op.Offset) error {
 		return l.mismatch("does not match the journal", l.stored, *a)
 	}
 	return nil
+}
+
+// End commits that op n, a purge, ends the log, and returns engine.ErrPending until then. A
+// writer that was fenced therefore cannot purge, and drop the log of its successor.
+func (l *Log) End(n op.Number) error {
+	if !l.fenced() {
+		return engine.ErrPending
+	}
+	if l.applied.Applied < n {
+		l.applied.Applied = n
+		l.record(nil)
+	}
+	return l.Sync(Mark{applied: n})
 }
 
 // record buffers the change that led to the applied state, unless the store has it already.
