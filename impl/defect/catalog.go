@@ -42,6 +42,7 @@ const (
 	WholeBatchDeleted    Set = 80
 	EarliestFromRecords  Set = 81
 	DeleteMovesBookmarks Set = 82
+	ReversedRange        Set = 83
 )
 
 // Durability and disk errors.
@@ -148,6 +149,7 @@ var catalog = []Group{
 		{IncarnationIgnored, "incarnation-ignored", "A request for a deleted partition is served by the partition that was created under the same name."},
 		{WholeBatchDeleted, "whole-batch-deleted", "Deleting records up to the middle of a batch deletes the whole batch."},
 		{EarliestFromRecords, "earliest-from-records", "The earliest offset is that of the first stored batch instead of the stored start offset."},
+		{ReversedRange, "reversed-range", "Deleting records removes the stored batches above the cutoff instead of those below it."},
 		{DeleteMovesBookmarks, "delete-moves-bookmarks", "Deleting records moves every bookmark to the last message."},
 	}},
 	{"Durability and disk errors", []Info{

@@ -3,6 +3,7 @@ package segment
 import (
 	"purgelab/impl/defect"
 	"purgelab/impl/framed"
+	"purgelab/model/op"
 )
 
 // This file holds the defects of this package; see package defect.
@@ -26,6 +27,21 @@ func (l *Log) defectAcceptFileChecksum(read, expected *file) {
 	if l.defectIgnoreChecksums() {
 		read.sum = expected.sum
 	}
+}
+
+// defectReverseRange makes Reclaim call emptyAbove.
+func (l *Log) defectReverseRange() bool { return l.o.Defects.Has(defect.ReversedRange) }
+
+// emptyAbove follows a deletion by emptying the files that hold messages at or above the start.
+func (l *Log) emptyAbove(start op.Offset) error {
+	for _, f := range l.files {
+		if start > 0 && f.end > start && f.h != nil {
+			if err := f.h.Truncate("segment.reclaim", fileHeader); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // defectSkipSync does not fsync the messages of a snapshot.

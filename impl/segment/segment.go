@@ -288,6 +288,9 @@ func (l *Log) SyncNext(from, end op.Offset) (next op.Offset, done bool, err erro
 // Reclaim removes one file wholly below start, which must be checkpointed;
 // false when there is none. The last file stays.
 func (l *Log) Reclaim(start op.Offset) (bool, error) {
+	if l.defectReverseRange() {
+		return false, l.emptyAbove(start)
+	}
 	if len(l.below) > 0 {
 		if err := l.remove(l.name(l.below[0])); err != nil {
 			return false, err

@@ -392,7 +392,7 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	}
 	cl.copies--
 	r := call.Request
-	if a.reply.Code.Retriable() {
+	if refused(a.reply.Code) {
 		if cl.state != waiting {
 			return // another copy was refused before
 		}

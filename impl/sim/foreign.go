@@ -99,7 +99,7 @@ func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.D
 	case OfReplica:
 		cfg.ID++ // of the last one: a replica that there is not
 	}
-	cfg.Members = []int{cfg.ID}
+	cfg.Members, cfg.Engine = []int{cfg.ID}, nil
 	d := crashfs.New()
 	cfg.FS = d.FS()
 	if err := cfg.FS.Mkdir("sim.foreign.mkdir", dir); err != nil {

@@ -53,7 +53,8 @@ type machine struct {
 	storage                  // what is wrong with the disk
 	// recovery is aimed at the next boot.
 	recovery *Aim
-	amid     func() // armed crash between the purges of a topic, nil if none
+	store    *machineStore // see storeOf
+	amid     func()        // armed crash between the purges of a topic, nil if none
 	booting  bool
 	steps    int
 	clock    clock
@@ -293,13 +294,16 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 		c.send(p, out.Messages[i])
 	}
 	for i := range out.Answers {
-		if !out.Answers[i].Reply.Code.Retriable() {
+		if !refused(out.Answers[i].Reply.Code) {
 			c.answered++
 		}
 		c.answer(id, p, s.member, &out.Answers[i])
 	}
 	if out.Sync != nil {
 		c.syncBeside(m, p, out.Sync)
+	}
+	for _, call := range out.Calls {
+		c.runCall(m, p, call)
 	}
 	if out.Work && !s.working {
 		s.working = true
@@ -444,7 +448,7 @@ func (c *Cluster) Heal() {
 	n.Loss, n.Duplicate, n.Slow = 0, 0, 0
 	c.net.Network = n
 	c.spoil.Spoil, c.spoil.late = Spoil{}, nil
-	c.o.Disk.Slow = 0
+	c.o.Disk.Slow, c.o.Stores.Failures = 0, 0
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		m.aim, m.recovery = nil, nil

@@ -204,13 +204,13 @@ func (c *Cluster) retire(m *machine, s shard) error {
 	if err := host.RemoveAll(fs, removeLabel, s.dir()); errors.Is(err, vfs.ErrCrashed) {
 		return err
 	}
-	return nil
+	return c.sweepStore(m)
 }
 
 // config locates a machine's replica of a shard and describes its storage.
 func (c *Cluster) config(m *machine, at shard) replica.Config {
 	return m.Config(at.partition, at.incarnation, replica.Config{
-		Members: host.Members(c.o.Replicas), Design: c.o.Design, Variants: c.o.Variants, Policy: c.o.Policy,
+		Members: host.Members(c.o.Replicas), Design: c.o.Design, Engine: c.engineOf(m), Variants: c.o.Variants, Policy: c.o.Policy,
 		CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions, SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes,
 		JournalRoom: c.o.JournalRoom, ElectionTicks: c.o.ElectionTicks,
 	})

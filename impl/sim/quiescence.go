@@ -54,6 +54,9 @@ func (c *Cluster) AtRest() (bool, string) {
 			case f.Settled < intended:
 				return false, fmt.Sprintf("replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
 			}
+			if why := c.storeAtRest(id, c.shards[p].partition, &v); why != "" {
+				return false, fmt.Sprintf("the store of replica %d of partition %d has not caught up: %s", id, p, why)
+			}
 		}
 	}
 	return true, ""

@@ -35,6 +35,8 @@
 //	          the disk proves to have kept rot, are overwritten by writes that
 //	          went astray, or are read wrongly; their replica must refuse them,
 //	          so no more than a minority of machines is struck. See corruption.go.
+//	stores    Calls of a store that holds a machine's messages are refused, lost,
+//	          delayed, or take effect without a reply. See store.go.
 //	clocks    Ticks of different machines are not aligned. Each boot may draw an
 //	          offset of the wall clock and a tick rate. See clock.go.
 //	memory    A replica that cannot trust its memory joins its group again, or its
@@ -135,6 +137,8 @@ type Options struct {
 	Watch Watch
 	// DiskFaults lets disks fail: see BreakDisk and Rot.
 	DiskFaults bool
+	// Stores replace segment files on some machines; not in the reset-record design.
+	Stores Stores
 	// Open boots a replica; replica.Open when nil.
 	Open func(replica.Config) (Member, error)
 }

@@ -91,7 +91,7 @@ func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, app
 	c.now = at
 	c.progress(c.parts[r.Partition], id, r, reply, applied, asked)
 	c.noteSession(c.parts[r.Partition], id, r, reply, applied, asked)
-	if r.Mutates() || reply.Code.Retriable() || applied >= asked {
+	if r.Mutates() || reply.Code.Retriable() || reply.Code == op.StorageError || applied >= asked {
 		return
 	}
 	p := c.parts[r.Partition]

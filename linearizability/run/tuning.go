@@ -36,7 +36,9 @@ var parameters = []parameter{
 	{"journal-bytes", 256, 1 << 24, []int{0, 0, 0, 256}},
 	{"compact-bytes", 1, 1 << 30, []int{0, 0, 0, 1000}},
 	{"payload-bytes", 1, 1 << 14, append(make([]int, 27), 600, 600, 600, 600, 1<<14)},
-	{"store-weight", 1, 1000, []int{0, 0, 0, 0, 0, 20}},
+	{"bookmark-weight", 1, 1000, []int{0, 0, 0, 0, 0, 20}},
+	{"stores", 1, 2, []int{0, 0, 0, 1, 2}},
+	{"store-failures", 1, 50, []int{0, 1, 5}},
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
 }
 
@@ -126,6 +128,9 @@ func (t tuning) apply(o *sim.Options) {
 	o.Disk.MaxSync, o.Disk.Work = int64(t["fsync-ms"])*sim.Millisecond, int64(t["disk-work-ms"])*sim.Millisecond
 	o.CleanShutdowns = t["clean-shutdown"] == 1
 	o.ClockSkew, o.ClockDrift = int64(t["clock-skew-ms"])*sim.Millisecond, t["clock-drift"]
+	if o.Design.Agrees() {
+		o.Stores = sim.Stores{Every: t["stores"], Failures: t["store-failures"]}
+	}
 	o.ElectionTicks = t["election-ticks"]
 	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
 	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)
@@ -140,6 +145,6 @@ func (t tuning) apply(o *sim.Options) {
 // tuneWorkload overrides the options of the workload.
 func (s *Settings) tuneWorkload(o workload.Options) workload.Options {
 	t := s.tuning()
-	o.Padding, o.Keys, o.StoreWeight = t["payload-bytes"], t["keys"], t["store-weight"]
+	o.Padding, o.Keys, o.StoreWeight = t["payload-bytes"], t["keys"], t["bookmark-weight"]
 	return o
 }

@@ -38,7 +38,8 @@ var labelGroups = []struct{ suffixes, stems []string }{
 	{ // record.Write
 		suffixes: []string{".discard", ".create", ".write", ".sync", ".rename", ".dirsync"},
 		stems: []string{
-			"checkpoint.record", "engine.open.forget", "journal.begin", "journal.clear",
+			"checkpoint.record", "engine.open.forget", "engine.store", "engine.store.checkpoint",
+			"journal.begin", "journal.clear",
 			"journal.compact", "purge.begin", "purge.complete", "purge.frontier", "purge.gen",
 			"purge.reset", "purge.switch.checkpoint", "replica.base", "replica.boot",
 			"replica.doubt", "replica.member", "replica.seal", "replica.stop",
@@ -61,7 +62,7 @@ var labelGroups = []struct{ suffixes, stems []string }{
 	{ // engine.Clear
 		suffixes: []string{"", "-sync"},
 		stems: []string{
-			"transfer.discard",
+			"engine.store.discard", "transfer.discard",
 		},
 	},
 }

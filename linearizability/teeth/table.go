@@ -89,6 +89,7 @@ var Table = []Tooth{
 	{"earliest-from-records", "advance", "EarliestIsStart", answers, nil, faults.Network},
 	{"end-from-records", "advance", "LatestMonotone", runs, nil, faults.Network},
 	{"read-moved", "advance", "NextContract", onlyHistory, nil, faults.Network},
+	{"reversed-range", "advance", "NoStuckReplica", onlyBoot, []string{"NoHiddenFresh"}, faults.Network},
 	{"start-not-replayed", "advance", "HistoryAgreement", played, []string{"StartMonotone"}, faults.All},
 	{"start-not-stored", "advance", "StartMonotone", sessions, nil, faults.Network},
 	{"whole-batch-deleted", "advance", "StartMonotone", bounds, []string{"NoFreshLoss"}, faults.Network},

@@ -3,6 +3,7 @@ package storelog
 import (
 	"context"
 
+	"purgelab/impl/defect"
 	"purgelab/impl/segment"
 	"purgelab/model/op"
 )
@@ -11,6 +12,14 @@ import (
 
 // defects is the state that only defects need.
 type defects struct{ base, end op.Offset } // the last result of BatchAt
+
+// defectReverseRange removes the batches above the start in place of those below it.
+func (l *Log) defectReverseRange(after, upTo op.Offset) (op.Offset, op.Offset) {
+	if l.o.Defects.Has(defect.ReversedRange) {
+		return upTo, l.stored.End
+	}
+	return after, upTo
+}
 
 // BatchAt returns the bounds of the batch that holds an offset, and waits for the store. The
 // defects that take a watermark from the records use it.

@@ -81,7 +81,7 @@ func (c *cleaner) chunk() (limit int, pause int64) {
 func (l *Log) removeChunk() {
 	c := &l.cleaner
 	limit, pause := c.chunk()
-	after, upTo := c.removed, c.deleted
+	after, upTo := l.defectReverseRange(c.removed, c.deleted)
 	deleted := c.deleted
 	l.clean(pause, func(ctx context.Context) (err error) {
 		after, err = l.o.Store.Remove(ctx, l.name, after, upTo, limit)

@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/store"
+	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/engine/tagged"
+	"purgelab/impl/host"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// Stores makes machines keep their messages in a store of their own instead of segment files.
+// A store is another computer: it survives the machine's crashes and the loss of its disk, and a
+// call that was sent before a crash can take effect after the restart.
+type Stores struct {
+	// Every is 1 if each machine has a store, 2 if machines 1, 3 and 5 do, and 0 if none does.
+	Every int
+	// Failures is the percentage of calls that fail until Heal, in any way that package memstore
+	// knows. Some failures begin an outage, in which every call fails.
+	Failures int
+}
+
+const (
+	maxStoreLatency = 2 * Millisecond // each way
+	maxStoreDelay   = 500 * Millisecond
+	maxOutage       = 2500 * Millisecond
+	outageOneIn     = 25 // failures
+)
+
+// machineStore is the store of one machine.
+type machineStore struct {
+	memstore.Store
+	rand        *rand.Rand
+	outageUntil int64
+}
+
+// storeOf returns the store of a machine, or nil if it has none.
+func (c *Cluster) storeOf(m *machine) *machineStore {
+	if every := c.o.Stores.Every; m.store == nil && every > 0 && (m.ID-1)%every == 0 {
+		m.store = &machineStore{rand: Split(c.o.Seed, fmt.Sprintf("store-%d", m.ID))}
+	}
+	return m.store
+}
+
+func (c *Cluster) engineOf(m *machine) engine.Factory {
+	if s := c.storeOf(m); s != nil {
+		return tagged.Factory{Store: &s.Store, Kind: "memstore"}
+	}
+	return nil
+}
+
+// runCall runs a store call of a replica after a delay, and returns the result after another.
+// Only such calls fail, so that watchers, which read with blocking calls, draw nothing.
+func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
+	s, member := m.store, m.members[h].member
+	c.After(1+s.rand.Int64N(maxStoreLatency), func() {
+		crashed := m.members[h].member != member
+		s.Inject = func(method, _ string) memstore.Fault {
+			if crashed { // only the first request of the call had left the machine
+				s.Inject = func(string, string) memstore.Fault { return memstore.Refused }
+				return c.delayed(s)
+			}
+			return c.drawStoreFault(s)
+		}
+		call.Run(context.Background())
+		s.Inject = nil
+		c.After(1+s.rand.Int64N(maxStoreLatency), func() {
+			if m.members[h].member == member {
+				c.step(m.ID, h, replica.Input{Call: call})
+			}
+		})
+	})
+}
+
+func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
+	percent := c.o.Stores.Failures
+	if percent == 0 || c.now >= s.outageUntil && s.rand.IntN(100) >= percent {
+		return memstore.None
+	}
+	if c.now >= s.outageUntil && s.rand.IntN(outageOneIn) == 0 {
+		s.outageUntil = c.now + s.rand.Int64N(maxOutage)
+	}
+	fault := memstore.Refused + memstore.Fault(s.rand.IntN(4))
+	if fault == memstore.Delayed {
+		return c.delayed(s)
+	}
+	return fault
+}
+
+// delayed schedules the effect of a delayed request.
+func (c *Cluster) delayed(s *machineStore) memstore.Fault {
+	c.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
+	return memstore.Delayed
+}
+
+// sweepStore drops a machine's logs of deleted partitions.
+func (c *Cluster) sweepStore(m *machine) error {
+	s := c.storeOf(m)
+	if s == nil {
+		return nil
+	}
+	return store.Sweep(context.Background(), &s.Store, host.ClusterID, m.ID, func(p op.Partition, i op.Incarnation) bool {
+		return i > m.tombs[p]
+	})
+}
+
+// storeAtRest says what is wrong with the store of a replica that has nothing left to do. It must
+// hold the replica's watermarks, and no batch that a deletion or a purge has made unnecessary.
+func (c *Cluster) storeAtRest(id int, p op.Partition, v *replica.View) string {
+	s, f := c.machines[id].store, &v.Facts
+	if s == nil {
+		return ""
+	}
+	ctx := context.Background()
+	logs, _ := s.Logs(ctx, store.Name{Identity: host.Identity(id, p, v.Incarnation)}.Prefix()) // no fault is injected here
+	current := 0
+	for _, log := range logs {
+		state, _ := s.Load(ctx, log)
+		name, _ := store.ParseName(log)
+		switch batches := s.Batches(log); {
+		case name.Generation == f.Generation && state.Start == f.Start && state.End == f.End:
+			if current++; len(batches) > 0 && batches[0].End <= f.Start {
+				return fmt.Sprintf("log %s has a batch that ends at offset %d, below the start %d", log, batches[0].End, f.Start)
+			}
+		case len(batches) > 0: // a delayed request may create a dropped log again, but empty
+			return fmt.Sprintf("log %s has offsets %d..%d, but the replica has generation %d, offsets %d..%d", log, state.Start, state.End, f.Generation, f.Start, f.End)
+		}
+	}
+	if current == 0 {
+		return fmt.Sprintf("no log has generation %d, offsets %d..%d", f.Generation, f.Start, f.End)
+	}
+	return ""
+}
+
+// refused reports whether a client sends its request again after that answer. A store's outage
+// ends, so StorageError is worth a retry too.
+func refused(code op.Code) bool { return code.Retriable() || code == op.StorageError }
