@@ -3,36 +3,47 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
 )
 
 // What a run with three replicas needs per million operations; see docs/benchmarks.md.
 const (
-	memoryGiBPerMillion = 1.5
-	diskGBPerMillion    = 1.0
+	memoryPerMillion = 1536 << 20
+	diskPerMillion   = 1 << 30
+	// heapPerMillion is the soft limit of the Go runtime, which leaves room for overshoot.
+	heapPerMillion = 1350 << 20
 )
 
-// longRunGCPercent keeps a million operations within memoryGiBPerMillion.
-const longRunGCPercent = 60
+// slowRestartOps is the length above which replaying whole journals dominates a run.
+const slowRestartOps = 200_000
 
 // runOnce makes the run of "purgelab run". A long run keeps its records in temporary files
 // in out, unless the log needs them. The caller must close the result.
 func runOnce(cmd *cobra.Command, s run.Settings, out string) (*run.Result, error) {
+	warnOfCost(cmd.ErrOrStderr(), &s, cmp.Or(out, os.TempDir()))
 	if logger(cmd).IsDebug() {
 		return run.Run(cmd.Context(), s)
 	}
-	if s.Ops > run.LongOps && os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(longRunGCPercent)
-	}
-	if millions := float64(s.Ops) / 1e6; millions > 1 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: %d operations need up to %.0f GiB of memory, because the checker holds the whole history, "+
-			"and %.0f GB of temporary files in %s; a sweep of shorter runs needs neither\n",
-			s.Ops, millions*memoryGiBPerMillion, millions*diskGBPerMillion, cmp.Or(out, os.TempDir()))
+	if s.Ops > run.LongOps && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(heapPerMillion * max(1, float64(s.Ops)/1e6) * max(1, float64(s.Replicas)/3)))
 	}
 	return run.Stream(cmd.Context(), s, out)
+}
+
+// warnOfCost tells the user, before a long run starts, what it will need.
+func warnOfCost(w io.Writer, s *run.Settings, dir string) {
+	if millions := float64(s.Ops) / 1e6; millions > 1 {
+		fmt.Fprintf(w, "purgelab: %d operations need about %.1f GiB of memory, %.1f GiB of temporary files in %s, and a --timeout of %.0fs; "+
+			"a sweep of shorter runs needs far less\n", s.Ops, millions*memoryPerMillion/(1<<30), millions*diskPerMillion/(1<<30), dir, millions*30)
+	}
+	if s.Ops > slowRestartOps && s.CompactOps == 0 && s.Faults != string(faults.None) {
+		fmt.Fprintln(w, "purgelab: without --compact-ops every restart reads the whole journal, so time grows with the square of --ops")
+	}
 }
