@@ -30,6 +30,7 @@ type storage struct {
 	conf *raftpb.ConfState // the present one
 
 	tail  []*raftpb.Entry // consecutive, ending with the last op appended by this process
+	first uint64          // op of tail[0]
 	bytes int             // of tail, as the sum of cost
 	err   error           // the log's first error; raft panics on it
 }
@@ -69,8 +70,7 @@ func (s *storage) Term(i uint64) (uint64, error) {
 
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	if s.at(lo) != nil && s.at(hi-1) != nil {
-		first := s.tail[0].GetIndex()
-		es := s.tail[lo-first : hi-first]
+		es := s.tail[lo-s.first : hi-s.first]
 		n, size := 1, cost(es[0])
 		for n < len(es) {
 			size += cost(es[n])
@@ -96,10 +96,7 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 
 // at is the entry of op i if it is in the tail.
 func (s *storage) at(i uint64) *raftpb.Entry {
-	if len(s.tail) == 0 {
-		return nil
-	}
-	if k := i - s.tail[0].GetIndex(); k < uint64(len(s.tail)) { // below the first it wraps around
+	if k := i - s.first; k < uint64(len(s.tail)) { // below the first it wraps around
 		return s.tail[k]
 	}
 	return nil
@@ -108,10 +105,10 @@ func (s *storage) at(i uint64) *raftpb.Entry {
 // extend puts entries that are about to be appended to the log in the tail.
 func (s *storage) extend(es []*raftpb.Entry) {
 	keep := 0
-	if len(s.tail) > 0 {
-		if first, next := s.tail[0].GetIndex(), es[0].GetIndex(); first < next && next <= first+uint64(len(s.tail)) {
-			keep = int(next - first)
-		}
+	if next := es[0].GetIndex(); s.first < next && next <= s.first+uint64(len(s.tail)) {
+		keep = int(next - s.first)
+	} else {
+		s.first = next
 	}
 	if keep < len(s.tail) {
 		for _, e := range s.tail[keep:] {
@@ -131,7 +128,7 @@ func (s *storage) extend(es []*raftpb.Entry) {
 // drop forgets the first entry of the tail.
 func (s *storage) drop() {
 	s.bytes -= cost(s.tail[0])
-	s.tail = s.tail[1:]
+	s.tail, s.first = s.tail[1:], s.first+1
 }
 
 func (s *storage) failed(err error, format string, args ...any) error {

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
 	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/record"
+	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 )
 
@@ -72,6 +74,9 @@ func Open(o Options) (*Journal, Report, error) {
 	return j, r, nil
 }
 
+// maxIndexGuess bounds the entries of the index that open allocates before it has read them.
+const maxIndexGuess = 1 << 20
+
 // open reads the files of the log; what it opened before an error is still open then.
 func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	for i, n := range numbers {
@@ -80,7 +85,11 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 		if err := j.load(n, i == len(numbers)-1, headed, r); err != nil {
 			return err
 		}
+		if i == 0 { // the other files hold about as many entries
+			j.index = slices.Grow(j.index, min(len(j.index)*len(numbers)*5/4, maxIndexGuess))
+		}
 	}
+	j.buf = nil
 	if len(j.index) > 0 && j.index[0].file == 0 {
 		return &corrupt.Error{File: j.name(from.number), What: "first entry of the journal", Want: from.op + 1, Got: "none"}
 	}
@@ -88,10 +97,28 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	return j.settle()
 }
 
+// readFile is framed.ReadFile into j.buf, which all files of a startup share.
+func (j *Journal) readFile(name string) (vfs.File, []byte, error) {
+	f, err := j.o.FS.Open(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	size, err := f.Size()
+	if err == nil {
+		j.buf = append(j.buf[:0], make([]byte, size)...)
+		var n int
+		if n, err = f.ReadAt(j.buf, 0); err == nil || err == io.EOF && int64(n) == size {
+			return f, j.buf, nil
+		}
+	}
+	f.Close()
+	return nil, nil, err
+}
+
 // load reads one file; headed: its header is known to have been durable.
 func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 	name := j.name(number)
-	f, b, err := framed.ReadFile(j.o.FS, name)
+	f, b, err := j.readFile(name)
 	if err != nil {
 		return fmt.Errorf("journal: open %s: %w", name, err)
 	}

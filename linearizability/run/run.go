@@ -200,6 +200,7 @@ func (m *simulation) preallocate(ops, replicas int) {
 	m.script.rec.Grow(100 + ops*9/4) // two events per operation, and the registrations
 	if m.trace.keep {
 		m.trace.events = make([]observe.Event, 0, 1000+ops*(replicas+1))
+		m.trace.first[0] = make([]committed, 0, ops)
 		m.script.steps = slices.Grow(m.script.steps, ops)
 	}
 }

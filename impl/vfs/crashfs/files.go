@@ -203,7 +203,10 @@ func (f *files) List(path string) ([]string, error) {
 	for i, e := range n.cur {
 		out[i] = e.name
 		if e.n.dir {
-			out[i] += "/"
+			if strings.TrimSuffix(e.n.listed, "/") != e.name {
+				e.n.listed = e.name + "/"
+			}
+			out[i] = e.n.listed
 		}
 	}
 	return out, nil

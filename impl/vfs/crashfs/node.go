@@ -21,6 +21,7 @@ type node struct {
 	cur     []entry // names in the cache, sorted
 	stable  []entry // names at the last SyncDir, sorted
 	pending []nameOp
+	listed  string // the name under which List last showed it, with its slash
 }
 
 // undo takes back one change of a file's bytes or length.
@@ -103,8 +104,8 @@ func (n *node) resize(size int64) {
 	if room > 512<<10 {
 		room = room / 4 * 3
 	}
-	if prev > 0 {
-		room = max(room, 512) // a second write: the file is a log
+	if prev > 0 && room < 16<<10 { // a second write: the file is a log, which will grow
+		room = min(max(2*room, 256), 16<<10)
 	}
 	grown := make([]byte, size, max(size, room))
 	copy(grown, n.data)
