@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,6 +28,9 @@ func TestEveryDesignPurgesAndRestarts(t *testing.T) {
 				c.put(d.String(), 0, "old")
 				c.put(d.String(), 1, "old")
 				replies, err := c.node(nodes).PurgeTopic(c.ctx, d.String(), 0, 0)
+				for errors.Is(err, errUnknownOutcome) { // the leader of an advance partition changed
+					replies, err = c.node(nodes).PurgeTopic(c.ctx, d.String(), 0, 0)
+				}
 				require.NoError(t, err)
 				require.Equal(t, []op.Code{op.OK, op.OK}, []op.Code{replies[0].Code, replies[1].Code})
 				c.put(d.String(), 1, "new")

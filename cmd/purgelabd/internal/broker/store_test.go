@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/storage"
+	"purgelab/cmd/purgelabd/internal/storage/objectstore"
 	"purgelab/impl/engine"
 	"purgelab/impl/replica"
 )
 
 func TestStoreHoldsTheMessages(t *testing.T) {
-	s, err := storage.Open(context.Background(), "memory:")
+	s, err := objectstore.Open(context.Background(), new(objectstore.Memory))
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	c := startCluster(t, 3, func(c *Config) { c.Store, c.StoreKind = s, "memory" })
