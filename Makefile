@@ -8,7 +8,7 @@ SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-full check apidiff spec spec-full spec-nightly
-.PHONY: server engines engine-tools bench-engines kafka-clients
+.PHONY: server server-probe engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
@@ -140,6 +140,14 @@ brokers: ## install and start the BROKERS, and require PROBES fault-free probes 
 	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
 	  -brokers "$(BROKERS)" -runs $(PROBES) -out "$(abspath $(OUT))/brokers"
 
+server-probe: build server ## probe three purgelabd nodes under faults (needs FUSE), and require a defect to fail
+	for design in ordered advance; do for seed in 1 2; do \
+	  $(BIN) probe purgelabd --nodes 3 --design $$design --faults kill,pause,partition,power --fault-interval 400ms \
+	    --duration 100s --clients 4 --rate 300 --seed $$seed --force --out $(OUT)/server-probe/$$design-$$seed; \
+	done; done
+	code=0; $(BIN) probe purgelabd --design advance --defect start-not-stored --duration 2s \
+	  --force --out $(OUT)/server-probe/defect || code=$$?; [ $$code = 1 ]
+
 kafka-clients: ## compare purgelabd with Apache Kafka, and run kcat and Kafka's tools against it
 	@command -v kcat >/dev/null || { echo "make: install kcat" >&2; exit 3; }
 	mvn --batch-mode --quiet --strict-checksums -f cmd/purgelabd/internal/kafkaapi/testdata/pom.xml \
@@ -210,6 +218,8 @@ bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
 	$(GO) test -run '^$$' -bench Coordinator -benchtime 2x ./cmd/internal/queue
 	$(GO) test -run '^$$' -bench Workers -benchtime 2x ./cmd/purgelab
+	$(GO) test -run '^$$' -bench ServerAppend -benchtime 20x ./linearizability/probe
+	$(GO) test -run '^$$' -bench ServerPurge -benchtime 3x ./linearizability/probe
 	$(GO) test -run '^$$' -bench Recording -benchtime 5x ./linearizability/probe
 	$(GO) test -run '^$$' -bench . -benchmem -cpu 1 -benchtime 200ms $$($(GO) list ./impl/... | grep -v /impl/node)
 	$(GO) test ./impl/transfer -run '^$$' -bench Transfer -benchtime 1x -transfer-mib 1024
