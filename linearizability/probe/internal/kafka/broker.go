@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -102,8 +103,13 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 			return err
 		}
 		versions := kversion.FromApiVersionsResponse(apis)
-		if p.Version = "Kafka protocol " + versions.VersionGuess(); b.Local && b.ServerBin == "" {
+		switch guess := versions.VersionGuess(); {
+		case b.Local && b.ServerBin == "":
 			p.Version = "Apache Kafka " + version
+		case strings.HasPrefix(guess, "v") || strings.HasPrefix(guess, "at least"):
+			p.Version = "Kafka protocol " + guess
+		default: // its APIs match no release of Kafka
+			p.Version = "a Kafka-compatible broker"
 		}
 		if versions.HasKey(kmsg.OffsetDelete.Int16()) {
 			p.Features = append(p.Features, target.DeleteBookmark)
