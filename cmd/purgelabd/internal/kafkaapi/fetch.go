@@ -11,6 +11,9 @@ import (
 )
 
 const (
+	// slowFetch is the time after which a partition stops reading and returns what it has,
+	// so that slow storage does not outlast the client's timeout.
+	slowFetch = time.Second
 	// maxFetchBytes bounds the records of one response.
 	maxFetchBytes = 16 << 20
 	// fetchCopies is how often a fetched record is in memory: in the builder, in the sealed
@@ -102,12 +105,15 @@ func (r *request) readRecords(f *fetchedPartition, room int, first bool) (added 
 		}
 		return !overloaded
 	}
+	began, from := time.Now(), f.next
 	err := r.scan(r.ctx, f.partition, f.next, f.end, room, func(o op.Offset, record op.Record) (bool, error) {
 		ok, err := f.records.add(o, record, reserve)
 		if ok {
 			f.next = o + 1
 		}
-		return ok && added < room, err
+		// The clock is read only where a poll of slow storage ends.
+		late := (f.next-from)%firstPollRecords == 0 && time.Since(began) > slowFetch
+		return ok && added < room && !late, err
 	})
 	if overloaded {
 		err = kerr.ReplicaNotAvailable

@@ -20,6 +20,9 @@ const (
 	readTimeout = 5 * time.Second
 	// One poll of a replica returns at most this much.
 	pollBytes, pollRecords = 1 << 20, 1 << 14
+	// A scan begins with firstPollRecords, and asks for more only while a poll takes less
+	// than fastPoll: an object store may need one request for each record.
+	firstPollRecords, fastPoll = 1 << 9, 100 * time.Millisecond
 )
 
 // partition names a partition as Kafka requests do.
@@ -94,13 +97,17 @@ func (s *Server) scan(ctx context.Context, p partition, from, to op.Offset, chun
 	if from < to && lease.Grow(chunk) != nil {
 		return kerr.ReplicaNotAvailable
 	}
-	for from < to {
+	for records := op.Offset(firstPollRecords); from < to; {
+		began := time.Now()
 		reply, err := s.read(ctx, p, &op.Request{
 			Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: from}, Bare: true,
-			Max: uint32(min(to-from, pollRecords)), MaxBytes: uint32(chunk),
+			Max: uint32(min(to-from, records)), MaxBytes: uint32(chunk),
 		})
 		if err != nil {
 			return err
+		}
+		if time.Since(began) < fastPoll {
+			records = min(8*records, pollRecords)
 		}
 		if len(reply.Records) == 0 || reply.Position.Offset != from {
 			return kerr.OffsetOutOfRange // a new incarnation has lost these records
