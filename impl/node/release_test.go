@@ -200,7 +200,8 @@ func TestReadersTellNewerFormatsFromCorruption(t *testing.T) {
 }
 
 func TestAppendLimits(t *testing.T) {
-	p, err := node.OpenPartition(node.Options{Root: t.TempDir(), Replica: replica.Config{Cluster: 7}}, 3)
+	config := replica.Config{Cluster: 7, ElectionTicks: 300} // the largest append is slow on a busy machine
+	p, err := node.OpenPartition(node.Options{Root: t.TempDir(), Replica: config}, 3)
 	require.NoError(t, err)
 	defer p.Close()
 	put := func(n int, payload op.Payload) op.Code {
