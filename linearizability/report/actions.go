@@ -23,13 +23,13 @@ const (
 )
 
 var actions = map[string]action{
-	"Propose":          {"the leader adds a request to the log", routine},
+	"Propose":          {"the leader adds to the log", routine},
 	"StoreProgress":    {"the leader adds the consumer's bookmark to the log", routine},
 	"Journal":          {"writes ops to its journal", routine},
 	"Receive":          {"writes the next op to its journal", routine},
-	"Commit":           {"an op is committed", routine},
+	"Commit":           {"committed", routine},
 	"CommitElsewhere":  {"the other replicas commit an op", routine},
-	"Materialize":      {"applies an op", routine},
+	"Materialize":      {"applies", routine},
 	"Apply":            {"applies the next op", routine},
 	"Answer":           {"answers a read", routine},
 	"Checkpoint":       {"makes its state durable", routine},
@@ -48,7 +48,7 @@ var actions = map[string]action{
 	"PurgeComplete":   {"completes a purge", purging},
 	"PurgeDuplicate":  {"ignores a repeated or refused purge", purging},
 	"PurgeLocally":    {"purges everything that its own journal holds", purging},
-	"ResetFrontier":   {"begins a purge at the end of its own journal", purging},
+	"ResetFrontier":   {"begins a purge at its journal's end", purging},
 	"UnlinkSegments":  {"unlinks its message files", purging},
 	"SyncSegments":    {"fsyncs the message directory", purging},
 	"ResetRecord":     {"records the new generation", purging},

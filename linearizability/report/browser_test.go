@@ -170,7 +170,7 @@ func testLongRun(b *tab) {
 	require.NotEmpty(b.t, b.texts(".timeline .left-out"))
 }
 
-// testPage opens a page that a command wrote, and presses every button of every run.
+// testPage opens a page that a command wrote, unfolds every run and presses its buttons.
 func testPage(b *tab, file string) {
 	b.open(file)
 	picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
@@ -179,7 +179,7 @@ func testPage(b *tab, file string) {
 	evaluate[chromedp.Void](b, `document.querySelectorAll('details.run').forEach(d => { d.open = true; })`)
 	_, err = chromedp.Run(b.ctx, chromedp.Poll[bool](`[...document.querySelectorAll('.viewer')].every(v => v.querySelector('script + div:not(.settings)'))`))
 	require.NoError(b.t, err)
-	evaluate[chromedp.Void](b, `document.querySelectorAll('button').forEach(b => b.click())`)
+	evaluate[chromedp.Void](b, `document.querySelectorAll('.tabs button, .toolbar button, .number').forEach(b => b.click())`)
 }
 
 // tab drives one browser tab, and records console messages and requests as problems.

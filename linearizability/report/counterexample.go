@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,7 +40,7 @@ func Counterexample(o models.Outcome, replay string) Run {
 		v.Reason += " The bug " + o.Model.Defect + " is switched on in this model."
 	}
 	if len(trace) > 0 {
-		v.Reason += fmt.Sprintf(" The model checker TLC reached the violation at step %d.", len(trace))
+		v.Reason += fmt.Sprintf(" The model checker found these %d steps.", len(trace))
 	}
 	r.Violations = []Violation{v}
 	return r
@@ -75,7 +76,13 @@ func (c *collector) readCounterexample() {
 	for i, s := range trace {
 		c.states.offer(int64(len(trace)-i), func() (step, int) { return c.modelStep(i+1, s) })
 	}
+	for i, name := range d.Columns {
+		d.Columns[i] = numberedReplica.ReplaceAllString(name, "replica $1")
+	}
 }
+
+// numberedReplica matches the names that the models give their replicas.
+var numberedReplica = regexp.MustCompile(`^r(\d+)$`)
 
 // replicaNames returns the domain of the variable rep. A model of one replica has mem instead.
 func replicaNames(s tlc.Step) []string {
@@ -179,6 +186,9 @@ func modelBookmarks(v tlc.Value) string {
 	return strings.Join(list, ", ")
 }
 
+// opFields spell out fields of the specification's ops.
+var opFields = map[string]string{"purge.g": "generation", "append.n": "messages", "store.o": "offset"}
+
 // plain prints a value without TLA+ notation. An op, which is a record whose field k
 // is its kind, becomes kind(fields).
 func plain(v tlc.Value) string {
@@ -192,8 +202,10 @@ func plain(v tlc.Value) string {
 		switch {
 		case len(v.Keys) == 0:
 			parts = append(parts, plain(item))
-		case !isOp || v.Keys[i].Text != "k":
+		case !isOp:
 			parts = append(parts, plain(v.Keys[i])+"="+plain(item))
+		case v.Keys[i].Text != "k":
+			parts = append(parts, cmp.Or(opFields[plain(kind)+"."+v.Keys[i].Text], v.Keys[i].Text)+"="+plain(item))
 		}
 	}
 	text := strings.Join(parts, ", ")
@@ -224,16 +236,21 @@ func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
 				out.Replica = slices.Index(d.Columns, value) + 1
 			case known:
 				facts = append(facts, word+value)
-			default:
+			case a.text == "":
 				facts = append(facts, key.Text+"="+value)
+			default:
+				out.Parameters = excerpt.Message(out.Parameters + " " + key.Text + "=" + value)
 			}
 		}
+	}
+	if len(d.Columns) == 1 && number > 1 && len(s.State) > 0 {
+		out.Replica = 1
 	}
 	if s.Back > 0 {
 		facts = append(facts, fmt.Sprintf("from step %d", s.Back))
 	}
 	out.Text = stepText(a, strings.Join(facts, ", "))
-	size := eventSize + len(out.Text)
+	size := eventSize + len(out.Text) + len(out.Parameters)
 	if len(s.State) == 0 {
 		return out, size // the state stays as it is
 	}

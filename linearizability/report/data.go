@@ -47,6 +47,9 @@ type violationData struct {
 	Event     int   `json:"event"`
 	// Ops are the op numbers that the reason mentions.
 	Ops []int `json:"ops"`
+	// Action is the kind of event that the reason describes, if its words tell.
+	Action string `json:"action,omitempty"`
+	read string // the name of the operation that an Answer served
 }
 
 type opData struct {
@@ -57,6 +60,7 @@ type opData struct {
 	Start         int64  `json:"start"`
 	End           int64  `json:"end"`
 	Outcome       string `json:"outcome"`
+	Purge         bool   `json:"purge,omitempty"`
 	Request       string `json:"request"`
 	Reply         string `json:"reply"`
 	Line          string `json:"line,omitempty"`
@@ -77,6 +81,8 @@ type step struct {
 	Action    string    `json:"action"`
 	Kind      string    `json:"kind,omitempty"`
 	Text      string    `json:"text"`
+	// Parameters are those of a counterexample's action that Text does not mention.
+	Parameters string `json:"parameters,omitempty"`
 	// States holds, by column, the states that differ from the partition's previous step.
 	States map[int][]string `json:"states,omitempty"`
 	Shared []string         `json:"shared,omitempty"`
@@ -137,7 +143,11 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 	}
 }
 
-var opNumber = regexp.MustCompile(`\bop (\d{1,9})\b`)
+// An invariant reports only a replica and a millisecond. Its reason tells more of what to highlight.
+var (
+	opNumber = regexp.MustCompile(`\bop (\d{1,9})\b`)
+	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
+)
 
 func newCollector(r *Run, budget int) *collector {
 	c := &collector{
@@ -147,7 +157,13 @@ func newCollector(r *Run, budget int) *collector {
 	}
 	for _, v := range r.Violations {
 		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event}
-		for _, m := range opNumber.FindAllStringSubmatch(excerpt.Message(v.Reason), 4) {
+		reason := excerpt.Message(v.Reason)
+		if m := servedRead.FindStringSubmatch(reason); m != nil {
+			d.Action, d.read = "Answer", m[1]
+		} else if strings.Contains(reason, ": restarted ") {
+			d.Action = "Boot"
+		}
+		for _, m := range opNumber.FindAllStringSubmatch(reason, 4) {
 			n, _ := strconv.Atoi(m[1])
 			d.Ops = append(d.Ops, n)
 		}
@@ -199,7 +215,7 @@ func (c *collector) readOperations() error {
 	}
 	c.data.Operations.Total = c.operations.offered
 	for _, o := range c.purges {
-		same := func(d opData) bool { return d.Name == o.Name && d.Start == o.Start && d.Partition == o.Partition }
+		same := func(d opData) bool { return d.Purge && d.Start == o.Start && d.Partition == o.Partition }
 		if o.mayPurge() && !c.operations.pin(same) {
 			c.offerOperation(&o, pinned, nil)
 		}
@@ -218,7 +234,8 @@ func (c *collector) involvement(o *Operation) (rows map[int]int) {
 		if !v.concerns(o.Partition) {
 			continue
 		}
-		if v.Answered && o.End == v.At && o.Outcome == "ok" {
+		served := o.Name == c.data.Violations[i].read && o.Start <= v.At && v.At <= o.End
+		if (served || v.Answered && o.End == v.At) && (o.Outcome == "ok" || o.Outcome == "error") {
 			row = 0
 		}
 		for k := range v.Shown {
@@ -249,7 +266,7 @@ func (c *collector) offerOperation(o *Operation, distance int64, involved map[in
 			Client: excerpt.Name(cmp.Or(o.ProcessName, strconv.Itoa(o.Process))), Partition: o.Partition, PartitionName: excerpt.Name(o.PartitionName),
 			Name: excerpt.Name(o.Name), Start: o.Start, End: max(o.End, o.Start), Outcome: excerpt.Name(o.Outcome),
 			Request: excerpt.Message(request), Reply: excerpt.Message(reply),
-			Call: excerpt.Name(o.CallTime), Return: excerpt.Name(o.ReturnTime), Involved: involved,
+			Call: excerpt.Name(o.CallTime), Return: excerpt.Name(o.ReturnTime), Involved: involved, Purge: o.mayPurge(),
 		}
 		if o.Line > 0 {
 			d.Line = strings.TrimPrefix(excerpt.Name(o.File)+":", ":") + strconv.Itoa(o.Line)

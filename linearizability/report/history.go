@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/broker"
@@ -72,9 +73,14 @@ func simulated(call, end *history.Event, outcome string) Operation {
 // adds the name, the verdict and the replay command.
 func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
 	clock := clockOf(h, unit)
+	// Brokers such as Kafka have no purge request, and purge with delete-records.
+	hasPurge := slices.ContainsFunc(h.Ours, func(o history.Op) bool { return o.Request.Kind == op.Purge }) ||
+		slices.ContainsFunc(h.Foreign, func(o foreign.Op) bool { return o.F == foreign.Purge })
 	r := Run{Timeline: Timeline{Unit: unit, ReadOperations: func(yield func(Operation, error) bool) {
 		for i := range h.Len() {
-			if !yield(recorded(h, i, unit, clock), nil) {
+			o := recorded(h, i, unit, clock)
+			o.Purges = !hasPurge && o.Name == foreign.DeleteRecords
+			if !yield(o, nil) {
 				return
 			}
 		}

@@ -37,5 +37,5 @@ func (v *overview) add(o *Operation) {
 
 // mayPurge reports whether the operation is a purge that took effect or may have.
 func (o *Operation) mayPurge() bool {
-	return o.Name == "purge" && o.Outcome != "fail" && o.Outcome != "error"
+	return (o.Name == "purge" || o.Purges) && o.Outcome != "fail" && o.Outcome != "error"
 }

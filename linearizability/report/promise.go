@@ -29,7 +29,7 @@ var promises = map[string]string{
 	"NoFreshLoss":            "A purge never removes a message that was appended after it, even when it is retried or recovered.",
 	"NoHiddenFresh":          "A write that is committed after a purge is visible on every replica that applies it.",
 	"NoLateProgress":         "An offset that a consumer read before a purge is never committed after it.",
-	"NoPhantomEmpty":         "A lagging replica never reports or sends an empty log.",
+	"NoPhantomEmpty":         "A lagging replica never passes off its stale or empty log as the current one.",
 	"NoResurrectedBookmark":  "A purged bookmark never returns.",
 	"NoResurrectedMessage":   "A purged message never returns.",
 	"NoRewindInstall":        "Installing a snapshot lowers the end offset only if the snapshot contains a purge.",

@@ -51,6 +51,9 @@ func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 			}
 			steady := func(s *replicaState) bool { return !s.down && s.serving && !s.purging && !s.bookmarks.partial }
 			for _, other := range states {
+				if !own.down && !other.down && own.incarnation == other.incarnation && own.generation == other.generation && min(own.boundary, other.boundary) > 0 {
+					require.Equal(t, own.boundary, other.boundary, "seed %d: %+v", seed, e)
+				}
 				if steady(own) && steady(other) && own.incarnation == other.incarnation && own.applied == other.applied {
 					require.True(t, slices.Equal(own.cells()[1:], other.cells()[1:]), "seed %d: %+v: %q, %q", seed, e, own.cells(), other.cells())
 				}

@@ -175,6 +175,8 @@ type Operation struct {
 	Detail     string // request and reply in words, used if Request is empty
 
 	Request, Reply string
+	// Purges marks an operation of another name that serves as the purge.
+	Purges bool
 	// File and Line locate the call, as in verdict.Shown.
 	File string
 	Line int

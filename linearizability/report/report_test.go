@@ -200,14 +200,28 @@ func TestCheckedHistory(t *testing.T) {
 	}
 	require.Equal(t, []int{0, 1, 2, 3}, rows)
 	require.Equal(t, opData{
-		Client: "1", Partition: 1, PartitionName: "1", Name: "purge", Start: 5, End: 6, Outcome: "ok", Request: "purge of intent 1", Reply: "i1:g1:0",
+		Client: "1", Partition: 1, PartitionName: "1", Name: "purge", Start: 5, End: 6, Outcome: "ok", Purge: true, Request: "purge of intent 1", Reply: "i1:g1:0",
 		Line: "5", Call: "1152921504606850976", Return: "1152921504606851976", Involved: map[int]int{0: 2},
 	}, d.Operations.Items[2])
 }
 
+func TestViolationOfAnInvariantHighlightsTheRead(t *testing.T) {
+	r := Run{
+		Violations: []Violation{{At: 5, Replica: 1, Reason: "at 5 ms: served poll from the state at op 43"}, {At: 6, Answered: true}},
+		Timeline: Timeline{Operations: []Operation{
+			{Name: "poll", Start: 1, End: 2, Outcome: "ok"}, {Name: "append", Start: 3, End: 6, Outcome: "ok"}, {Name: "poll", Start: 4, End: 7, Outcome: "ok"},
+		}},
+	}
+	d := dataOf(t, render(t, Page{Runs: []Run{r}}))
+	require.Equal(t, violationData{At: 5, Replica: 1, Ops: []int{43}, Action: "Answer"}, d.Violations[0])
+	for i, want := range []map[int]int{nil, {1: 0}, {0: 0}} {
+		require.Equal(t, want, d.Operations.Items[i].Involved)
+	}
+}
+
 func TestCounterexampleUsesTheRowsOfATrace(t *testing.T) {
 	d := dataOf(t, render(t, counterexampleSample(t)))
-	require.Equal(t, []string{"r1", "r2"}, d.Columns)
+	require.Equal(t, []string{"replica 1", "replica 2"}, d.Columns)
 	require.Equal(t, []string{"status", "generation", "boundary", "bookmarks", "held"}, d.Rows)
 	last := d.Steps.Items[2]
 	require.Equal(t, 2, last.Replica)

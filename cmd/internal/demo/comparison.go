@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -11,9 +12,9 @@ import (
 
 // designs are the columns of the comparison.
 var designs = []struct{ name, purge, offsets string }{
-	{"ordered", "is an entry in the replicated log", "restart at 0"},
-	{"advance", "moves the start offset, through the log", "continue"},
-	{"reset-record", "is done by each replica on its own", "restart at 0"},
+	{"ordered", "is an entry in the Raft log", "restart at 0"},
+	{"advance", "moves the start offset", "continue"},
+	{"reset-record", "is local to each replica", "restart at 0"},
 }
 
 // compared are the properties that get a row of their own.
@@ -41,13 +42,18 @@ func (t tally) add(r *run.Result) {
 func (t tally) cell(design, property string) report.Cell {
 	n := t[[2]string{design, property}]
 	runs := text.Plural(n[verdict.Pass]+n[verdict.Fail]+n[verdict.Undecided], "run")
+	subject := guarantee.SubjectOf(new(varied(design, 3, 0)))
 	switch {
 	case n[verdict.Fail] > 0:
 		return report.Cell{Text: fmt.Sprintf("broken in %d of %s", n[verdict.Fail], runs), Verdict: report.Fail}
 	case n[verdict.Undecided] > 0:
 		return report.Cell{Text: fmt.Sprintf("undecided in %d of %s", n[verdict.Undecided], runs), Verdict: report.Undecided}
+	case n[verdict.Pass] > 0 && guarantee.Listed(subject, property):
+		return report.Cell{Text: "known to break; not in these " + runs, Verdict: report.Listed}
 	case n[verdict.Pass] > 0:
 		return report.Cell{Text: "held in " + runs, Verdict: report.Pass}
+	case t[[2]string{design, anyProperty}] != nil:
+		return report.Cell{Text: "does not apply"}
 	}
 	return report.Cell{Text: "not checked"}
 }

@@ -190,7 +190,7 @@ func TestPageLeadsWithTheComparisonAndOneBug(t *testing.T) {
 			d.addModel(models.Outcome{Model: models.Model{Name: name}, Result: result, Verdict: tlc.Pass})
 		}
 	})
-	require.Regexp(t, `(?s)not checked.*held in 1 run<.*undecided in 1 of 2 runs.*broken in 1 of 2 runs.*`+
+	require.Regexp(t, `(?s)does not apply.*held in 1 run<.*undecided in 1 of 2 runs.*broken in 1 of 2 runs.*`+
 		`<h2>One bug, step by step: `+exampleModel+`.*<h2>Verdicts`, page)
 }
 

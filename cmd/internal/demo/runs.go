@@ -35,13 +35,26 @@ var configurations = []struct {
 	design                       string
 	replicas, compactOps, weight int
 }{
-	{"ordered", 3, 0, 3},
+	{"ordered", 3, 0, 2},
 	{"ordered", 3, compactOps, 3},
 	{"ordered", 5, compactOps, 1},
 	{"ordered", 1, 0, 1},
 	{"advance", 3, compactOps, 2},
-	{"reset-record", 3, 0, 1},
+	{"reset-record", 3, 0, 2},
 	{"reset-record", 1, 0, 1},
+}
+
+// varied returns the settings of a configuration. The seed draws all others.
+func varied(design string, replicas, compactOps int) run.Settings {
+	s := run.Settings{
+		Design: design, Replicas: replicas, CompactOps: compactOps, Faults: string(faults.All), Vary: true, Fixed: "compact-ops",
+		// The designs are compared under the policies and positions with which they promise the most.
+		Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
+		// Long traces and large payloads would not fit the time budget.
+		Ops: 150, Tune: "payload-bytes=0",
+	}
+	s.Tune += ",write-buffer=0,clean-shutdown=0" // the specification models neither
+	return s
 }
 
 // maxFailingSamples limits the failing runs that are kept per configuration.
@@ -73,14 +86,7 @@ func (d *demo) checkRuns(ctx context.Context) error {
 	var observed sim.Effects
 	injected := map[faults.Kind]int{}
 	for _, c := range configurations {
-		// The seed draws what is not set here. All designs get the policies and positions
-		// under which they promise the most, so that they can be compared. The specification
-		// has no write buffer, so it would reject the trace of a process crash that loses one.
-		s := run.Settings{
-			Design: c.design, Replicas: c.replicas, CompactOps: c.compactOps, Faults: string(faults.All),
-			Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
-			Vary: true, Fixed: "compact-ops", Tune: "write-buffer=0,payload-bytes=0",
-		}
+		s := varied(c.design, c.replicas, c.compactOps)
 		if err := s.Complete(); err != nil {
 			return err
 		}

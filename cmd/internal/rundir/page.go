@@ -68,6 +68,9 @@ func (r *Run) Section() report.Run {
 			ReadOperations: r.operations, ReadEvents: r.events, Faults: r.faultIntervals(),
 		},
 	}
+	if s.Tune != "" {
+		out.Settings = append(out.Settings, report.Setting{Name: "tune", Value: s.Tune})
+	}
 	if s.Defect != "" {
 		out.Settings = append(out.Settings, report.Setting{Name: "defect", Value: s.Defect})
 	}

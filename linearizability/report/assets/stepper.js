@@ -6,6 +6,7 @@ const ROW_HINTS = new Map([
   ['status', ''], ['incarnation', 'life of the partition'], ['generation', 'counts purges'], ['boundary', 'last op purged'],
   ['applied op', 'Raft index'], ['start', 'first offset'], ['end', 'next offset'], ['bookmarks', 'consumer offsets'],
 ]);
+const SHARED_HINTS = new Map([['commit', 'last committed op'], ['intent', 'requested generation'], ['log', 'replicated ops']]);
 
 // expandSteps gives every step the full state, and groups the steps by partition.
 function expandSteps(steps) {
@@ -23,7 +24,7 @@ function expandSteps(steps) {
 
 // compareCell says how one replica's value relates to those of the other running replicas.
 // It 'differs' if another has a different value, which lag can explain. It is a 'conflict'
-// if the other is in the same generation and, for all but the boundary, at the same op.
+// if the other is in the same generation and, for all but the boundary, serves at the same op.
 function compareCell(rows, states, column, row) {
   const name = rows[row], mine = states[column];
   const value = (cells, rowName) => cells[rows.indexOf(rowName)];
@@ -32,8 +33,8 @@ function compareCell(rows, states, column, row) {
   const others = Object.values(states).filter(cells => known(cells) && cells[row] !== mine[row]);
   const same = (cells, ...names) => names.every(n => value(cells, n) === value(mine, n));
   const serving = cells => value(cells, 'status')?.startsWith('serving');
-  const conflicts = cells => same(cells, 'incarnation', 'generation') && serving(cells) && serving(mine) &&
-    (name === 'boundary' || (ROW_HINTS.has(name) && same(cells, 'applied op')));
+  const conflicts = cells => same(cells, 'incarnation', 'generation') &&
+    (name === 'boundary' || (ROW_HINTS.has(name) && serving(cells) && serving(mine) && same(cells, 'applied op')));
   return others.some(conflicts) ? 'conflict' : others.length ? 'differs' : '';
 }
 
@@ -47,7 +48,7 @@ class Stepper {
     this.forward = button('Next →', () => this.move(1), {name: 'next'});
     this.slider = html('input', {type: 'range', 'aria-label': this.noun, input: () => this.go(this.steps[this.slider.valueAsNumber])});
     this.routine = html('input', {type: 'checkbox', name: 'routine', checked: model && '', change: () => this.go(this.step)});
-    this.list = html('ol', {class: classes('steps card', model && 'model')});
+    this.list = html('ol', {class: 'steps card'});
     this.state = html('div', {class: 'state card', 'aria-live': 'polite'});
     this.body = html('div', {class: 'stepper', tabindex: 0, role: 'group', 'aria-label': 'stepper'}, this.list, this.state);
     this.element = html('div', {},
@@ -117,7 +118,8 @@ class Stepper {
     };
     const sharedRow = name => {
       const i = shared.indexOf(name);
-      return html('tr', {'data-row': name}, html('th', {scope: 'row'}, name), this.cell(step.shared?.[i], before?.shared?.[i]));
+      return html('tr', {'data-row': name}, html('th', {scope: 'row'}, name, ' ', html('small', {}, SHARED_HINTS.get(name))),
+        this.cell(step.shared?.[i], before?.shared?.[i]));
     };
     const firstLife = Object.values(step.states).every(cells => (cells[rows.indexOf('incarnation')] ?? '1') === '1');
     const main = rows.filter(name => ROW_HINTS.has(name) && !(name === 'incarnation' && firstLife));
@@ -126,7 +128,7 @@ class Stepper {
     const partition = this.viewer.stepsByPartition.size > 1 ? ` of partition ${step.partition}` : '';
     const open = this.state.querySelector('details')?.open;
     this.state.replaceChildren(html('div', {},
-      html('table', {}, html('caption', {}, `State${partition} after ${this.noun} ${count(step.n)}, `, html('code', {}, step.action)),
+      html('table', {}, html('caption', {}, `State${partition} after ${this.noun} ${count(step.n)}, `, html('code', {}, step.action, step.parameters)),
         main.length > 0 && [header(), ...main.map(replicaRow)]),
       html('table', {}, shared.filter(name => !ghosts.includes(name)).map(sharedRow)),
       rest.length + ghosts.length > 0 && html('details', {open: open && ''}, html('summary', {}, 'Other variables of the model'),

@@ -171,7 +171,7 @@ class Timeline {
       const operations = visible.flatMap(client => client.operations).filter(op => this.overlaps(op.start, op.end));
       let covered = -Infinity;
       for (const op of operations.filter(op => !matters(op))) {
-        if (op.name !== 'purge' && this.x(op.end) < covered + 2) continue; // hidden behind its predecessor
+        if (!op.purge && this.x(op.end) < covered + 2) continue; // hidden behind its predecessor
         covered = this.x(op.end);
         this.drawOperation(op, y);
       }
@@ -182,7 +182,7 @@ class Timeline {
   drawOperation(op, y) {
     const viewer = this.viewer, involved = viewer.isInvolved(op), click = () => viewer.select(op);
     const style = classes('op', ['error', 'fail', 'info', 'open'].find(o => o === op.outcome),
-      op.name === 'purge' && 'purge', involved && 'culprit', op === viewer.selected && 'selected');
+      op.purge && 'purge', involved && 'culprit', op === viewer.selected && 'selected');
     const text = `${op.request} → ${op.reply}`;
     this.bar(op.start, op.end, y, {class: style, click}, text, text, op.request, op.name);
     if (!involved) return;
@@ -216,8 +216,11 @@ class Timeline {
     }
     for (const {from, to, generation, leader} of bands.filter(b => b.from < b.to && this.overlaps(b.from, b.to))) {
       const text = generation ? `generation ${generation}` : 'down';
-      this.bar(from, Math.min(to, this.end), y, {class: generation ? `g${generation % 4}` : 'down'}, text, text);
-      if (leader) this.shapes.push(svg('rect', {class: 'leader', x: this.x(from), y: y + LANE - 4, width: this.x(Math.min(to, this.end)) - this.x(from), height: 2}));
+      const end = Math.min(to, this.end), left = this.x(Math.max(from, this.from)), right = this.x(Math.min(end, this.to));
+      this.bar(from, end, y, {class: generation ? `g${generation % 4}` : 'down'}, text);
+      // The label is centred, because a purge's symbols crowd both ends of a band.
+      if (right - left > text.length * 7) this.shapes.push(svg('text', {x: (left + right) / 2, y: y + 13.5, 'text-anchor': 'middle'}, text));
+      if (leader && right > left) this.shapes.push(svg('rect', {class: 'leader', x: left, y: y + LANE - 4, width: right - left, height: 2}));
     }
   }
 

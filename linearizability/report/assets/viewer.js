@@ -1,6 +1,7 @@
 // The viewer of one run: it connects the violations, the filters, the timeline and the stepper.
 
 const OUTCOMES = new Map([['ok', 'succeeded'], ['error', 'refused'], ['fail', 'refused, no effect']]);
+const BACKGROUND = new Set(['Checkpoint', 'Journal', 'Reclaim', 'Compact']);
 const NEARBY_FAULTS = 4;
 const OPERATIONS_IN_VIEW = 250; // at most, when a violation is opened
 const CONTEXT = 8; // operations shown on each side of a violation
@@ -31,8 +32,8 @@ class Viewer {
   // isSuspect reports whether a step is the violation or concerns an op that its text names.
   isSuspect(step) {
     const v = this.current;
-    return step === this.decisiveStep || (v?.partition === step.partition && step.action !== 'Checkpoint' &&
-      step.action !== 'Journal' && step.t <= v.at && v.ops?.includes(step.op));
+    return step === this.decisiveStep ||
+      (v?.partition === step.partition && !BACKGROUND.has(step.action) && step.t <= v.at && v.ops?.includes(step.op));
   }
 
   timelineElements() {
@@ -71,8 +72,7 @@ class Viewer {
   // purgeOf returns the purge among a violation's operations, or else the last one before it.
   purgeOf(index) {
     const v = this.data.violations[index];
-    const purges = this.data.operations.items.filter(op => op.name === 'purge' && op.outcome !== 'error' && op.outcome !== 'fail' &&
-      op.start <= v.at && (v.partition < 0 || op.partition === v.partition));
+    const purges = this.data.operations.items.filter(op => op.purge && op.start <= v.at && (v.partition < 0 || op.partition === v.partition));
     return purges.findLast(op => this.isInvolved(op, index)) ?? purges.at(-1);
   }
 
@@ -87,7 +87,7 @@ class Viewer {
       if (op) this.select(op);
     }));
     for (const op of this.data.operations.items.filter(o => o.involved?.[index] === 0).slice(0, 3)) {
-      add('Reply at that time', link(`client ${op.client}: ${op.request} → ${op.reply}`, () => this.select(op)));
+      add('Operation at that time', link(`client ${op.client}: ${op.request} → ${op.reply}`, () => this.select(op)));
     }
     const purge = this.purgeOf(index);
     if (purge && !this.isInvolved(purge, index)) {
@@ -109,8 +109,9 @@ class Viewer {
     if (this.stepper) {
       const all = this.data.steps.items;
       const steps = v ? all.filter(s => s.t <= v.at && (v.partition < 0 || s.partition === v.partition)) : [];
-      const now = steps.filter(s => s.t === v.at && s.replica === v.replica);
-      this.decisiveStep = steps.find(s => s.n === v.event) ?? now.findLast(s => v.ops?.includes(s.op)) ?? now.at(-1);
+      const now = steps.filter(s => s.t === v.at && s.replica === v.replica && !BACKGROUND.has(s.action));
+      this.decisiveStep = steps.find(s => s.n === v.event) ?? now.find(s => s.action === v.action) ??
+        now.findLast(s => v.ops?.includes(s.op)) ?? now.at(-1);
       this.stepper.show(this.decisiveStep ?? steps.at(-1) ?? all[0]);
     }
     if (!this.timeline) return;
