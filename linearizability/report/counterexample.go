@@ -35,6 +35,9 @@ func Counterexample(o models.Outcome, replay string) Run {
 	r := Run{Name: o.Model.Name, Verdict: Fail, Replay: replay, Counterexample: trace}
 	if v.Expected {
 		r.Verdict, v.Reason = Listed, sentence(o.Model.Why)
+		if strings.HasPrefix(v.Property, "Never") { // a model in spec/witnesses
+			v.Promise = "The following situation never occurs (a false claim, made so that TLC shows how to reach it)."
+		}
 	}
 	if o.Model.Defect != "" {
 		v.Reason += " The bug " + o.Model.Defect + " is switched on in this model."

@@ -49,7 +49,7 @@ type violationData struct {
 	Ops []int `json:"ops"`
 	// Action is the kind of event that the reason describes, if its words tell.
 	Action string `json:"action,omitempty"`
-	read string // the name of the operation that an Answer served
+	read   string // the name of the operation that an Answer served
 }
 
 type opData struct {
@@ -145,7 +145,7 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 
 // An invariant reports only a replica and a millisecond. Its reason tells more of what to highlight.
 var (
-	opNumber = regexp.MustCompile(`\bop (\d{1,9})\b`)
+	opNumber   = regexp.MustCompile(`\bop (\d{1,9})\b`)
 	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
 )
 

@@ -59,9 +59,6 @@ func Promise(property string) string {
 	if p, ok := promises[strings.TrimSuffix(property, "OfConsumer")]; ok {
 		return p
 	}
-	if strings.HasPrefix(property, "Never") {
-		return "A certain situation never occurs (this claim is meant to fail: the steps show how the situation is reached)."
-	}
 	return "The property " + property + " holds, as the specification defines it."
 }
 

@@ -53,7 +53,7 @@ func varied(design string, replicas, compactOps int) run.Settings {
 		// Long traces and large payloads would not fit the time budget.
 		Ops: 150, Tune: "payload-bytes=0",
 	}
-	s.Tune += ",write-buffer=0,clean-shutdown=0" // the specification models neither
+	s.KeepToSpecification()
 	return s
 }
 

@@ -70,11 +70,6 @@ func Write(_ context.Context, dir string, r *run.Result) error {
 	if err := r.Write(dir); err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
-	return WriteReport(dir)
-}
-
-// WriteReport writes ReportFile from the other files in dir.
-func WriteReport(dir string) error {
 	page, err := Page([]string{dir})
 	if err != nil {
 		return err
