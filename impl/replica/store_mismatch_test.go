@@ -206,3 +206,23 @@ func TestSweepDropsOnlyWhatIsNotKept(t *testing.T) {
 	}
 	require.Equal(t, []string{"c1-r1-p0-i1-d0-g0", "c1-r3-p0-i1-d0-g0"}, storedLogs(s))
 }
+
+// A store keeps its commits through a power loss that takes the unsynced end of the journal. The
+// rest of that journal, with the checkpoint, can still be the base of a new incarnation.
+func TestLogStaysUsableAfterItsStoreOutlivesAPowerLoss(t *testing.T) {
+	c := newStoreCluster(t, func(cfg *Config) {
+		cfg.Policy, cfg.CheckpointOps, cfg.Compact, cfg.JournalBytes = Policy{Messages: Replicated}, 5, Compaction{Ops: 2}, 256
+	}, over(&memstore.Store{}))
+	for range 21 {
+		c.append("x")
+	}
+	require.Contains(t, c.actions(1), "Compact")
+	last := c.replicas[0].View().Last
+	c.replicas[0] = nil
+	c.losses[1]++
+	c.disks[0].PowerLossAs(nil)
+	require.NoError(t, c.boot(1))
+	evidence := c.replicas[0].Standing().Evidence
+	require.True(t, evidence.Intact)
+	require.Less(t, evidence.Last, last)
+}

@@ -125,6 +125,7 @@ func (l *Log) load(ctx context.Context) (store.State, error) {
 		return state, l.mismatch("is behind the checkpoint", state, cp)
 	case state.Start > state.End, state.Applied <= cp.Applied && !sameRecords(state, cp):
 		return state, l.mismatch("does not match the checkpoint", state, cp)
+	case l.o.Inspect: // only the checkpoint is used, and a power loss may have cut the journal short
 	case state.Applied > max(l.o.HighestOp, cp.Applied):
 		return state, fmt.Errorf("%w: log %s is ahead of the journal, which ends at op %d: found %s", corrupt.ErrCorrupt, l.name, l.o.HighestOp, describe(state))
 	}
