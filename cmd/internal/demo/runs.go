@@ -44,17 +44,29 @@ var configurations = []struct {
 	{"reset-record", 1, 0, 1},
 }
 
+// drawnTuning are the low-level parameters that the demo's seeds draw. The others keep
+// their defaults: some are slow, and with some, such as a write buffer or an external
+// store, a correct replica takes steps that the specification does not model.
+var drawnTuning = []string{
+	"async-fsync", "preallocate", "fsync-ms", "disk-work-ms", "clock-skew-ms", "clock-drift", "election-ticks",
+	"sessions", "checkpoint-ops", "segment-bytes", "journal-bytes", "compact-bytes", "bookmark-weight", "keys",
+}
+
 // varied returns the settings of a configuration. The seed draws all others.
 func varied(design string, replicas, compactOps int) run.Settings {
-	s := run.Settings{
+	var defaults []string
+	for _, name := range run.TuningNames() {
+		if !slices.Contains(drawnTuning, name) {
+			defaults = append(defaults, name+"=0")
+		}
+	}
+	return run.Settings{
 		Design: design, Replicas: replicas, CompactOps: compactOps, Faults: string(faults.All), Vary: true, Fixed: "compact-ops",
 		// The designs are compared under the policies and positions with which they promise the most.
 		Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
-		// Long traces and large payloads would not fit the time budget.
-		Ops: 150, Tune: "payload-bytes=0",
+		Ops:  150, // TLC validates longer traces too slowly for the time budget
+		Tune: strings.Join(defaults, ","),
 	}
-	s.KeepToSpecification()
-	return s
 }
 
 // maxFailingSamples limits the failing runs that are kept per configuration.
