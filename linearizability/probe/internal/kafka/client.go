@@ -125,6 +125,7 @@ func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.An
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
 	req := kmsg.NewPtrFetchRequest()
+	req.MaxWaitMillis = 500 // MinBytes is 0, so nothing waits; but nisshi reads nothing if this is 0
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err == nil {
