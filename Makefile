@@ -8,7 +8,7 @@ SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-full check apidiff spec spec-full spec-nightly
-.PHONY: server server-probe engines engine-tools bench-engines kafka-clients
+.PHONY: test-browser server server-probe engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
@@ -20,6 +20,7 @@ PLATFORMS   ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 BROKERS     ?= nats:3 kafka kafka:3 rabbitmq pulsar $(if $(PURGELAB_IGGY),iggy)
 PROBES      ?= 4
 ENGINES     ?= all
+CHROMIUM    ?= chromium
 SEEDS       ?= 200
 SWEEP       ?= 1..500
 POLICIES    ?= 1..1000
@@ -74,6 +75,9 @@ test: tools ## the quick tests of every layer
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...
 	$(BIN) teeth --out $(OUT)/teeth.md
+
+test-browser: ## test the failure page in headless Chromium
+	$(GO) test ./linearizability/report -count 1 -run TestBrowser -browser $(CHROMIUM)
 
 check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt: not formatted:" >&2; echo "$$unformatted" >&2; exit 1; }
