@@ -56,6 +56,7 @@ func (r *Replica) beginCheckpoint() error {
 		return err
 	}
 	u := &r.upkeep
+	u.removalDelay = 0
 	u.checkpoint, u.checkpointOp, u.opsSinceCheckpoint = r.eng.Checkpoint(r.encodeExtra()), r.applied, 0
 	return nil
 }

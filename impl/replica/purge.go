@@ -66,7 +66,7 @@ func (r *Replica) purgeStep() error {
 	}
 	r.upkeep.reclaim, r.applier.blocked = true, false
 	if r.design.LogsPurges {
-		r.applied, r.upkeep.opsSinceCheckpoint = progress.Boundary, 0
+		r.applied, r.upkeep.opsSinceCheckpoint, r.upkeep.removalDelay = progress.Boundary, 0, 0
 		r.checkpointed(progress.Boundary)
 	}
 	r.advanceLineage()

@@ -349,6 +349,20 @@ func TestSegmentFilesAreRemovedPromptly(t *testing.T) {
 	}
 }
 
+func TestRemovalRepeatsNoCheckpoint(t *testing.T) {
+	for _, checkpointOps := range []int{1, 1000} {
+		c := newStoreCluster(t, func(cfg *Config) { cfg.PromptRemoval, cfg.CheckpointOps = true, checkpointOps }, nil)
+		c.append("a")
+		c.deleteBelow(1)
+		if checkpointOps > 1 {
+			c.purge(1) // which writes a checkpoint of its own
+		}
+		c.events = nil
+		c.pass(2 * removalTicks)
+		require.NotContains(t, c.actions(1), "Checkpoint")
+	}
+}
+
 func TestSegmentFilesGiveStorageError(t *testing.T) {
 	c := newStoreCluster(t, func(cfg *Config) { cfg.StorageErrors = true }, nil)
 	c.faults[0] = faultfs.NewSet()
