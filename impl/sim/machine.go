@@ -309,6 +309,9 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 		s.working = true
 		c.schedule(c.diskDelay(out.Synced), event{kind: evWork, who: uint16(id), partition: uint16(p), epoch: m.epoch})
 	}
+	if c.o.PowerProbes {
+		c.probe(m, p, &in, &out)
+	}
 	if m.amid != nil && c.amidTopic(m) {
 		m.amid()
 		return

@@ -113,6 +113,8 @@ type Options struct {
 	// bytes of a segment or bookmark log a replica buffers before it writes them.
 	SyncBeside, JournalRoom    bool
 	ElectionTicks, WriteBuffer int
+	// PowerProbes recovers replicas from copies of their disks; see probe.go.
+	PowerProbes bool
 	// CleanShutdowns lets some planned crashes follow an orderly shutdown.
 	CleanShutdowns bool
 	// ClockSkew is the largest difference between two wall clocks, in microseconds, and
@@ -164,10 +166,13 @@ type Watch interface {
 	Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number)
 }
 
-// Listener is a Watch that also sees the messages between replicas.
+// Listener is a Watch that also sees the messages between replicas, and the probes.
 type Listener interface {
 	// Sent is called for each one. Adding shift to its raft indexes gives op numbers.
 	Sent(p op.Partition, m *replica.Message, shift op.Number)
+	// Probed is called with the replica that a probe recovered, or with the reason why it
+	// could not recover its member.
+	Probed(at int64, id int, p op.Partition, m Member, err error)
 }
 
 // Cluster is one simulated world.
@@ -206,10 +211,10 @@ type Cluster struct {
 
 	losing *losing // nil: no base is to be lost
 
-	diskRand, powerRand *rand.Rand
-	processes           int // next process identity
-	patient             bool
-	answered            uint64 // requests that were not refused
+	diskRand, powerRand, probeRand *rand.Rand
+	processes                      int // next process identity
+	patient                        bool
+	answered                       uint64 // requests that were not refused
 
 	// Steps counts the inputs given to replicas.
 	Steps uint64
@@ -277,6 +282,7 @@ func New(o Options, s Script) (*Cluster, error) {
 		o: o, script: s,
 		diskRand:  Split(o.Seed, "disk"),
 		powerRand: Split(o.Seed, "power"),
+		probeRand: Split(o.Seed, "probe"),
 		processes: o.Clients,
 	}
 	c.listener, _ = o.Watch.(Listener)

@@ -81,17 +81,7 @@ func (c *Checker) recovered(p *part, id int, m Subject, v *replica.View) {
 		return
 	}
 	r.recovering = !v.Serving || v.Purging
-	if r.incarnation == v.Incarnation && r.member == v.Member {
-		term, vote := x.Vote()
-		switch {
-		case term < r.term:
-			c.report(p, id, "AckDurable", "recovered in term %d after voting or acknowledging in term %d", term, r.term)
-		case term == r.voteTerm && vote != r.vote:
-			c.report(p, id, "AckDurable", "recovered without its vote for member %d in term %d", r.vote, term)
-		case v.Term == r.ackTerm && v.Last < r.acked: // only the leader of a later term may remove entries
-			c.report(p, id, "AckDurable", "recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", v.Last, r.acked, v.Term)
-		}
-	}
+	c.memberKept(p, id, x, v)
 	if c.resets != nil {
 		return // its replicas differ by design, and reset.go compares them
 	}
@@ -102,6 +92,39 @@ func (c *Checker) recovered(p *part, id int, m Subject, v *replica.View) {
 		}
 	}
 	c.sessionsKept(p, id, x, f.Applied)
+}
+
+// memberKept compares a recovered raft member with what it told the others.
+func (c *Checker) memberKept(p *part, id int, x rememberer, v *replica.View) {
+	if r := &c.promised[p.id][id]; r.incarnation == v.Incarnation && r.member == v.Member {
+		term, vote := x.Vote()
+		switch {
+		case term < r.term:
+			c.report(p, id, "AckDurable", "recovered in term %d after voting or acknowledging in term %d", term, r.term)
+		case term == r.voteTerm && vote != r.vote:
+			c.report(p, id, "AckDurable", "recovered without its vote for member %d in term %d", r.vote, term)
+		case v.Term == r.ackTerm && v.Last < r.acked: // only the leader of a later term may remove entries
+			c.report(p, id, "AckDurable", "recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", v.Last, r.acked, v.Term)
+		}
+	}
+}
+
+// Probed checks a replica that recovered from a copy of its disk after a power loss.
+func (c *Checker) Probed(at int64, id int, part op.Partition, m Subject, err error) {
+	p := c.parts[part]
+	c.now = at
+	if err == nil {
+		v := m.View()
+		if x, ok := m.(rememberer); ok {
+			c.memberKept(p, id, x, &v)
+		}
+		if f := &v.Facts; f.Start < f.End {
+			_, err = m.Records(f.Start, int(f.End-f.Start))
+		}
+	}
+	if err != nil {
+		c.report(p, id, "AckDurable", "would not recover from a power loss at this point: %v", err)
+	}
 }
 
 // sessionTable is a copy of a replica's sessions.

@@ -27,6 +27,7 @@ var parameters = []parameter{
 	{"fsync-ms", 1, 20, []int{0, 0, 0, 8, 20}},
 	{"disk-work-ms", 1, 3, []int{0, 0, 0, 1, 3}},
 	{"clean-shutdown", 1, 1, []int{0, 0, 1}},
+	{"power-probes", 1, 1, []int{0, 1, 1}},
 	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
 	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
 	{"election-ticks", 10, 100, []int{0, 0, 10, 15}},
@@ -126,7 +127,7 @@ func (t tuning) drawn(s *Settings) tuning {
 func (t tuning) apply(o *sim.Options) {
 	o.SyncBeside, o.WriteBuffer, o.JournalRoom = t["async-fsync"] == 1, t["write-buffer"], t["preallocate"] == 1
 	o.Disk.MaxSync, o.Disk.Work = int64(t["fsync-ms"])*sim.Millisecond, int64(t["disk-work-ms"])*sim.Millisecond
-	o.CleanShutdowns = t["clean-shutdown"] == 1
+	o.CleanShutdowns, o.PowerProbes = t["clean-shutdown"] == 1, t["power-probes"] == 1
 	o.ClockSkew, o.ClockDrift = int64(t["clock-skew-ms"])*sim.Millisecond, t["clock-drift"]
 	if o.Design.Agrees() {
 		o.Stores = sim.Stores{Every: t["stores"], Failures: t["store-failures"]}

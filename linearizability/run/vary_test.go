@@ -85,9 +85,9 @@ func TestEveryParameterIsDrawn(t *testing.T) {
 
 // A parameter that the simulator ignored would explore nothing.
 func TestEveryParameterChangesTheRun(t *testing.T) {
-	outcome := func(tune string) string {
+	outcome := func(messages, tune string) string {
 		var b bytes.Buffer
-		s := Settings{Seed: 3, Ops: 100, Faults: "power-all", Messages: "replicated", CompactOps: 16, Tune: tune}
+		s := Settings{Seed: 3, Ops: 100, Faults: "power-all", Messages: messages, CompactOps: 16, Tune: tune}
 		r, err := run(t.Context(), s, func(c replica.Config) (sim.Member, error) {
 			fmt.Fprintf(&b, "%T %v %d %d\n", c.FS, c.JournalRoom, c.SegmentBytes, c.JournalBytes) // clients may not notice these
 			return replica.Open(c)
@@ -96,13 +96,21 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		require.NoError(t, r.WriteHistory(&b))
 		return b.String()
 	}
-	plain := outcome("")
+	plain := map[string]string{"persisted": outcome("persisted", ""), "replicated": outcome("replicated", "")}
 	for _, p := range parameters {
 		tune := tuning{p.name: p.varied[len(p.varied)-1]}
 		if p.name == "sessions" {
 			tune[p.name] = 2
 		}
-		require.True(t, plain != outcome(tune.String()), "%v changes nothing", tune)
+		messages := "persisted"
+		if p.name == "clean-shutdown" {
+			messages = "replicated"
+		}
+		before := plain[messages]
+		if p.name == "store-failures" {
+			tune["stores"], before = 1, outcome(messages, "stores=1")
+		}
+		require.True(t, before != outcome(messages, tune.String()), "%v changes nothing", tune)
 	}
 }
 
@@ -144,6 +152,17 @@ func TestRegressions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}
+}
+
+// Probes find a missing fsync in a run that has no fault.
+func TestPowerProbes(t *testing.T) {
+	s := Settings{Seed: 1, Ops: 100, Defect: "checkpoint-before-sync"}
+	requirePass(t, s)
+	s.Tune = "power-probes=1"
+	r, err := Run(t.Context(), s)
+	require.NoError(t, err)
+	reason, _ := r.Violates("AckDurable")
+	require.Contains(t, reason, "would not recover from a power loss")
 }
 
 // With this defect two replicas reject each other's logs for ever.
