@@ -28,12 +28,13 @@ type promises struct {
 	// recovering is set from a restart or an install until the replica serves again.
 	recovering bool
 
-	incarnation    op.Incarnation
-	member         uint64
-	term           uint64 // highest in which it voted or acknowledged
-	voteTerm, vote uint64
-	ackTerm        uint64
-	acked          op.Number // highest op that it acknowledged in ackTerm
+	incarnation           op.Incarnation
+	member                uint64
+	term                  uint64 // highest in which it voted or acknowledged
+	voteTerm, vote        uint64
+	campaignTerm, ledTerm uint64 // last in which it asked for votes, and in which it sent as leader
+	ackTerm               uint64
+	acked                 op.Number // highest op that it acknowledged in ackTerm
 }
 
 // sessionUse is a mutation or a registration whose success a client was told.
@@ -50,12 +51,23 @@ const usesKept = 32
 func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	x := m.Raft
 	kind := x.GetType()
-	if kind != raftpb.MsgAppResp && kind != raftpb.MsgVoteResp && kind != raftpb.MsgHeartbeat || x.GetReject() {
+	if x == nil || x.GetReject() {
 		return
 	}
 	r, term := &c.promised[part][m.From], x.GetTerm()
-	if r.incarnation != m.Incarnation || r.member != x.GetFrom() {
-		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation, member: x.GetFrom()}
+	if r.incarnation != m.Incarnation {
+		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation}
+	}
+	if r.member != x.GetFrom() {
+		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation, member: x.GetFrom(), ledTerm: r.ledTerm}
+	}
+	switch kind {
+	case raftpb.MsgVote: // promises nothing: a candidate asks before its own vote is durable
+		r.campaignTerm = term
+		return
+	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp, raftpb.MsgVoteResp:
+	default:
+		return
 	}
 	r.term = max(r.term, term)
 	switch kind {
@@ -68,10 +80,15 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 		}
 	case raftpb.MsgVoteResp:
 		r.voteTerm, r.vote = term, x.GetTo()
-	case raftpb.MsgHeartbeat: // a candidate asks for votes before its own is durable, but leads only after
-		r.voteTerm, r.vote = term, r.member
+	default: // only a leader sends these, so it voted for itself
+		r.voteTerm, r.vote, r.ledTerm = term, r.member, max(r.ledTerm, term)
 	}
 }
+
+// wonUnheard reports whether a replica campaigned in a term but has sent nothing as its
+// leader. The others' votes can elect a candidate before its own fsync returns. It stays silent
+// until then, so after a power loss it may safely win the same term again.
+func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
 // recovered checks a replica that has restarted or installed a snapshot and did not serve since.
 func (c *Checker) recovered(p *part, id int, m Subject, v *replica.View) {

@@ -98,6 +98,27 @@ func TestPromisesOutliveRecovery(t *testing.T) {
 	}
 }
 
+func TestWinningATermTwice(t *testing.T) {
+	for _, x := range []struct {
+		sent   []raftpb.MessageType // by replica 1, before another election in the same term
+		second int
+		safe   bool
+	}{
+		{[]raftpb.MessageType{raftpb.MsgVote}, 1, true},
+		{[]raftpb.MessageType{raftpb.MsgVote}, 2, false},
+		{[]raftpb.MessageType{raftpb.MsgVote, raftpb.MsgApp, raftpb.MsgVote}, 1, false},
+		{nil, 1, false}, // a lone replica leads without messages
+	} {
+		c := watched(nil)
+		c.Observe(observe.Event{Action: "BecomeLeader", Replica: 1, Term: 4})
+		for _, kind := range x.sent {
+			c.Sent(0, &replica.Message{From: 1, Raft: &raftpb.Message{Type: kind.Enum(), Term: new(uint64(4))}}, 0)
+		}
+		c.Observe(observe.Event{Action: "BecomeLeader", Replica: x.second, Term: 4})
+		require.Equal(t, x.safe, len(c.Violations()) == 0, x)
+	}
+}
+
 func TestEvictions(t *testing.T) {
 	// Session 2 was last used by op 5, and the table's only session by op used.
 	for used, correct := range map[op.Number]bool{3: false, 6: true} {

@@ -55,7 +55,7 @@ func TuningNames() []string {
 // KeepToSpecification stops Vary from drawing the parameters that the specification does not
 // model, with which it can reject the trace of a correct run.
 func (s *Settings) KeepToSpecification() {
-	for _, name := range []string{"write-buffer", "clean-shutdown"} {
+	for _, name := range []string{"write-buffer", "clean-shutdown", "stores"} {
 		if !strings.Contains(s.Tune, name+"=") {
 			s.Tune = strings.TrimSuffix(name+"=0,"+s.Tune, ",")
 		}

@@ -145,6 +145,10 @@ func TestRegressions(t *testing.T) {
 			Seed: 5332, Replicas: 1, Ops: 150, Recreate: 2, Faults: "all",
 			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,clock-skew-ms=3600000,clock-drift=30,election-ticks=10,journal-bytes=256,keys=20",
 		},
+		"a candidate wins before its own vote is durable, loses power and wins again": {
+			Seed: 3506, Design: "advance", Clients: 2, Ops: 150, Faults: "power", Hold: true,
+			Tune: "async-fsync=1,fsync-ms=20,clock-drift=5,election-ticks=10,sessions=3,bookmark-weight=20",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
