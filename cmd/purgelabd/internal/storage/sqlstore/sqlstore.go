@@ -21,6 +21,7 @@ import (
 
 const (
 	rowsPerInsert = 128  // keeps a statement below every driver's limit on parameters
+	rowsPerDelete = 48   // bounds how long removal holds the write lock of a single-writer database
 	rowsPerRead   = 1024 // bounds one call of Read
 )
 
@@ -115,8 +116,19 @@ func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Time
 	return layout.Find(ctx, s, log, from, ts)
 }
 
-// Remove implements store.Store.
-func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
+// Remove implements store.Store. In a single-writer database it divides the chunk
+// further, so that waiting appends commit in between.
+func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (next op.Offset, err error) {
+	if !s.singleWriter {
+		return s.remove(ctx, log, after, upTo, limit)
+	}
+	for next = after; next < upTo && limit > 0 && err == nil; limit -= rowsPerDelete {
+		next, err = s.remove(ctx, log, next, upTo, min(limit, rowsPerDelete))
+	}
+	return next, err
+}
+
+func (s *Store) remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	next := upTo
 	err := s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&next) },
 		`SELECT end_offset FROM purgelab_batches WHERE log = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset LIMIT 1 OFFSET $4`,
