@@ -94,7 +94,8 @@ func (db *DB) Scan(ctx context.Context, from, to []byte, page int, visit func(En
 	bounds := append(appendBytes([]byte{some}, from), inclusive)
 	bounds = append(appendBytes(append(bounds, some), to), exclusive)
 	return db.use(func(o object) error {
-		iterator, err := o.startWith("scan", bounds).object(ctx, "dbiterator")
+		scan := exported[func(uint64, buffer, buffer) future](o.method("scan_with_options"))
+		iterator, err := scan(o.ref(), lower(bounds), lower(scanOptions(page))).object(ctx, "dbiterator")
 		if err != nil {
 			return err
 		}
@@ -121,6 +122,15 @@ func (db *DB) Scan(ctx context.Context, from, to []byte, page int, visit func(En
 			}
 		}
 	})
+}
+
+// scanOptions serializes the options of a scan. By default SlateDB fetches each
+// block of 4 KiB with a request of its own.
+func scanOptions(page int) []byte {
+	const includeUnflushed, no, none, fetchTasks, readAheadPerEntry = 2, 0, 0, 1, 8 << 10
+	b := append(binary.BigEndian.AppendUint32(nil, includeUnflushed), no)            // no dirty reads
+	b = append(binary.BigEndian.AppendUint64(b, uint64(page)*readAheadPerEntry), no) // no caching of blocks
+	return append(binary.BigEndian.AppendUint64(b, fetchTasks), none, none, none)    // order, filter, tracing
 }
 
 // Write atomically deletes keys and then puts entries. The change is visible at
