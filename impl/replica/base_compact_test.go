@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
@@ -158,4 +159,38 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 	now := c.replicas[id-1].Standing()
 	require.True(t, now.Evidence.Intact && !now.Copied, now)
 	require.Zero(t, now.Of, "of the incarnation that has the base")
+}
+
+// A copier cannot finish with a snapshot whose following ops are gone. If it were offered the
+// same one again, it would start over for ever.
+func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.history(13, 0)
+	c.powerLoss()
+	require.NotZero(t, c.begin())
+	var r *Replica
+	c.reach("a base somewhere", func() bool {
+		for _, x := range c.replicas {
+			if x != nil && x.running() && x.lineage.base != nil {
+				r = x
+			}
+		}
+		return r != nil
+	})
+	offered := func() op.Number {
+		out, err := r.Step(Input{Now: r.now, Message: &Message{
+			From: r.cfg.ID%3 + 1, Incarnation: r.cfg.Incarnation, Member: 1 << 40,
+			Base: &BasePart{}, Transfer: &transfer.Message{Request: &transfer.Request{}},
+		}})
+		require.NoError(t, err)
+		require.Len(t, out.Messages, 1)
+		return out.Messages[0].Transfer.Offer.Point.Applied
+	}
+	require.Less(t, offered(), r.lineage.baseLast())
+	c.reach("a base everywhere", c.copied)
+	c.elect()
+	c.history(8, 0)
+	c.reach("the base is compacted", func() bool { return r.lineage.base.First() > r.lineage.baseLast() })
+	require.GreaterOrEqual(t, offered(), r.lineage.baseLast())
 }

@@ -92,6 +92,11 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 		return nil
 	}
 	m := o.sender.Manifest(member)
+	if base := r.lineage.base; m != nil && from.Base != nil && base != nil && m.Point.Applied+1 < base.First() {
+		// The ops above this snapshot were compacted since, so the copier could not finish with it.
+		o.sender.Drop(member)
+		m = nil
+	}
 	if m == nil {
 		var err error
 		if m, err = o.sender.Offer(member, state, r.termOf); err != nil {
