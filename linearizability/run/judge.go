@@ -72,18 +72,17 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
 	}
-	if unanswered(all) {
+	if r.Ops > 0 && unanswered(all) {
 		return verdict.Result{Verdict: verdict.Pass, Property: check.Property}
 	}
 	return total
 }
 
-// unanswered reports whether clients sent requests and got no reply, as when the only replica
+// unanswered reports whether no request got a reply, as when the only replica
 // stops on corruption. The liveness properties decide whether such a run is acceptable, and
 // no checker is credited with its history.
 func unanswered(all []check.Result) bool {
-	return slices.ContainsFunc(all, func(r check.Result) bool { return r.Operations > 0 }) &&
-		!slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
+	return !slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
 }
 
 // CheckOptions say how the history is judged: numbering goes on where a purge is

@@ -149,6 +149,10 @@ func TestRegressions(t *testing.T) {
 			Seed: 3506, Design: "advance", Clients: 2, Ops: 150, Faults: "power", Hold: true,
 			Tune: "async-fsync=1,fsync-ms=20,clock-drift=5,election-ticks=10,sessions=3,bookmark-weight=20",
 		},
+		"the only replica stops before any request can have an effect": {
+			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
+			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
