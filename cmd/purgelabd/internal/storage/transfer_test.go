@@ -1,7 +1,7 @@
 package storage_test
 
 import (
-	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +31,7 @@ func stateTransfer(t *testing.T, from, to storagetest.Engine) {
 	awaitEnd := func(end int64) {
 		eventually(t, func() error {
 			if found, ok := nodes[2].Broker.Topic(topic); !ok || int64(found.Partitions[0].End) != end {
-				return errors.New("node 3 has not caught up")
+				return fmt.Errorf("node 3 has not reached offset %d: %+v", end, found.Partitions)
 			}
 			return nil
 		})

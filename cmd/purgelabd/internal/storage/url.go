@@ -72,7 +72,7 @@ func parseS3(raw string) (c objectstore.S3Config, err error) {
 	}
 	for segment := range strings.SplitSeq(u.Path, "/") {
 		if segment == "." || segment == ".." {
-			return c, errors.New("s3: the prefix must not contain . or ..")
+			return c, errors.New("s3: the prefix must not contain . or .. as a segment")
 		} else if segment != "" {
 			c.Prefix += segment + "/"
 		}

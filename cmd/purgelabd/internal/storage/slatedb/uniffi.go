@@ -39,8 +39,8 @@ func builtin[F any](name string) F { return symbol[F]("ffi_slatedb_uniffi_" + na
 // buffer is a RustBuffer. Its address is not a Go pointer, because Rust gives
 // an empty vector the address 1, which the Go runtime rejects.
 type buffer struct {
-	capacity, length uint64
-	address          uintptr
+	Capacity, Length uint64
+	Address          uintptr
 }
 
 // lower copies b into a buffer.
@@ -58,10 +58,10 @@ func (b buffer) lift() []byte {
 }
 
 func (b buffer) view() []byte {
-	if b.length == 0 {
+	if b.Length == 0 {
 		return nil
 	}
-	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.address)), b.length)
+	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.Address)), b.Length)
 }
 
 // appendBytes serializes a byte string.
