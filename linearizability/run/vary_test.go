@@ -153,6 +153,10 @@ func TestRegressions(t *testing.T) {
 			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
 			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
 		},
+		"a store's last piece is unmeasured at a checkpoint and then grows": {
+			Seed: 10091, Partitions: 2, Messages: "replicated", Clients: 3, Ops: 60, Faults: "mixed", PurgeAck: "mixed", CompactOps: 4,
+			Tune: "async-fsync=1,write-buffer=65536,power-probes=1,election-ticks=10,checkpoint-ops=1000,compact-bytes=1000,stores=2,store-failures=5",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

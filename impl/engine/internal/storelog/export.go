@@ -160,6 +160,9 @@ func (l *Log) Pieces(m Mark) ([]segment.Piece, error) {
 			break
 		}
 		if p.End > m.last.End {
+			if m.last.Base != p.Base || m.last.Size <= segment.FirstByte {
+				return nil, fmt.Errorf("%w: the piece at offset %d has grown since the checkpoint, which lacks its size", engine.ErrNoPoint, p.Base)
+			}
 			p = m.last
 		}
 		pieces = append(pieces, p)
