@@ -22,6 +22,9 @@ type table struct {
 	pieces      []segment.Piece
 	wantedUntil int64 // tick
 	measuring   bool
+	// sealed is the highest end of a piece that was measured later. Appends must not extend
+	// such a piece, because a Mark may know only its unmeasured form.
+	sealed op.Offset
 }
 
 func (t *table) reset(start, end op.Offset) {
@@ -31,7 +34,7 @@ func (t *table) reset(start, end op.Offset) {
 }
 
 func (t *table) add(b *segment.Batch, pieceBytes int) {
-	if k := len(t.pieces) - 1; k < 0 || t.pieces[k].Size == 0 || !fits(&t.pieces[k], b.Bytes(), pieceBytes) {
+	if k := len(t.pieces) - 1; k < 0 || t.pieces[k].Size == 0 || t.pieces[k].End <= t.sealed || !fits(&t.pieces[k], b.Bytes(), pieceBytes) {
 		t.pieces = append(t.pieces, segment.EmptyPiece(b.Base()))
 	}
 	t.pieces[len(t.pieces)-1].Add(b.Bytes())
@@ -62,7 +65,7 @@ func (t *table) measured(of, p segment.Piece) bool {
 	switch {
 	case i < 0:
 	case p.End == of.End:
-		t.pieces[i] = p
+		t.pieces[i], t.sealed = p, max(t.sealed, p.End)
 	case p.End > p.Base:
 		t.pieces[i].Base = p.End
 		t.pieces = slices.Insert(t.pieces, i, p)

@@ -1,0 +1,27 @@
+package storelog
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/segment"
+	"purgelab/model/op"
+)
+
+// After a restart a checkpoint knows only the unmeasured range of its records. A snapshot of it
+// must still be possible if an append follows the measurement.
+func TestAppendAfterMeasurement(t *testing.T) {
+	var l Log
+	l.table.reset(0, 1)
+	mark := l.Mark()
+	first, second := segment.NewBatch(0, 2, 0, 0, []op.Payload{"a"}), segment.NewBatch(0, 3, 1, 0, []op.Payload{"b"})
+	piece := segment.EmptyPiece(0)
+	piece.Add(first.Bytes())
+	require.True(t, l.table.measured(mark.last, piece))
+	l.table.add(&second, 1<<20)
+
+	pieces, err := l.Pieces(mark)
+	require.NoError(t, err)
+	require.Equal(t, []segment.Piece{piece}, pieces)
+}
