@@ -162,19 +162,19 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-// issued holds the addresses that FreeAddr has returned.
-var issued sync.Map
-
 // FreeAddr returns a free loopback address. Its port lies below the ephemeral range, so
 // that no outgoing connection takes it while a node is down, and below the probe's ports.
+// A UDP socket on the same port reserves it against other tests until this one ends.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	const first, count = 10000, 10000
 	for range 100 {
 		addr := "127.0.0.1:" + strconv.Itoa(first+rand.IntN(count))
-		if _, taken := issued.LoadOrStore(addr, true); taken {
+		reservation, err := net.ListenPacket("udp", addr)
+		if err != nil {
 			continue
 		}
+		t.Cleanup(func() { reservation.Close() })
 		if l, err := net.Listen("tcp", addr); err == nil {
 			require.NoError(t, l.Close())
 			return addr

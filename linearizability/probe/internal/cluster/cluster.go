@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -54,7 +53,7 @@ type Cluster struct {
 	Network *Network // nil unless Options.Proxy is set
 
 	dir, logs string
-	ports     []int
+	ports     []net.PacketConn
 	helpers   []*Process
 }
 
@@ -107,19 +106,21 @@ func (n *Node) boot() error {
 func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
 
 // Addr returns a loopback address that is free. Its port lies below the ephemeral range,
-// so that no outgoing connection takes it while the node is down.
+// so that no outgoing connection takes it while the node is down. A UDP socket on the same
+// port reserves it against other probes until Close.
 func (c *Cluster) Addr() (string, error) {
 	const first, count, attempts = 20000, 12000, 100
 	var err error
 	for range attempts {
-		port := first + rand.IntN(count)
-		if slices.Contains(c.ports, port) {
+		addr := "127.0.0.1:" + strconv.Itoa(first+rand.IntN(count))
+		var reservation net.PacketConn
+		if reservation, err = net.ListenPacket("udp", addr); err != nil {
 			continue
 		}
+		c.ports = append(c.ports, reservation)
 		var l net.Listener
-		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
-			c.ports = append(c.ports, port)
-			return l.Addr().String(), l.Close()
+		if l, err = net.Listen("tcp", addr); err == nil {
+			return addr, l.Close()
 		}
 	}
 	return "", fmt.Errorf("no free port on 127.0.0.1: %w", err)
@@ -251,6 +252,9 @@ func (c *Cluster) Close() error {
 	}
 	for _, p := range c.helpers {
 		p.Kill()
+	}
+	for _, reservation := range c.ports {
+		errs = append(errs, reservation.Close())
 	}
 	if c.Network != nil {
 		c.Network.close()
