@@ -150,7 +150,16 @@ func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 		}
 	}
 	if len(s.cfg.Members) == 1 && !evidence.Intact {
-		return nil, errors.Join(suspect, s.dir.FindCorruption())
+		corruption := s.dir.FindCorruption()
+		if corruption == nil && s.cfg.Policy.acksBeforeSync() {
+			// The disk is intact now, so the first inspection may have met a transient read error.
+			if evidence, old, err = s.dir.BestLog(); err != nil {
+				return nil, err
+			}
+		}
+		if !evidence.Intact {
+			return nil, errors.Join(suspect, corruption)
+		}
 	}
 	s.cfg.Logger.Warn("replica may have lost acknowledged writes, rejoining as a new member",
 		"replica", s.cfg.ID, "partition", s.cfg.Partition, "member", s.dir.Member.ID, "error", suspect)

@@ -149,6 +149,12 @@ func TestRegressions(t *testing.T) {
 			Seed: 3506, Design: "advance", Clients: 2, Ops: 150, Faults: "power", Hold: true,
 			Tune: "async-fsync=1,fsync-ms=20,clock-drift=5,election-ticks=10,sessions=3,bookmark-weight=20",
 		},
+		"a bit flips in a read while the only replica inspects its log after a power loss": {
+			Seed: 22087, Replicas: 1, Partitions: 3, Design: "advance", Bookmarks: "replicated", Positions: "bare",
+			Clients: 3, Ops: 500, Faults: "swarm", CompactOps: 4,
+			Tune: "preallocate=1,disk-work-ms=1,clock-skew-ms=2000,election-ticks=10,checkpoint-ops=1000," +
+				"segment-bytes=128,journal-bytes=256,stores=2,store-failures=5",
+		},
 		"the only replica stops before any request can have an effect": {
 			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
 			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
