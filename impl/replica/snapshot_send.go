@@ -112,8 +112,12 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 // senderStanding says whether this replica may offer a snapshot. It need not have committed
 // an op of its own term: it may need the receiver for that, and the checkpoint holds only
 // ops that were committed earlier.
+//
+// A joining member can win an election in the joint configuration that makes it a voter. It
+// then holds every committed op, and may need the receiver to leave that configuration.
 func (r *Replica) senderStanding() transfer.Standing {
-	return transfer.Standing{Suspect: r.group.joining, Serving: r.serving, Applied: r.applied, Must: r.committed}
+	suspect := r.group.joining && !r.raft.leading
+	return transfer.Standing{Suspect: suspect, Serving: r.serving, Applied: r.applied, Must: r.committed}
 }
 
 func (r *Replica) termOf(n op.Number) (uint64, error) { return r.jr.Term(r.lineage.indexOf(n)) }

@@ -155,6 +155,12 @@ func TestRegressions(t *testing.T) {
 			Tune: "preallocate=1,disk-work-ms=1,clock-skew-ms=2000,election-ticks=10,checkpoint-ops=1000," +
 				"segment-bytes=128,journal-bytes=256,stores=2,store-failures=5",
 		},
+		"a joining member leads a joint configuration, and its quorum needs a snapshot": {
+			Seed: 23824, Replicas: 5, Design: "advance", Messages: "replicated", Bookmarks: "replicated",
+			Clients: 3, Ops: 150, Faults: "all", CompactOps: 16,
+			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,disk-work-ms=1,power-probes=1,clock-skew-ms=30,clock-drift=5," +
+				"election-ticks=15,journal-bytes=256,compact-bytes=1000,store-failures=5,keys=1",
+		},
 		"the only replica stops before any request can have an effect": {
 			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
 			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
