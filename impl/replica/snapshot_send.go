@@ -117,7 +117,7 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 // then holds every committed op, and may need the receiver to leave that configuration.
 func (r *Replica) senderStanding() transfer.Standing {
 	suspect := r.group.joining && !r.raft.leading
-	return transfer.Standing{Suspect: suspect, Serving: r.serving, Applied: r.applied, Must: r.committed}
+	return transfer.Standing{Suspect: suspect, Serving: r.serving || r.onlyBehindStore(), Applied: r.applied, Must: r.committed}
 }
 
 func (r *Replica) termOf(n op.Number) (uint64, error) { return r.jr.Term(r.lineage.indexOf(n)) }

@@ -114,6 +114,14 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	return nil
 }
 
+// onlyBehindStore reports whether a leader's recovery waits only for the ops that its store
+// already holds. The store answers after consensus has started, so the leader must commit
+// those ops again, perhaps with the help of a follower that needs a snapshot first.
+func (r *Replica) onlyBehindStore() bool {
+	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
+		r.purger.CanServe() && r.applied >= r.lineage.baseLast()
+}
+
 // wakePending retries the reads and transfers that got engine.ErrPending.
 func (r *Replica) wakePending() {
 	for _, rd := range r.reads.active {
