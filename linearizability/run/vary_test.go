@@ -161,6 +161,17 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,disk-work-ms=1,power-probes=1,clock-skew-ms=30,clock-drift=5," +
 				"election-ticks=15,journal-bytes=256,compact-bytes=1000,store-failures=5,keys=1",
 		},
+		"a leader is behind its store, and its quorum needs a snapshot": {
+			Seed: 29116, Clients: 2, Faults: "all", CompactOps: 8, Hold: true,
+			Tune: "write-buffer=1000,preallocate=1,fsync-ms=20,power-probes=1,clock-skew-ms=3600000,clock-drift=30," +
+				"checkpoint-ops=1000,segment-bytes=65536,compact-bytes=1000,stores=1,store-failures=5",
+		},
+		"delayed commits create a dropped log again": {
+			Seed: 24343, Messages: "replicated", Clients: 3, Ops: 200, Faults: "second-crash", Hold: true,
+			Tune: "async-fsync=1,write-buffer=100,preallocate=1,fsync-ms=20,disk-work-ms=1,power-probes=1," +
+				"clock-skew-ms=3600000,clock-drift=30,election-ticks=15,sessions=5,segment-bytes=65536," +
+				"payload-bytes=600,stores=2,store-failures=5",
+		},
 		"the only replica stops before any request can have an effect": {
 			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
 			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",

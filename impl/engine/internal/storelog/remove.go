@@ -19,6 +19,9 @@ const (
 	failurePause         = 100
 	// sweepTicks is the interval at which the logs of the replica are listed unprompted.
 	sweepTicks = 6000
+	// recheckTicks is the time from a drop to the next listing, because commits of unknown
+	// outcome that were still under way can create the log again.
+	recheckTicks = 200
 )
 
 // cleaner removes deleted batches and drops the logs that nothing needs.
@@ -102,6 +105,7 @@ func (l *Log) dropChunk() {
 	}, func() error {
 		if done {
 			c.unneeded = c.unneeded[1:]
+			c.sweepAt = min(c.sweepAt, l.now+recheckTicks)
 		}
 		return nil
 	})
