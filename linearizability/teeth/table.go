@@ -63,7 +63,7 @@ var Table = []Tooth{
 	{"old-generation-bookmarks-transferred", "ordered", "NoResurrectedBookmark", steps, []string{"HistoryAgreement", "BookmarkBound"}, faults.All},
 	{"older-offer-accepted", "advance", "OfferFreshness", steps, []string{"NoRewindInstall", "NoStuckReplica", "AckDurable"}, faults.All},
 	{"plane-forgets", "ordered", "AckDurable", onlyBoot, []string{"RetryIdempotent", "NoStuckReplica"}, faults.Memory},
-	{"purge-races-install", "ordered", "NoResurrectedMessage", seen, []string{"OfferFreshness", "NoRewindInstall", "NoStuckReplica"}, faults.Process},
+	{"purge-races-install", "ordered", "NoResurrectedMessage", seen, []string{"OfferFreshness", "NoRewindInstall", "NoStuckReplica", "AckDurable"}, faults.Process},
 	{"reclaim-not-resumed", "ordered", "SpaceReclaimed", onlyScript, nil, faults.None},
 	{"recovered-not-synced", "ordered", "AckDurable", onlyScript, nil, faults.None},
 	{"repeat-executed", "ordered", "SessionOnce", runs, nil, faults.Network},
