@@ -91,3 +91,12 @@ func TestInvalidResponsesAreUsageErrors(t *testing.T) {
 		})
 	}
 }
+
+// The adapter claims bookmarks but does not implement them.
+func TestWithoutLeavesRequestsOut(t *testing.T) {
+	o := exampleAdapter(t, `"features": [`, `"features": ["bookmarks", `)
+	o.Without = []string{"bookmarks"}
+	r := run(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.NotContains(t, string(readFile(t, o.Out, HistoryFile)), "bookmark")
+}

@@ -28,7 +28,7 @@ var codecNames = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
 func needFlag(t *testing.T, name string) {
 	if flag.Lookup(name).Value.String() == "" {
-		t.Skipf("needs -%s", name)
+		t.Skipf("needs -%s; make kafka-clients runs it", name)
 	}
 }
 
