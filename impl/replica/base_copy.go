@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -113,7 +114,9 @@ func (r *Replica) findSource() (err error) {
 	c, base := r.copy, r.cfg.Base
 	switch {
 	case c.snapshotOnly:
-		c.source, err = r.dir.OpenKept(c.spans)
+		if c.source, err = r.dir.OpenKept(c.spans); c.source == nil && len(r.cfg.Members) == 1 {
+			return cmp.Or(err, r.dir.KeptCorruption())
+		}
 	case base.Machine == 0:
 		c.spans = []datadir.Span{{Incarnation: base.From, Last: journal.Bootstrap, Agreed: journal.Bootstrap}}
 	case base.Machine == r.cfg.ID:

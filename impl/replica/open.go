@@ -149,8 +149,9 @@ func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 			return nil, err
 		}
 	}
-	if len(s.cfg.Members) == 1 && !evidence.Intact {
-		corruption := s.dir.FindCorruption()
+	// A lone replica needs an intact log: this member's, or the one kept from its predecessor.
+	if len(s.cfg.Members) == 1 && !evidence.Intact && !s.dir.Member.Evidence.Intact {
+		corruption := s.dir.FindCorruption(s.dir.Member.DataDir)
 		if corruption == nil && s.cfg.Policy.acksBeforeSync() {
 			// The disk is intact now, so the first inspection may have met a transient read error.
 			if evidence, old, err = s.dir.BestLog(); err != nil {

@@ -42,3 +42,50 @@ func TestAloneWithADamagedState(t *testing.T) {
 		}
 	}
 }
+
+// copyingAlone returns a lone replica that lost power in an incarnation whose base starts from
+// a snapshot. It is about to copy that snapshot from the directory of its renounced member.
+func copyingAlone(t *testing.T) (c *cluster, records []string) {
+	c = newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.history(30, 3)
+	c.history(12, 0)
+	c.powerLoss()
+	c.begin()
+	c.reach("the base", c.copied)
+	c.elect()
+	records = c.records()
+	require.NotEmpty(t, records)
+	c.powerLoss()
+	require.True(t, c.replicas[0].View().Copying)
+	return c, records
+}
+
+// The half-written directory holds no usable log, but the kept one still does.
+func TestAloneLosesPowerAgainDuringTheCopy(t *testing.T) {
+	c, records := copyingAlone(t)
+	for range 3 {
+		c.powerLoss()
+	}
+	c.reach("the snapshot", c.copied)
+	require.Equal(t, 1, c.begin())
+	c.reach("the next base", c.copied)
+	c.elect()
+	require.Equal(t, records, c.records())
+}
+
+// No other machine can send the snapshot, so the replica must stop and name the corruption.
+func TestAloneWithADamagedKeptSnapshot(t *testing.T) {
+	for _, power := range []bool{false, true} {
+		c, _ := copyingAlone(t)
+		c.crash(1, power)
+		const damaged = "p0-i2/gen-3/checkpoint"
+		f, err := c.disks[0].FS().Open(damaged)
+		require.NoError(t, err)
+		_, err = f.WriteAt("test", []byte{0xff}, 90)
+		require.NoError(t, err)
+		err = c.boot(1)
+		require.ErrorIs(t, err, corrupt.ErrCorrupt)
+		require.ErrorContains(t, err, damaged)
+	}
+}

@@ -109,13 +109,13 @@ func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
 	return e, nil
 }
 
-// FindCorruption returns the first corruption in the active data directory, or nil.
-func (d *Dir) FindCorruption() error {
-	jr, err := d.openJournal(d.JournalPath())
+// FindCorruption returns the first corruption in a data directory, or nil.
+func (d *Dir) FindCorruption(name string) error {
+	jr, err := d.openJournal(d.journalPath(name))
 	if err == nil {
 		defer jr.Close()
 		var e engine.Engine
-		if e, err = d.openVerified(d.Member.DataDir, jr.Last()); err == nil {
+		if e, err = d.openVerified(name, jr.Last()); err == nil {
 			e.Close()
 		}
 	}

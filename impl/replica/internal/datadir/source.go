@@ -108,6 +108,16 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	return s, nil
 }
 
+// KeptCorruption says why OpenKept found no checkpoint.
+func (d *Dir) KeptCorruption() error {
+	if name := d.Member.Kept; name != "" {
+		if err := d.FindCorruption(name); err != nil {
+			return err
+		}
+	}
+	return &corrupt.Error{File: d.Path, What: "snapshot that the inherited log starts from", Want: "an intact copy", Got: "none"}
+}
+
 // first returns the op from which the log is contiguous.
 func (s *Source) first() op.Number {
 	if s.base != nil && s.jr.First() == journal.Bootstrap+1 && s.base.Last() >= s.base.First() {
