@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
+	"strings"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/raftlog"
@@ -23,6 +25,13 @@ type Report struct {
 	Torn *corrupt.Error
 	// Cut is how many bytes were cut.
 	Cut int64
+}
+
+// fileNumber returns the number in the name of a journal file.
+func fileNumber(name string) (uint32, bool) {
+	digits, ok := strings.CutSuffix(name, ".log")
+	n, err := strconv.ParseUint(digits, 10, 32)
+	return uint32(n), ok && err == nil && (len(digits) == 8 || len(digits) > 8 && digits[0] != '0')
 }
 
 // Open reads the journal in o.Dir, which it makes if need be, cuts a torn tail,
@@ -49,8 +58,8 @@ func Open(o Options) (*Journal, Report, error) {
 	}
 	var numbers []uint32
 	for _, name := range names {
-		var n uint32
-		if _, err := fmt.Sscanf(name, "%08d.log", &n); err != nil || fmt.Sprintf("%08d.log", n) != name {
+		n, ok := fileNumber(name)
+		if !ok {
 			continue
 		}
 		if n < from.number {

@@ -75,6 +75,9 @@ type Config struct {
 	// preallocates journal files at that size.
 	SegmentBytes, JournalBytes int
 	JournalRoom                bool
+	// BookmarkSlack is how many dead frames a bookmark log may hold beyond as many as live,
+	// before a checkpoint rewrites it; 0 selects the default.
+	BookmarkSlack int
 
 	Rand    *rand.Rand // for election timeouts and the IDs of this run
 	Sink    observe.Sink
@@ -113,6 +116,7 @@ func (c *Config) identity() record.Identity {
 func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
 		FS: c.FS, Path: c.Dir, Identity: c.identity(), JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
-		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand,
+		BookmarkSlack: c.BookmarkSlack,
+		OpenEngine:    c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand,
 	}}
 }

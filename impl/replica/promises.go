@@ -1,6 +1,12 @@
 package replica
 
-import "purgelab/model/op"
+import (
+	"purgelab/impl/consensus"
+	"purgelab/model/op"
+)
+
+// Members returns the membership as of the last applied op. The caller must not modify it.
+func (r *Replica) Members() consensus.Membership { return r.group.applied }
 
 // Vote returns the term and the vote that the journal holds. The vote is a member ID, or 0.
 func (r *Replica) Vote() (term, member uint64) {

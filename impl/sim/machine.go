@@ -62,9 +62,10 @@ type machine struct {
 
 // slot is one replica on a machine.
 type slot struct {
-	member  Member // nil: down, or refused
-	working bool   // a work event is on the heap
-	syncing Member // that waits for the fsync it handed out; it may be of an earlier boot
+	member  Member          // nil: down, or refused
+	config  *replica.Config // with which it was opened
+	working bool            // a work event is on the heap
+	syncing Member          // that waits for the fsync it handed out; it may be of an earlier boot
 	boots   int
 	told    int // intents that this boot has learned
 	exists  bool
@@ -277,7 +278,14 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	if join {
 		was = s.member.View().Member
 	}
+	probed := c.o.PowerProbes && c.mayProbe(m)
+	if probed {
+		c.watchCalls(m)
+	}
 	out, err := stepSafely(s.member, in)
+	if probed {
+		c.probeCall(m, p, err)
+	}
 	if err != nil {
 		c.stopped(m, p, err)
 		return
@@ -309,8 +317,8 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 		s.working = true
 		c.schedule(c.diskDelay(out.Synced), event{kind: evWork, who: uint16(id), partition: uint16(p), epoch: m.epoch})
 	}
-	if c.o.PowerProbes {
-		c.probe(m, p, &in, &out)
+	if probed {
+		c.probeStep(m, p, &out)
 	}
 	if m.amid != nil && c.amidTopic(m) {
 		m.amid()

@@ -212,7 +212,7 @@ func (c *Cluster) config(m *machine, at shard) replica.Config {
 	return m.Config(at.partition, at.incarnation, replica.Config{
 		Members: host.Members(c.o.Replicas), Design: c.o.Design, Engine: c.engineOf(m), Variants: c.o.Variants, Policy: c.o.Policy,
 		CheckpointOps: c.o.CheckpointOps, Sessions: c.o.Sessions, SegmentBytes: c.o.SegmentBytes, JournalBytes: c.o.JournalBytes,
-		JournalRoom: c.o.JournalRoom, ElectionTicks: c.o.ElectionTicks,
+		JournalRoom: c.o.JournalRoom, ElectionTicks: c.o.ElectionTicks, BookmarkSlack: c.o.BookmarkSlack,
 	})
 }
 
@@ -223,7 +223,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	var err error
 	if m.foreign == nil {
 		err = host.MakeDir(m.FS(), "sim.mkdir", at.dir())
-	} else if _, err := m.FS().List(at.dir()); errors.Is(err, vfs.ErrNotExist) {
+	} else if _, err := m.Disk.FS().List(at.dir()); errors.Is(err, vfs.ErrNotExist) {
 		m.current[at.partition] = nobody // never create anything on a foreign disk
 		return
 	}
@@ -251,7 +251,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		c.stopped(m, h, err)
 		return
 	}
-	s.member = member
+	s.member, s.config = member, &cfg
 	if m.foreign != nil {
 		c.tookForeign(m, h)
 		return

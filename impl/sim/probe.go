@@ -1,39 +1,157 @@
 package sim
 
 import (
+	"errors"
+	"math/rand/v2"
+
 	"go.etcd.io/raft/v3/raftpb"
 
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
-// A missing fsync shows only if power fails in the few steps before a later fsync covers
-// it, and a run has few power losses. A probe tries many more: it copies the disk, takes the
-// power from the copy and recovers a replica from it. The run itself is not affected.
+// A missing fsync shows only if power fails in the few disk calls before a later fsync covers
+// it, and a run has few power losses. A probe (Options.PowerProbes) tries many more: it copies
+// the disk, takes the power from the copy and recovers a replica from it. Some probes first
+// restart the replica after a process crash, because what that replica finds in the page cache
+// is not durable yet. The run itself is not affected.
 
-// probeEvery is the mean number of disk steps between two probes that no event asks for.
-const probeEvery = 48
+// Recovery is a replica that a probe opened on a copy of a disk.
+type Recovery struct {
+	// Failure names what happened to the copy, such as "a power loss".
+	Failure string
+	// Member is the replica, unless Err says why it did not recover.
+	Member Member
+	Err    error
+	// Live is the replica whose disk was copied.
+	Live replica.View
+	// Restarted is what the probe recovered before this failure; nil if nothing.
+	Restarted *replica.View
+}
 
-// probe follows a replica's step (Options.PowerProbes). It leaves out the replicas that may
-// rightly fail to recover, and those whose recovery would write to a store.
-func (c *Cluster) probe(m *machine, h int, in *replica.Input, out *replica.Output) {
-	if c.forgetful() || m.doubtful() || m.foreign != nil || m.store != nil || c.listener == nil {
-		return
+// prober chooses the moments of probes.
+type prober struct {
+	rand  *rand.Rand
+	calls map[vfs.Label]int // disk calls so far, by label
+	image *crashfs.Disk     // copy taken in the current step; nil if none
+	due   bool              // a copy is to be taken after the current step
+}
+
+const (
+	// probeSteps bounds the steps of a restarted replica, and probeCalls its disk calls.
+	probeSteps, probeCalls = 200, 40
+	// restartEvery is the mean number of probes for each that begins with a process crash.
+	restartEvery = 3
+)
+
+// mayProbe leaves out the replicas that may rightly fail to recover, and those whose recovery
+// would write to a store.
+func (c *Cluster) mayProbe(m *machine) bool {
+	return c.listener != nil && !c.volatile() && !m.doubtful() && m.foreign == nil && m.store == nil
+}
+
+// watchCalls precedes a step. The nth disk call with a label is probed with a chance of about
+// 1/n, so that a rare step gets nearly as many probes as a common one.
+func (c *Cluster) watchCalls(m *machine) {
+	p := &c.prober
+	m.Disk.Watch(func(label vfs.Label) {
+		p.calls[label]++
+		switch p.rand.IntN(2 * (1 + p.calls[label])) {
+		case 0:
+			p.image = m.Disk.Clone()
+		case 1:
+			p.due = true
+		}
+	})
+}
+
+// probeCall follows a step, before its messages promise what an earlier copy cannot hold.
+func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
+	image := c.prober.image
+	c.prober.image = nil
+	m.Disk.Watch(nil)
+	if image != nil && stepErr == nil {
+		c.probe(m, h, image)
 	}
-	due := c.trace.changed || in.Work && c.probeRand.IntN(probeEvery) == 0
+}
+
+// probeStep follows a step and its messages. It probes every checkpoint, purge, install and vote.
+func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
+	due := c.prober.due || c.trace.changed
+	c.prober.due = false
 	for i := range out.Messages {
 		due = due || out.Messages[i].Raft.GetType() == raftpb.MsgVoteResp
 	}
-	if !due {
-		return
+	if due {
+		c.probe(m, h, m.Disk.Clone())
 	}
-	cfg, disk := c.config(m, c.ran(m, h)), m.Disk.Clone()
-	disk.PowerLoss(c.probeRand)
-	cfg.FS, cfg.Rand, cfg.Defects, cfg.Compact = disk.FS(), c.probeRand, c.o.Defects, c.o.Compact
+}
+
+func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
+	s, rand := &m.members[h], c.prober.rand
+	cfg := *s.config
+	cfg.Rand, cfg.Sink, cfg.Damaged, cfg.SyncBeside = rand, nil, nil, false
+	r := Recovery{Live: s.member.View()}
+	report := func() { c.listener.Probed(c.now/Millisecond, m.ID, op.Partition(h), &r) }
+
+	failure := "a power loss"
+	if rand.IntN(restartEvery) == 0 {
+		host.Trigger{Nth: 1 + rand.IntN(probeCalls), After: rand.IntN(2) == 0}.Arm(disk)
+		r.Failure = "a process crash"
+		if r.Member, r.Err = c.recoverFrom(disk, cfg, false); r.Err == nil {
+			restarted := r.Member.View()
+			r.Err = c.workAlone(r.Member)
+			if !disk.Crashed() {
+				report()
+			}
+			r.Restarted = &restarted
+		} else if !disk.Crashed() {
+			report()
+		}
+		disk.Arm(nil)
+		failure = "a process crash, a restart and a power loss"
+	}
+	disk.PowerLoss(rand)
 	cfg.BootID++
-	r, err := c.open(cfg)
-	if reporter, ok := r.(interface{ Report() replica.Report }); ok && err == nil {
+	r.Failure = failure
+	r.Member, r.Err = c.recoverFrom(disk, cfg, c.forgetful())
+	report()
+}
+
+// recoverFrom opens a replica on disk. It is an error if the replica renounces its member,
+// unless mayForget is set and the only reason is the power loss.
+func (c *Cluster) recoverFrom(disk *crashfs.Disk, cfg replica.Config, mayForget bool) (Member, error) {
+	cfg.FS = disk.FS()
+	m, err := c.open(cfg)
+	if reporter, ok := m.(interface{ Report() replica.Report }); ok && err == nil {
 		err = reporter.Report().Suspect
+		if _, unclean := errors.AsType[*replica.UncleanError](err); unclean && mayForget {
+			err = nil
+		}
 	}
-	c.listener.Probed(c.now/Millisecond, m.ID, op.Partition(h), r, err)
+	return m, err
+}
+
+// workAlone lets a restarted replica replay its journal and clean up, without messages or
+// ticks. It asks for checkpoints in between and at the end.
+func (c *Cluster) workAlone(m Member) error {
+	jobs := []replica.Job{replica.ApplyOne, replica.Save, replica.NextJob, replica.NextJob, replica.NextJob, replica.NextJob}
+	job, saved := replica.NextJob, false
+	for range probeSteps {
+		out, err := stepSafely(m, replica.Input{Now: c.now / Millisecond, Work: true, Job: job})
+		switch {
+		case err != nil || !out.Work && saved:
+			return err
+		case !out.Work:
+			job, saved = replica.Save, true
+		case saved:
+			job = replica.NextJob
+		default:
+			job = jobs[c.prober.rand.IntN(len(jobs))]
+		}
+	}
+	return nil
 }

@@ -66,6 +66,7 @@ import (
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -113,6 +114,8 @@ type Options struct {
 	// bytes of a segment or bookmark log a replica buffers before it writes them.
 	SyncBeside, JournalRoom    bool
 	ElectionTicks, WriteBuffer int
+	// BookmarkSlack goes to the replicas.
+	BookmarkSlack int
 	// PowerProbes recovers replicas from copies of their disks; see probe.go.
 	PowerProbes bool
 	// CleanShutdowns lets some planned crashes follow an orderly shutdown.
@@ -170,9 +173,8 @@ type Watch interface {
 type Listener interface {
 	// Sent is called for each one. Adding shift to its raft indexes gives op numbers.
 	Sent(p op.Partition, m *replica.Message, shift op.Number)
-	// Probed is called with the replica that a probe recovered, or with the reason why it
-	// could not recover its member.
-	Probed(at int64, id int, p op.Partition, m Member, err error)
+	// Probed is called with each recovery that a probe makes.
+	Probed(at int64, id int, p op.Partition, r *Recovery)
 }
 
 // Cluster is one simulated world.
@@ -211,10 +213,12 @@ type Cluster struct {
 
 	losing *losing // nil: no base is to be lost
 
-	diskRand, powerRand, probeRand *rand.Rand
-	processes                      int // next process identity
-	patient                        bool
-	answered                       uint64 // requests that were not refused
+	prober prober
+
+	diskRand, powerRand *rand.Rand
+	processes           int // next process identity
+	patient             bool
+	answered            uint64 // requests that were not refused
 
 	// Steps counts the inputs given to replicas.
 	Steps uint64
@@ -282,7 +286,7 @@ func New(o Options, s Script) (*Cluster, error) {
 		o: o, script: s,
 		diskRand:  Split(o.Seed, "disk"),
 		powerRand: Split(o.Seed, "power"),
-		probeRand: Split(o.Seed, "probe"),
+		prober:    prober{rand: Split(o.Seed, "probe"), calls: map[vfs.Label]int{}},
 		processes: o.Clients,
 	}
 	c.listener, _ = o.Watch.(Listener)

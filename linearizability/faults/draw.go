@@ -22,7 +22,7 @@ const (
 )
 
 // Classes lists the classes that can be drawn.
-var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed}, Matrix[1:]...)
+var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed, Dense}, Matrix[1:]...)
 
 // labels are the steps at which a crash is worth aiming; those of a purge are
 // named more often than they happen.
@@ -59,6 +59,8 @@ func Draw(class Class, n int, span int64, r *rand.Rand) (*Plan, error) {
 		return drawSwarm(n, span, r), nil
 	case Mixed:
 		return drawMixed(n, span, r)
+	case Dense:
+		return drawDense(n, span, r), nil
 	case Cleanup:
 		p.Faults = drawCleanups(n, span, r)
 		return p, nil

@@ -123,6 +123,7 @@ func (c *Checker) agree(p *part, id int, m Subject, v *replica.View) {
 	if c.resets != nil {
 		c.resetUnfailed(p, id, v)
 	}
+	c.sameDigest(p, id, m, v)
 	bookmarks := m.Bookmarks()
 	for _, b := range bookmarks {
 		at := b.Position

@@ -11,6 +11,8 @@
 //	           and each state the one before it plus the effect
 //	boot.go    what a disk held after a crash, against what was promised before
 //	promises.go  votes, acknowledgements, offsets and sessions after a restart or an install
+//	probe.go   the same for replicas that recover from a copy of a disk
+//	digest.go  replicas at the same op: members, settled purges and the last timestamp
 //	client.go  what clients are told, against each other
 //	progress.go  bookmarks: in which era they were computed, and what they cover
 //	plane.go   what the metadata plane answers
@@ -95,6 +97,7 @@ type part struct {
 	clients   answers
 	stores    account
 	sessions  map[op.Session][]sessionUse // oldest first
+	digests   map[op.Number]*digest
 }
 
 // fact is what is known of one op number.
@@ -193,7 +196,7 @@ func newPart(id op.Partition, replicas, clients int) *part {
 	p := &part{
 		id: id, ops: make([]fact, 2, 256), leaders: map[uint64]int{}, proposed: map[proposal]op.Number{}, keys: map[op.Key][]mark{},
 		replicas: make([]replicaState, replicas+1), clients: newAnswers(clients), stores: make(account, replicas+1),
-		sessions: map[op.Session][]sessionUse{},
+		sessions: map[op.Session][]sessionUse{}, digests: map[op.Number]*digest{},
 	}
 	for i := range p.stores {
 		p.stores[i] = map[op.Key][]stored{}

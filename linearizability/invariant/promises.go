@@ -99,11 +99,16 @@ func (c *Checker) recovered(p *part, id int, m Subject, v *replica.View) {
 	}
 	r.recovering = !v.Serving || v.Purging
 	c.memberKept(p, id, x, v)
+	c.stateKept(p, id, x, v)
+}
+
+// stateKept compares a recovered replica's offsets and sessions with those of its applied op.
+func (c *Checker) stateKept(p *part, id int, x rememberer, v *replica.View) {
 	if c.resets != nil {
 		return // its replicas differ by design, and reset.go compares them
 	}
 	f := &v.Facts
-	if n := f.Applied; !r.recovering && int(n) < len(p.ops) && p.ops[n].did.kind != "" {
+	if n := f.Applied; v.Serving && !v.Purging && int(n) < len(p.ops) && p.ops[n].did.kind != "" {
 		if got := (state{f.Generation, f.Start, f.End}); got != p.ops[n].after {
 			c.report(p, id, difference(p.ops[n].after, got), "recovered %v at op %d, but that op had left %v", got, n, p.ops[n].after)
 		}
@@ -123,24 +128,6 @@ func (c *Checker) memberKept(p *part, id int, x rememberer, v *replica.View) {
 		case v.Term == r.ackTerm && v.Last < r.acked: // only the leader of a later term may remove entries
 			c.report(p, id, "AckDurable", "recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", v.Last, r.acked, v.Term)
 		}
-	}
-}
-
-// Probed checks a replica that recovered from a copy of its disk after a power loss.
-func (c *Checker) Probed(at int64, id int, part op.Partition, m Subject, err error) {
-	p := c.parts[part]
-	c.now = at
-	if err == nil {
-		v := m.View()
-		if x, ok := m.(rememberer); ok {
-			c.memberKept(p, id, x, &v)
-		}
-		if f := &v.Facts; f.Start < f.End {
-			_, err = m.Records(f.Start, int(f.End-f.Start))
-		}
-	}
-	if err != nil {
-		c.report(p, id, "AckDurable", "would not recover from a power loss at this point: %v", err)
 	}
 }
 

@@ -38,6 +38,7 @@ var parameters = []parameter{
 	{"compact-bytes", 1, 1 << 30, []int{0, 0, 0, 1000}},
 	{"payload-bytes", 1, 1 << 14, append(make([]int, 27), 600, 600, 600, 600, 1<<14)},
 	{"bookmark-weight", 1, 1000, []int{0, 0, 0, 0, 0, 20}},
+	{"bookmark-slack", 1, 1_000_000, []int{0, 1}},
 	{"stores", 1, 2, []int{0, 0, 0, 1, 2}},
 	{"store-failures", 1, 50, []int{0, 1, 5}},
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
@@ -132,7 +133,7 @@ func (t tuning) apply(o *sim.Options) {
 	if o.Design.Agrees() {
 		o.Stores = sim.Stores{Every: t["stores"], Failures: t["store-failures"]}
 	}
-	o.ElectionTicks = t["election-ticks"]
+	o.ElectionTicks, o.BookmarkSlack = t["election-ticks"], t["bookmark-slack"]
 	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
 	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)
 	o.SegmentBytes = cmp.Or(t["segment-bytes"], o.SegmentBytes)

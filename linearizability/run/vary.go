@@ -12,6 +12,7 @@ import (
 // variedFaults are the fault profiles that a varied run draws from. Repeats add weight.
 var variedFaults = []faults.Class{
 	faults.All, faults.All, faults.All, faults.All, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed,
+	faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense,
 	faults.Swarm, faults.Swarm, faults.Swarm, faults.Storage, faults.Storage,
 	faults.Memory, faults.PowerOff, faults.PowerOff, faults.Process, faults.Network, faults.Elections,
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
@@ -100,7 +101,7 @@ func (s *Settings) drawn() Settings {
 		}
 		choose(s, "recreate", &d.Recreate, d.Script.Recreations())
 	}
-	if d.Faults == string(faults.Transfer) || d.tuning()["compact-bytes"] > 0 {
+	if d.Faults == string(faults.Transfer) || d.Faults == string(faults.Dense) || d.tuning()["compact-bytes"] > 0 {
 		choose(s, "compact-ops", &d.CompactOps, 4, 8, 16)
 	}
 	choose(s, "compact-ops", &d.CompactOps, 0, 0, 0, 4, 8, 16, 40)

@@ -69,6 +69,7 @@ type Disk struct {
 	crashed bool   // no call succeeds until ProcessCrash or PowerLoss
 	visit   uint64 // mark of the last walk
 	hook    func(vfs.Label, string) Action
+	watch   func(vfs.Label)
 	logging bool
 	calls   []Call
 }
@@ -116,6 +117,10 @@ func (d *Disk) FS() vfs.FS { return &files{d: d, boot: d.boot} }
 // hook must not call the disk.
 func (d *Disk) Arm(hook func(label vfs.Label, path string) Action) { d.hook = hook }
 
+// Watch calls f before each mutating call from now on; nil stops that. f may Clone the
+// disk, but must not change it.
+func (d *Disk) Watch(f func(label vfs.Label)) { d.watch = f }
+
 // Crashed tells whether a hook has stopped the machine.
 func (d *Disk) Crashed() bool { return d.crashed }
 
@@ -139,6 +144,9 @@ func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 	}
 	if d.logging {
 		d.calls = append(d.calls, c)
+	}
+	if d.watch != nil {
+		d.watch(c.Label)
 	}
 	if d.hook == nil {
 		return ok, nil

@@ -50,6 +50,7 @@ type Options struct {
 	// Identity is written to every file, so that another replica's disk is detected.
 	Identity                   record.Identity
 	JournalBytes, SegmentBytes int
+	BookmarkSlack              int
 	OpenEngine                 func(engine.Options) (engine.Engine, engine.Report, error)
 	Defects                    defect.Set
 	// Calls and Rand serve an engine whose messages are in a store.
@@ -81,7 +82,7 @@ func (d *Dir) JournalPath() string { return d.journalPath(d.Member.DataDir) }
 // EngineOptions returns the options for an engine in the named data directory.
 func (d *Dir) EngineOptions(name string) engine.Options {
 	return engine.Options{
-		FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, Defects: d.Defects,
+		FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, BookmarkSlack: d.BookmarkSlack, Defects: d.Defects,
 		Store: engine.StoreOptions{Calls: d.Calls, NewID: d.Rand.Uint64, First: name == Root},
 	}
 }

@@ -1,0 +1,96 @@
+package faults
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+
+	"purgelab/impl/sim"
+	"purgelab/impl/vfs/faultfs"
+)
+
+// Dense repeats two or three kinds of short fault many times. Bugs that need the same rare
+// event twice, such as a second transfer or a second leader change, show up under it.
+const Dense Class = "dense"
+
+// repeated is one kind of fault of a dense plan, with the mean pause between two.
+type repeated struct {
+	pause int64
+	draw  draws
+}
+
+var repeatable = []repeated{
+	{80, drawReadErrors}, {80, drawWriteErrors}, {80, drawWriteErrors}, {500, drawDeposal},
+	{150, drawLossyTransfer}, {150, drawLossyTransfer}, {300, drawTwoCrashes}, {400, single(drawLoss)}, {1200, crash(everyone, true)},
+}
+
+// denseSpans is how much longer than other plans a dense one is, because its faults slow the
+// clients down.
+const denseSpans = 3
+
+func drawDense(n int, span int64, r *rand.Rand) *Plan {
+	p := &Plan{Network: sim.Network{Loss: pick(r, 0, 0, 0.01, 0.05), Duplicate: pick(r, 0, 0.02), Slow: pick(r, 0, 0.02)}}
+	for range 2 + r.IntN(2) {
+		kind := repeatable[r.IntN(len(repeatable))]
+		for at := begin + r.Int64N(kind.pause); at < denseSpans*span; at += 1 + r.Int64N(2*kind.pause) {
+			for _, f := range kind.draw(n, at, r) {
+				p.Faults = append(p.Faults, f)
+				at = max(at, f.At+f.For)
+			}
+		}
+	}
+	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	return p
+}
+
+// drawReadErrors fails a few reads, of a running replica or of one that restarts.
+func drawReadErrors(n int, at int64, r *rand.Rand) []Fault {
+	rule := faultfs.New(faultfs.FailBefore)
+	rule.Op, rule.Nth, rule.Times = "read", 1+r.IntN(4), 1+r.IntN(3)
+	f := Fault{At: at, For: 100, Kind: DiskFault, Replicas: some(n, 1, r)}
+	if r.IntN(3) > 0 {
+		rule.Path = "seg-*.log"
+		f.Rule = rule.String()
+		return []Fault{f}
+	}
+	rule.Op, rule.Nth, rule.Times = []string{"read", "open", "list"}[r.IntN(3)], 1+r.IntN(16), 1
+	f.Replicas, f.Rule = []int{1 + r.IntN(n)}, rule.String()
+	return []Fault{{At: at, For: 10, Kind: ProcessCrash, Replicas: f.Replicas}, f}
+}
+
+// retriedSteps are labels of disk calls whose failure a replica survives.
+var retriedSteps = []string{
+	"segment", "segment.roll", "bookmark", "bookmark.rewrite", "checkpoint", "checkpoint.record", "checkpoint.names",
+	"purge", "purge.switch", "purge.complete", "purge.reclaim", "transfer", "journal.compact", "replica",
+}
+
+// drawWriteErrors fails one step a few times, so that other work overtakes its retry.
+func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
+	rule := faultfs.New([]faultfs.Action{faultfs.FailBefore, faultfs.FailBefore, faultfs.FailAfter, faultfs.SyncForget}[r.IntN(4)])
+	rule.Label, rule.Nth, rule.Times = retriedSteps[r.IntN(len(retriedSteps))], 1+r.IntN(4), 1+r.IntN(2)
+	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: some(n, howMany(n, r), r), Rule: rule.String()}}
+}
+
+// drawDeposal takes the leader away while it has proposals that it cannot commit.
+func drawDeposal(_ int, at int64, r *rand.Rand) []Fault {
+	deaf := Fault{At: at, For: 40, Kind: Partition, Replicas: []int{0}, OneWay: []string{"in", "in", "out"}[r.IntN(3)]}
+	return []Fault{deaf, {At: at + deaf.For, For: 5 + r.Int64N(50), Kind: ProcessCrash, Replicas: []int{0}}}
+}
+
+// drawLossyTransfer is drawBehind, half of the time with lost messages during the transfer.
+func drawLossyTransfer(n int, at int64, r *rand.Rand) []Fault {
+	out := drawBehind(n, at, r)
+	if r.IntN(2) == 0 {
+		out = append(out, Fault{At: at + out[0].For, For: 150, Kind: Storm, Network: &sim.Network{Loss: 0.2}})
+	}
+	return out
+}
+
+// drawTwoCrashes crashes a process before an fsync, and takes the power soon after its restart.
+func drawTwoCrashes(n int, at int64, r *rand.Rand) []Fault {
+	first := Fault{
+		At: at, For: 5, Kind: CrashAt, Replicas: []int{1 + r.IntN(n)}, Within: 100,
+		Label: rareSteps[r.IntN(len(rareSteps))], Call: 1 + r.IntN(6), After: true,
+	}
+	return []Fault{first, {At: at + 30 + r.Int64N(200), For: 5 + r.Int64N(50), Kind: PowerLoss, Replicas: first.Replicas}}
+}

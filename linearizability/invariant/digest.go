@@ -1,0 +1,42 @@
+package invariant
+
+import (
+	"slices"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// digest is the part of a replica's state that no event shows. It depends only on the applied
+// ops, so all replicas have the same digest at an op, before and after a restart or an install.
+type digest struct {
+	members   consensus.Membership
+	settled   op.Generation
+	timestamp op.Timestamp
+}
+
+// sameDigest compares a replica with the first one that was seen at its applied op.
+func (c *Checker) sameDigest(p *part, id int, m Subject, v *replica.View) {
+	x, ok := m.(interface{ Members() consensus.Membership })
+	f := &v.Facts
+	if !ok || c.resets != nil || v.Purging || f.Pending != nil || f.Applied < f.Front {
+		return
+	}
+	got, want := digest{x.Members(), f.Settled, f.LastTimestamp}, p.digests[f.Applied]
+	switch {
+	case want == nil:
+		p.digests[f.Applied] = new(got)
+	case !sameMembers(&got.members, &want.members):
+		c.report(p, id, "HistoryAgreement", "after op %d the members are %+v, but they were %+v", f.Applied, got.members, want.members)
+	case got.settled != want.settled:
+		c.report(p, id, "RetryIdempotent", "after op %d the last settled purge is %d, but it was %d", f.Applied, got.settled, want.settled)
+	case got.timestamp != want.timestamp:
+		c.report(p, id, "HistoryAgreement", "after op %d the last timestamp is %d, but it was %d", f.Applied, got.timestamp, want.timestamp)
+	}
+}
+
+func sameMembers(a, b *consensus.Membership) bool {
+	return slices.Equal(a.Voters, b.Voters) && slices.Equal(a.Learners, b.Learners) &&
+		slices.Equal(a.Outgoing, b.Outgoing) && slices.Equal(a.Gone, b.Gone)
+}

@@ -1,0 +1,72 @@
+package invariant
+
+import (
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
+	"purgelab/model/op"
+)
+
+// Probed checks a replica that recovered from a copy of its disk.
+func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
+	p, found := c.parts[part], len(c.list)
+	c.now = at
+	err := r.Err
+	if err == nil {
+		err = c.probedMember(p, id, r)
+	}
+	for i := found; i < len(c.list); i++ {
+		c.list[i].Text = "after " + r.Failure + " at this point: " + c.list[i].Text
+	}
+	if err != nil {
+		c.report(p, id, "AckDurable", "would not recover from %s at this point: %v", r.Failure, err)
+	}
+}
+
+// probedMember returns an error if the replica cannot read its messages.
+func (c *Checker) probedMember(p *part, id int, r *sim.Recovery) error {
+	v := r.Member.View()
+	x, ok := r.Member.(rememberer)
+	if !ok || !p.concerns(&v) || !p.concerns(&r.Live) { // the account begins when the live replica starts
+		return nil
+	}
+	if v.Member != r.Live.Member {
+		c.logKept(p, id, &r.Live, &v)
+		return nil
+	}
+	c.memberKept(p, id, x, &v)
+	c.stateKept(p, id, x, &v)
+	if c.resets == nil {
+		c.agree(p, id, r.Member, &v)
+	}
+	// A replica may acknowledge its whole log as soon as it has started.
+	if was := r.Restarted; was != nil && was.Member == v.Member && v.Last < was.Last {
+		c.report(p, id, "AckDurable", "the log ends at op %d, but the restart had recovered op %d", v.Last, was.Last)
+	}
+	f := &v.Facts
+	if f.Start == f.End {
+		return nil
+	}
+	_, err := r.Member.Records(f.Start, int(f.End-f.Start))
+	return err
+}
+
+// logKept checks a voter that a power loss has made a new member. Its log must remain usable
+// for a new incarnation, with every acknowledged op whose policy requires an fsync.
+func (c *Checker) logKept(p *part, id int, live, v *replica.View) {
+	if live.Joining {
+		return
+	}
+	if v.Kept == 0 {
+		c.report(p, id, "AckDurable", "the disk is undamaged, but holds no log that a new incarnation could use")
+		return
+	}
+	r := &c.promised[p.id][id]
+	if r.incarnation != live.Incarnation || r.member != live.Member || r.ackTerm != live.Term {
+		return
+	}
+	for n := v.Kept + 1; n <= min(r.acked, p.committed); n++ {
+		if f := p.fact(n); f.term == r.ackTerm && !c.mayLose(f) {
+			c.report(p, id, "AckDurable", "the log on disk ends at op %d, but op %d, %v, was acknowledged, and its policy requires fsync", v.Kept, n, f.asked)
+		}
+	}
+}
