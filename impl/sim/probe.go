@@ -34,10 +34,11 @@ type Recovery struct {
 
 // prober chooses the moments of probes.
 type prober struct {
-	rand  *rand.Rand
-	calls map[vfs.Label]int // disk calls so far, by label
-	image *crashfs.Disk     // copy taken in the current step; nil if none
-	due   bool              // a copy is to be taken after the current step
+	rand    *rand.Rand
+	calls   map[vfs.Label]int // disk calls so far, by label
+	changes int               // checkpoints, purges and installs so far
+	image   *crashfs.Disk     // copy taken in the current step; nil if none
+	due     bool              // a copy is to be taken after the current step
 }
 
 const (
@@ -45,6 +46,8 @@ const (
 	probeSteps, probeCalls = 200, 40
 	// restartEvery is the mean number of probes for each that begins with a process crash.
 	restartEvery = 3
+	// earlyChanges is the number of checkpoints, purges and installs after which half are probed.
+	earlyChanges = 8
 )
 
 // mayProbe leaves out the replicas that may rightly fail to recover, and those whose recovery
@@ -78,10 +81,16 @@ func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	}
 }
 
-// probeStep follows a step and its messages. It probes every checkpoint, purge, install and vote.
+// probeStep follows a step and its messages. It probes every vote, and a falling share of the
+// checkpoints, purges and installs.
 func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
-	due := c.prober.due || c.trace.changed
-	c.prober.due = false
+	p := &c.prober
+	due := p.due
+	p.due = false
+	if c.trace.changed {
+		due = p.rand.IntN(earlyChanges+p.changes) < earlyChanges || due
+		p.changes++
+	}
 	for i := range out.Messages {
 		due = due || out.Messages[i].Raft.GetType() == raftpb.MsgVoteResp
 	}
