@@ -21,7 +21,8 @@ type repeated struct {
 
 var repeatable = []repeated{
 	{80, drawReadErrors}, {80, drawWriteErrors}, {80, drawWriteErrors}, {500, drawDeposal},
-	{150, drawLossyTransfer}, {150, drawLossyTransfer}, {300, drawTwoCrashes}, {400, single(drawLoss)}, {1200, crash(everyone, true)},
+	{150, drawLossyTransfer}, {150, drawLossyTransfer}, {300, drawTwoCrashes}, {400, single(drawLoss)},
+	{1200, crash(everyone, true)}, {800, drawDivergedOutage},
 }
 
 // denseSpans is how much longer than other plans a dense one is, because its faults slow the
@@ -93,4 +94,11 @@ func drawTwoCrashes(n int, at int64, r *rand.Rand) []Fault {
 		Label: rareSteps[r.IntN(len(rareSteps))], Call: 1 + r.IntN(6), After: true,
 	}
 	return []Fault{first, {At: at + 30 + r.Int64N(200), For: 5 + r.Int64N(50), Kind: PowerLoss, Replicas: first.Replicas}}
+}
+
+// drawDivergedOutage cuts the leader off, and takes the power from all machines soon after the
+// others have elected a new one, while the logs still differ.
+func drawDivergedOutage(n int, at int64, r *rand.Rand) []Fault {
+	cut := Fault{At: at, For: 150 + r.Int64N(500), Kind: Partition, Replicas: []int{0}}
+	return []Fault{cut, {At: at + cut.For - 1, For: 20 + r.Int64N(100), Kind: PowerLoss, Replicas: some(n, n, r)}}
 }
