@@ -37,7 +37,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	f.bookmarks = newChoice("persisted", "persisted", "replicated")
 	f.positions = newChoice("tagged", "tagged", "bare")
 	f.purgeAck = newChoice("applied", "applied", "accepted", "mixed")
-	f.faults = newChoice("none", append([]string{"none", "network", "process", "power", "storage", "all", "cleanup", "memory", "swarm", "mixed"}, matrixClasses()...)...)
+	f.faults = newChoice("none", append([]string{"none", "network", "process", "power", "storage", "all", "cleanup", "memory", "swarm", "mixed", "dense"}, matrixClasses()...)...)
 	f.faults.other, f.faults.hint = fileExists, "or a fault plan FILE.json"
 	f.defect = addDefect(cmd)
 	f.checker = addChecker(cmd)

@@ -27,7 +27,7 @@ func TestLoseMemory(t *testing.T) {
 			losing += len(p.Losing())
 			require.Empty(t, p.Keeping().Losing())
 		}
-		require.Equal(t, class == Memory || class == All || class == Storage || class == Swarm || class == Mixed, losing > 0, class)
+		require.Equal(t, class == Memory || class == All || class == Storage || class == Swarm || class == Mixed || class == Dense, losing > 0, class)
 		want := 0
 		if class == All || class == Storage || class == Swarm {
 			want = 4

@@ -11,6 +11,7 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
@@ -89,7 +90,7 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		var b bytes.Buffer
 		s := Settings{Seed: 3, Ops: 100, Faults: "power-all", Messages: messages, CompactOps: 16, Tune: tune}
 		r, err := run(t.Context(), s, func(c replica.Config) (sim.Member, error) {
-			fmt.Fprintf(&b, "%T %v %d %d\n", c.FS, c.JournalRoom, c.SegmentBytes, c.JournalBytes) // clients may not notice these
+			fmt.Fprintf(&b, "%T %v %d %d %d\n", c.FS, c.JournalRoom, c.SegmentBytes, c.JournalBytes, c.BookmarkSlack) // clients may not notice these
 			return replica.Open(c)
 		})
 		require.NoError(t, err)
@@ -180,6 +181,12 @@ func TestRegressions(t *testing.T) {
 			Seed: 10091, Partitions: 2, Messages: "replicated", Clients: 3, Ops: 60, Faults: "mixed", PurgeAck: "mixed", CompactOps: 4,
 			Tune: "async-fsync=1,write-buffer=65536,power-probes=1,election-ticks=10,checkpoint-ops=1000,compact-bytes=1000,stores=2,store-failures=5",
 		},
+		"a directory listing fails on a foreign disk": {
+			Seed: 1, Recreate: 1, Plan: &faults.Plan{Faults: []faults.Fault{
+				{At: 100, For: 3000, Kind: faults.ForeignDisk, Replicas: []int{2}, Whose: sim.OfReplica},
+				{At: 100, For: 3000, Kind: faults.DiskFault, Replicas: []int{2}, Rule: "fail-before op=list path=p0-i2"},
+			}},
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
@@ -189,15 +196,35 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
-// Probes find a missing fsync in a run that has no fault.
+// Probes find missing fsyncs in runs that have no fault.
 func TestPowerProbes(t *testing.T) {
-	s := Settings{Seed: 1, Ops: 100, Defect: "checkpoint-before-sync"}
-	requirePass(t, s)
-	s.Tune = "power-probes=1"
-	r, err := Run(t.Context(), s)
-	require.NoError(t, err)
-	reason, _ := r.Violates("AckDurable")
-	require.Contains(t, reason, "would not recover from a power loss")
+	for _, x := range []struct{ defect, messages, want string }{
+		{"checkpoint-before-sync", "persisted", "would not recover from a p"},
+		{"recovered-not-synced", "persisted", "but the restart had recovered op"},
+		{"journal-roll-no-dirsync", "replicated", "would not recover from a p"},
+		{"suspect-votes", "replicated", "after acknowledging op"},
+	} {
+		t.Run(x.defect, func(t *testing.T) {
+			s := Settings{Seed: 1, Ops: 100, Messages: x.messages, Defect: x.defect, Tune: "journal-bytes=512"}
+			requirePass(t, s)
+			s.Tune += ",power-probes=1"
+			r, err := Run(t.Context(), s)
+			require.NoError(t, err)
+			reason, _ := r.Violates("AckDurable")
+			require.Contains(t, reason, x.want)
+		})
+	}
+}
+
+func TestProbesLeaveTheRunUnchanged(t *testing.T) {
+	for seed := range uint64(3) {
+		s := Settings{Seed: seed, Ops: 100, Faults: "dense", Messages: "replicated", CompactOps: 8}
+		plain := requirePass(t, s)
+		s.Tune = "power-probes=1"
+		probed := requirePass(t, s)
+		require.Equal(t, plain.History, probed.History)
+		require.Equal(t, plain.Trace, probed.Trace)
+	}
 }
 
 // With this defect two replicas reject each other's logs for ever.

@@ -110,13 +110,14 @@ func (d *Disk) Images(limit int, r *rand.Rand) (list []Image, all bool) {
 // open on the clone; a hook and the log of calls are left behind.
 func (d *Disk) Clone() *Disk {
 	c := &Disk{nextID: d.nextID, boot: d.boot + 1, crashed: d.crashed}
-	nodes := map[*node]*node{}
+	all := d.reachable()
+	nodes, copies := make(map[*node]*node, len(all)), make([]node, len(all))
 	both := map[*decision]*decision{}
-	for _, n := range d.reachable() {
-		m := *n
-		nodes[n] = &m
+	for i, n := range all {
+		copies[i] = *n
+		nodes[n] = &copies[i]
 	}
-	for _, n := range d.reachable() {
+	for _, n := range all {
 		m := nodes[n]
 		m.data, m.undo = bytes.Clone(n.data), slices.Clone(n.undo)
 		m.cur, m.stable, m.pending = slices.Clone(n.cur), slices.Clone(n.stable), slices.Clone(n.pending)
