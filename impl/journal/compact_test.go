@@ -341,6 +341,30 @@ func TestBegin(t *testing.T) {
 	}
 }
 
+// After a process crash inside Begin, the start record may exist only in the page cache. Open
+// must make it durable, although the journal has no file yet.
+func TestOpenSyncsTheStartRecord(t *testing.T) {
+	for point := 1; ; point++ {
+		d := crashfs.New()
+		calls := 0
+		d.Arm(func(vfs.Label, string) crashfs.Action {
+			if calls++; calls == point {
+				return crashfs.CrashAfter
+			}
+			return crashfs.Continue
+		})
+		if Begin(d.FS(), "p0/journal", me, 70, 8, raftlog.State{Term: 8, Commit: 70}) == nil {
+			return
+		}
+		d.Arm(nil)
+		d.ProcessCrash()
+		before, _ := open(t, d, 300)
+		d.PowerLossAs(nil)
+		after, _ := open(t, d, 300)
+		require.Equal(t, before.First(), after.First(), "crash after call %d", point)
+	}
+}
+
 // TestManyCompactedLives is TestManyLives with compactions between: what was promised
 // above the start is there, and so is the term before it.
 func TestManyCompactedLives(t *testing.T) {

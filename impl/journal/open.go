@@ -231,13 +231,16 @@ func (j *Journal) replay(name string, at int64, f *frame) error {
 // settle makes what was found, and the cut of a torn tail, durable, and known to
 // be: the frame that says so is written after the sync that makes it true.
 func (j *Journal) settle() error {
-	if j.file == nil {
+	if j.file == nil && j.base == Bootstrap {
 		return nil
 	}
-	// A process crash may have come between the sync of a new file and that of
-	// its name; what is written to it from now on must not vanish with the name.
+	// A process crash may have come before the name of a new file or of the start record
+	// was synced. What depends on them from now on must not vanish with the name.
 	if err := j.o.FS.SyncDir("journal.open.dirsync", j.o.Dir); err != nil {
 		return fmt.Errorf("journal: open: %w", err)
+	}
+	if j.file == nil {
+		return nil
 	}
 	if j.defectTrustRecovered() {
 		return j.noteSync(nil)
