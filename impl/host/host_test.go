@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/faultfs"
 )
 
 // A replica that does not fsync before it acknowledges trusts its disk after a process
@@ -53,4 +54,11 @@ func TestPlaneElectsALeader(t *testing.T) {
 	}
 	require.Equal(t, 2, p.Leader())
 	require.Nil(t, Base(p.Partition(3, 1)))
+}
+
+func TestMakeDirReportsAFailedListing(t *testing.T) {
+	rule := faultfs.New(faultfs.FailBefore)
+	rule.Op = "list"
+	m := NewMachine(1, faultfs.NewSet(rule))
+	require.True(t, vfs.Failed(MakeDir(m.FS(), "test", "p0")))
 }

@@ -137,7 +137,7 @@ func (t Trigger) Arm(d *crashfs.Disk) {
 // MakeDir durably creates a top-level directory if it does not exist.
 func MakeDir(fs vfs.FS, label vfs.Label, dir string) error {
 	if _, err := fs.List(dir); !errors.Is(err, vfs.ErrNotExist) {
-		return nil
+		return err
 	}
 	if err := fs.Mkdir(label, dir); err != nil {
 		return err

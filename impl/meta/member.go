@@ -167,24 +167,9 @@ func (c *Config) removeOthers() error {
 		if own {
 			continue
 		}
-		if err := removeAll(c.FS, c.Dir+"/"+strings.TrimSuffix(name, "/")); err != nil {
+		if err := vfs.RemoveAll(c.FS, "meta.member.remove", c.Dir+"/"+strings.TrimSuffix(name, "/")); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// removeAll removes a file, or a folder with everything in it, if it is there.
-func removeAll(fs vfs.FS, path string) error {
-	if names, err := fs.List(path); err == nil {
-		for _, name := range names {
-			if err := removeAll(fs, path+"/"+strings.TrimSuffix(name, "/")); err != nil {
-				return err
-			}
-		}
-	}
-	if err := fs.Remove("meta.member.remove", path); err != nil && !errors.Is(err, vfs.ErrNotExist) {
-		return err
 	}
 	return nil
 }

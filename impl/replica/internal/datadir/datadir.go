@@ -30,7 +30,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
@@ -135,20 +134,7 @@ func IOError(err error) error {
 }
 
 // RemoveAll removes a file or a directory tree if it exists. It does not fsync.
-func RemoveAll(fs vfs.FS, path string) error {
-	path = strings.TrimSuffix(path, "/")
-	if names, err := fs.List(path); err == nil {
-		for _, name := range names {
-			if err := RemoveAll(fs, path+"/"+name); err != nil {
-				return err
-			}
-		}
-	}
-	if err := fs.Remove("replica.member.remove", path); err != nil && !errors.Is(err, vfs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
+func RemoveAll(fs vfs.FS, path string) error { return vfs.RemoveAll(fs, "replica.member.remove", path) }
 
 // readRecord decodes a record into v if the answer is record.Value.
 func (d *Dir) readRecord(file string, v any) (record.Answer, error) {
