@@ -165,6 +165,7 @@ func (r *Replica) stepCopy(in *Input) error {
 		c.intents = append(c.intents, in.Intents...)
 	case in.Tick && c.source == nil && more:
 		r.tickCopy(next)
+	case in.Work && c.pull != nil && c.source == nil && c.pull.Left() > 0: // chunks are on their way
 	case in.Work && c.pull != nil:
 		err := r.baseSnapshotStep()
 		if c.pending = errors.Is(err, engine.ErrPending); !c.pending {

@@ -65,6 +65,23 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 	}
 }
 
+// Permission to work may arrive when the work that it was asked for is gone.
+func TestWorkWhileChunksAreMissing(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.history(20, 3)
+	c.history(12, 0)
+	c.powerLoss()
+	id := c.begin()%3 + 1
+	waits := func() bool {
+		x := c.replicas[id-1].copy
+		return x != nil && x.pull != nil && x.pull.Left() > 0
+	}
+	c.reach("a partial snapshot", waits)
+	require.False(t, c.step(id, Input{Work: true}))
+	c.reach("a base everywhere", c.copied)
+}
+
 // A crash of either kind at every disk call of a machine that copies such a base, the
 // one that has it or another one, and of a suspect whose base begins with a state.
 func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
