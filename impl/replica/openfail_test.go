@@ -8,6 +8,7 @@ import (
 	"purgelab/impl/corrupt"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
 
@@ -123,4 +124,43 @@ func TestSequenceKeepsTheBase(t *testing.T) {
 	names, err := c.disks[0].FS().List("p0")
 	require.NoError(t, err)
 	require.Subset(t, names, []string{"base", "base-log/"})
+}
+
+// An I/O error says nothing about what a disk holds. Whichever read of a startup fails, the
+// replica must report the error or the same standing as without it.
+func TestReadErrorDoesNotChangeTheStanding(t *testing.T) {
+	c := newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
+	restarts := func(mode string) {
+		want := c.replicas[0].Standing()
+		for _, call := range []string{"open", "read", "list"} {
+			for nth, hit := 1, true; hit; nth++ {
+				rule := faultfs.New(faultfs.FailBefore)
+				rule.Op, rule.Nth, hit = call, nth, false
+				c.faults[0] = faultfs.NewSet(rule)
+				c.faults[0].Hit = func(*faultfs.Error) { hit = true }
+				c.crash(1, false)
+				if err := c.boot(1); err != nil {
+					require.True(t, vfs.Failed(err), "%s, %v: %v", mode, rule, err)
+				} else {
+					require.Equal(t, want, c.replicas[0].Standing(), "%s, %v", mode, rule)
+				}
+			}
+		}
+		c.faults[0] = nil
+		c.crash(1, false)
+		require.NoError(t, c.boot(1))
+	}
+	for range 2 { // the second incarnation has a base
+		c.elect()
+		c.history(30, 0)
+		restarts("running")
+		c.powerLoss()
+		c.reach("the snapshot", c.copied)
+		restarts("joining")
+		c.step(1, Input{Seal: true})
+		restarts("sealed")
+		c.begin()
+		restarts("copying")
+		c.reach("the base", c.copied)
+	}
 }

@@ -85,6 +85,9 @@ func (r *Replica) seal() error {
 // openSealed returns a replica that only reports its standing. loadErr is the result of
 // loading the member record.
 func (s *startup) openSealed(loadErr error) (*Replica, error) {
+	if err := datadir.IOError(loadErr); err != nil {
+		return nil, err // a survey would take it for corruption, and the report of it is final
+	}
 	standing, err := s.cfg.survey(&s.dir, loadErr)
 	if err != nil {
 		return nil, err
