@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/servertest"
@@ -57,6 +59,18 @@ func TestMutualTLS(t *testing.T) {
 		url := "https://" + n.HTTP + "/v1/topics/t/partitions/0/append"
 		require.Eventually(t, succeeds("POST", url, `{"payloads":["a"]}`), servertest.Patience, 20*time.Millisecond)
 	}
+
+	require.Eventually(t, succeeds("PUT", "https://"+cluster.Nodes[0].HTTP+"/v1/topics/k", `{"design":"advance"}`), servertest.Patience, 20*time.Millisecond)
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.KafkaAddrs()...), kgo.DialTLSConfig(trusted), kgo.ConsumeTopics("k"),
+		kgo.MetadataMinAge(20*time.Millisecond), kgo.UnknownTopicRetries(-1))
+	require.NoError(t, err)
+	defer kafka.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), servertest.Patience)
+	defer cancel()
+	require.NoError(t, kafka.ProduceSync(ctx, &kgo.Record{Topic: "k", Value: []byte("b")}).FirstErr())
+	fetched := kafka.PollFetches(ctx)
+	require.NoError(t, fetched.Err())
+	require.Equal(t, "b", string(fetched.Records()[0].Value))
 
 	node := cluster.Nodes[0]
 	require.False(t, succeeds("GET", "http://"+node.HTTP+"/v1/status", "")())

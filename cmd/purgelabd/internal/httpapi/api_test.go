@@ -124,6 +124,25 @@ func TestContract(t *testing.T) {
 	c.op("purge", `{"incarnation":1}`, 409, `{"code":"stale-incarnation","end":1}`)
 }
 
+// With a node gone, a sealed partition goes on only when an operator forces it.
+func TestForceIncarnation(t *testing.T) {
+	cluster := servertest.Start(t, servertest.Options{Nodes: 3})
+	c := client{t, cluster.Nodes[0].HTTP}
+	cluster.Nodes[2].Stop()
+	c.want("PUT /topics/t", ``, 201, `{"code":"ok"}`)
+	c.op("append", `{"payloads":["a"]}`, 200, `{"position":"i1:g0:0"}`)
+	c.op("seal", `{"incarnation":1}`, 200, `{}`)
+	force := func() response {
+		return c.try("POST "+partition+"force-incarnation", strings.NewReader(`{"incarnation":1}`), nil)
+	}
+	r := force()
+	for end := time.Now().Add(servertest.Patience); r.status != 200 && time.Now().Before(end); r = force() {
+		time.Sleep(20 * time.Millisecond) // until a replica has reported
+	}
+	c.check(r, 200, `{"code":"ok","incarnation":2}`)
+	c.op("poll", `{"incarnation":2}`, 200, `{"records":[{"offset":0,"payload":"a"}]}`)
+}
+
 func TestTopics(t *testing.T) {
 	c := start(t, `{"partitions":2,"design":"advance","bookmarks":"replicated"}`)
 	c.want("GET /topics/t", ``, 200, `{"design":"advance","messages":"persisted","bookmarks":"replicated"}`)
