@@ -187,6 +187,11 @@ func TestRegressions(t *testing.T) {
 				{At: 100, For: 3000, Kind: faults.DiskFault, Replicas: []int{2}, Rule: "fail-before op=list path=p0-i2"},
 			}},
 		},
+		"the only replica loses power with a corrupt start record in its base log": {
+			Seed: 97302, Replicas: 1, Design: "advance", Messages: "replicated", Positions: "bare", Clients: 1, Ops: 500, Faults: "mixed", CompactOps: 40,
+			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,disk-work-ms=3,clean-shutdown=1,election-ticks=15,sessions=8," +
+				"segment-bytes=65536,bookmark-slack=1,store-failures=5,keys=1",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

@@ -109,7 +109,8 @@ func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
 	return e, nil
 }
 
-// FindCorruption returns the first corruption in a data directory, or nil.
+// FindCorruption returns the first corruption in a data directory or in the start of the
+// base log, or nil.
 func (d *Dir) FindCorruption(name string) error {
 	jr, err := d.openJournal(d.journalPath(name))
 	if err == nil {
@@ -118,6 +119,9 @@ func (d *Dir) FindCorruption(name string) error {
 		if e, err = d.openVerified(name, jr.Last()); err == nil {
 			e.Close()
 		}
+	}
+	if !errors.Is(err, corrupt.ErrCorrupt) {
+		_, err = journal.Begins(d.FS, d.baseLogPath(), d.Identity)
 	}
 	if errors.Is(err, corrupt.ErrCorrupt) {
 		return err
