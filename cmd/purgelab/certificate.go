@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -10,7 +11,6 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )
 
@@ -41,28 +41,25 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 	return errors.Join(c.WriteCertificate(f, h, all), f.Close())
 }
 
-// verifyHistory checks a history against a certificate.
-func verifyHistory(cmd *cobra.Command, certificate string, c *contract.Contract, h *contract.History) (verdict.Verdict, error) {
+// verifyHistory checks a history against a certificate, and describes the result to text.
+func verifyHistory(cmd *cobra.Command, text io.Writer, certificate string, c *contract.Contract, h *contract.History) (*checkLine, error) {
 	if err := needsCertificates(c, h); err != nil {
-		return 0, err
+		return nil, err
 	}
 	f, err := history.Open(certificate)
 	if err != nil {
-		return 0, &exitError{exitUsage, err}
+		return nil, &exitError{exitUsage, err}
 	}
 	defer f.Close()
 	r, count, err := c.VerifyCertificate(cmd.Context(), h, f)
 	if err != nil {
-		return 0, usageError("%s: %w", certificate, err)
-	}
-	if jsonWanted(cmd) {
-		return r.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{File: h.Path, Contract: c.Declaration(), Result: r})
+		return nil, usageError("%s: %w", certificate, err)
 	}
 	parts := map[op.Partition]bool{}
 	for _, o := range h.Operations() {
 		parts[o.Partition] = true
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, by certificate %s: %s in %s\n  contract: %s\n",
+	fmt.Fprintf(text, "%s: %s, by certificate %s: %s in %s\n  contract: %s\n",
 		h.Path, r, certificate, plural(count, "operation"), plural(len(parts), "partition"), c.Describe())
-	return r.Verdict, nil
+	return &checkLine{File: h.Path, Contract: c.Declaration(), Result: r}, nil
 }

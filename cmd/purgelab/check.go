@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
@@ -27,6 +28,7 @@ type checkCommand struct {
 	timeout                   time.Duration
 	merge                     bool
 	html, certificate, verify string
+	junit                     junitFlag
 }
 
 // newCheckCmd is "purgelab check".
@@ -64,6 +66,7 @@ or an unreadable file.`,
 	cmd.Flags().StringVar(&f.html, "html", "", "write a page with the violations on a timeline to this `file`")
 	cmd.Flags().StringVar(&f.certificate, "certificate", "", "write the linearization that proves a pass to this `file`")
 	cmd.Flags().StringVar(&f.verify, "verify", "", "verify the history against the certificate in this `file` instead of searching")
+	f.junit.add(cmd)
 	return cmd
 }
 
@@ -94,11 +97,22 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	}
 	code := exitPass
 	for i, paths := range histories {
-		v, err := f.check(cmd, paths, pages[i])
+		begin := time.Now()
+		var text strings.Builder
+		line, err := f.check(cmd, &text, paths, pages[i])
 		if err != nil {
 			return err
 		}
-		code = worse(code, v.ExitCode())
+		f.junit.record(junit.Case{Name: line.File, Verdict: line.Verdict, Reason: line.Reason, Output: text.String(), Time: time.Since(begin)})
+		if jsonWanted(cmd) {
+			err = writeJSON(cmd.OutOrStdout(), line)
+		} else {
+			_, err = io.WriteString(cmd.OutOrStdout(), text.String())
+		}
+		if err != nil {
+			return err
+		}
+		code = worse(code, line.Verdict.ExitCode())
 	}
 	return exitWith(code)
 }
@@ -127,7 +141,8 @@ type checkLine struct {
 	contract.Findings
 }
 
-func (f *checkCommand) check(cmd *cobra.Command, paths []string, page string) (verdict.Verdict, error) {
+// check checks one history, and describes the result to text.
+func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string, page string) (*checkLine, error) {
 	debug.SetGCPercent(readingGCPercent)
 	h, c, err := f.read(cmd, paths)
 	if err == nil && h.Len() > hugeHistory {
@@ -137,15 +152,15 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, page string) (v
 	}
 	switch {
 	case err != nil:
-		return 0, err
+		return nil, err
 	case f.verify != "":
-		return verifyHistory(cmd, f.verify, c, h)
+		return verifyHistory(cmd, text, f.verify, c, h)
 	case h.Len() == 0:
-		return 0, usageError("%s: no operations to check", h.Path)
+		return nil, usageError("%s: no operations to check", h.Path)
 	}
 	found, err := c.Judge(cmd.Context(), h, contract.Options{Timeout: f.timeout, Checker: f.checker.value})
 	if _, ok := errors.AsType[*foreign.Error](err); ok {
-		return 0, &exitError{exitUsage, err}
+		return nil, &exitError{exitUsage, err}
 	}
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, h, found.Partitions)
@@ -155,19 +170,16 @@ func (f *checkCommand) check(cmd *cobra.Command, paths []string, page string) (v
 		err = writeHTML(cmd, page, checkPage(h, c, found, replay))
 	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	var acceptors []string
 	if found.Total.Verdict == verdict.Fail && h.Declared == nil && f.defersToFile(cmd) {
 		acceptors = c.Acceptors(cmd.Context(), h)
 	}
-	if jsonWanted(cmd) {
-		return found.Total.Verdict, writeJSON(cmd.OutOrStdout(), checkLine{
-			File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
-			Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
-		})
-	}
-	return found.Total.Verdict, printCheck(cmd.OutOrStdout(), h, c, found, acceptors)
+	return &checkLine{
+		File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
+		Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
+	}, printCheck(text, h, c, found, acceptors)
 }
 
 func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, acceptors []string) error {

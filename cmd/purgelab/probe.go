@@ -25,7 +25,7 @@ import (
 type probeCommand struct {
 	probe.Options
 	tls   tlsFlags
-	junit string
+	junit junitFlag
 }
 
 // newProbeCmd is "purgelab probe".
@@ -93,7 +93,7 @@ no purge taking effect.`,
 	f.tls.add(fs)
 	fs.StringVar(&f.Login.Mechanism, "sasl", probe.Mechanisms()[0], "Kafka's SASL mechanism: "+strings.Join(probe.Mechanisms(), ", "))
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
-	fs.StringVar(&f.junit, "junit", "", "also write the verdict to this file as JUnit XML")
+	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
 	return cmd
 }
@@ -112,10 +112,6 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.Login.User, f.Login.Password = os.Getenv("PURGELAB_USER"), os.Getenv("PURGELAB_PASSWORD")
 	f.Login.Token, f.Login.CredentialsFile = os.Getenv("PURGELAB_TOKEN"), os.Getenv("PURGELAB_NATS_CREDS")
 
-	// This finds a bad path before the probe runs, and replaces the verdict of an earlier one.
-	if err := f.writeJUnit(junit.Case{Verdict: verdict.Undecided, Reason: "the probe did not finish"}); err != nil {
-		return &exitError{exitUsage, err}
-	}
 	begin := time.Now()
 
 	// Unlike other commands, this one outlasts a second interrupt: it has processes to end.
@@ -136,25 +132,9 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		err = printProbe(cmd.OutOrStdout(), r)
 	}
 	var text strings.Builder
-	err = errors.Join(err, printProbe(&text, r),
-		f.writeJUnit(junit.Case{Verdict: r.Verdict, Reason: r.Reason, Output: text.String(), Time: time.Since(begin)}))
+	err = errors.Join(err, printProbe(&text, r))
+	f.junit.record(junit.Case{Name: f.Target, Verdict: r.Verdict, Reason: r.Reason, Output: text.String(), Time: time.Since(begin)})
 	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
-}
-
-func (f *probeCommand) writeJUnit(c junit.Case) error {
-	if f.junit == "" {
-		return nil
-	}
-	c.Name = f.Target
-	var text bytes.Buffer
-	err := errors.Join(junit.Write(&text, "purgelab probe", c), os.MkdirAll(filepath.Dir(f.junit), 0o755))
-	if err == nil {
-		err = os.WriteFile(f.junit, text.Bytes(), 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("--junit: %w", err)
-	}
-	return nil
 }
 
 // probeProgress prints the phases of a probe, with a bar during the workload.

@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/report"
+	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -24,6 +26,7 @@ type specCheck struct {
 	module   string
 	html     string
 	update   bool
+	junit    junitFlag
 }
 
 func newSpecCheckCmd() *cobra.Command {
@@ -63,6 +66,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
 	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")
+	c.junit.add(cmd)
 	return cmd
 }
 
@@ -110,6 +114,9 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	p.workers = c.options.Workers
 	c.options.Dir, c.options.Observer = dir, p
 	outcomes := models.Check(cmd.Context(), tool, list, c.options, p.print)
+	for _, o := range outcomes {
+		c.junit.record(modelCase(o))
+	}
 	if c.update {
 		n, err := models.Record(dir, outcomes)
 		if err != nil {
@@ -131,6 +138,19 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	return err
+}
+
+// modelCase is the JUnit case of a model, with its counterexample if it has one.
+func modelCase(o models.Outcome) junit.Case {
+	c := junit.Case{Name: o.Model.Name, Reason: o.Problem, Output: fmt.Sprintf("expected %s, got %s\n", o.Model.Expect, o.Got())}
+	c.Verdict = map[tlc.Verdict]verdict.Verdict{tlc.Pass: verdict.Pass, tlc.Fail: verdict.Fail}[o.Verdict]
+	if o.Result != nil {
+		c.Time = time.Duration(o.Result.Seconds * float64(time.Second))
+		if len(o.Result.Trace) > 0 {
+			c.Output += tlc.Table(o.Result.Trace)
+		}
+	}
+	return c
 }
 
 // specPage builds the page of the outcomes. args, if any, name their models in order.

@@ -6,12 +6,15 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/effects"
+	"purgelab/cmd/internal/junit"
 	"purgelab/cmd/internal/queue"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/cmd/internal/text"
@@ -25,6 +28,7 @@ import (
 func newSweepCmd() *cobra.Command {
 	var f runFlags
 	var remote queueFlags
+	var cases junitFlag
 	var seeds, out string
 	var jobs int
 	var fresh, withTraces bool
@@ -96,6 +100,7 @@ was not executed, 3 bad usage.`,
 				}
 				b.of(sum.Runs-resumed, total-resumed)
 			}
+			begin := time.Now()
 			sum, err := sweep.Run(cmd.Context())
 			b.done()
 			if sum == nil {
@@ -104,6 +109,7 @@ was not executed, 3 bad usage.`,
 			if err != nil && !interrupted(cmd.Context(), err) {
 				return queueError(err)
 			}
+			recordSweep(&cases, sum, time.Since(begin))
 			if jsonWanted(cmd) {
 				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator)
 			} else {
@@ -126,6 +132,7 @@ was not executed, 3 bad usage.`,
 	addSpecFlag(cmd)
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
 	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
+	cases.add(cmd)
 	return cmd
 }
 
@@ -209,8 +216,7 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	if len(groups) > 0 {
 		fmt.Fprintf(&b, "replay %s\n", groups[0].Cheapest.Replay)
 	}
-	pass := s.Runs - len(s.Reds) - len(s.Undecided)
-	fmt.Fprintf(&b, "verdict %s: %d pass, %d fail, %d undecided, %d not run\n", s.Verdict(), pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
+	fmt.Fprintf(&b, "verdict %s: %s\n", s.Verdict(), runCounts(s))
 	_, err := w.Write(b.Bytes())
 	return err
 }
@@ -238,6 +244,22 @@ func printGroups(b *bytes.Buffer, groups []run.Group) {
 			fmt.Fprintf(b, "  also seeds %s\n", others)
 		}
 	}
+}
+
+// recordSweep records one case for the whole sweep and one for each group of runs that did
+// not pass. A case per seed would be too many for a CI server.
+func recordSweep(cases *junitFlag, s *run.Summary, took time.Duration) {
+	cases.record(junit.Case{Name: fmt.Sprintf("seeds %d..%d", s.From, s.To), Verdict: s.Verdict(), Reason: runCounts(s), Output: runCounts(s), Time: took})
+	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(s.Undecided)) {
+		var b bytes.Buffer
+		printGroups(&b, []run.Group{g})
+		cases.record(junit.Case{Name: fmt.Sprintf("seed %d: %s", g.Cheapest.Seed, g.Property), Verdict: g.Verdict, Reason: g.Cheapest.Reason, Output: b.String()})
+	}
+}
+
+func runCounts(s *run.Summary) string {
+	pass := s.Runs - len(s.Reds) - len(s.Undecided)
+	return fmt.Sprintf("%d pass, %d fail, %d undecided, %d not run", pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
 }
 
 // manyRuns relaxes the garbage collector, which otherwise takes a fifth of a sweep's time.

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/cmd/internal/junit"
+	"purgelab/linearizability/verdict"
+)
+
+// junitFlag is --junit. A command records its cases, and the flag writes them when the
+// command returns. The file shows a success only if the command exits with 0.
+type junitFlag struct {
+	path  string
+	cases []junit.Case
+}
+
+// add gives cmd the flag. It wraps cmd.RunE, which must be set.
+func (j *junitFlag) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&j.path, "junit", "", "also write the verdicts to this `file` as JUnit XML")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if j.path == "" {
+			return run(cmd, args)
+		}
+		if holdsOtherData(j.path) {
+			return usageError("--junit %s: the file exists and is not XML, so it is not replaced", j.path)
+		}
+		// This finds a bad path early, and leaves no older pass behind if the command is killed.
+		if err := j.write(cmd, junit.Case{Name: cmd.Name(), Reason: "the command did not finish"}); err != nil {
+			return &exitError{exitUsage, err}
+		}
+		err := run(cmd, args)
+		if err != nil && codeOf(err) != j.verdict().ExitCode() {
+			j.record(junit.Case{Name: cmd.Name(), Reason: err.Error()})
+		}
+		return errors.Join(err, j.write(cmd, j.cases...))
+	}
+}
+
+// record adds a case to the file.
+func (j *junitFlag) record(c junit.Case) { j.cases = append(j.cases, c) }
+
+// verdict returns the worst verdict of the cases.
+func (j *junitFlag) verdict() verdict.Verdict {
+	worst := verdict.Pass
+	for _, c := range j.cases {
+		worst = verdict.Worst(worst, c.Verdict)
+	}
+	return worst
+}
+
+func (j *junitFlag) write(cmd *cobra.Command, cases ...junit.Case) error {
+	var text bytes.Buffer
+	err := errors.Join(junit.Write(&text, cmd.CommandPath(), cases...), os.MkdirAll(filepath.Dir(j.path), 0o755))
+	if err == nil {
+		err = os.WriteFile(j.path, text.Bytes(), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("--junit: %w", err)
+	}
+	return nil
+}
+
+// holdsOtherData reports whether path is a file that does not begin as XML does. In
+// "check --junit *.jsonl", the flag takes the first history as its value.
+func holdsOtherData(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var first [1]byte
+	_, err = io.ReadFull(f, first[:])
+	return err == nil && first[0] != '<'
+}
