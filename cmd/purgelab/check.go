@@ -46,7 +46,7 @@ gzip or zstd, and - reads standard input.
 
 The output names the contract and the checker that decided. A pass says what it rests
 on and what was not checked; one that would rest on nothing is undecided.
-In the manual, docs/history.md describes the file formats and docs/foreign.md the contracts.
+In the manual, docs/history.md describes the file formats and docs/checking.md the contracts.
 
 Exit codes: 0 every history is linearizable, 1 one is not, 2 undecided, 3 bad usage
 or an unreadable file.`,

@@ -76,7 +76,7 @@ no purge taking effect.`,
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
 	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker; with --faults, the fault command")
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
-	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/foreign.md)")
+	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/checking.md)")
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out of the workload: "+strings.Join(probe.Optional(), ", "))
 	completeList(cmd, "without", probe.Optional())

@@ -26,7 +26,7 @@ func newReportCmd() *cobra.Command {
 		Long: `Write one self-contained HTML report from run directories. It opens at the first
 violation, with a timeline of clients, replicas and faults and a stepper through the
 replicas' states. Verdicts are read from run.json; nothing is checked again. In the
-manual, docs/report.md describes the page.`,
+manual, docs/checking.md#the-failure-page describes the page.`,
 		Example: "  purgelab report out/seven --out seven.html",
 		Args:    someOf("RUN-DIR"),
 		RunE: func(cmd *cobra.Command, dirs []string) error {

@@ -20,7 +20,7 @@ func newScenarioCmd() *cobra.Command {
 		Use:   "scenario [NAME|FILE...]",
 		Short: "Run scripted scenarios of bugs reported in real brokers",
 		Long: `Run scripted scenarios: the named built-in ones, your own files or, without
-arguments, all built-in ones. In the manual, docs/scenarios.md describes the format.
+arguments, all built-in ones. In the manual, docs/simulation.md#scenarios describes the format.
 
 A scenario is "met" if every step gives the expected reply; otherwise the first line
 that differs is printed. With --defect, the defect that a scenario names is switched

@@ -27,7 +27,7 @@ refuted is shown as a state, an action and the next state. That state need not b
 reachable: either the action has a bug, or Inv is too weak. A step whose premise is
 contradictory fails too.
 
-A module must be self-contained, and define TypeOK, Inv and Spec. docs/proofs.md lists
+A module must be self-contained, and define TypeOK, Inv and Spec. docs/spec.md lists
 the operators that it may use. 'purgelab tools --help' says how Z3 is found.
 
 Exit codes: 0 proved, 1 a step failed, 2 undecided, 3 bad usage or an unsupported module.`,

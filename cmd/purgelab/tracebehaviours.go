@@ -27,7 +27,7 @@ func newTraceBehavioursCmd() *cobra.Command {
 writes random behaviours to <model>-<seed>.ndjson; the same --seed gives the same ones.
 --cover writes a set that takes every transition to <model>-cover.ndjson. Each action
 is recorded with its parameters and the resulting state. 'purgelab trace replay' runs
-these files on the implementation. In the manual, docs/replay.md describes the format.
+these files on the implementation. In the manual, docs/traces.md describes the format.
 
 --counterexample takes a model that violates a property, either because of a defect
 (defect-stale-read) or because of a limit of its design (limit-reset-record-offset).

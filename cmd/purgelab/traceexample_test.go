@@ -21,6 +21,7 @@ func TestTraceExample(t *testing.T) {
 	}
 	page, err := os.ReadFile("../../docs/traces.md")
 	require.NoError(t, err)
+	page, _, _ = bytes.Cut(page, []byte("\n## Trace format\n"))
 	t.Chdir(t.TempDir())
 	file := regexp.MustCompile("(?s)Save this as `(.*?)`:\n\n```json\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, file)

@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// documented returns the name that docs/transfer.md uses for a disk call. The calls that
+// documented returns the name that docs/recovery.md uses for a disk call. The calls that
 // write one record share the record's name.
 func documented(label vfs.Label) string {
 	parts := strings.Split(strings.TrimSuffix(string(label), "-sync"), ".")
@@ -20,10 +20,10 @@ func documented(label vfs.Label) string {
 	return strings.Join(parts, ".")
 }
 
-// TestDocumentedSteps checks that docs/transfer.md lists every disk call of an install, in
+// TestDocumentedSteps checks that docs/recovery.md lists every disk call of an install, in
 // order. It skips the commit, which a real replica makes under the label replica.member.
 func TestDocumentedSteps(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/transfer.md")
+	raw, err := os.ReadFile("../../docs/recovery.md")
 	require.NoError(t, err)
 	_, table, ok := strings.Cut(string(raw), "| Disk calls | Action |")
 	require.True(t, ok)
@@ -42,9 +42,9 @@ func TestDocumentedSteps(t *testing.T) {
 			}
 			seen[name] = true
 			at := strings.Index(table, "`"+name+"`")
-			require.GreaterOrEqual(t, at, 0, "docs/transfer.md lacks %s", name)
+			require.GreaterOrEqual(t, at, 0, "docs/recovery.md lacks %s", name)
 			row := strings.Count(table[:at], "\n")
-			require.GreaterOrEqual(t, row, step, "docs/transfer.md has %s before what precedes it", name)
+			require.GreaterOrEqual(t, row, step, "docs/recovery.md has %s before what precedes it", name)
 			step = row
 		}
 		require.Greater(t, len(seen), 8)

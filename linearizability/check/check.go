@@ -4,7 +4,7 @@
 //
 // Check takes the history of a simulated run. Package contract reads the files of any system
 // and calls Partition. Both report the result types defined here, and both use package
-// decide to run the checkers, which docs/judging.md describes. A checker that reaches a
+// decide to run the checkers, which docs/checking.md describes. A checker that reaches a
 // limit leaves the history undecided, which is not a pass.
 package check
 

@@ -108,15 +108,15 @@ func TestFindingsTable(t *testing.T) {
 	}
 }
 
-// The glossary states every property that the matrix or a run can report.
-func TestGlossaryHasEveryProperty(t *testing.T) {
-	glossary := readPage(t, "docs/glossary.md")
+// The manual states every property that the matrix or a run can report.
+func TestManualHasEveryProperty(t *testing.T) {
+	page := readPage(t, Document)
 	names := invariant.Transfers(replica.Ordered)
 	for _, s := range Subjects {
 		names = append(names, s.Properties()...)
 	}
 	for _, name := range names {
-		require.True(t, strings.Contains(glossary, "\n| `"+name+"` |"), "docs/glossary.md lacks %s", name)
+		require.True(t, strings.Contains(page, "\n| `"+name+"` |"), "%s lacks %s", Document, name)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package judge reads and writes certificates. A certificate lists an order of operations
-// that proves a history linearizable; docs/judging.md describes it.
+// that proves a history linearizable; docs/checking.md describes it.
 //
 // The package also declares Class, the type in which package check reports a class of
 // package broker. Its other names are deprecated wrappers around the checker.

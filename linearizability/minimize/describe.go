@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// This file renders operations in the scenario language (docs/scenarios.md). An operation
+// This file renders operations in the scenario language (docs/simulation.md). An operation
 // that the language cannot express gets a description that the parser rejects.
 
 // stepText renders a step without its client and partition, and reports whether the text

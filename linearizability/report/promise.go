@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// promises states each property of docs/glossary.md, and whatever else TLC can report,
+// promises states each property of docs/guarantees.md, and whatever else TLC can report,
 // for a reader who does not know the project's terms.
 var promises = map[string]string{
 	"AckDurable":             "An acknowledged write survives every fault that its durability policy covers.",

@@ -231,10 +231,10 @@ func TestCounterexampleUsesTheRowsOfATrace(t *testing.T) {
 }
 
 func TestEveryPropertyHasAPromise(t *testing.T) {
-	glossary, err := os.ReadFile("../../docs/glossary.md")
+	manual, err := os.ReadFile("../../docs/guarantees.md")
 	require.NoError(t, err)
 	names := []string{tlc.Deadlock, tlc.Assumption, tlc.Assertion}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]\\w+)` \\|").FindAllSubmatch(glossary, -1) {
+	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]\\w+)` \\|").FindAllSubmatch(manual, -1) {
 		names = append(names, string(m[1]))
 	}
 	configs, err := filepath.Glob("../../spec/*/*.cfg")

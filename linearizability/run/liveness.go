@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Liveness bounds after the last fault, in ticks of simulated time (see docs/recovery.md).
+// Liveness bounds after the last fault, in ticks of simulated time (see docs/simulation.md).
 // All machines are up by then, so every partition has either a quorum of trusted replicas
 // or all the members that a new incarnation needs. Partitions that are unavailable because
 // of damaged disks are exempt.

@@ -107,7 +107,7 @@ func TestMinorityLeaves(t *testing.T) {
 
 // The documentation states the current bounds.
 func TestBoundsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/recovery.md")
+	text, err := os.ReadFile("../../docs/simulation.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks", RestTicks))
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks more", ServeTicks))

@@ -1,5 +1,5 @@
 // Package scenario runs short scripts that reproduce bugs of real brokers. A scenario is a
-// text file (docs/scenarios.md) with a header and one step per line, each with its expected
+// text file (docs/simulation.md) with a header and one step per line, each with its expected
 // answer.
 //
 // A scenario passes if every step gives that answer, the invariants hold and the client

@@ -156,14 +156,14 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// TestDocumented: docs/scenarios.md explains every step, and its example plays.
+// TestDocumented: docs/simulation.md explains every step, and its example plays.
 func TestDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/scenarios.md")
+	doc, err := os.ReadFile("../../docs/simulation.md")
 	require.NoError(t, err)
 	for _, name := range verbNames() {
 		require.Regexp(t, "(?m)^\\| (`[^|]*`, )*`"+name+"[ `]", string(doc))
 	}
-	_, example, _ := strings.Cut(string(doc), "```\n")
+	_, example, _ := strings.Cut(string(doc), "```scenario\n")
 	example, _, _ = strings.Cut(example, "```")
 	s, err := Parse("example.txt", example)
 	require.NoError(t, err)

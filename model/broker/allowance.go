@@ -1,6 +1,6 @@
 package broker
 
-// Allowance names a guarantee that a user can waive. docs/foreign.md describes each one.
+// Allowance names a guarantee that a user can waive. docs/checking.md describes each one.
 type Allowance string
 
 // The allowances.

@@ -12,7 +12,7 @@
 //
 // A reply may omit any field; a model checks the fields that are present. The code that
 // rejects a step also describes the violation, so an explanation always matches its rule.
-// docs/contract.md and docs/foreign.md state the contracts. Package model is the reference
+// docs/contract.md and docs/checking.md state the contracts. Package model is the reference
 // model, which replays the orders found for replicas.
 package broker
 

@@ -17,7 +17,7 @@ type Violation struct {
 // Class names a kind of violation.
 type Class string
 
-// The classes. docs/judging.md describes them.
+// The classes. docs/checking.md describes them.
 const (
 	LostAppend       Class = "lost append"
 	Duplicate        Class = "duplicate"

@@ -1,6 +1,6 @@
 // Package replay drives replicas through behaviours of the specification. After every
 // action, the state read from the replica and its disk must equal the specification's,
-// field by field. Table and Groups say how each action is taken; docs/replay.md is the
+// field by field. Table and Groups say how each action is taken; docs/traces.md is the
 // user's guide.
 //
 // A single replica (type driver) is a follower. The driver plays its machine and its

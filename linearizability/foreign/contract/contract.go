@@ -1,5 +1,5 @@
 // Package contract lists what each broker promises, and checks histories against that.
-// docs/foreign.md describes the contracts.
+// docs/checking.md describes the contracts.
 //
 // A contract selects a sequential model and its rules, and an allowance switches one rule.
 // The checkers are the same for all of them. A history is checked for what it records, and

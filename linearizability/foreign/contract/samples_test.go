@@ -76,10 +76,10 @@ func formatOf(t *testing.T, name string) foreign.Format {
 	return format
 }
 
-// TestDocumentedContracts: docs/foreign.md names every contract with its weaker
+// TestDocumentedContracts: docs/checking.md names every contract with its weaker
 // promises.
 func TestDocumentedContracts(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/foreign.md")
+	text, err := os.ReadFile("../../../docs/checking.md")
 	require.NoError(t, err)
 	for _, c := range Contracts {
 		var names []string

@@ -31,7 +31,7 @@ func (e *MismatchError) Error() string {
 		return text
 	}
 	return text + ". Nothing was changed. Start with the directory and the storage that belong together;" +
-		" if they are lost, see \"Backup and restore\" in docs/server.md before you use --accept-storage " + e.Token
+		" if they are lost, see \"Backup and restore\" in docs/operations.md before you use --accept-storage " + e.Token
 }
 
 const segmentFiles = "segment files"

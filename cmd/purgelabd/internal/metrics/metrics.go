@@ -1,4 +1,4 @@
-// Package metrics exports the state of a node to Prometheus. docs/monitoring.md lists the
+// Package metrics exports the state of a node to Prometheus. docs/operations.md lists the
 // metrics.
 //
 // Requests are counted as they end. Everything else is read from the broker's status during a

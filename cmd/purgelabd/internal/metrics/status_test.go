@@ -26,7 +26,7 @@ func TestStatusIsExported(t *testing.T) {
 	New(Config{Status: func() broker.Status { return status }, RequestMemory: func() int64 { return 15 }, Version: "v"}).
 		ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 
-	page, err := os.ReadFile("../../../../docs/monitoring.md")
+	page, err := os.ReadFile("../../../../docs/operations.md")
 	require.NoError(t, err)
 	var got []string
 	for line := range strings.Lines(w.Body.String()) {

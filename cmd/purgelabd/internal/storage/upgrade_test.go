@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestUpgrade opens what the last release stored, and then follows docs/server.md to back it up
+// TestUpgrade opens what the last release stored, and then follows docs/operations.md to back it up
 // and to restore it elsewhere.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
