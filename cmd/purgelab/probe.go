@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/foreign/contract"
@@ -71,6 +72,8 @@ no purge taking effect.`,
 	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second, of all clients together; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
+	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
+	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
@@ -100,6 +103,7 @@ no purge taking effect.`,
 
 func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.Target, f.Command = args[0], args[1:]
+	cmd.Flags().Visit(func(flag *pflag.Flag) { f.Fixed = append(f.Fixed, flag.Name) })
 	if f.Out == "" {
 		f.Out = filepath.Join("out", f.Target+time.Now().Format("-20060102-150405"))
 	}
@@ -172,6 +176,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Operations > 0 {
 		row("broker", "%s, %s, %s", r.Version, plural(r.Nodes, "node"), plural(r.Clients, "client"))
 		row("contract", "%s", r.Contract)
+		if len(r.Settings) > 0 {
+			row("settings", "%s", settingsText(r.Settings))
+		}
 		if len(r.Without) > 0 {
 			row("without", "%s", strings.Join(r.Without, ", "))
 		}
@@ -236,4 +243,12 @@ func faultSummary(r *probe.Result) string {
 		return "none took effect"
 	}
 	return strings.Join(parts, ", ") + " took effect"
+}
+
+func settingsText(settings map[string]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		parts = append(parts, name+"="+settings[name])
+	}
+	return strings.Join(parts, ", ")
 }

@@ -44,12 +44,13 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	d := &driver{probe: p, nodes: nodes, patience: startTimeout}
 	d.clients = traffic.New(broker, profile, recorder, traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Elections: p.Nodes > 1,
+		Varied: p.Vary, PayloadBytes: target.Settings(p.Settings).Int(target.PayloadBytes.Name),
 		SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
 	})
 	d.nemesis = &nemesis.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
 		Logs: p.path(LogsDir), Cluster: nodes, Broker: broker, Traffic: d.clients, Recorder: recorder,
-		Rand: rand.New(rand.NewPCG(p.Seed, 1)), Record: p.recordFault,
+		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,
 	}
 	defer func() {
 		d.clients.Close()

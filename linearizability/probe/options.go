@@ -77,6 +77,13 @@ type Options struct {
 	Timeout time.Duration
 	// Seed selects the requests and faults. Timing makes each probe different all the same.
 	Seed uint64
+	// Vary lets the seed also draw the requests, the settings that Settings lacks, and the
+	// options whose flags Fixed does not name: nodes, clients, rate, duration, settle-interval,
+	// faults and fault-interval.
+	Vary  bool
+	Fixed []string
+	// Settings gives values to the target's settings; see the function Settings.
+	Settings map[string]string
 	// Allow adds allowances to those that the broker's adapter selects.
 	Allow []string
 	// Without lists requests of Optional that the workload leaves out, so that a known
@@ -137,13 +144,20 @@ func (o *Options) external() bool { return o.Target == external.Target.Name }
 
 func (o *Options) injects(fault string) bool { return slices.Contains(o.Faults, fault) }
 
-// complete validates the options and derives the rest.
-func (o *Options) complete() error {
+func (o *Options) findTarget() error {
 	i := slices.Index(Targets(), o.Target)
 	if i < 0 {
 		return fmt.Errorf("unknown target %q; the targets are %s", o.Target, strings.Join(Targets(), ", "))
 	}
 	o.target = targets[i]
+	return nil
+}
+
+// complete validates the options and derives the rest.
+func (o *Options) complete() error {
+	if err := o.findTarget(); err != nil {
+		return err
+	}
 	for _, name := range o.Allow {
 		if !slices.Contains(contract.OptionNames(), name) {
 			return fmt.Errorf("unknown allowance %q; the allowances are %s", name, strings.Join(contract.OptionNames(), ", "))
@@ -155,6 +169,9 @@ func (o *Options) complete() error {
 		}
 	}
 	if err := o.checkServer(); err != nil {
+		return err
+	}
+	if err := o.completeSettings(); err != nil {
 		return err
 	}
 	o.SettleTimeout = cmp.Or(o.SettleTimeout, defaultSettleTimeout)
@@ -210,8 +227,10 @@ func (o *Options) checkNodeCommand() error {
 		return errors.New("--node-command applies only to the target exec")
 	case len(o.Addrs) > 0 || o.ServerBin != "":
 		return errors.New("--node-command starts the broker, so it takes neither --addr nor --server-bin")
-	case o.injects(nemesis.Power) && !strings.Contains(o.NodeCommand, "{data}"):
-		return errors.New("the fault power needs {data} in --node-command, because only that directory loses power")
+	case slices.ContainsFunc(o.Faults, nemesis.NeedsDisk) && !strings.Contains(o.NodeCommand, "{data}"):
+		return errors.New("a failing fsync or a loss of power needs {data} in --node-command, because only that directory is affected")
+	case o.injects(nemesis.Wipe) && !strings.Contains(o.NodeCommand, "{data}"):
+		return errors.New("the fault wipe needs {data} in --node-command, because only that directory is emptied")
 	case o.injects(nemesis.Partition) && !strings.Contains(o.NodeCommand, "{peers}"):
 		return errors.New("the fault partition needs {peers} in --node-command, because it cuts only those addresses")
 	}
@@ -248,8 +267,8 @@ func (o *Options) completeLocal() (err error) {
 	switch {
 	case !slices.Contains(o.target.Nodes, o.Nodes):
 		return fmt.Errorf("--nodes %d: the cluster sizes for %s are %v", o.Nodes, o.Target, o.target.Nodes)
-	case o.injects(nemesis.Partition) && o.Nodes == 1:
-		return errors.New("the fault partition needs a cluster of nats, kafka, purgelabd or exec: add --nodes 3")
+	case slices.ContainsFunc(o.Faults, nemesis.NeedsCluster) && o.Nodes == 1:
+		return errors.New("the faults partition, lag and wipe need a cluster of nats, kafka, purgelabd or exec: add --nodes 3")
 	case o.injects(nemesis.Command) && o.FaultCommand == "":
 		return errors.New("the fault command needs --fault-command")
 	case !o.injects(nemesis.Command) && (o.FaultCommand != "" || o.HealCommand != ""):

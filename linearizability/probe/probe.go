@@ -72,6 +72,8 @@ type Result struct {
 	Semantics string   `json:"semantics,omitempty"`
 	Allow     []string `json:"allow,omitempty"`
 	Without   []string `json:"without,omitempty"`
+	// Settings holds those that differ from their defaults.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Contract describes Semantics, Allow and the contract's settings in a line.
 	Contract string `json:"contract,omitempty"`
 	Counts
@@ -143,7 +145,14 @@ type probe struct {
 }
 
 func newProbe(o Options) (*probe, error) {
-	if err := o.complete(); err != nil {
+	complete := o.complete
+	if o.Vary {
+		complete = o.vary
+	}
+	if err := o.findTarget(); err != nil {
+		return nil, err
+	}
+	if err := complete(); err != nil {
 		return nil, err
 	}
 	if o.Log == nil {
@@ -157,7 +166,8 @@ func newProbe(o Options) (*probe, error) {
 	}
 	return &probe{Options: o, secrets: strings.NewReplacer(secrets...), result: &Result{
 		Format: formatVersion, Target: o.Target, Topic: "purgelab-" + strings.ToLower(rand.Text()[:12]),
-		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Without: o.Without, Faults: []Fault{}, Out: o.Out,
+		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Without: o.Without, Settings: o.Settings,
+		Faults: []Fault{}, Out: o.Out,
 	}}, nil
 }
 

@@ -31,11 +31,8 @@ const (
 // record runs the broker and writes the history. The error says why the recording is
 // incomplete; what was recorded up to then can still show a violation.
 func (p *probe) record(ctx context.Context) error {
-	config := target.Config{
-		Addrs: p.Addrs, Topic: p.result.Topic, Replicas: p.Nodes, Local: p.local(),
-		Faults: len(p.Faults) > 0, Stops: slices.ContainsFunc(p.Faults, nemesis.MayStop), Power: p.injects(nemesis.Power), ServerBin: p.ServerBin, Command: p.Command, NodeCommand: p.NodeCommand,
-		Without: p.Without, Server: p.Server, TLS: p.TLS, Login: p.Login, Logs: p.path(LogsDir), Progress: p.Log, Warn: p.warnNow,
-	}
+	config := p.config()
+	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, p.warnNow
 	var nodes *cluster.Cluster
 	if p.local() {
 		var err error
@@ -65,7 +62,7 @@ func (p *probe) record(ctx context.Context) error {
 		err = p.selectContract(&profile)
 	}
 	if err == nil {
-		profile.Select(p.Without)
+		p.selectRequests(&profile)
 		err = p.drive(ctx, broker, &profile, nodes)
 	}
 	if errors.Is(err, target.ErrProtocol) {
@@ -142,6 +139,19 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	}
 	r.Contract = p.contract.Describe()
 	return nil
+}
+
+// selectRequests leaves out the requests that the user names, and those that a varied probe draws.
+func (p *probe) selectRequests(profile *target.Profile) {
+	if p.Vary {
+		offered := *profile
+		offered.Select(p.Without)
+		p.result.Without = slices.Concat(p.Without, drawWithout(p.Seed, &offered))
+	}
+	profile.Select(p.result.Without)
+	if p.Vary && !profile.Has(target.Bookmarks) && !slices.Contains(p.Fixed, "faults") {
+		p.Faults = slices.DeleteFunc(p.Faults, func(fault string) bool { return fault == nemesis.KillBookmark })
+	}
 }
 
 // reminder returns a function that reports a long wait every 15 seconds.

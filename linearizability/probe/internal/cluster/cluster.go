@@ -239,6 +239,30 @@ func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) 
 	return dropped, nil
 }
 
+// FailFsyncs makes every fsync on the disks of nodes fail, or succeed again. It returns how
+// many have failed since the previous call.
+func (c *Cluster) FailFsyncs(nodes []int, fail bool) (failed int) {
+	for _, i := range nodes {
+		failed += c.Nodes[i].disk.FailFsyncs(fail)
+	}
+	return failed
+}
+
+// Wipe removes what matches a pattern from the data directory of a node that is down.
+func (c *Cluster) Wipe(node int, pattern string) error {
+	n := c.Nodes[node]
+	entries, err := os.ReadDir(n.DataDir)
+	for _, entry := range entries {
+		if matches, _ := filepath.Match(pattern, entry.Name()); matches && err == nil {
+			err = os.RemoveAll(filepath.Join(n.DataDir, entry.Name()))
+		}
+	}
+	if err == nil && n.disk != nil {
+		err = n.disk.Sync()
+	}
+	return err
+}
+
 // Close kills all processes, unmounts the disks and removes the data directories.
 func (c *Cluster) Close() error {
 	var errs []error

@@ -142,7 +142,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		if versions.HasKey(kmsg.OffsetDelete.Int16()) {
 			p.Features = append(p.Features, target.DeleteBookmark)
 		}
-		return c.createTopic(ctx, b.Replicas)
+		return c.createTopic(ctx, b.Replicas, b.topicConfig())
 	})
 	for _, refusal := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.TopicAuthorizationFailed} {
 		if errors.Is(err, refusal) {
@@ -152,11 +152,26 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, err
 }
 
-func (c *client) createTopic(ctx context.Context, replicas int) error {
+// topicConfig returns the configuration of the topic.
+func (b *broker) topicConfig() map[string]string {
+	config := map[string]string{}
+	if b.Replicas > 1 {
+		config["min.insync.replicas"] = strconv.Itoa(b.Replicas/2 + 1)
+	}
+	if size := b.Settings.Int("segment-bytes"); size > 0 {
+		// Kafka refuses a batch that is larger than a segment, and a segment.bytes below 1 MiB.
+		const batchMessages, overhead = 16, 100
+		size = max(size, batchMessages*(b.Settings.Int(target.PayloadBytes.Name)+overhead))
+		config["internal.segment.bytes"] = strconv.Itoa(size)
+	}
+	return config
+}
+
+func (c *client) createTopic(ctx context.Context, replicas int, config map[string]string) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = c.topic, 1, int16(replicas)
-	if replicas > 1 {
-		topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new(strconv.Itoa(replicas/2 + 1))}}
+	for name, value := range config {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, timeoutMillis

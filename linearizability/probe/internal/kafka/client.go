@@ -121,7 +121,7 @@ func encodeBatch(payloads []op.Payload, timestamp int64) []byte {
 }
 
 func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.Answer, error) {
-	const maxBytes = 1 << 20
+	const maxBytes = 50 << 20
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
 	req := kmsg.NewPtrFetchRequest()

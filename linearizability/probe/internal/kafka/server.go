@@ -19,7 +19,21 @@ import (
 )
 
 // Target is Apache Kafka in KRaft mode, with each node both broker and controller.
-var Target = target.Target{Name: "kafka", Nodes: []int{1, 3}, Launch: launch, Open: open}
+var Target = target.Target{Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Launch: launch, Open: open}
+
+var settings = []target.Setting{
+	target.Sync,
+	{
+		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
+		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Server: true,
+	},
+}
+
+// promptDeletion removes the segments below the start offset within a probe's short life.
+const promptDeletion = `log.initial.task.delay.ms=0
+log.retention.check.interval.ms=100
+log.segment.delete.delay.ms=0
+`
 
 const version = "4.4.0"
 
@@ -72,8 +86,11 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 			fmt.Sprintf("advertised.listeners="+listeners, clients[i], advertised[i], advertised[size+i]) +
 			fmt.Sprintf("controller.quorum.voters=%s\n", strings.Join(voters, ",")) +
 			fmt.Sprintf("offsets.topic.replication.factor=%d\nmin.insync.replicas=%d\n", size, size/2+1)
-		if config.Power {
+		if config.SyncsAlways() {
 			text += "log.flush.interval.messages=1\n"
+		}
+		if config.Settings.Int("segment-bytes") > 0 {
+			text += promptDeletion
 		}
 		path, err := c.WriteConfig(n, ".properties", text)
 		if err != nil {

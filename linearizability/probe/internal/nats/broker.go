@@ -90,9 +90,11 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	defer cancel()
 	err := b.with(ctx, func(c *client) error {
 		p.Version = "nats-server " + c.conn.ConnectedServerVersion()
-		stream := map[string]any{"name": b.Topic, "subjects": []string{c.subject("")}, "storage": "file", "num_replicas": b.Replicas}
-		if _, err := c.api(ctx, "STREAM.CREATE."+b.Topic, stream); err != nil {
-			return fmt.Errorf("creating the stream: %w", err)
+		for _, r := range b.streamRequests() {
+			// An earlier attempt may have created and updated the stream.
+			if _, err := c.api(ctx, r.api, r.config); err != nil && !hasCode(err, streamNameInUse) {
+				return fmt.Errorf("creating the stream: %w", err)
+			}
 		}
 		for i, key := range target.Keys {
 			if _, err := c.api(ctx, "CONSUMER.DURABLE.CREATE."+b.Topic+"."+key, c.consumer(i, key)); err != nil {
@@ -149,6 +151,15 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 		return errNoLeader
 	})
 	return node, err
+}
+
+// Elect implements target.Electing. A server older than 2.11 ignores the preference.
+func (b *broker) Elect(ctx context.Context, node int) error {
+	return b.with(ctx, func(c *client) error {
+		request := map[string]any{"placement": map[string]string{"preferred": cluster.NodeName(node)}}
+		_, err := c.api(ctx, "STREAM.LEADER.STEPDOWN."+b.Topic, request)
+		return err
+	})
 }
 
 func (b *broker) Delete(ctx context.Context) error {

@@ -20,8 +20,10 @@ const maxReplies = 4096
 
 // Error codes of the JetStream API.
 const (
-	noMessageFound = 10037
-	streamNotFound = 10059
+	badRequest      = 10003
+	noMessageFound  = 10037
+	streamNameInUse = 10058
+	streamNotFound  = 10059
 )
 
 var errNoLeader = errors.New("the stream has no leader")
@@ -111,6 +113,9 @@ func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, e
 		request["keep"] = *ask.Keep
 	}
 	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, request)
+	if hasCode(err, badRequest) { // such as a sequence together with a keep
+		err = target.NoEffect(err)
+	}
 	return foreign.Answer{Count: &r.Purged}, err
 }
 

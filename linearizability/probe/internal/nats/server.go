@@ -15,7 +15,7 @@ import (
 )
 
 // Target is NATS JetStream.
-var Target = target.Target{Name: "nats", Nodes: []int{1, 3, 5}, Launch: launch, Open: open}
+var Target = target.Target{Name: "nats", Nodes: []int{1, 3, 5}, Settings: settings, Check: check, Launch: launch, Open: open}
 
 // configVariable names the configuration file of a child process that is to be a server.
 const configVariable = "PURGELAB_NATS_SERVER_CONFIG"
@@ -63,7 +63,7 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 	}
 	for i, n := range c.Nodes {
 		sync := ""
-		if config.Power {
+		if config.SyncsAlways() {
 			sync = ", sync_interval: always"
 		}
 		text := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q%s }\n", n.Name, config.Addrs[i], n.DataDir, sync)

@@ -17,6 +17,7 @@ import (
 type Event struct {
 	Fault string   `json:"fault"`
 	Nodes []string `json:"nodes,omitempty"`
+	Role  Role     `json:"role,omitempty"`
 	From  int64    `json:"from"`
 	To    int64    `json:"to"`
 	// Effect is false if the fault found nothing to break.
@@ -41,7 +42,10 @@ type Nemesis struct {
 	// Record receives each event when it has ended.
 	Record func(Event)
 
-	turn int
+	active  *active // nil while no fault is active
+	victims []int   // the nodes of the latest fault
+	wiped   bool
+	turn    int
 	// calm is what remains of the time before the next fault, or 0 if it is not drawn yet.
 	calm time.Duration
 }
@@ -54,14 +58,7 @@ func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 		if len(n.Faults) == 0 {
 			continue
 		}
-		name := n.Faults[n.turn%len(n.Faults)]
-		e := Event{Fault: name}
-		err := faults[name](n, ctx, stop, &e)
-		if e.From > 0 {
-			e.To = n.now()
-			n.Record(e)
-		}
-		if err != nil {
+		if err := n.inject(ctx, stop, n.Faults[n.turn%len(n.Faults)]); err != nil {
 			return err
 		}
 	}

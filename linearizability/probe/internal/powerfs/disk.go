@@ -8,6 +8,7 @@ package powerfs
 import (
 	"errors"
 	"math/rand/v2"
+	"os"
 	"path"
 	"strings"
 	"sync"
@@ -30,7 +31,21 @@ type Disk struct {
 	mu    sync.Mutex // crashfs is not safe for concurrent use
 	disk  *crashfs.Disk
 	files vfs.FS
+	// While failing is set, each fsync fails and is counted in failed.
+	failing bool
+	failed  int
 }
+
+// Available reports whether this machine can mount a disk.
+var Available = sync.OnceValue(func() bool {
+	dir, err := os.MkdirTemp("", "purgelab-probe-")
+	if err != nil {
+		return false
+	}
+	defer os.Remove(dir)
+	d, err := Mount(dir)
+	return err == nil && d.Unmount() == nil
+})
 
 // Mount mounts an empty disk on dir.
 func Mount(dir string) (*Disk, error) {
@@ -70,6 +85,15 @@ func (d *Disk) LosePower(r *rand.Rand) (dropped int, err error) {
 	d.files = d.disk.FS()
 	d.mu.Unlock()
 	return dropped, d.mount()
+}
+
+// FailFsyncs makes the mounted program's fsyncs fail with EIO, or succeed again. It returns how
+// many have failed since the previous call. The changes of a failed fsync stay unsynced.
+func (d *Disk) FailFsyncs(fail bool) (failed int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	failed, d.failing, d.failed = d.failed, fail, 0
+	return failed
 }
 
 // Sync makes every change durable.

@@ -61,6 +61,15 @@ func (n *inode) lock() func() {
 }
 
 // Statfs reports ample space, because brokers refuse writes on a full disk.
+// fsync calls sync, unless the disk's fsyncs fail. The caller holds the lock.
+func (n *inode) fsync(sync func(vfs.Label) error) error {
+	if n.disk.failing {
+		n.disk.failed++
+		return syscall.EIO
+	}
+	return sync(label)
+}
+
 func (n *inode) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	const blocks = 1 << 26
 	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks, Bavail: blocks, Bsize: 4096, Frsize: 4096, NameLen: 255}
@@ -217,7 +226,7 @@ func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedd
 
 func (n *directory) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	defer n.lock()()
-	return errno(n.disk.files.SyncDir(label, n.join(".")))
+	return errno(n.fsync(func(l vfs.Label) error { return n.disk.files.SyncDir(l, n.join(".")) }))
 }
 
 // file holds its content open, so it keeps working after an unlink or a rename.
@@ -278,7 +287,7 @@ func (f *file) Write(_ context.Context, handle fs.FileHandle, data []byte, offse
 	n, err := f.content.WriteAt(label, data, offset)
 	// The kernel sends no fsync for a synchronous write that bypasses its cache.
 	if flags, _ := handle.(openFlags); err == nil && flags&syscall.O_DSYNC != 0 {
-		err = f.content.Sync(label)
+		err = f.fsync(f.content.Sync)
 	}
 	return uint32(n), errno(err)
 }
@@ -297,5 +306,5 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 
 func (f *file) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	defer f.lock()()
-	return errno(f.content.Sync(label))
+	return errno(f.fsync(f.content.Sync))
 }

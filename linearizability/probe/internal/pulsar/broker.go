@@ -2,6 +2,7 @@
 package pulsar
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,7 +17,12 @@ import (
 )
 
 // Target is Pulsar standalone.
-var Target = target.Target{Name: "pulsar", Nodes: []int{1}, Launch: launch, Open: open}
+var Target = target.Target{Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries}, Launch: launch, Open: open}
+
+var ledgerEntries = target.Setting{
+	Name: "ledger-entries", Help: "messages after which a ledger is closed; by default 20",
+	Values: []string{"0", "2", "5", "200"}, Min: 1, Max: 50_000, Server: true,
+}
 
 var distribution = maven.Server{
 	Name:      "pulsar-4.2.4",
@@ -36,7 +42,6 @@ allowAutoTopicCreation=false
 managedLedgerDefaultEnsembleSize=1
 managedLedgerDefaultWriteQuorum=1
 managedLedgerDefaultAckQuorum=1
-managedLedgerMaxEntriesPerLedger=20
 managedLedgerMinLedgerRolloverTimeMinutes=0
 defaultRetentionTimeInMinutes=-1
 defaultRetentionSizeInMB=-1
@@ -66,6 +71,7 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 	n := c.Nodes[0]
 	text := settings + fmt.Sprintf("listeningInterface=%s\nwebServicePort=%s\nbrokerServicePort=%s\n",
 		loopback, cluster.Port(addrs[0]), cluster.Port(addrs[1]))
+	text += fmt.Sprintf("managedLedgerMaxEntriesPerLedger=%d\n", cmp.Or(config.Settings.Int(ledgerEntries.Name), 20))
 	file, err := c.WriteConfig(n, ".conf", text)
 	if err != nil {
 		return err

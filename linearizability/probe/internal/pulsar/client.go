@@ -63,6 +63,9 @@ func (c *client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 	if err != nil && resp != nil && resp.StatusCode == http.StatusConflict {
 		return nil, errBusy
 	}
+	if err == nil {
+		conn.SetReadLimit(2 * int64(target.PayloadBytes.Max)) // payloads are in base64
+	}
 	return conn, err
 }
 

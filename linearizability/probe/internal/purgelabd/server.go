@@ -18,7 +18,13 @@ import (
 )
 
 // Target is a purgelabd cluster.
-var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Launch: launch, Open: open}
+var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, Launch: launch, Open: open}
+
+var settings = []target.Setting{
+	{Name: "design", Help: "purge design of the topic, as --design", Values: []string{"default", "advance"}, Undrawn: []string{"ordered", "reset-record"}},
+	{Name: "file-kib", Help: "size at which journal and segment files roll", Values: []string{"0", "1", "16"}, Min: 1, Max: 1 << 20, Server: true},
+	{Name: "compact-ops", Help: "ops after which a journal is compacted", Values: []string{"0", "4", "100"}, Min: 1, Max: 1 << 20, Server: true},
+}
 
 // compaction is so eager that a node which misses a moment of traffic needs a state transfer.
 var compaction = []string{"--compact-ops", "16", "--file-kib", "2"}
@@ -46,6 +52,11 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 		}
 		if config.Faults {
 			args = append(args, compaction...)
+		}
+		for _, s := range settings {
+			if value, ok := config.Settings[s.Name]; ok && s.Server {
+				args = append(args, "--"+s.Name, value)
+			}
 		}
 		if len(c.Nodes) > 1 {
 			peers, err := c.Network.Peers(i, listeners)

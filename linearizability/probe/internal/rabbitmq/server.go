@@ -15,7 +15,12 @@ import (
 )
 
 // Target is one RabbitMQ server.
-var Target = target.Target{Name: "rabbitmq", Nodes: []int{1}, Launch: launch, Open: open}
+var Target = target.Target{Name: "rabbitmq", Nodes: []int{1}, SlowStart: true, Settings: settings, Launch: launch, Open: open}
+
+var settings = []target.Setting{
+	{Name: "segment-entries", Help: "entries of a segment of the Raft log", Values: []string{"0", "8", "64"}, Min: 1, Max: 65_535, Server: true},
+	{Name: "wal-bytes", Help: "size at which the write-ahead log is moved into segments", Values: []string{"0", "20000", "200000"}, Min: 1000, Max: 1 << 30, Server: true},
+}
 
 // erlangFlags keep all sockets on loopback, and stop idle schedulers from spinning.
 const erlangFlags = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} " +
@@ -45,7 +50,14 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) error 
 		return err
 	}
 	n := c.Nodes[0]
-	file, err := c.WriteConfig(n, ".conf", "listeners.tcp.default = "+addrs[0]+"\ndistribution.listener.interface = 127.0.0.1\n")
+	text := "listeners.tcp.default = " + addrs[0] + "\ndistribution.listener.interface = 127.0.0.1\n"
+	if entries := config.Settings.Int("segment-entries"); entries > 0 {
+		text += fmt.Sprintf("raft.segment_max_entries = %d\n", entries)
+	}
+	if size := config.Settings.Int("wal-bytes"); size > 0 {
+		text += fmt.Sprintf("raft.wal_max_size_bytes = %d\n", size)
+	}
+	file, err := c.WriteConfig(n, ".conf", text)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,12 @@ type Target struct {
 	Name string
 	// Nodes lists the cluster sizes that Launch supports.
 	Nodes []int
+	// SlowStart is set if a node takes many seconds to start. Varied probes then run longer.
+	SlowStart bool
+	// Settings lists the broker's own settings. Check, if not nil, refuses those that do not go
+	// with each other or with the faults.
+	Settings []Setting
+	Check    func(*Config) error
 	// Launch defines the nodes of a local cluster without starting them. It sets
 	// Config.Addrs, and the login if the server needs one.
 	Launch func(context.Context, *cluster.Cluster, *Config) error
@@ -36,10 +42,11 @@ type Config struct {
 	// Local is set if the probe started the broker and so knows its settings.
 	Local bool
 	// Faults is set if faults are injected, Stops if they may end a process, and Power if they
-	// include power loss. An adapter then configures the broker to fsync before it acknowledges.
+	// include a failing disk. An adapter then configures the broker to fsync before it acknowledges.
 	Faults, Stops, Power bool
 	// Without names the features that the user has left out.
-	Without []string
+	Without  []string
+	Settings Settings
 
 	ServerBin   string   // another build of the server
 	Command     []string // the adapter program of the exec target
@@ -86,6 +93,18 @@ type Broker interface {
 // Replicated is a Broker that can name the node that leads the topic.
 type Replicated interface {
 	Leader(context.Context) (node int, err error)
+}
+
+// Electing is a Replicated broker that can move the topic's leader.
+type Electing interface {
+	// Elect asks once that the node lead. The probe repeats the call until it does.
+	Elect(ctx context.Context, node int) error
+}
+
+// Wiping is a Broker whose nodes cannot rejoin with an empty data directory.
+type Wiping interface {
+	// ReplicaFiles is the pattern of the topic's files in a data directory.
+	ReplicaFiles() string
 }
 
 // Transferring is a Broker that counts its state transfers.

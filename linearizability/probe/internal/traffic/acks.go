@@ -11,9 +11,6 @@ import (
 	"purgelab/model/op"
 )
 
-// maxHeld bounds the deliveries that a client leaves unsettled across its requests.
-const maxHeld = 2
-
 var (
 	errClosed      = errors.New("the connection closed with this message unsettled")
 	errUnconfirmed = errors.New("the connection closed before a later reply confirmed this")
@@ -55,7 +52,7 @@ func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
 	defer cancel()
 	o.Process, o.Partition = c.id+(1+len(c.unconfirmed))*c.options.Clients, c.partition
 	c.recorder.invoke(&o)
-	if _, err := c.conn.Do(ctx, &o); err != nil {
+	if _, err := c.send(ctx, &o); err != nil {
 		c.recorder.complete(&o, err)
 		c.disconnect()
 		return fmt.Errorf("%s: %w", o.F, err)

@@ -35,7 +35,7 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 	}
 	last = live[len(live)-1]
 	if c, ok := s.conn.(target.Streaming); ok {
-		c.Expect(last.payload)
+		c.Expect(s.pad(last.payload))
 	}
 	if s.profile.LateReads() {
 		if err := s.awaitReads(ctx, w, last.payload); err != nil {

@@ -41,11 +41,15 @@ func (c *client) run(ctx, stop context.Context) {
 			return
 		}
 		o := c.generator.next()
+		if IsPurge(&o) && c.generator.races && len(c.clients) > 1 && c.generator.chance(2) {
+			c.awaitAppend(stop)
+		}
 		if c.do(ctx, &o) == nil && len(c.held) > 0 {
 			keep := 0
 			if c.generator.chance(2) {
-				keep = maxHeld
+				keep = c.generator.maxHeld
 			}
+			c.generator.shuffle(c.held)
 			_ = c.acknowledge(ctx, keep, c.profile.Has(target.Naks) && !c.profile.VolatileNaks) // the history has the error
 		}
 	}
@@ -108,7 +112,10 @@ func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
 	c.recorder.invoke(o)
 	begin := time.Now()
 	c.announce(o, begin)
-	o.Answer, err = c.conn.Do(ctx, o)
+	if o.F == foreign.Append {
+		c.announceAppend()
+	}
+	o.Answer, err = c.send(ctx, o)
 	c.recorder.complete(o, err)
 	if err == nil {
 		c.confirmAcks()

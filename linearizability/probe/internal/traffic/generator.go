@@ -13,18 +13,14 @@ import (
 	"purgelab/model/op"
 )
 
-const (
-	// mixLength is the number of requests after which the workload draws a new mix.
-	mixLength = 300
-	// At most one in purgeShare requests is a purge. Without this bound, purges would crowd
-	// out the appends on a broker that supports few other requests.
-	purgeShare = 6
-)
+// mixLength is the number of requests after which the workload draws a new mix.
+const mixLength = 300
 
 // generator translates the simulator's workload into the requests that a broker supports.
 // It is safe for concurrent use.
 type generator struct {
 	profile *target.Profile
+	variation
 
 	mu       sync.Mutex
 	rand     *rand.Rand
@@ -45,7 +41,7 @@ type generator struct {
 }
 
 func newGenerator(p *target.Profile, r *rand.Rand) *generator {
-	g := &generator{profile: p, rand: r, stored: map[string]bool{}}
+	g := &generator{profile: p, variation: plainVariation, rand: r, stored: map[string]bool{}}
 	g.drawMix()
 	return g
 }
@@ -68,11 +64,14 @@ func (g *generator) next() foreign.Op {
 		}
 		choice, _ := g.workload.Next(0)
 		o, ok := g.translate(choice.Request)
-		if !ok || IsPurge(&o) && g.purges*purgeShare > g.requests {
+		if !ok || IsPurge(&o) && g.purges*g.purgeShare > g.requests {
 			continue
 		}
 		if g.requests++; IsPurge(&o) {
 			g.purges++
+			if g.edges && g.rand.IntN(2) == 0 {
+				g.aimAtEdge(&o.Ask)
+			}
 		}
 		return o
 	}

@@ -25,6 +25,11 @@ type Options struct {
 	// Timeout is how long a client waits for one answer.
 	Timeout time.Duration
 	Seed    uint64
+	// Varied lets the seed also draw how often the clients purge, at which edges and instants,
+	// and in which order they acknowledge.
+	Varied bool
+	// PayloadBytes is the size to which payloads are padded, or 0.
+	PayloadBytes int
 	// Elections is set if the topic has replicas, so that an outage may end with a new leader.
 	Elections bool
 	// SettleTimeout bounds the wait before each settled period.
@@ -52,16 +57,21 @@ type Traffic struct {
 
 	fatal atomic.Pointer[error]
 
-	waiter  atomic.Pointer[waiter]
-	written atomic.Int64 // acknowledged appends
+	appending chan struct{} // see announceAppend
+	waiter    atomic.Pointer[waiter]
+	written   atomic.Int64 // acknowledged appends
 	// latency is that of the latest successful write of each Aim, in nanoseconds.
 	latency [AtBookmark + 1]atomic.Int64
 }
 
 // New prepares the clients. The caller must Close the traffic.
 func New(b target.Broker, p *target.Profile, r *Recorder, o Options) *Traffic {
-	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate)}
-	t.generator = newGenerator(p, rand.New(rand.NewPCG(o.Seed, 0)))
+	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
+	random := rand.New(rand.NewPCG(o.Seed, 0))
+	t.generator = newGenerator(p, random)
+	if o.Varied {
+		t.generator.variation = drawVariation(random)
+	}
 	for id := range o.Clients {
 		t.clients = append(t.clients, &client{Traffic: t, id: id})
 	}

@@ -1,0 +1,243 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+)
+
+// Role selects the nodes of a fault. Unlike a node's name, it keeps its meaning in a replay.
+type Role string
+
+const (
+	All      Role = "all"
+	Leader   Role = "leader"
+	Follower Role = "follower"
+)
+
+// Actions lists what Begin can do to nodes. Each other fault is one of them with a choice of
+// nodes and timing.
+var Actions = []string{Kill, Restart, Pause, Partition, Power, Wipe, FsyncError, Command}
+
+const (
+	// commandTimeout bounds each of the user's commands.
+	commandTimeout = 2 * time.Minute
+	// leaderTimeout bounds the question for the leader, and electTimeout the attempts to move it.
+	leaderTimeout, electTimeout = 2 * time.Second, 15 * time.Second
+)
+
+// active is a fault that has begun and is not healed.
+type active struct {
+	Event
+	nodes []int
+	heal  func(context.Context) error
+}
+
+// Choose returns the nodes that have a role now. During an election any node will do.
+func (n *Nemesis) Choose(ctx context.Context, role Role) (nodes []int) {
+	if n.Cluster == nil {
+		return nil
+	}
+	size := len(n.Cluster.Nodes)
+	if role == All || size == 1 {
+		for i := range size {
+			nodes = append(nodes, i)
+		}
+		return nodes
+	}
+	node, ok := n.leader(ctx)
+	if !ok {
+		node = n.Rand.IntN(size)
+	}
+	if role == Follower {
+		node = (node + 1 + n.Rand.IntN(size-1)) % size
+	}
+	return []int{node}
+}
+
+func (n *Nemesis) leader(ctx context.Context) (node int, ok bool) {
+	r, ok := n.Broker.(target.Replicated)
+	if !ok {
+		return 0, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	node, err := r.Leader(ctx)
+	return node, err == nil && node >= 0 && node < len(n.Cluster.Nodes)
+}
+
+// Begin applies one of Actions to nodes until Heal. The event gives the fault's name and role,
+// and is recorded when the fault is healed. No other fault may be active. When ctx is done,
+// Begin does not wait for a node to shut down.
+func (n *Nemesis) Begin(ctx context.Context, action string, nodes []int, e Event) error {
+	a := &active{Event: e, nodes: nodes}
+	for _, i := range nodes {
+		a.Nodes = append(a.Nodes, cluster.NodeName(i))
+	}
+	a.From = n.Recorder.Fault(a.Fault, strings.Join(a.Nodes, " "))
+	n.active, n.victims = a, nodes
+	a.heal = func(context.Context) error { return n.startAgain(nodes) }
+	switch action {
+	case Restart:
+		a.Effect = n.Cluster.Stop(ctx.Done(), nodes, syscall.SIGTERM) > 0
+	case Pause:
+		a.Effect = n.Cluster.Signal(nodes, syscall.SIGSTOP) > 0
+		a.heal = func(context.Context) error {
+			n.Cluster.Signal(nodes, syscall.SIGCONT)
+			return nil
+		}
+	case Partition:
+		n.Cluster.Network.Isolate(nodes[0])
+		a.heal = func(context.Context) error {
+			held := n.Cluster.Network.Heal()
+			a.Effect = held > 0
+			a.note("%d streams blocked", held)
+			return nil
+		}
+	case FsyncError:
+		n.Cluster.FailFsyncs(nodes, true)
+		a.heal = func(ctx context.Context) error { return n.endFsyncErrors(ctx, a) }
+	case Command:
+		err := n.shell(ctx, "--fault-command", n.FaultCommand)
+		a.Effect = err == nil
+		a.heal = func(ctx context.Context) error {
+			return n.shell(context.WithoutCancel(ctx), "--heal-command", n.HealCommand)
+		}
+		return err
+	default:
+		return n.kill(ctx, action, a)
+	}
+	return nil
+}
+
+// Heal ends the active fault, if there is one. It does not wait for the broker to recover.
+func (n *Nemesis) Heal(ctx context.Context) error {
+	a := n.active
+	if a == nil {
+		return nil
+	}
+	n.active = nil
+	err := a.heal(ctx)
+	a.To = n.now()
+	n.Record(a.Event)
+	return err
+}
+
+// Active reports whether a fault has begun and is not healed.
+func (n *Nemesis) Active() bool { return n.active != nil }
+
+func (e *Event) note(format string, args ...any) {
+	if e.Detail != "" {
+		e.Detail += "; "
+	}
+	e.Detail += fmt.Sprintf(format, args...)
+}
+
+// kill sends SIGKILL. A power loss also drops unsynced data, and a wipe all data.
+func (n *Nemesis) kill(ctx context.Context, action string, a *active) error {
+	a.Effect = n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL) > 0
+	switch action {
+	case Power:
+		return n.losePower(a)
+	case Wipe:
+		n.wiped = true
+		pattern := "*"
+		if b, ok := n.Broker.(target.Wiping); ok {
+			pattern = b.ReplicaFiles()
+		}
+		return n.Cluster.Wipe(a.nodes[0], pattern)
+	}
+	return nil
+}
+
+func (n *Nemesis) losePower(a *active) error {
+	dropped, err := n.Cluster.LosePower(a.nodes, n.Rand)
+	a.note("%d unsynced changes dropped", dropped)
+	return err
+}
+
+// endFsyncErrors cuts the power, so that the writes whose fsync failed are lost, and repairs
+// the disks. A node may have stopped by itself, which is a correct response to the error.
+func (n *Nemesis) endFsyncErrors(ctx context.Context, a *active) error {
+	n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
+	failed := n.Cluster.FailFsyncs(a.nodes, false)
+	a.Effect = true
+	a.note("%d fsyncs failed", failed)
+	if err := n.losePower(a); err != nil {
+		return err
+	}
+	return n.startAgain(a.nodes)
+}
+
+// startAgain starts the nodes that a fault has stopped.
+func (n *Nemesis) startAgain(stopped []int) error {
+	if len(stopped) == len(n.Cluster.Nodes) {
+		n.Recorder.AllDown()
+	}
+	return n.Cluster.StartAll()
+}
+
+// Elect makes the node of the latest fault the leader, and records that as an event. If the
+// broker has no request for that, Elect restarts the leader until the node wins. The event has
+// no effect if the node does not lead within electTimeout.
+func (n *Nemesis) Elect(ctx context.Context) (err error) {
+	if _, ok := n.Broker.(target.Replicated); !ok || len(n.victims) != 1 || len(n.Cluster.Nodes) == 1 {
+		return nil
+	}
+	node := n.victims[0]
+	e := Event{Fault: Elect, Nodes: []string{cluster.NodeName(node)}}
+	e.From = n.Recorder.Fault(Elect, e.Nodes[0])
+	ctx, cancel := context.WithTimeout(ctx, electTimeout)
+	defer cancel()
+	electing, asks := n.Broker.(target.Electing)
+	pause := 200 * time.Millisecond
+	for err == nil && !e.Effect && traffic.Sleep(ctx, pause) {
+		switch leader, known := n.leader(ctx); {
+		case !known:
+		case leader == node:
+			e.Effect, e.Detail = true, ""
+		case asks:
+			if refusal := electing.Elect(ctx, node); refusal != nil && ctx.Err() == nil {
+				e.Detail = refusal.Error() // the node may not have caught up yet
+			}
+		case n.wiped:
+			cancel() // the cluster would be without two nodes
+		default:
+			n.Cluster.Stop(ctx.Done(), []int{leader}, syscall.SIGTERM)
+			err, pause = n.Cluster.StartAll(), time.Second
+		}
+	}
+	e.To = n.now()
+	n.Record(e)
+	return err
+}
+
+// shell runs a command, if there is one. What it starts in the background, such as a broker, lives on.
+func (n *Nemesis) shell(ctx context.Context, flag, command string) error {
+	if command == "" {
+		return nil
+	}
+	log, err := os.OpenFile(filepath.Join(n.Logs, "commands.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", command)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	if err := errors.Join(cmd.Run(), log.Close()); err != nil {
+		return fmt.Errorf("%s: %w; see logs/commands.log", flag, err)
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package target
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Setting is an option of the broker or of its topic, which --set fixes and --vary draws.
+type Setting struct {
+	Name, Help string
+	// Values are those that a varied probe draws. The first is the default, which a number
+	// writes as 0.
+	Values []string
+	// Undrawn lists further words that a user may set.
+	Undrawn []string
+	// Min and Max bound a number other than 0. Max is 0 if the setting is a word.
+	Min, Max int
+	// Server is set if the setting changes the nodes' configuration and not only the topic.
+	Server bool
+}
+
+// Check returns an error unless the setting can have the value.
+func (s *Setting) Check(value string) error {
+	if s.Max == 0 {
+		if words := slices.Concat(s.Values, s.Undrawn); !slices.Contains(words, value) {
+			return fmt.Errorf("%s must be one of %s, not %q", s.Name, strings.Join(words, ", "), value)
+		}
+		return nil
+	}
+	if n, err := strconv.Atoi(value); err != nil || strconv.Itoa(n) != value || n != 0 && (n < s.Min || n > s.Max) {
+		return fmt.Errorf("%s must be 0 or a whole number from %d to %d, not %q", s.Name, s.Min, s.Max, value)
+	}
+	return nil
+}
+
+// Settings holds the values of the settings that differ from their defaults.
+type Settings map[string]string
+
+// Int returns the value of a setting that is a number, or 0 if it has its default.
+func (s Settings) Int(name string) int {
+	n, _ := strconv.Atoi(s[name]) // Setting.Check has accepted it
+	return n
+}
+
+// PayloadBytes is a setting of every target. The clients pad each payload to this size, and
+// the history holds it without the padding.
+var PayloadBytes = Setting{
+	Name: "payload-bytes", Help: "size to which each message is padded",
+	Values: []string{"0", "300", "3000", "12000"}, Min: 1, Max: 1_000_000,
+}
+
+// Sync is the setting of a broker that can fsync each write before it acknowledges it.
+var Sync = Setting{
+	Name: "sync", Help: "always: fsync before each acknowledgement; faults of the disk imply it",
+	Values: []string{"default", "always"}, Server: true,
+}
+
+// SyncsAlways reports whether the broker must fsync each write before it acknowledges it.
+func (c *Config) SyncsAlways() bool { return c.Power || c.Settings[Sync.Name] == "always" }

@@ -1,0 +1,39 @@
+package traffic
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+)
+
+// filler pads a payload.
+const filler = "."
+
+// send sends a request with its payloads padded, and removes the padding from the answer. A
+// payload whose padding has changed keeps it, so the checker reports an unexpected message.
+func (c *client) send(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	if c.options.PayloadBytes == 0 {
+		return c.conn.Do(ctx, o)
+	}
+	padded := *o
+	padded.Ask.Payloads = slices.Clone(o.Ask.Payloads)
+	for i, p := range padded.Ask.Payloads {
+		padded.Ask.Payloads[i] = c.pad(p)
+	}
+	answer, err := c.conn.Do(ctx, &padded)
+	for i, r := range answer.Records {
+		if name := op.Payload(strings.TrimRight(string(r.Payload), filler)); c.pad(name) == r.Payload {
+			answer.Records[i].Payload = op.Payload(strings.Clone(string(name)))
+		} else if name == r.Payload {
+			answer.Records[i].Payload += " without its padding"
+		}
+	}
+	return answer, err
+}
+
+func (t *Traffic) pad(p op.Payload) op.Payload {
+	return p + op.Payload(strings.Repeat(filler, max(t.options.PayloadBytes-len(p), 0)))
+}

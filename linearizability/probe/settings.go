@@ -1,0 +1,80 @@
+package probe
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// designSetting is the setting of purgelabd that Server.Design also sets.
+const designSetting = "design"
+
+// Setting is an option of a broker or of its topic.
+type Setting = target.Setting
+
+// Settings lists what Options.Settings can name for a target.
+func Settings(name string) []Setting {
+	o := Options{Target: name}
+	if o.findTarget() != nil {
+		return nil
+	}
+	return o.settings()
+}
+
+func (o *Options) settings() []Setting {
+	return append([]Setting{target.PayloadBytes}, o.target.Settings...)
+}
+
+// completeSettings validates the settings, and keeps those that differ from their defaults.
+func (o *Options) completeSettings() error {
+	given, known := maps.Clone(o.Settings), o.settings()
+	o.Settings = map[string]string{}
+	if design := o.Server.Design; design != "" {
+		if set, ok := given[designSetting]; ok && set != design {
+			return fmt.Errorf("--design %s contradicts the setting design=%s", design, set)
+		}
+		o.Settings[designSetting] = design
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		i := slices.IndexFunc(known, func(s Setting) bool { return s.Name == name })
+		if i < 0 {
+			var names []string
+			for _, s := range known {
+				names = append(names, s.Name)
+			}
+			return fmt.Errorf("unknown setting %q; the settings of %s are %s", name, o.Target, strings.Join(names, ", "))
+		}
+		if err := known[i].Check(given[name]); err != nil {
+			return fmt.Errorf("the setting %w", err)
+		}
+		if given[name] == known[i].Values[0] {
+			continue
+		}
+		if known[i].Server && !o.local() {
+			return fmt.Errorf("the setting %s applies only to a broker that the probe starts", name)
+		}
+		o.Settings[name] = given[name]
+	}
+	o.Server.Design = o.Settings[designSetting]
+	if o.target.Check == nil {
+		return nil
+	}
+	config := o.config()
+	return o.target.Check(&config)
+}
+
+// config returns what the options tell an adapter.
+func (o *Options) config() target.Config {
+	return target.Config{
+		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.local(),
+		Faults:    len(o.Faults) > 0,
+		Stops:     slices.ContainsFunc(o.Faults, nemesis.MayStop),
+		Power:     slices.ContainsFunc(o.Faults, nemesis.NeedsDisk),
+		ServerBin: o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand,
+		Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
+	}
+}

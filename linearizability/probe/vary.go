@@ -1,0 +1,129 @@
+package probe
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/powerfs"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// The streams of a seed's random generators. Package traffic uses stream 0.
+const (
+	faultStream = 1 + iota
+	optionStream
+	requestStream
+)
+
+// maxDraws bounds the search for drawn options that are valid together.
+const maxDraws = 200
+
+// vary draws what the user has not fixed, and completes the options. It draws again while
+// they are invalid, as a partition of one node is.
+func (o *Options) vary() (err error) {
+	r := rand.New(rand.NewPCG(o.Seed, optionStream))
+	for range maxDraws {
+		drawn := *o
+		drawn.draw(r)
+		if err = drawn.complete(); err == nil {
+			*o = drawn
+			return nil
+		}
+	}
+	return err
+}
+
+func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+func (o *Options) draw(r *rand.Rand) {
+	open := func(flag string) bool { return !slices.Contains(o.Fixed, flag) }
+	if open("nodes") && o.local() && !o.external() {
+		o.Nodes = pick(r, o.target.Nodes[:min(len(o.target.Nodes), 2)]...)
+	}
+	if open("clients") {
+		// The history of one client is the easiest to reproduce.
+		o.Clients = pick(r, 1, 1, 1, 2, 2, 4)
+	}
+	if open("rate") {
+		o.Rate = pick(r, 100, 300, 600)
+	}
+	// A cluster is slow to start, and most of its own bugs need a fault.
+	if open("faults") && o.local() && (r.IntN(2) == 0 || o.Nodes > 1 && r.IntN(4) > 0) {
+		o.Faults = drawFaults(r, o.Nodes)
+	}
+	if open("fault-interval") {
+		o.FaultInterval = pick(r, 50*time.Millisecond, 150*time.Millisecond, 400*time.Millisecond)
+	}
+	if open("duration") {
+		o.Duration = pick(r, 500*time.Millisecond, time.Second, 2*time.Second)
+		if len(o.Faults) > 0 {
+			o.Duration += 5 * o.FaultInterval
+		}
+		if o.target.SlowStart && o.local() {
+			o.Duration *= 4
+		}
+	}
+	if open("settle-interval") {
+		o.SettleInterval = o.Duration / time.Duration(pick(r, 1, 2, 4))
+	}
+	settings := map[string]string{}
+	for _, s := range o.settings() {
+		if r.IntN(2) == 0 && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
+			settings[s.Name] = pick(r, s.Values[1:]...)
+		}
+	}
+	maps.Copy(settings, o.Settings)
+	o.Settings = settings
+}
+
+// drawFaults draws one or two faults. A wipe comes alone, because a cluster survives the
+// loss of a disk only if its other nodes are healthy.
+func drawFaults(r *rand.Rand, nodes int) []string {
+	kinds := []string{nemesis.KillAll, nemesis.KillAll, nemesis.KillPurge, nemesis.Restart, nemesis.Kill}
+	if powerfs.Available() {
+		kinds = append(kinds, nemesis.Power, nemesis.FsyncError)
+	}
+	if nodes > 1 {
+		kinds = append(kinds, nemesis.KillLeader, nemesis.Pause, nemesis.Partition, nemesis.Lag, nemesis.Wipe)
+		if powerfs.Available() {
+			kinds = append(kinds, nemesis.PowerOne)
+		}
+	}
+	first, second := pick(r, kinds...), pick(r, append(kinds, nemesis.KillBookmark)...)
+	if r.IntN(2) == 0 || first == second || first == nemesis.Wipe || second == nemesis.Wipe {
+		return []string{first}
+	}
+	return []string{first, second}
+}
+
+var (
+	purges = []target.Feature{target.Purge, target.DeleteRecords, target.PurgeSubject, target.PurgeBelow, target.PurgeKeep, target.PurgeKey}
+	reads  = []target.Feature{target.PollOffset, target.PollFirst, target.PollNext}
+)
+
+// drawWithout draws the requests that a varied probe leaves out, so that a bug which one kind
+// of request causes cannot hide the others in every seed. One purge and one read always stay.
+func drawWithout(seed uint64, profile *target.Profile) (without []string) {
+	r := rand.New(rand.NewPCG(seed, requestStream))
+	for range maxDraws {
+		without = nil
+		for _, f := range target.Requests {
+			odds := 4
+			if f == target.Naks || slices.Contains(purges, f) {
+				odds = 2
+			}
+			// Without its acks, a channel would hold every message for ever.
+			if needed := f == target.Acks && profile.Has(target.Channels); profile.Has(f) && !needed && r.IntN(odds) == 0 {
+				without = append(without, string(f))
+			}
+		}
+		stays := func(f target.Feature) bool { return profile.Has(f) && !slices.Contains(without, string(f)) }
+		if slices.ContainsFunc(purges, stays) && slices.ContainsFunc(reads, stays) {
+			return without
+		}
+	}
+	return nil
+}
