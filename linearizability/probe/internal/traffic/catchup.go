@@ -34,12 +34,17 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 		return last, err
 	}
 	last = live[len(live)-1]
+	return last, s.beginPeriod(ctx, w, last)
+}
+
+// beginPeriod waits until readers and consumers can get the last message, and begins a settled period.
+func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error {
 	if c, ok := s.conn.(target.Streaming); ok {
 		c.Expect(s.pad(last.payload))
 	}
 	if s.profile.LateReads() {
 		if err := s.awaitReads(ctx, w, last.payload); err != nil {
-			return last, err
+			return err
 		}
 	}
 	if w.expired {
@@ -47,7 +52,7 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 	}
 	s.settled = true
 	s.recorder.settled()
-	return last, ctx.Err()
+	return ctx.Err()
 }
 
 // awaitPurges waits until the acknowledged purges have been applied. A purge of an empty log

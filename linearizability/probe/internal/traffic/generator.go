@@ -175,13 +175,10 @@ func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (forei
 	}
 	o := pollRequest(p, strategy, key, at.Offset, int(r.Max))
 	o.Ask.AutoCommit = strategy == op.Next && r.AutoCommit && p.Has(target.AutoCommit)
-	feature := map[op.Strategy]target.Feature{
-		op.Next: target.PollNext, op.AtOffset: target.PollOffset, op.First: target.PollFirst, op.Last: target.PollLast,
-	}[strategy]
 	if strategy != op.Next && p.Has(target.Subjects) && g.rand.IntN(2) == 0 {
 		o.Ask.Subject = g.subject()
 	}
-	return o, p.Has(feature)
+	return o, p.Has(target.PollFeatures[strategy])
 }
 
 // pollRequest builds a poll. The key applies to the strategy next, and at to offset.

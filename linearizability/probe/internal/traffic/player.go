@@ -1,0 +1,185 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// Player sends the requests of a script in place of the generator's. Calls of Send with
+// different clients may overlap; no other calls may.
+type Player struct {
+	*Traffic
+	mu sync.Mutex
+	// newest is the last message if every consumer has yet to get it, and otherwise empty.
+	newest message
+	period settling
+}
+
+// Player returns a player. The messages that it appends of its own are numbered from
+// reserved+1, so that their names differ from the script's.
+func (t *Traffic) Player(reserved int) *Player {
+	t.generator.payloads = reserved
+	return &Player{Traffic: t, period: settling{client: t.clients[0]}}
+}
+
+// Profile describes the broker.
+func (p *Player) Profile() *target.Profile { return p.profile }
+
+// Lines is the number of lines in the history so far.
+func (p *Player) Lines() int {
+	p.recorder.mu.Lock()
+	defer p.recorder.mu.Unlock()
+	return p.recorder.lines
+}
+
+// Connect connects a client to any node that accepts it.
+func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
+	for range nodes {
+		if err = p.clients[client].connect(ctx); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// Send sends one request on a connected client, and records it. It fills in what the
+// generator would: a poll's limit and filter, and the subject of an append. The error says
+// why the request was not sent. Its outcome is in the history.
+func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
+	c := p.clients[client]
+	if c.conn == nil {
+		return errors.New("the connection is closed")
+	}
+	send := func() error { return c.do(ctx, o) }
+	switch ask := &o.Ask; o.F {
+	case foreign.Append:
+		if ask.Subject == "" && p.profile.Has(target.Subjects) {
+			ask.Subject = target.AllSubjects[0]
+		}
+	case foreign.Poll:
+		limit := readSize
+		if ask.Max != nil {
+			limit = int(*ask.Max)
+		}
+		plain := pollRequest(p.profile, ask.Strategy, ask.Key, 0, limit).Ask
+		if ask.Max = plain.Max; ask.Strategy == op.Next {
+			ask.Subject = plain.Subject
+		} else if plain.At != nil && ask.At.Offset < plain.At.Offset {
+			ask.At = plain.At
+		}
+	case foreign.Settle, foreign.Return:
+		i := slices.IndexFunc(c.held, func(d delivery) bool {
+			return d.payload == ask.Payloads[0] && (d.key == ask.Key || p.profile.Has(target.Channels))
+		})
+		if i < 0 {
+			return fmt.Errorf("%s was not delivered to %s on this connection", ask.Payloads[0], ask.Key)
+		}
+		*o = c.held[i].request(o.F)
+		c.held = slices.Delete(c.held, i, i+1)
+		send = func() error {
+			o.Line = p.Lines() + 1
+			return c.sendAck(ctx, *o)
+		}
+	}
+	p.sent(o, send())
+	return nil
+}
+
+// sent notes what a request means for the next settled period.
+func (p *Player) sent(o *foreign.Op, failure error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if failure != nil {
+		p.unsettle()
+	}
+	switch {
+	case o.F == foreign.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == target.AllSubjects[0]):
+		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
+	case mutates(o) && o.F != foreign.Settle && o.F != foreign.Return && o.F != foreign.StoreBookmark:
+		p.newest = message{}
+	}
+}
+
+func (p *Player) unsettle() {
+	if p.period.settled {
+		p.period.settled = false
+		p.recorder.Fault("unsettled", "a request failed")
+	}
+}
+
+// retry calls f on the first client until it succeeds or ctx is done.
+func (p *Player) retry(ctx context.Context, f func() error) error {
+	return p.clients[0].retry(ctx, ctx, false, func() error {
+		err := f()
+		if err != nil {
+			p.unsettle()
+		}
+		return err
+	})
+}
+
+// Recover waits until the broker answers after a fault, and reads its state as a client of the
+// workload does. A broker that can be read only by consuming gets an append instead.
+func (p *Player) Recover(ctx context.Context) error {
+	p.newest = message{}
+	for _, c := range p.clients[1:] {
+		c.disconnect()
+	}
+	return p.retry(ctx, func() error {
+		before := p.Lines()
+		err := p.period.inspect(ctx, false)
+		if err == nil && p.Lines() == before {
+			_, err = p.period.append(ctx, 1)
+		}
+		return err
+	})
+}
+
+// CatchUp begins a settled period. Under a contract with delays it first waits for the newest
+// message, and appends one if there is none to wait for.
+func (p *Player) CatchUp(ctx context.Context) error {
+	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.LateReads()) })
+}
+
+func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
+	s, w := &p.period, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
+	if p.profile.LatePurges() {
+		p.newest = message{}
+		if err := s.awaitPurges(ctx, w, ""); err != nil {
+			return err
+		}
+	}
+	last := p.newest
+	p.newest = message{} // the wait may deliver it
+	if last.payload == "" && needsMessage {
+		appended, err := s.append(ctx, 1)
+		if err != nil {
+			return err
+		}
+		last = appended[0]
+	}
+	return s.beginPeriod(ctx, w, last)
+}
+
+// ReadBack ends a script. It reads the log as the script left it, begins a settled period with
+// at least one live message, and reads everything.
+func (p *Player) ReadBack(ctx context.Context) error {
+	return p.retry(ctx, func() error {
+		err := p.period.inspect(ctx, true)
+		if err == nil {
+			err = p.catchUp(ctx, true)
+		}
+		if err == nil {
+			err = p.period.readEverything(ctx, 0)
+		}
+		return err
+	})
+}
