@@ -59,7 +59,9 @@ func (o *Options) completeSettings() error {
 		}
 		o.Settings[name] = given[name]
 	}
-	o.Server.Design = o.Settings[designSetting]
+	if o.Server.Design = o.Settings[designSetting]; len(o.Settings) == 0 {
+		o.Settings = nil
+	}
 	if o.target.Check == nil {
 		return nil
 	}

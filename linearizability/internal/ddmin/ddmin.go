@@ -72,6 +72,12 @@ func (s *Search[C]) Try(ctx context.Context, change func(C) C) bool {
 	return s.takeFirst(ctx, 1, func(int) C { return change(best) }) == 0
 }
 
+// First tests n unrelated candidates, makes the first failing one the new Best and returns
+// its index, or -1 if none fails.
+func (s *Search[C]) First(ctx context.Context, n int, candidate func(i int) C) int {
+	return s.takeFirst(ctx, n, candidate)
+}
+
 // TryEach applies a change to each element of a list within Best, and keeps the changes
 // that still fail. length returns the length of the list.
 func (s *Search[C]) TryEach(ctx context.Context, length func(C) int, change func(c C, i int) C) {

@@ -1,0 +1,187 @@
+package script
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/op"
+)
+
+// Key implements ddmin.Candidate.
+func (s *Script) Key() string { return s.String() }
+
+// Size implements ddmin.Candidate.
+func (s *Script) Size() (steps, faults int) { return len(s.Steps), len(s.Faults()) }
+
+func (s *Script) clone() *Script {
+	c := *s
+	c.Steps, c.Settings = slices.Clone(s.Steps), maps.Clone(s.Settings)
+	return &c
+}
+
+// filter keeps some of the steps.
+func (s *Script) filter(keep func(i int, step *Step) bool) *Script {
+	c := s.clone()
+	c.Steps = c.Steps[:0]
+	for i, step := range s.Steps {
+		if keep(i, &step) {
+			c.Steps = append(c.Steps, step)
+		} else if !step.Races && i+1 < len(s.Steps) && s.Steps[i+1].Races {
+			c.Steps = append(c.Steps, Step{}) // separates the next step from the race before
+		}
+	}
+	return c.repaired(s)
+}
+
+// messages lists the messages that the script appends, in order.
+func (s *Script) messages() (names []op.Payload) {
+	for i := range s.Steps {
+		if s.Steps[i].Verb == foreign.Append {
+			names = append(names, s.Steps[i].Ask.Payloads...)
+		}
+	}
+	return names
+}
+
+// repaired makes a script valid after steps or messages of the original were removed. A
+// reference to a removed message moves to the next one that remains, or past the last, so a
+// purge below it still removes the same messages. Steps that lost their meaning go too.
+func (s *Script) repaired(original *Script) *Script {
+	order := map[op.Payload]int{}
+	for i, name := range original.messages() {
+		order[name] = i
+	}
+	var appended []op.Payload
+	find := func(name op.Payload) (int, bool) {
+		return slices.BinarySearchFunc(appended, order[name], func(m op.Payload, rank int) int { return order[m] - rank })
+	}
+	repair := func(r *Reference) bool {
+		if r.Message == "" {
+			return true
+		}
+		switch i, found := find(r.Message); {
+		case found:
+		case i < len(appended):
+			*r = Reference{appended[i], 0}
+		case i > 0:
+			*r = Reference{appended[i-1], 1}
+		default:
+			return false
+		}
+		return true
+	}
+	steps, active, single, raceable := s.Steps[:0], false, false, false
+	for _, step := range s.Steps {
+		valid := step.Verb != "" && repair(&step.At) && repair(&step.Time)
+		switch {
+		case step.Verb == foreign.Append:
+			appended = append(appended, step.Ask.Payloads...)
+		case step.isAck():
+			_, valid = find(step.Ask.Payloads[0])
+			_, known := order[step.Ask.Payloads[0]]
+			valid = valid && known
+		case step.IsFault():
+			active, single = true, step.Role == nemesis.Leader || step.Role == nemesis.Follower
+		case step.Verb == Heal:
+			valid, active = active, false
+		case step.Verb == Elect:
+			valid = single
+		}
+		if step.Races && !(raceable && mayRace(steps, &step)) {
+			step.Races, step.Delay = false, 0
+		}
+		if raceable = valid || step.Races; valid {
+			steps = append(steps, step)
+		}
+	}
+	s.Steps = steps
+	return s
+}
+
+// sequential returns the script without races and waits.
+func (s *Script) sequential() *Script {
+	c := s.filter(func(_ int, step *Step) bool { return step.Verb != Wait })
+	for i := range c.Steps {
+		c.Steps[i].Races, c.Steps[i].Delay = false, 0
+	}
+	return c
+}
+
+// onOneNode returns the script for a single node, or nil if its faults need a cluster.
+func (s *Script) onOneNode() *Script {
+	c := s.clone()
+	c.Nodes = 1
+	for i := range c.Steps {
+		if step := &c.Steps[i]; nemesis.NeedsCluster(step.Verb) {
+			return nil
+		} else if step.Role != "" {
+			step.Role = nemesis.All
+		}
+	}
+	return c.repaired(s)
+}
+
+// withStep returns the script with one step changed, or nil if change returns false.
+func (s *Script) withStep(i int, change func(*Step) bool) *Script {
+	c := s.clone()
+	if !change(&c.Steps[i]) {
+		return nil
+	}
+	return c.repaired(s)
+}
+
+// merged joins neighbouring appends of one subject, and neighbouring waits.
+func (s *Script) merged() *Script {
+	c := s.clone()
+	c.Steps = c.Steps[:0]
+	for i, step := range s.Steps {
+		n := len(c.Steps)
+		apart := step.Races || i+1 < len(s.Steps) && s.Steps[i+1].Races
+		switch {
+		case n == 0 || apart || c.Steps[n-1].Races || c.Steps[n-1].Verb != step.Verb:
+		case step.Verb == Wait:
+			c.Steps[n-1].Delay = min(c.Steps[n-1].Delay+step.Delay, maxWait)
+			continue
+		case step.Verb == foreign.Append && maps.Equal(c.Steps[n-1].fields(), step.fields()):
+			c.Steps[n-1].Ask.Payloads = slices.Concat(c.Steps[n-1].Ask.Payloads, step.Ask.Payloads)
+			continue
+		}
+		c.Steps = append(c.Steps, step)
+	}
+	return c
+}
+
+// withoutMessages removes the messages with the indexes from up to to from their appends.
+func (s *Script) withoutMessages(from, to int) *Script {
+	removed, c := s.messages()[from:to], s.clone()
+	for i := range c.Steps {
+		if step := &c.Steps[i]; step.Verb == foreign.Append {
+			step.Ask.Payloads = slices.DeleteFunc(slices.Clone(step.Ask.Payloads), func(m op.Payload) bool { return slices.Contains(removed, m) })
+			if len(step.Ask.Payloads) == 0 {
+				*step = Step{}
+			}
+		}
+	}
+	return c.repaired(s)
+}
+
+// Renamed returns the script with its messages named m1, m2 and so on.
+func (s *Script) Renamed() *Script {
+	names := map[op.Payload]op.Payload{}
+	for i, name := range s.messages() {
+		names[name] = op.Payload("m" + strconv.Itoa(i+1))
+	}
+	c := s.clone()
+	for i := range c.Steps {
+		step := &c.Steps[i]
+		step.At.Message, step.Time.Message = names[step.At.Message], names[step.Time.Message]
+		step.Ask.Payloads = slices.Clone(step.Ask.Payloads)
+		for k, name := range step.Ask.Payloads {
+			step.Ask.Payloads[k] = names[name]
+		}
+	}
+	return c
+}

@@ -1,0 +1,269 @@
+package script
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/op"
+)
+
+var (
+	messageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{0,39}$`)
+	reference   = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)([+-][0-9]{1,15})?$`)
+)
+
+// parser holds what the lines so far have defined.
+type parser struct {
+	Script
+	begun    bool
+	appended map[op.Payload]bool
+	racers   int // steps that run together with the latest one, including it
+	wiped    bool
+}
+
+// Parse reads a script. Errors name the file and the line.
+func Parse(file, text string) (*Script, error) {
+	p := parser{Script: Script{Nodes: 1, Attempts: 1, Settings: map[string]string{}}, appended: map[op.Payload]bool{}}
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	for i, line := range strings.Split(lines, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		if words := strings.Fields(line); len(words) > 0 {
+			if err := p.line(i+1, words); err != nil {
+				return nil, fmt.Errorf("%s:%d: %s", excerpt.Escape(file), i+1, excerpt.Message(err.Error()))
+			}
+		}
+	}
+	if len(p.Steps) == 0 {
+		return nil, fmt.Errorf("%s: the script has no steps", excerpt.Escape(file))
+	}
+	return &p.Script, nil
+}
+
+func (p *parser) line(number int, words []string) (err error) {
+	if !p.begun {
+		if p.begun = strings.Join(words, " ") == header; !p.begun {
+			return fmt.Errorf("expected %q, which begins the only version of script that this program reads", header)
+		}
+		return nil
+	}
+	verb, args := words[0], words[1:]
+	if !slices.Contains([]string{"target", "nodes", "set", "without", "attempts"}, verb) {
+		return p.step(number, words)
+	}
+	switch {
+	case len(p.Steps) > 0:
+		return fmt.Errorf("%s must precede the steps", verb)
+	case verb == "without":
+		p.Without = append(p.Without, args...)
+	case len(args) != 1:
+		return fmt.Errorf("%s takes one value", verb)
+	case verb == "target":
+		p.Target = args[0]
+	case verb == "nodes":
+		p.Nodes, err = count(verb, args[0], 5)
+	case verb == "attempts":
+		p.Attempts, err = count(verb, args[0], maxAttempts)
+	default:
+		name, value, ok := strings.Cut(args[0], "=")
+		if _, twice := p.Settings[name]; !ok || twice {
+			return errors.New("set takes NAME=VALUE, once for each name")
+		}
+		p.Settings[name] = value
+	}
+	return err
+}
+
+func count(name, text string, limit int) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 || n > limit {
+		return 0, fmt.Errorf("%s must be a whole number from 1 to %d, not %q", name, limit, text)
+	}
+	return n, nil
+}
+
+func parseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 || d > maxWait {
+		return 0, fmt.Errorf("expected a time of at most %s, such as 300us or 2s, not %q", maxWait, text)
+	}
+	return d, nil
+}
+
+func (p *parser) step(number int, words []string) (err error) {
+	s := Step{Line: number}
+	if delay, ok := strings.CutPrefix(words[0], "+"); ok && len(words) > 1 {
+		s.Races, words = true, words[1:]
+		if s.Delay, err = parseDuration(delay); err != nil {
+			return err
+		}
+	}
+	s.Verb = words[0]
+	for f, verb := range verbs {
+		if verb == s.Verb {
+			s.Verb = f
+		}
+	}
+	switch args := words[1:]; {
+	case s.IsRequest():
+		err = p.request(&s, args)
+	case s.IsFault():
+		err = p.fault(&s, args)
+	case s.Verb == Wait && len(args) == 1:
+		s.Delay, err = parseDuration(args[0])
+	case s.Verb == Wait:
+		err = errors.New("wait takes one time, such as 2s")
+	case !slices.Contains([]string{Heal, Elect, CatchUp}, s.Verb):
+		err = fmt.Errorf("unknown step %q; docs/brokers.md lists the steps", s.Verb)
+	case len(args) > 0:
+		err = fmt.Errorf("%s takes no arguments", s.Verb)
+	}
+	if p.racers++; !s.Races {
+		p.racers = 1
+	}
+	switch {
+	case err != nil:
+		return err
+	case s.Races && !mayRace(p.Steps, &s):
+		return errors.New("only a request or a fault can race, only with the requests before it, and at most one of them may be a consumer's poll or ack")
+	case p.racers > MaxRacers && !s.IsFault():
+		return fmt.Errorf("at most %d requests can race", MaxRacers)
+	case len(p.Steps) == MaxSteps:
+		return fmt.Errorf("a script has at most %d steps", MaxSteps)
+	}
+	p.Steps = append(p.Steps, s)
+	return nil
+}
+
+// mayRace reports whether a step can begin while the last of some steps is in flight. Pulls
+// and acks share the connection that holds the deliveries.
+func mayRace(before []Step, s *Step) bool {
+	if !s.IsRequest() && !s.IsFault() {
+		return false
+	}
+	for _, other := range slices.Backward(before) {
+		if !other.IsRequest() || (s.isPull() || s.isAck()) && (other.isPull() || other.isAck()) {
+			return false
+		}
+		if !other.Races {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *parser) fault(s *Step, args []string) error {
+	roles := []nemesis.Role{nemesis.All, nemesis.Leader, nemesis.Follower}
+	switch s.Verb {
+	case nemesis.Command:
+		if len(args) > 0 {
+			return errors.New("command takes no arguments; it runs --fault-command")
+		}
+		return nil
+	case nemesis.Partition:
+		roles = roles[1:]
+	case nemesis.Wipe:
+		if roles = roles[2:]; p.wiped {
+			return errors.New("a script can wipe only once, because nothing shows when the node has copied everything back")
+		}
+		p.wiped = true
+	}
+	if len(args) != 1 || !slices.Contains(roles, nemesis.Role(args[0])) {
+		return fmt.Errorf("%s takes one of %v", s.Verb, roles)
+	}
+	s.Role = nemesis.Role(args[0])
+	return nil
+}
+
+// request reads the messages and the fields of a request with the reader of histories.
+func (p *parser) request(s *Step, args []string) (err error) {
+	value := map[string]any{}
+	var payloads []string
+	for _, arg := range args {
+		name, text, isField := strings.Cut(arg, "=")
+		_, twice := value[name]
+		switch {
+		case !isField:
+			payloads, err = append(payloads, arg), p.message(s, op.Payload(arg))
+		case twice || text == "" || name == "payloads":
+			err = fmt.Errorf("expected each field once, as NAME=VALUE, not %q", arg)
+		case name == "at" && reference.MatchString(text):
+			s.At, err = p.reference(text)
+			value[name] = 0
+		case name == "timestamp" && reference.MatchString(text):
+			s.Time, err = p.reference(text)
+			value[name] = 0
+		default:
+			value[name] = text
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if s.isAck() && len(payloads) != 1 {
+		return fmt.Errorf("%s takes one message", s.name())
+	}
+	given := slices.Sorted(maps.Keys(value))
+	if len(payloads) > 0 {
+		value["payloads"] = payloads
+	}
+	if s.Ask, err = decodeAsk(s.Verb, value); err != nil {
+		return err
+	}
+	for _, name := range given {
+		if _, known := s.fields()[name]; !known || !slices.Contains(requestFields, name) {
+			return fmt.Errorf("%s=%v has no meaning for %s", name, value[name], s.name())
+		}
+	}
+	return nil
+}
+
+// requestFields are the fields of a history's request that an adapter sends.
+var requestFields = []string{"key", "at", "max", "strategy", "auto_commit", "which", "subject", "keep", "timestamp"}
+
+func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {
+	line, _ := json.Marshal(map[string]any{"process": 0, "type": "invoke", "f": f, "value": value, "time": 1}) // cannot fail
+	ops, err := foreign.Read("", foreign.Purgelab, bufio.NewReader(strings.NewReader(string(line)+"\n")))
+	if e, ok := errors.AsType[*foreign.Error](err); ok {
+		err = e.Err
+	}
+	if err != nil {
+		return foreign.Ask{}, err
+	}
+	return ops[0].Ask, nil
+}
+
+// message checks a message that a step appends or acknowledges.
+func (p *parser) message(s *Step, name op.Payload) error {
+	switch {
+	case !messageName.MatchString(string(name)):
+		return fmt.Errorf("expected NAME=VALUE or the name of a message, such as m1, not %q", name)
+	case s.Verb != foreign.Append:
+		_, err := p.reference(string(name))
+		return err
+	case p.appended[name]:
+		return fmt.Errorf("%s is appended twice", name)
+	}
+	p.appended[name] = true
+	return nil
+}
+
+func (p *parser) reference(text string) (Reference, error) {
+	match := reference.FindStringSubmatch(text)
+	r := Reference{Message: op.Payload(match[1])}
+	r.Offset, _ = strconv.ParseInt(match[2], 10, 64) // empty or short
+	if !p.appended[r.Message] {
+		return r, fmt.Errorf("no earlier step appends %s", r.Message)
+	}
+	return r, nil
+}

@@ -1,0 +1,247 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/op"
+)
+
+// Stage is what a script is played on.
+type Stage struct {
+	Traffic *traffic.Traffic // with MaxRacers clients
+	Nemesis *nemesis.Nemesis
+	// Await calls a function that tries until its context is done, and gives up when the
+	// broker has had time enough.
+	Await func(context.Context, func(context.Context) error) error
+}
+
+// Played is what one step did.
+type Played struct {
+	// Lines holds the history's lines of the step's operations.
+	Lines []int
+	// Skipped says why the step could not run, or is empty.
+	Skipped string
+}
+
+// Check returns an error unless the broker supports every request.
+func (s *Script) Check(profile *target.Profile) error {
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		o := step.request()
+		if !step.IsRequest() {
+			continue
+		}
+		if err := profile.Supports(&o); err != nil {
+			return fmt.Errorf("line %d: %w", step.Line, err)
+		}
+	}
+	return nil
+}
+
+// play is one run of a script.
+type play struct {
+	Stage
+	*Script
+	player *traffic.Player
+	played []Played
+
+	mu     sync.Mutex
+	stored map[op.Payload]stored
+}
+
+// Play runs the steps, heals the broker and reads everything back. The result has an element
+// for each step, and a last one for those reads. It is valid also after an error.
+func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) {
+	p := &play{
+		Stage: stage, Script: s, player: stage.Traffic.Player(s.highestNumber()),
+		played: make([]Played, len(s.Steps)+1), stored: map[op.Payload]stored{},
+	}
+	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }() // after an error
+	for from, to := 0, 0; from < len(s.Steps) && err == nil; from = to {
+		for to = from + 1; to < len(s.Steps) && s.Steps[to].Races; to++ {
+		}
+		if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
+			err = p.race(ctx, from, to)
+		} else {
+			err = p.note(from, func() error { return p.control(ctx, &s.Steps[from]) })
+		}
+		err = errors.Join(err, ctx.Err(), stage.Traffic.Err())
+	}
+	if err == nil {
+		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, p.player.ReadBack) })
+	}
+	return p.played, err
+}
+
+// highestNumber bounds both the number of messages and the numbers in names such as m7.
+func (s *Script) highestNumber() int {
+	messages := s.messages()
+	highest := len(messages)
+	for _, name := range messages {
+		if n, err := strconv.ParseInt(strings.TrimPrefix(string(name), "m"), 10, 32); err == nil {
+			highest = max(highest, int(n))
+		}
+	}
+	return highest
+}
+
+// note attributes the lines that f records to a step.
+func (p *play) note(step int, f func() error) error {
+	from := p.player.Lines()
+	err := f()
+	for line := from + 1; line <= p.player.Lines(); line++ {
+		p.played[step].Lines = append(p.played[step].Lines, line)
+	}
+	return err
+}
+
+func (p *play) control(ctx context.Context, s *Step) error {
+	switch s.Verb {
+	case Wait:
+		traffic.Sleep(ctx, s.Delay)
+		return nil
+	case CatchUp:
+		return p.afterHeal(ctx, p.player.CatchUp)
+	}
+	if err := p.heal(ctx); err != nil || s.Verb == Heal {
+		return err
+	}
+	if err := p.Nemesis.Elect(ctx); err != nil {
+		return err
+	}
+	return p.Await(ctx, p.player.Recover)
+}
+
+func (p *play) heal(ctx context.Context) error {
+	if !p.Nemesis.Active() {
+		return nil
+	}
+	if err := p.Nemesis.Heal(ctx); err != nil {
+		return err
+	}
+	if err := p.Await(ctx, p.player.Recover); err != nil {
+		return fmt.Errorf("the broker did not recover after the fault was healed: %w", err)
+	}
+	return nil
+}
+
+func (p *play) afterHeal(ctx context.Context, f func(context.Context) error) error {
+	if err := p.heal(ctx); err != nil {
+		return err
+	}
+	return p.Await(ctx, f)
+}
+
+// race runs some requests, each on a connection of its own, and perhaps a fault after them.
+// It prepares all of them first, so that only their delays separate their beginnings.
+func (p *play) race(ctx context.Context, from, to int) (err error) {
+	var victims []int
+	if fault := &p.Steps[to-1]; fault.IsFault() {
+		if err := p.note(to-1, func() error { return p.heal(ctx) }); err != nil {
+			return err
+		}
+		victims = p.Nemesis.Choose(ctx, fault.Role)
+	}
+	clients := p.connect(ctx, from, to)
+	var group sync.WaitGroup
+	defer group.Wait()
+	begin := time.Now()
+	for i := from; i < to; i++ {
+		s := &p.Steps[i]
+		if s.Races {
+			begin = begin.Add(s.Delay)
+		}
+		if at := begin; s.IsFault() {
+			nemesis.SleepUntil(at)
+			err = p.Nemesis.Begin(ctx, s.Verb, victims, nemesis.Event{Fault: s.Verb, Role: s.Role})
+		} else if p.played[i].Skipped == "" {
+			group.Go(func() {
+				nemesis.SleepUntil(at)
+				if err := p.send(ctx, clients[i-from], s, &p.played[i]); err != nil {
+					p.played[i].Skipped = err.Error()
+				}
+			})
+		}
+	}
+	return err
+}
+
+// connect returns the client of each request of a race. The first client holds the
+// deliveries, so it takes the pull or the ack if there is one.
+func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
+	steps := p.Steps[from:to]
+	first := max(slices.IndexFunc(steps, func(s Step) bool { return s.isPull() || s.isAck() }), 0)
+	for i := range steps {
+		if steps[i].IsFault() {
+			break
+		}
+		client := i
+		if i == first {
+			client = 0
+		} else if i == 0 {
+			client = first
+		}
+		if err := p.player.Connect(ctx, client, p.Nodes); err != nil {
+			p.played[from+i].Skipped = "could not connect: " + err.Error()
+		}
+		clients = append(clients, client)
+	}
+	return clients
+}
+
+// send sends the request of a step. An append becomes several if the broker's are smaller.
+func (p *play) send(ctx context.Context, client int, s *Step, played *Played) error {
+	o, err := p.resolve(s)
+	if err != nil {
+		return err
+	}
+	batches := [][]op.Payload{o.Ask.Payloads}
+	if limit := p.player.Profile().MaxAppend; o.F == foreign.Append && limit > 0 {
+		batches = slices.Collect(slices.Chunk(o.Ask.Payloads, limit))
+	}
+	for _, batch := range batches {
+		sent := o
+		sent.Ask.Payloads = batch
+		if err := p.player.Send(ctx, client, &sent); err != nil {
+			return err
+		}
+		played.Lines = append(played.Lines, sent.Line)
+		p.mu.Lock()
+		for _, m := range storedBy(&sent) {
+			p.stored[m.name] = m
+		}
+		p.mu.Unlock()
+	}
+	return nil
+}
+
+// resolve replaces the references of a request with what the broker has answered.
+func (p *play) resolve(s *Step) (foreign.Op, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := s.request()
+	if r := s.At; r.Message != "" {
+		if o.Ask.At = moved(p.stored[r.Message].at, r.Offset); o.Ask.At == nil {
+			return o, fmt.Errorf("the broker has not told the position of %s", r)
+		}
+	}
+	if r := s.Time; r.Message != "" {
+		t := p.stored[r.Message].time
+		if t == nil {
+			return o, fmt.Errorf("the broker has not told the timestamp of %s", r.Message)
+		}
+		o.Ask.Timestamp = new(max(*t+op.Timestamp(r.Offset), 0))
+	}
+	return o, nil
+}

@@ -1,0 +1,219 @@
+// Package script defines the scripts that reproduce a broker's bug: a short list of requests
+// and faults. It reads and prints them, makes one from a probe's history, shrinks it, and
+// plays it against a broker.
+//
+// A script names a position by the message that was stored there, so it keeps its meaning when
+// steps are removed and on a broker that numbers its messages differently. docs/brokers.md
+// describes the format.
+package script
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/op"
+)
+
+// header is the first line of a script.
+const header = "purgelab script 1"
+
+// The limits of a script.
+const (
+	MaxSteps    = 5000
+	maxAttempts = 10_000
+	maxWait     = 10 * time.Minute
+	// MaxRacers bounds the steps that run at the same time, and so the connections.
+	MaxRacers = 4
+)
+
+// The steps that are neither requests nor faults.
+const (
+	Heal    = "heal"     // ends the fault, and waits until the broker answers
+	Elect   = "elect"    // makes the node of the latest fault the leader
+	CatchUp = "catch-up" // begins a settled period
+	Wait    = "wait"
+)
+
+// verbs renames the requests whose names in a history would mislead in a script.
+var verbs = map[string]string{foreign.Settle: "ack", foreign.Return: "nak"}
+
+// Script is a broker's configuration and the steps to run against a new topic. Its methods
+// return changed copies.
+type Script struct {
+	Target   string
+	Nodes    int
+	Settings map[string]string
+	// Without names the requests that the probe's own reads must not use.
+	Without []string
+	// Attempts is how often a replay runs the steps before it accepts a pass.
+	Attempts int
+	Steps    []Step
+}
+
+// Step is a request, a fault, or one of the other steps above.
+type Step struct {
+	// Verb is the F of a request, one of nemesis.Actions, or a constant above.
+	Verb string
+	// Races is set if the step begins Delay after the previous one began, and not when that ended.
+	Races bool
+	// Delay is also the length of a Wait.
+	Delay time.Duration
+	Role  nemesis.Role // of a fault
+	Ask   foreign.Ask  // of a request
+	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
+	At, Time Reference
+	// Line is that of the step in its file, or of the request in the history that it was made from.
+	Line int
+}
+
+// Reference is the position or the timestamp of a message, plus an offset.
+type Reference struct {
+	Message op.Payload
+	Offset  int64
+}
+
+func (r Reference) String() string {
+	if r.Offset == 0 {
+		return string(r.Message)
+	}
+	return fmt.Sprintf("%s%+d", r.Message, r.Offset)
+}
+
+// IsFault reports whether the step begins a fault.
+func (s *Step) IsFault() bool { return slices.Contains(nemesis.Actions, s.Verb) }
+
+// IsRequest reports whether the step is a request.
+func (s *Step) IsRequest() bool { return slices.Contains(foreign.Functions, s.Verb) }
+
+// ofFault reports whether the step begins a fault or follows from one.
+func (s *Step) ofFault() bool { return s.IsFault() || s.Verb == Heal || s.Verb == Elect }
+
+func (s *Step) isAck() bool { return s.Verb == foreign.Settle || s.Verb == foreign.Return }
+
+func (s *Step) isPull() bool { return s.Verb == foreign.Poll && s.Ask.Strategy == op.Next }
+
+// isRead reports whether the step is a request that changes nothing.
+func (s *Step) isRead() bool {
+	return s.Verb == foreign.Poll && !s.isPull() || s.Verb == foreign.ListOffsets || s.Verb == foreign.GetBookmark
+}
+
+// request returns the request with a stand-in for each reference.
+func (s *Step) request() foreign.Op {
+	o := foreign.Op{F: s.Verb, Ask: s.Ask}
+	if s.At.Message != "" {
+		o.Ask.At = foreign.At(0)
+	}
+	if s.Time.Message != "" {
+		o.Ask.Timestamp = new(op.Timestamp(0))
+	}
+	return o
+}
+
+// fields returns the fields of a request other than its payloads, as a history names them.
+func (s *Step) fields() map[string]string {
+	o := s.request()
+	o.Ask.Payloads = nil
+	encoded, _ := foreign.EncodeAsk(&o) // a request holds only numbers and strings
+	var raw map[string]json.RawMessage
+	_ = json.Unmarshal(encoded, &raw)
+	fields := map[string]string{}
+	for name, value := range raw {
+		fields[name] = strings.Trim(string(value), `"`)
+	}
+	for name, r := range map[string]Reference{"at": s.At, "timestamp": s.Time} {
+		if r.Message != "" {
+			fields[name] = r.String()
+		}
+	}
+	return fields
+}
+
+// String prints the step as a line of a script.
+func (s *Step) String() string {
+	var words []string
+	if s.Races {
+		words = append(words, "+"+duration(s.Delay))
+	}
+	words = append(words, s.name())
+	switch {
+	case s.Verb == Wait:
+		words = append(words, duration(s.Delay))
+	case s.Role != "":
+		words = append(words, string(s.Role))
+	case s.IsRequest():
+		for _, p := range s.Ask.Payloads {
+			words = append(words, string(p))
+		}
+		fields := s.fields()
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			words = append(words, name+"="+fields[name])
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func (s *Step) name() string {
+	if verb, ok := verbs[s.Verb]; ok {
+		return verb
+	}
+	return s.Verb
+}
+
+func duration(d time.Duration) string { return strings.Replace(d.String(), "µ", "u", 1) }
+
+// String prints the script as Parse reads it.
+func (s *Script) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\ntarget %s\nnodes %d\n", header, s.Target, s.Nodes)
+	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
+		fmt.Fprintf(&b, "set %s=%s\n", name, s.Settings[name])
+	}
+	if len(s.Without) > 0 {
+		fmt.Fprintf(&b, "without %s\n", strings.Join(s.Without, " "))
+	}
+	if s.Attempts > 1 {
+		fmt.Fprintf(&b, "attempts %d\n", s.Attempts)
+	}
+	b.WriteString("\n")
+	for i := range s.Steps {
+		b.WriteString(s.Steps[i].String() + "\n")
+	}
+	return b.String()
+}
+
+// Faults lists the faults of the script, each once.
+func (s *Script) Faults() (names []string) {
+	for i := range s.Steps {
+		if step := &s.Steps[i]; step.IsFault() && !slices.Contains(names, step.Verb) {
+			names = append(names, step.Verb)
+		}
+	}
+	return names
+}
+
+// Purges lists the kinds of purge in the script, such as "purge keep subject", in sorted order.
+func (s *Script) Purges() (kinds []string) {
+	for i := range s.Steps {
+		if o := s.Steps[i].request(); o.Removes() {
+			kinds = append(kinds, s.Steps[i].kind())
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(kinds)))
+}
+
+// kind names the step without the values of its arguments. Only a purge keeps their names.
+func (s *Step) kind() string {
+	switch {
+	case s.Verb == foreign.Purge:
+		return strings.Join(append([]string{s.Verb}, slices.Sorted(maps.Keys(s.fields()))...), " ")
+	case s.isPull():
+		return "pull"
+	}
+	return s.name()
+}

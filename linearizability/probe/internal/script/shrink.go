@@ -1,0 +1,199 @@
+package script
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/ddmin"
+	"purgelab/linearizability/probe/internal/nemesis"
+)
+
+const (
+	// maxRounds bounds how often Reproduce tries its scripts, and maxTries how often Shrink
+	// then tries each candidate.
+	maxRounds, maxTries = 12, 12
+	// wholePoll is the limit that lets one poll take the place of several.
+	wholePoll = 100
+)
+
+// Shrinker makes a short script from a failing history by replaying parts of it.
+type Shrinker struct {
+	// Fails replays a script once, and reports whether it shows the violation.
+	Fails func(context.Context, *Script) bool
+	// Jobs is the number of replays at a time.
+	Jobs int
+	// FixedNodes keeps the number of nodes.
+	FixedNodes bool
+
+	tries int
+}
+
+// Reproduce returns a part of a transcribed history that shows its violation in a replay, or
+// nil. cited holds the lines of the operations that explain the violation. The cheapest
+// replays come first: one node, no faults, and few steps. Reproduce repeats them in case the
+// violation depends on timing.
+func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int) *Script {
+	starts := k.starts(whole, cited)
+	for round := range maxRounds {
+		search := k.search(whole, 1)
+		if search.First(ctx, len(starts), func(i int) *Script { return starts[i] }) >= 0 {
+			k.tries = min(1+3*round, maxTries)
+			if slices.ContainsFunc(search.Best.Steps, func(s Step) bool { return s.Races }) {
+				k.tries = max(k.tries, 4) // it would not race if it failed without
+			}
+			return search.Best
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return nil
+}
+
+func (k *Shrinker) starts(whole *Script, cited []int) (starts []*Script) {
+	isCited := func(s Step) bool { return s.IsRequest() && slices.Contains(cited, s.Line) }
+	writes := whole.filter(func(_ int, s *Step) bool { return !s.isRead() || isCited(*s) })
+	// A fault can do its damage to writes that the explanation does not mention.
+	first := max(slices.IndexFunc(writes.Steps, isCited), 0)
+	lastFault := len(writes.Steps)
+	for i := range writes.Steps {
+		if writes.Steps[i].IsFault() {
+			lastFault = i
+		}
+	}
+	explanation := writes.filter(func(i int, s *Step) bool { return isCited(*s) || i > first && !s.IsRequest() && s.Verb != Wait })
+	recent := writes.filter(func(i int, _ *Step) bool { return i >= min(first, lastFault)-20 })
+	add := func(s *Script) {
+		if s != nil && len(s.Steps) > 0 && !slices.ContainsFunc(starts, func(other *Script) bool { return other.Key() == s.Key() }) {
+			starts = append(starts, s)
+		}
+	}
+	faultless := func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return !step.ofFault() }) }
+	if !k.FixedNodes {
+		add(faultless(recent).sequential().onOneNode())
+		add(faultless(writes).sequential().onOneNode())
+	}
+	for _, s := range []*Script{explanation.sequential(), recent.sequential(), writes.sequential(), recent, whole} {
+		add(s)
+	}
+	return starts
+}
+
+func (k *Shrinker) search(first *Script, tries int) *ddmin.Search[*Script] {
+	search := &ddmin.Search[*Script]{Jobs: k.Jobs, Fails: func(ctx context.Context, s *Script) (bool, error) {
+		for range tries {
+			if len(s.Steps) > 0 && ctx.Err() == nil && k.Fails(ctx, s) {
+				return true, nil
+			}
+		}
+		return false, nil
+	}}
+	_ = search.Start(first, "", "") // fails only on a file
+	return search
+}
+
+// Shrink returns the smallest failing script that it finds before ctx is done. It starts from
+// the result of Reproduce.
+func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
+	search := k.search(s, k.tries)
+	try := func(change func(*Script) *Script) {
+		search.Try(ctx, func(s *Script) *Script {
+			if c := change(s); c != nil && c.Key() != s.Key() {
+				return c
+			}
+			return nil
+		})
+	}
+	steps := func(s *Script) int { return len(s.Steps) }
+	for before := ""; search.Best.Key() != before && search.Active(ctx); {
+		before = search.Best.Key()
+		try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return !step.ofFault() }) })
+		if !k.FixedNodes {
+			try((*Script).onOneNode)
+		}
+		try((*Script).sequential)
+		for _, kind := range search.Best.kinds() {
+			try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return step.kind() != kind }) })
+		}
+		try((*Script).withWholePolls)
+		search.RemoveChunks(ctx, steps, func(s *Script, from, to int) *Script {
+			return s.filter(func(i int, _ *Step) bool { return i < from || i >= to })
+		})
+		for _, name := range slices.Sorted(maps.Keys(search.Best.Settings)) {
+			try(func(s *Script) *Script {
+				c := s.clone()
+				delete(c.Settings, name)
+				return c
+			})
+		}
+		for _, simplify := range simplifications {
+			search.TryEach(ctx, steps, func(s *Script, i int) *Script { return s.withStep(i, simplify) })
+		}
+		try((*Script).merged)
+		search.RemoveChunks(ctx, func(s *Script) int { return len(s.messages()) }, (*Script).withoutMessages)
+	}
+	return search.Best
+}
+
+// kinds lists the kinds of step that the script has more than once, except appends.
+func (s *Script) kinds() (kinds []string) {
+	counts := map[string]int{}
+	for i := range s.Steps {
+		kind := s.Steps[i].kind()
+		if counts[kind]++; counts[kind] == 2 && kind != foreign.Append && kind != Heal {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
+func (s *Script) withWholePolls() *Script {
+	c := s.clone()
+	for i := range c.Steps {
+		if c.Steps[i].isPull() {
+			c.Steps[i].Ask.Max = new(uint32(wholePoll))
+		}
+	}
+	return c
+}
+
+// simplifications each make a step simpler, or return false if they do not apply to it.
+var simplifications = []func(*Step) bool{
+	func(s *Step) bool { // a kill in place of a fault of the disk
+		applies := s.Verb == nemesis.Power || s.Verb == nemesis.Wipe
+		s.Verb = nemesis.Kill
+		return applies
+	},
+	func(s *Step) bool {
+		applies := s.Verb == nemesis.FsyncError
+		s.Verb = nemesis.Power
+		return applies
+	},
+	func(s *Step) bool {
+		applies := s.Races
+		s.Races, s.Delay = false, 0
+		return applies
+	},
+	func(s *Step) bool { // a purge with fewer arguments
+		applies := s.Verb == foreign.Purge && s.Ask.Subject != ""
+		s.Ask.Subject = ""
+		return applies
+	},
+	func(s *Step) bool {
+		applies := s.Verb == foreign.Purge && (s.Ask.At != nil || s.Ask.Keep != nil)
+		s.Ask.At, s.At, s.Ask.Keep = nil, Reference{}, nil
+		return applies
+	},
+	func(s *Step) bool {
+		applies := s.Ask.Keep != nil && *s.Ask.Keep > 1
+		s.Ask.Keep = new(uint32(1))
+		return applies
+	},
+	func(s *Step) bool { // a position nearer to its message
+		applies := s.At.Offset > 1 || s.At.Offset < 0
+		s.At.Offset = max(min(s.At.Offset, 1), 0)
+		return applies
+	},
+}

@@ -1,0 +1,167 @@
+package script
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+const (
+	// pace is the time of a history after which its script waits as long.
+	pace = 200 * time.Millisecond
+	// unknownLatency is how long a request without an answer counts as in flight.
+	unknownLatency = 20 * time.Millisecond
+)
+
+// timed is a step with its interval in a history's microseconds.
+type timed struct {
+	Step
+	from, to int64
+}
+
+// Transcribe returns the steps that repeat a history up to the instant end: its requests in
+// the order of their calls, its faults and its settled periods. Requests that overlapped race,
+// and waits keep the pace. If that makes more than MaxSteps, the earliest are left out.
+func Transcribe(ops []foreign.Op, faults []nemesis.Event, end int64) []Step {
+	events := slices.Concat(requests(ops), faultSteps(faults))
+	slices.SortStableFunc(events, func(a, b timed) int { return cmp.Compare(a.from, b.from) })
+	var steps []Step
+	var first, previous timed // the step that began the latest race, and the latest step
+	racers, waited := 0, int64(0)
+	for _, e := range events {
+		if e.from > end {
+			break
+		}
+		if e.Races = e.from < first.to && (racers < MaxRacers || e.IsFault()) && mayRace(steps, &e.Step); e.Races {
+			e.Delay = time.Duration(e.from-previous.from) * time.Microsecond
+			racers++
+		} else {
+			first, racers = e, 1
+			if gap := time.Duration(e.from-waited) * time.Microsecond; gap >= pace {
+				if len(steps) > 0 {
+					steps = append(steps, Step{Verb: Wait, Delay: min(gap, 25*pace).Round(pace)})
+				}
+				waited = e.from
+			}
+		}
+		steps, previous = append(steps, e.Step), e
+	}
+	whole := Script{Steps: steps}
+	return whole.filter(func(i int, _ *Step) bool { return i >= len(steps)-MaxSteps }).Steps
+}
+
+func faultSteps(faults []nemesis.Event) (steps []timed) {
+	for _, f := range faults {
+		switch {
+		case !f.Effect:
+		case f.Fault == nemesis.Elect:
+			steps = append(steps, timed{Step: Step{Verb: Elect}, from: f.From})
+		default:
+			steps = append(steps,
+				timed{Step: Step{Verb: nemesis.ActionOf(f.Fault), Role: f.Role}, from: f.From},
+				timed{Step: Step{Verb: Heal}, from: f.To})
+		}
+	}
+	return steps
+}
+
+// stored is an acknowledged message.
+type stored struct {
+	name op.Payload
+	at   *foreign.Position
+	time *op.Timestamp
+}
+
+func requests(ops []foreign.Op) (steps []timed) {
+	var messages []stored
+	settled := int64(history.Never)
+	for i := range ops {
+		o := &ops[i]
+		if o.Settled() && o.Under().Settled != settled {
+			settled = o.Under().Settled
+			steps = append(steps, timed{Step: Step{Verb: CatchUp}, from: settled})
+		}
+		if o.Outcome == history.NoEffect {
+			continue
+		}
+		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
+		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil
+		if s.Ask.Key != "" && !slices.Contains(target.Keys, s.Ask.Key) {
+			s.Ask.Key = target.Keys[0] // a channel
+		}
+		if s.isPull() {
+			s.Ask.Subject = "" // the consumer's filter
+		}
+		// Positions up to 0 have a meaning of their own, such as the end of the log.
+		if at := s.Ask.At; at != nil && (at.Offset > 0 || !at.Bare()) {
+			s.At = nearest(messages, func(m stored) (int64, bool) { return distance(m.at, at) })
+		}
+		if t := s.Ask.Timestamp; t != nil && *t > 0 && o.F != foreign.Append {
+			s.Time = nearest(messages, func(m stored) (int64, bool) {
+				if m.time == nil {
+					return 0, false
+				}
+				return int64(*t - *m.time), true
+			})
+		}
+		to := o.Return
+		if to == history.Never {
+			to = o.Call + unknownLatency.Microseconds()
+		}
+		steps, messages = append(steps, timed{s, o.Call, to}), append(messages, storedBy(o)...)
+	}
+	return steps
+}
+
+// storedBy returns the messages of an acknowledged append. Only positions that are numbers
+// follow from that of the first message.
+func storedBy(o *foreign.Op) (messages []stored) {
+	if o.F != foreign.Append || o.Answer.Code != op.OK {
+		return nil
+	}
+	at := o.Answer.Position
+	for _, name := range o.Ask.Payloads {
+		messages = append(messages, stored{name, at, o.Answer.Timestamp})
+		at = moved(at, 1)
+	}
+	return messages
+}
+
+// moved returns the position at an offset from another, or nil if there is no way to tell.
+func moved(at *foreign.Position, offset int64) *foreign.Position {
+	if at == nil {
+		return nil
+	}
+	to := *at
+	to.Offset = max(to.Offset+offset, 0)
+	return &to
+}
+
+// distance returns the offset from one position to another, if they can be compared.
+func distance(from, to *foreign.Position) (int64, bool) {
+	if from == nil {
+		return 0, false
+	}
+	offset := to.Offset - from.Offset
+	return offset, *moved(from, offset) == *to
+}
+
+// nearest refers to the message with the smallest offset, and of those to the newest.
+func nearest(messages []stored, offset func(stored) (int64, bool)) (best Reference) {
+	for _, m := range slices.Backward(messages) {
+		n, ok := offset(m)
+		if ok && (best.Message == "" || max(n, -n) < max(best.Offset, -best.Offset)) {
+			best = Reference{m.name, n}
+		}
+		if ok && n == 0 {
+			break
+		}
+	}
+	return best
+}
