@@ -6,14 +6,14 @@ import "fmt"
 // there is to judge, see TraceAdvanceGroup.
 var advance = design{
 	name:  "advance",
-	local: judge{level: Local, moves: "Transfer", root: "TraceAdvance", spec: "Advance", steps: localSteps, log: movedOps, reason: advanceReason},
+	local: judge{level: Local, moves: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},
 	group: judge{level: Group, moves: "TransferGroup", root: "TraceAdvanceGroup", uses: words("TraceOrderedGroup TraceTold"), spec: "OrderedGroup",
-		steps: groupSteps, log: agreedLog, reason: groupReason},
+		log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: effectKinds,
 			Group: words("r op t k key o n g u ap st en"),
 			Spec:  "OrderedGroup!Commit", Code: "impl/replica: apply"},
-		failsRule,
+		materializeFailsRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),
 			Spec: "Advance!Materialize", Code: "impl/replica: materialize"},
@@ -35,14 +35,14 @@ var advance = design{
 		{Action: Serve,
 			Local: words("g ap st en"),
 			Spec:  "Advance!Serve", Code: "impl/replica: checkServing"},
-	}, append(agreedRules, moveRules...)...),
+	}, append(groupRules, transferRules...)...),
 }
 
 // advanceReason words what is particular to this design; the rest is as in ordered.
 func advanceReason(s step, f facts) string {
 	down := f.text("up") == "down"
 	switch {
-	case s.Ended:
+	case s.ended:
 		return localReason(s, f)
 	case s.Action == Boot && down && int64(s.Offset) != f.number("lowest"):
 		return fmt.Sprintf("the boot reports a first segment at offset %d, but on disk it begins at %d", s.Offset, f.number("lowest"))

@@ -175,7 +175,7 @@ var ofTransfer = []observe.Action{Compact, OfferTransfer, RefuseTransfer, StageM
 // the trace module only.
 func (s *step) action(j *judge) (string, bool) {
 	switch {
-	case s.Ended, s.Action == NewIncarnation && !s.Unseen:
+	case s.ended, s.Action == NewIncarnation && !s.inferred:
 		return "", false
 	case j == &ordered.local && s.Action == Reclaim && s.Generation == 0 && s.Offset > 0:
 		return "", false // of segments below the start, which Ordered leaves out

@@ -26,7 +26,7 @@ func TestActionsThatNoTraceShows(t *testing.T) {
 			events := map[string]bool{}
 			for _, r := range d.rules {
 				if r.fields(j.level) != nil {
-					s := step{Line: Line{Event: observe.Event{Action: r.Action}}, Unseen: true}
+					s := step{Line: Line{Event: observe.Event{Action: r.Action}}, inferred: true}
 					name, _ := s.action(j)
 					events[name] = true
 				}

@@ -13,12 +13,12 @@ import (
 type design struct {
 	name     string
 	variants []string // that its trace modules cover
-	// volatile: under a policy that is replicated all op numbers begin anew when
-	// power fails everywhere, and nothing else is lost; the trace modules cover it.
-	volatile bool
-	rules    []Rule // the schema of its events, one per action
-	local    judge
-	group    judge
+	// resets is true if each replica purges on its own, outside the log. Such a design has no
+	// incarnations: under a replicated policy, a power loss of all machines restarts op numbers.
+	resets bool
+	rules  []Rule // the schema of its events, one per action
+	local  judge
+	group  judge
 }
 
 // judge is how one level of a design is judged.
@@ -30,15 +30,12 @@ type judge struct {
 	uses              []string // modules that root extends, beside those of the specification
 	// constants of TraceData say which variants a trace is of.
 	constants []constant
-	// steps makes what TLC gets out of a piece; of an action without a rule they
-	// say themselves what of them is read.
-	steps func(p Piece, a *agreed) []step
 	// starts, if not nil, makes what the disks hold at the beginning of a piece
 	// whose op numbers begin anew, and of one whose are the first, as TLA+.
 	starts func(p Piece, anew bool) string
 	// log, if not nil, makes the ops that were agreed on, as TLA+, a sequence per
 	// incarnation.
-	log func(p Piece, a *agreed) [][]string
+	log func(p Piece, a *partitionLog) [][]string
 	// reason words why nothing explains a step in a state.
 	reason func(s step, f facts) string
 }
@@ -108,10 +105,10 @@ func designNames() []string {
 // jobs makes what TLC is given of a trace.
 func (d *design) jobs(t *Trace) []*job {
 	var out []*job
-	of := map[op.Partition]*agreed{}
+	of := map[op.Partition]*partitionLog{}
 	for _, p := range Split(t) {
 		if of[p.Partition] == nil {
-			of[p.Partition] = agreedOf(t, p.Partition)
+			of[p.Partition] = logOf(t, p.Partition)
 		}
 		out = append(out, d.job(p, t.Header, of[p.Partition]))
 	}
@@ -119,21 +116,15 @@ func (d *design) jobs(t *Trace) []*job {
 }
 
 // job makes what TLC is given of a piece.
-func (d *design) job(p Piece, h Header, a *agreed) *job {
+func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 	j := &job{judge: &d.group, piece: p, variant: h.Variant, messages: h.Messages != replicated, bookmarks: h.Bookmarks != replicated}
-	anew := d.volatile && (h.Messages == replicated || h.Bookmarks == replicated)
+	anew := d.resets && (h.Messages == replicated || h.Bookmarks == replicated)
 	j.buffered, j.stores = h.Buffered, h.Stores
 	if p.Level == Local {
 		j.judge = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })
 	}
-	for _, s := range j.judge.steps(p, a) {
-		if s.reads == nil {
-			r, _ := d.rule(s.Action)
-			s.reads = r.fields(p.Level)
-		}
-		j.steps = append(j.steps, s)
-	}
+	j.steps = buildSteps(d, p, a)
 	if j.judge.log != nil {
 		j.log = j.judge.log(p, a)
 	}

@@ -74,7 +74,7 @@ func TestEnabledIsWhatMayHappen(t *testing.T) {
 						missed[j.judge.root+"!"+string(r.Action)]++
 					}
 				}
-				if _, ok := s.action(j.judge); !ok || s.Unseen || s.Old || traceOnly[s.Action] {
+				if _, ok := s.action(j.judge); !ok || s.inferred || s.moved || traceOnly[s.Action] {
 					continue
 				}
 				taken[j.judge.root+"!"+string(s.Action)]++

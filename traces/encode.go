@@ -91,7 +91,7 @@ func (e *encoder) step(s *step) []int {
 		case "key":
 			out = append(out, e.word(`"`+s.Key+`"`))
 		case "does":
-			out = append(out, e.word(s.Does))
+			out = append(out, e.word(s.does))
 		default:
 			out = append(out, e.number(int(s.number(f))))
 		}
@@ -101,7 +101,7 @@ func (e *encoder) step(s *step) []int {
 
 // recordName is the action of the record.
 func (s *step) recordName() string {
-	if s.Ended {
+	if s.ended {
 		return string(s.Action) + "Ended"
 	}
 	return string(s.Action)

@@ -108,7 +108,7 @@ func (s *step) nearest(j *judge) string {
 				parts = append(parts, "key "+s.Key)
 			}
 		case f == "does":
-			parts = append(parts, "does "+s.Does)
+			parts = append(parts, "does "+s.does)
 		default:
 			parts = append(parts, fmt.Sprintf("%s %d", recordFields[f], s.number(f)))
 		}

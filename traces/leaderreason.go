@@ -18,11 +18,11 @@ func (f facts) holds(set string, n int64) bool {
 func leaderReason(s step, f facts) string {
 	comes, commit := f.number("comes"), f.number("commit")
 	switch {
-	case s.Ended:
-	case s.Action == Commit && s.Old: // told of a later moment
+	case s.ended:
+	case s.Action == Commit && s.moved: // told of a later moment
 	case comes > 0 && comes != int64(s.Replica):
 		return fmt.Sprintf("replica %d reported the Commit of op %d and must apply it next, but this event is from replica %d", comes, commit, s.Replica)
-	case s.Action == Commit && !s.Old && int64(s.Op) == commit+1:
+	case s.Action == Commit && !s.moved && int64(s.Op) == commit+1:
 		return termReason(s, f)
 	case s.Action == MaterializeFails && (s.Op != s.Applied+1 || int64(s.Op) > commit):
 		return fmt.Sprintf("only the next committed op can fail, but this is op %d: the replica has applied op %d, and ops up to %d are committed", s.Op, s.Applied, commit)

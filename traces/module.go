@@ -97,7 +97,7 @@ func keysOf(batch []*job) []string {
 	var out []string
 	for _, j := range batch {
 		for i := range j.steps {
-			for _, k := range append([]string{j.steps[i].Key}, j.steps[i].Keys...) {
+			for _, k := range append([]string{j.steps[i].Key}, j.steps[i].keys...) {
 				if k != "" && !seen[k] {
 					seen[k] = true
 					out = append(out, k)
@@ -121,7 +121,7 @@ func (s *step) number(field string) int64 {
 	case "g":
 		return int64(s.Generation)
 	case "q":
-		return int64(s.Asked)
+		return int64(s.requested)
 	case "r":
 		return int64(s.Replica)
 	case "t":
@@ -135,13 +135,13 @@ func (s *step) number(field string) int64 {
 	case "x":
 		return int64(s.Resetting)
 	case "ai":
-		return int64(s.Agreed.Incarnation)
+		return int64(s.common.Incarnation)
 	case "ag":
-		return int64(s.Agreed.Generation)
+		return int64(s.common.Generation)
 	case "ao":
-		return int64(s.Agreed.Offset)
+		return int64(s.common.Offset)
 	case "u":
-		if s.Unseen || s.Old {
+		if s.inferred || s.moved {
 			return 1
 		}
 		return 0

@@ -4,13 +4,13 @@ package traces
 // against OrderedGroup.
 var ordered = design{
 	name:  "ordered",
-	local: judge{level: Local, moves: "Transfer", root: "TraceOrdered", spec: "Ordered", steps: localSteps, log: movedOps, reason: localReason},
-	group: judge{level: Group, moves: "TransferGroup", root: "TraceOrderedGroup", uses: words("TraceTold"), spec: "OrderedGroup", steps: groupSteps, log: agreedLog, reason: groupReason},
+	local: judge{level: Local, moves: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
+	group: judge{level: Group, moves: "TransferGroup", root: "TraceOrderedGroup", uses: words("TraceTold"), spec: "OrderedGroup", log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n g u ap st en"),
 			Spec:  "OrderedGroup!Commit", Code: "impl/replica: apply"},
-		failsRule,
+		materializeFailsRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),
 			Spec: "Ordered!Materialize", Code: "impl/replica: materialize"},
@@ -44,5 +44,34 @@ var ordered = design{
 		{Action: Serve,
 			Local: words("g ap st en"),
 			Spec:  "Ordered!Serve", Code: "impl/replica: checkServing"},
-	}, append(agreedRules, moveRules...)...),
+	}, append(groupRules, transferRules...)...),
+}
+
+// materializeFailsRule applies to all designs: a disk error keeps an op from being applied, and
+// the state does not change.
+var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
+
+// groupRules are the group-level rules that ordered and advance share.
+var groupRules = []Rule{
+	{Action: Rejoin,
+		Group: words("r g ap st en"),
+		Spec:  "OrderedGroup!Rejoin", Code: "impl/replica: Open"},
+	{Action: Shutdown,
+		Group: words("r"),
+		Code:  "impl/replica: Stop"},
+	{Action: ChangeMembers, Needs: words("op count"),
+		Group: words("r op n g ap st en"),
+		Code:  "impl/replica: membershipChanged"},
+	{Action: Joined, Needs: words("op"),
+		Group: words("r op g ap st en"),
+		Code:  "impl/replica: membershipChanged"},
+	{Action: NewIncarnation, Needs: words("op count key"), May: words("kind"), Kinds: []string{"", "forced"},
+		Group: words("r op l n k u ai ag ao g ap st en"),
+		Spec:  "OrderedGroup!NewIncarnation", Code: "impl/replica: lineage"},
+	{Action: BecomeLeader, Needs: words("term"),
+		Group: words("r t g ap st en"),
+		Spec:  "OrderedGroup!BecomeLeader", Code: "impl/replica: followRole"},
+	{Action: Answer, Needs: words("kind"), May: words("key offset count"),
+		Group: words("r k key o n g ap st en"),
+		Spec:  "OrderedGroup!Answer", Code: "impl/replica: served"},
 }

@@ -65,10 +65,10 @@ func (f facts) number(path ...string) int64 {
 // found here.
 func (j *judge) explain(s step, state tlc.Value) string {
 	why := j.reason(s, facts{state})
-	if s.Unseen && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
+	if s.inferred && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
 		return fmt.Sprintf("at the start of incarnation %d: %s", s.Incarnation, why)
 	}
-	if s.Unseen {
+	if s.inferred {
 		return fmt.Sprintf("the boot after this crash implies an unreported %s, which is not allowed: %s", s.Action, why)
 	}
 	if s.Action == Boot && s.Applied < firstOp || s.Op == firstOp && takesNextOp(s.Action) {
@@ -96,7 +96,7 @@ func localReason(s step, f facts) string {
 	down := f.text("up") == "down"
 	next := f.number("now", "applied") + 1
 	switch {
-	case s.Ended:
+	case s.ended:
 		return "the event belongs to an incarnation that the replica has already left"
 	case s.Action == Boot && !down:
 		return alreadyRunning
@@ -104,8 +104,8 @@ func localReason(s step, f facts) string {
 		return bootReason(s, f)
 	case down && s.Action != CopyState:
 		return notRunning
-	case isMove(s):
-		return moveReason(s, f)
+	case isTransfer(s):
+		return transferReason(s, f)
 	case s.Action == Serve && f.text("up") == "serve":
 		return "the replica is already serving"
 	case s.Action == Serve && f.number("front") > f.number("now", "applied"):
@@ -289,9 +289,9 @@ func groupReason(s step, f facts) string {
 		return why
 	}
 	switch {
-	case s.Ended:
+	case s.ended:
 		return "the event belongs to an incarnation that has ended"
-	case s.Action == NewIncarnation && s.Unseen:
+	case s.Action == NewIncarnation && s.inferred:
 		return beginReason(s, f)
 	case (s.Action == ChangeMembers || s.Action == Joined) && int64(s.Op) < next && up && int64(s.Applied) == next-1:
 		return fmt.Sprintf("op %d cannot change the membership: the replica has already applied op %d", s.Op, next-1)
@@ -301,7 +301,7 @@ func groupReason(s step, f facts) string {
 		return stateReason(s, f)
 	case s.Action == ChangeMembers:
 		return fmt.Sprintf("op %d leaves %d voters, but another replica reported a different number", s.Op, s.Count)
-	case s.Action == Commit && !s.Old && int64(s.Op) != f.number("commit")+1:
+	case s.Action == Commit && !s.moved && int64(s.Op) != f.number("commit")+1:
 		return fmt.Sprintf("op %d is out of order: the next op to commit is %d", s.Op, f.number("commit")+1)
 	case s.Action == Commit && (int64(s.Applied) != next-1 || int64(s.Start) != f.number("now", "start") || int64(s.End) != f.number("now", "end")):
 		return stateReason(s, f)
@@ -323,12 +323,12 @@ func groupReason(s step, f facts) string {
 		return stateReason(s, f)
 	case !up && s.Action != CopyState:
 		return notRunning
-	case isMove(s):
-		return moveReason(s, f)
+	case isTransfer(s):
+		return transferReason(s, f)
 	case s.Action == Answer:
 		return answerReason(s, f)
-	case s.Action == NewIncarnation && int64(s.Agreed.Incarnation) != int64(s.Last):
-		return fmt.Sprintf("incarnation %d claims to continue incarnation %d, but its predecessor is %d", s.Count, s.Agreed.Incarnation, s.Last)
+	case s.Action == NewIncarnation && int64(s.common.Incarnation) != int64(s.Last):
+		return fmt.Sprintf("incarnation %d claims to continue incarnation %d, but its predecessor is %d", s.Count, s.common.Incarnation, s.Last)
 	case s.Action == NewIncarnation && int64(s.Op) != next-1:
 		return fmt.Sprintf("incarnation %d continues from op %d, but the last applied op is %d", s.Count, s.Op, next-1)
 	case s.Action == NewIncarnation && (int64(s.Applied) == next-1 && int64(s.Start) == f.number("now", "start") && int64(s.End) == f.number("now", "end")):
@@ -368,5 +368,5 @@ func beginReason(s step, f facts) string {
 	if floor := f.number("floor"); s.Kind != "forced" && int64(s.Last) < floor {
 		return fmt.Sprintf("it keeps its predecessor's ops up to %d, but ops up to %d were persisted", s.Last, floor)
 	}
-	return fmt.Sprintf("it claims to match its predecessor up to %s, which lies beyond the ops that it keeps (up to %d)", s.Agreed, s.Last)
+	return fmt.Sprintf("it claims to match its predecessor up to %s, which lies beyond the ops that it keeps (up to %d)", s.common, s.Last)
 }

@@ -32,10 +32,10 @@ const (
 var resetRecord = design{
 	name:     "reset-record",
 	variants: words("tagged-bookmarks keep-floor retry-sync"),
-	volatile: true,
-	local: judge{level: Local, moves: "TransferReset", root: "TraceResetRecord", spec: "ResetRecord", steps: resetSteps, starts: resetStart, log: stagedOps, reason: resetReason,
+	resets:   true,
+	local: judge{level: Local, moves: "TransferReset", root: "TraceResetRecord", spec: "ResetRecord", starts: resetStart, log: resetLocalLogs, reason: resetReason,
 		constants: []constant{{"TraceTagged", "tagged-bookmarks"}, {"TraceKeepFloor", "keep-floor"}, {"TraceRetrySync", "retry-sync"}}},
-	group: judge{level: Group, moves: "TransferResetGroup", root: "TraceResetRecordGroup", uses: words("TraceTold"), spec: "ResetRecordGroup", steps: resetGroupSteps, starts: resetGroupStart, log: resetLog, reason: resetGroupReason},
+	group: judge{level: Group, moves: "TransferResetGroup", root: "TraceResetRecordGroup", uses: words("TraceTold"), spec: "ResetRecordGroup", starts: resetGroupStart, log: resetGroupLogs, reason: resetGroupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n u ap st en"),
@@ -43,7 +43,7 @@ var resetRecord = design{
 		{Action: Journal, Needs: words("op last"),
 			Local: words("op does u n ap st en"),
 			Spec:  "ResetRecord!Journal", Code: "impl/replica: consensusStage"},
-		failsRule,
+		materializeFailsRule,
 		{Action: Materialize, Needs: words("op kind"), May: words("offset count key"), Kinds: effectKinds,
 			Local: words("op k key o n ap st en g"), Group: words("r op k key o n ap st en g"),
 			Spec: "ResetRecord!Materialize", Code: "impl/replica: materialize"},
@@ -116,7 +116,7 @@ var resetRecord = design{
 		{Action: Answer, Needs: words("kind"), May: words("key offset count"),
 			Group: words("r k key o n g ap st en"),
 			Spec:  "ResetRecordGroup!Answer", Code: "impl/replica: served"},
-	}, resetMoveRules()...),
+	}, resetTransferRules()...),
 }
 
 // resetStart is what outlives an op sequence on a replica's disk: the records of its

@@ -1,17 +1,6 @@
 package traces
 
-import (
-	"fmt"
-
-	"purgelab/impl/observe"
-)
-
-// standing is where a purge stands before each of its steps, in the words of the
-// specification.
-var standing = map[observe.Action]string{
-	UnlinkSegments: "reset", SyncSegments: "unlinked", ResetRecord: "empty",
-	UnlinkBookmarks: "clean", SyncBookmarks: "clean", PurgeComplete: "cleaned",
-}
+import "fmt"
 
 // resetReason words what is particular to one replica of this design; the rest is
 // as in ordered.
@@ -22,12 +11,13 @@ func resetReason(s step, f facts) string {
 		}
 		return resetBootReason(s, f)
 	}
-	stands, next := f.text("purge", "step"), f.number("now", "applied")+1
+	stage, next := f.text("purge", "step"), f.number("now", "applied")+1
 	floor, journal := f.number("now", "boundary"), f.number("journal")
-	switch want, step := standing[s.Action]; {
-	case step && stands != want:
-		return fmt.Sprintf("the purge is at stage %q, but this step requires stage %q", stands, want)
-	case step && s.Action != ResetRecord &&
+	switch want, ok := findResetStep(s.Action); {
+	case !ok || s.Action == ResetFrontier:
+	case stage != want.from:
+		return fmt.Sprintf("the purge is at stage %q, but this step requires stage %q", stage, want.from)
+	case s.Action != ResetRecord &&
 		(int64(s.Generation) != f.number("purge", "g") || int64(s.Op) != f.number("purge", "floor")):
 		return fmt.Sprintf("the purge in progress has generation %d and floor %d, but the event has generation %d and floor %d", f.number("purge", "g"), f.number("purge", "floor"), s.Generation, s.Op)
 	case s.Action == ResetRecord && int64(s.Op) != f.number("purge", "floor"):
@@ -41,7 +31,7 @@ func resetReason(s step, f facts) string {
 		return fmt.Sprintf("op %d lies beyond the journal, which ends at op %d", s.Op, journal)
 	case ResetFrontier:
 		switch {
-		case stands != "none":
+		case stage != stageNone:
 			return fmt.Sprintf("the purge to generation %d is still in progress", f.number("purge", "g"))
 		case int64(s.Generation) <= f.number("now", "gen"):
 			return fmt.Sprintf("the reset to generation %d is a duplicate: the replica is already at generation %d", s.Generation, f.number("now", "gen"))

@@ -53,7 +53,7 @@ var situations = func() []situation {
 		{crashedAgain, []*design{&ordered}, ""},
 		{crashAfter(Boot), reset, ""},
 	}
-	for _, s := range stages {
+	for _, s := range resetSteps {
 		if s.action != PurgeComplete {
 			out = append(out, situation{crashAfter(s.action), reset, ""})
 		}
@@ -100,9 +100,9 @@ func shownBy(t *Trace) []string {
 		w.saw(mixedPolicies)
 	}
 	for p := range t.Header.Partitions {
-		a := agreedOf(t, op.Partition(p))
+		a := logOf(t, op.Partition(p))
 		w.log(a, t.Header.Design == advance.name)
-		w.commits = a.lines[len(a.lines)-1].commits
+		w.commits = a.incarnations[len(a.incarnations)-1].commits
 		w.at = make([]watched, t.Header.Replicas+1)
 		for _, l := range t.Lines {
 			if l.Partition == op.Partition(p) {
@@ -212,8 +212,8 @@ func (w *watcher) line(e observe.Event, volatile bool) {
 // isStage tells whether the action is a durable step of a purge that leaves it
 // unfinished.
 func isStage(a observe.Action) bool {
-	return a == PurgeBegin || a == PurgeSwitch ||
-		a != PurgeComplete && slices.ContainsFunc(stages, func(x stageStep) bool { return x.action == a })
+	_, resets := findResetStep(a)
+	return a == PurgeBegin || a == PurgeSwitch || resets && a != PurgeComplete
 }
 
 // crashesIn lists between which durable steps one replica crashes. Steps that only the
@@ -244,12 +244,12 @@ func crashesIn(steps []step) []string {
 
 // log goes through what was agreed on, incarnation by incarnation. Where deleting all is
 // what a purge is, it counts as one.
-func (w *watcher) log(a *agreed, deletes bool) {
-	for i := range a.lines {
-		l := &a.lines[i]
+func (w *watcher) log(a *partitionLog, deletes bool) {
+	for i := range a.incarnations {
+		l := &a.incarnations[i]
 		if i > 0 {
 			w.saw(incarnationBegan)
-			if len(a.lines[i-1].commits) > int(l.kept)-firstOp {
+			if len(a.incarnations[i-1].commits) > int(l.kept)-firstOp {
 				w.saw(committedLost)
 			}
 		}
@@ -258,12 +258,8 @@ func (w *watcher) log(a *agreed, deletes bool) {
 		var term uint64            // of that purge
 		var across string          // what the last op that removed messages makes of a repetition
 		appended := map[int]bool{} // sizes of the batches appended since
-		for n := op.Number(firstOp + 1); ; n++ {
-			c, ok := l.commits[n]
-			if !ok {
-				break
-			}
-			did := l.effects[n]
+		for n, last := op.Number(firstOp+1), l.last(); n <= last; n++ {
+			c, did := l.commits[n], l.effects[n]
 			switch {
 			case n <= l.kept && i > 0: // counted before
 			case c.Kind == "purge" && c.Generation <= settled && carried && c.Term > term:

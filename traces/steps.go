@@ -1,237 +1,155 @@
 package traces
 
 import (
-	"sort"
+	"cmp"
+	"slices"
 
 	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
-// step is one event as TLC gets it.
+// A step is one event as TLC receives it.
 type step struct {
 	Line
-	// Unseen steps are not in the file. A crash may fall after the effect of a
-	// durable step and before the replica could report it; the next boot then
-	// finds the effect. Such a step is put before the crash, where the
-	// specification has to allow it.
-	Unseen bool
-	// Asked is the generation that the purge op of the step asked for.
-	Asked op.Generation
-	// Agreed, of a NewIncarnation, is up to where the one before is known to agree.
-	Agreed op.Position
-	// Old, of a Commit: of an op with which the incarnation goes on, or one that is put
-	// where it must have been.
-	Old bool
-	// Ended: the event is of an incarnation that has ended. Nothing explains it.
-	Ended bool
-	// Keys, of a StageManifest of reset-record, are owners of bookmarks in what is staged.
-	Keys []string
-	// Does, of an op that comes into a journal, is the op as a TLA+ record.
-	Does string
-	// elects tells the wording of a rejection that the piece has BecomeLeader events.
-	// Without any, the rules about leaders do not apply.
+	// inferred marks a step that has no event in the file. For example, a crash can fall between
+	// a durable step and its event; the next Boot then shows the step's effect.
+	inferred bool
+	// moved marks a Commit whose reported state does not belong to this point of the piece: it
+	// commits an op inherited from the previous incarnation, or was moved before its leader's crash.
+	moved bool
+	// ended marks an event of an incarnation that has ended. The specification always rejects it.
+	ended bool
+	// requested is the generation that the op of a PurgeDuplicate asked for.
+	requested op.Generation
+	// common is the position up to which a NewIncarnation claims to match its predecessor.
+	common op.Position
+	// keys are the bookmark keys in the snapshot of a reset-record StageManifest.
+	keys []string
+	// does is the op of a Journal step, as a TLA+ record.
+	does string
+	// elects reports whether the piece has BecomeLeader events. Without any, the rules about
+	// leaders do not apply. Only rejection messages use it.
 	elects bool
-	// reads are the fields of the record that the trace module reads.
+	// reads lists the fields of the step's record that the trace module reads.
 	reads []string
 }
 
-// agree takes the position up to which two incarnations are known to agree.
-func (s *step) agree(e observe.Event) {
-	if at, err := op.ParsePosition(e.Key); err == nil {
-		s.Agreed = at
-	} else {
-		s.Agreed = op.Position{Offset: -1} // nobody told it
-	}
-}
-
-// localSteps makes the steps of a local piece: its events, the unseen ones, and
-// without crashes of a replica that was down already.
-func localSteps(p Piece, a *agreed) []step {
-	line := a.in(p.Incarnation)
-	b := localBuilder{incarnation: p.Incarnation, commits: line.commits, applied: applied(p), crash: -1,
-		moving: moving{line: line, ops: op.Number(len(line.ops())), known: firstOp, later: p.Incarnation > 0, blank: true}}
-	for i, l := range p.Lines {
-		b.add(i, l)
-	}
-	return b.out
-}
-
-// localBuilder follows what is known to be durable, to see at a boot what the
-// crash before it must have left.
-type localBuilder struct {
-	moving
-	incarnation op.Incarnation
-	commits     map[op.Number]observe.Event
-	applied     materialized
-	out         []step
-	running     bool
-	crash       int           // index of the crash before the boot to come, or -1
-	now         observe.Event // the latest event that shows the replica's state
-	marker      observe.Event // the marker: Kind, Op
-	saved       op.Number     // op of the checkpoint in use
-	lowest      op.Offset     // base of the first segment; design advance
-}
-
-func (b *localBuilder) add(i int, l Line) {
-	s := step{Line: l}
-	// A crash is told by whoever makes it, and of no incarnation.
-	if l.Incarnation < b.incarnation && l.Action != ProcessCrash && l.Action != PowerLoss {
-		s.Ended = true // it had gone on in a later one, and does not go back
-		b.out = append(b.out, s)
-		return
-	}
-	switch l.Action {
-	case ProcessCrash, PowerLoss:
-		if !b.running {
-			again(b.out, b.crash, l)
-			return
-		}
-		b.running, b.crash = false, len(b.out)
-	case Boot:
-		b.boot(i, &s.Line)
-	case Materialize:
-		b.knows(l.Op)
-	case PurgeBegin:
-		b.marker = observe.Event{Kind: "begun", Op: l.Op}
-		b.knows(l.Op)
-	case PurgeComplete:
-		b.marker = observe.Event{Kind: "complete", Op: l.Op}
-		b.saved = l.Op
-	case PurgeDuplicate:
-		s.Asked = b.commits[l.Op].Generation
-		b.knows(l.Op)
-	case CopyState:
-		steps := b.begins(l)
-		b.out = append(b.out, steps[:len(steps)-1]...)
-	case StageManifest:
-		if b.running { // else it is a part of CopyState
-			b.out = append(b.out, b.staging(l)...)
-		}
-		return
-	case StageState:
-		b.whole = true
-	case DropTransfer:
-		b.staged = 0
-	case CommitInstall:
-		b.staged, b.home = 0, l.Key
-	case Checkpoint:
-		b.saved = l.Op
-	case Reclaim:
-		b.lowest = l.Offset
-	}
-	if b.running {
-		era := b.now.Generation
-		b.now = l.Event
-		switch l.Action {
-		case PurgeBegin, PurgeSwitch, PurgeDuplicate, Reclaim:
-			b.now.Generation = era // they tell another generation
-		}
-	}
-	b.out = append(b.out, s)
-}
-
-func (b *localBuilder) boot(i int, l *Line) {
-	first := b.crash < 0
-	b.running = true
-	defer func() {
-		b.crash, b.blank, b.home = -1, false, l.Key
-		b.lowest, b.saved, b.marker = l.Offset, l.Applied, l.Event
-	}()
-	if first && b.blank && b.later && l.Applied > firstOp {
-		b.out = append(b.out, b.begins(*l)...)
-	}
-	moved := !first && l.Key != b.home
-	if moved {
-		// All of the new home is durable: a power loss is no more than a crash.
-		b.out = append(b.out[:b.crash], b.installed(b.out[b.crash].Line, b.now, l.Key)...)
-	}
-	if first || moved {
-		if k := len(b.out); k > 0 && (b.out[k-1].Action == CommitInstall || b.out[k-1].Action == CopyState) {
-			b.out[k-1].Offset = l.Offset // where the segments begin that came
-		}
-		return
-	}
-	switch {
-	case l.Kind == "begun" && l.Op == b.now.Applied+1 && (b.marker.Kind != "begun" || b.marker.Op != l.Op):
-		b.unseen(observe.Event{Action: PurgeBegin, Op: l.Op, Generation: b.commits[l.Op].Generation})
-	case l.Kind == "complete" && b.marker.Kind == "begun" && b.marker.Op == l.Op:
-		b.unseen(observe.Event{Action: PurgeComplete, Op: l.Op, Generation: l.Generation, Applied: l.Op})
-		b.saved = l.Op
-	}
-	if e, ok := b.applied.unreported(&l.Event, b.now.Applied, i); ok {
-		b.unseen(e)
-		b.now.Applied, b.now.Start, b.now.End = e.Applied, e.Start, e.End
-	}
-	if l.Applied > b.saved && l.Generation == b.now.Generation {
-		b.unseen(observe.Event{Action: Checkpoint, Op: l.Applied})
-	}
-	if l.Offset > b.lowest {
-		b.unseen(observe.Event{Action: Reclaim, Offset: l.Offset})
-	}
-	b.out[b.crash].Front, b.out[b.crash].Offset = l.Front, l.Offset // what a power loss left
-}
-
-// unseen puts a step before the latest crash. Its line is that of the crash,
-// and unless the step begins an era it leaves the state as it was.
-func (b *localBuilder) unseen(e observe.Event) {
-	at := b.out[b.crash].Line
+// inferredAt returns an inferred step with the line number, time and replica of another event.
+func inferredAt(at Line, e observe.Event) step {
 	e.Time, e.Replica, e.Partition = at.Time, at.Replica, at.Partition
-	if e.Action != PurgeComplete && e.Action != Materialize {
-		e.Applied, e.Start, e.End = b.now.Applied, b.now.Start, b.now.End
-	}
-	if e.Action == Checkpoint {
-		e.Generation = b.now.Generation
-	}
-	s := step{Line: Line{Number: at.Number, Event: e}, Unseen: true}
-	b.out = append(b.out, step{})
-	copy(b.out[b.crash+1:], b.out[b.crash:])
-	b.out[b.crash] = s
-	b.crash++
+	e.Incarnation = cmp.Or(e.Incarnation, at.Incarnation)
+	return step{Line: Line{Number: at.Number, Event: e}, inferred: true}
 }
 
-// materialized says at which lines of a piece an op was materialized, and as what.
-type materialized struct {
-	lines []Line
-	at    map[op.Number][]int
+// A builder turns the events of a piece into steps, for every design and both levels. It tracks
+// what each replica has reported, so that it can infer from a Boot which steps the preceding
+// crash left unreported. It never decides whether a step is allowed.
+type builder struct {
+	design   *design
+	piece    Piece
+	log      *partitionLog
+	replicas []replicaState // by ID, from 1
+	steps    []step
+
+	local localState // used at the local level only
+	group groupState // used at the group level only
 }
 
-func applied(p Piece) materialized {
-	m := materialized{lines: p.Lines, at: map[op.Number][]int{}}
-	for i, l := range p.Lines {
-		if l.Action == Materialize {
-			m.at[l.Op] = append(m.at[l.Op], i)
+// replicaState is what the events so far show of one replica.
+type replicaState struct {
+	running    bool
+	hasState   bool // it has booted, or copied a snapshot
+	crash      int  // the index of the step that stopped it; noCrash while it runs and before its first Boot
+	shutDown   bool // that step is a Shutdown, after which a power loss loses nothing
+	installing bool // its next Boot is part of a snapshot install
+	dataDir    string
+	generation op.Generation
+	applied    op.Number
+	start, end op.Offset
+}
+
+const noCrash = -1
+
+// buildSteps returns the steps of a piece.
+func buildSteps(d *design, p Piece, log *partitionLog) []step {
+	b := &builder{design: d, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
+	b.forgetReplicas()
+	if p.Level == Local {
+		b.addLocalEvents()
+	} else {
+		b.addGroupEvents()
+	}
+	for i := range b.steps {
+		if s := &b.steps[i]; s.reads == nil {
+			r, _ := d.rule(s.Action)
+			s.reads = r.fields(p.Level)
 		}
 	}
-	return m
+	return b.steps
 }
 
-// after is the first materialization of op n after line i.
-func (m *materialized) after(n op.Number, i int) (observe.Event, bool) {
-	at := m.at[n]
-	if k := sort.SearchInts(at, i); k < len(at) {
-		return m.lines[at[k]].Event, true
+// emptyReplica is the state of a replica with an empty disk.
+var emptyReplica = replicaState{crash: noCrash, applied: firstOp}
+
+func (b *builder) forgetReplicas() {
+	for id := range b.replicas {
+		b.replicas[id] = emptyReplica
 	}
-	return observe.Event{}, false
 }
 
-// unreported is the op after the last one applied before a crash, if the boot at
-// line i shows that it was written: what it was, replay tells. If nothing tells it,
-// what the boot found counts as not told.
-func (m *materialized) unreported(boot *observe.Event, last op.Number, i int) (observe.Event, bool) {
-	if boot.Front != last+1 || boot.Applied > last || boot.Front == boot.Op {
-		return observe.Event{}, false
+func (b *builder) add(steps ...step) { b.steps = append(b.steps, steps...) }
+
+// isCrash reports whether an action is a crash. The machine reports a crash, not the replica, so
+// its event names no incarnation.
+func isCrash(a observe.Action) bool { return a == ProcessCrash || a == PowerLoss }
+
+// addCrash adds a crash or a Shutdown. A crash of a replica that is already down adds no step,
+// but a power loss turns the earlier process crash into a power loss, as the disk sees it.
+func (b *builder) addCrash(r *replicaState, l Line) {
+	switch {
+	case r.running || l.Action == Shutdown:
+		r.running, r.crash, r.shutDown = false, len(b.steps), l.Action == Shutdown
+		b.add(step{Line: l})
+	case l.Action == PowerLoss && r.crash != noCrash && !r.shutDown:
+		b.steps[r.crash].Action = PowerLoss
 	}
-	e, ok := m.after(boot.Front, i)
-	if !ok {
-		boot.Front = 0
-	}
-	return e, ok
 }
 
-// again notes a crash of a replica that is down already: a machine that loses power
-// then has lost it, as far as the disk knows.
-func again(out []step, crash int, l Line) {
-	if crash >= 0 && l.Action == PowerLoss {
-		out[crash].Action = PowerLoss
+// booted records a Boot, after the steps that it implies have been inferred.
+func (r *replicaState) booted(boot Line) {
+	r.running, r.hasState, r.crash = true, true, noCrash
+	r.dataDir, r.generation = boot.Key, boot.Generation
+}
+
+// switchedDir reports whether a Boot opens another data directory than the one in use at the
+// crash. A snapshot install was then committed and not reported.
+func (r *replicaState) switchedDir(boot Line) bool {
+	return r.crash != noCrash && boot.Key != r.dataDir
+}
+
+// bootsFromCopy reports whether a replica's first Boot shows an unreported CopyState. Only an
+// incarnation after the first can start from a copied snapshot.
+func (r *replicaState) bootsFromCopy(boot Line, i op.Incarnation) bool {
+	return i > 0 && !r.hasState && r.crash == noCrash && boot.Applied > firstOp
+}
+
+// insertBeforeCrash inserts a step just before the crash of a replica that is down.
+func (b *builder) insertBeforeCrash(r *replicaState, s step) {
+	at := r.crash
+	b.steps = slices.Insert(b.steps, at, s)
+	for id := range b.replicas {
+		if other := &b.replicas[id]; other.crash >= at {
+			other.crash++
+		}
 	}
+}
+
+// inferBeforeCrash inserts an inferred step just before the crash of a replica that is down.
+func (b *builder) inferBeforeCrash(r *replicaState, e observe.Event) {
+	b.insertBeforeCrash(r, inferredAt(b.steps[r.crash].Line, e))
+}
+
+// snapshotEvent returns an event that gives a replica the state that l reports.
+func snapshotEvent(a observe.Action, l Line) observe.Event {
+	return observe.Event{Action: a, Op: l.Applied, Generation: l.Generation, Applied: l.Applied, Start: l.Start, End: l.End}
 }

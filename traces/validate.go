@@ -271,7 +271,7 @@ func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 func (j *job) stopsAt(cursor int) {
 	cursor = min(cursor, len(j.steps))
 	s := j.steps[cursor-1]
-	j.reject.Line, j.reject.Event, j.reject.Unseen, j.reject.Matched = s.Number, s.Event, s.Unseen, cursor-1
+	j.reject.Line, j.reject.Event, j.reject.Unseen, j.reject.Matched = s.Number, s.Event, s.inferred, cursor-1
 	j.reject.Nearest = s.nearest(j.judge)
 	if cursor > 1 {
 		j.reject.Last = j.steps[cursor-2].Line

@@ -64,7 +64,7 @@ func (t *Writer) Observe(e observe.Event) {
 		maps.DeleteFunc(t.seen, func(c committed, _ observe.Event) bool { return c.partition == e.Partition && c.op > e.Op })
 	}
 	if e.Action == Commit {
-		at, what := committed{e.Partition, e.Op}, sameCommit(e)
+		at, what := committed{e.Partition, e.Op}, commitIdentity(e)
 		if t.seen[at] == what {
 			return
 		}
@@ -75,8 +75,8 @@ func (t *Writer) Observe(e observe.Event) {
 	}
 }
 
-// sameCommit is the part of a Commit that every replica must agree on.
-func sameCommit(e observe.Event) observe.Event {
+// commitIdentity is the part of a Commit that every replica must agree on.
+func commitIdentity(e observe.Event) observe.Event {
 	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count}
 }
 

@@ -9,9 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// An incarnation that ended before anybody lived in it is no line: the next one goes on
-// from the one before it, of which it may have more.
-func TestIncarnationThatNobodyLivedIn(t *testing.T) {
+// An incarnation inherits from the last one that started, not from an abandoned one that
+// replayed fewer ops.
+func TestAbandonedIncarnationIsSkipped(t *testing.T) {
 	tr := &Trace{Header: Header{Design: "ordered", Partitions: 1}}
 	say := func(i op.Incarnation, e observe.Event) {
 		e.Incarnation = i
@@ -22,10 +22,10 @@ func TestIncarnationThatNobodyLivedIn(t *testing.T) {
 	}
 	say(2, observe.Event{Action: Commit, Op: 2, Term: 1, Kind: "append", Count: 1})
 	say(3, observe.Event{Action: NewIncarnation, Op: 4, Count: 3, Key: "i1:g0:3"})
-	a := agreedOf(tr, 0)
-	require.Len(t, a.lines, 2)
-	require.EqualValues(t, 3, a.lines[1].incarnation)
-	require.EqualValues(t, 4, a.lines[1].kept)
-	require.EqualValues(t, 2, a.in(2).incarnation, "a replica of it is judged by itself")
-	require.Equal(t, op.Incarnation(1), a.before(tr.Lines[5].Event, 1))
+	a := logOf(tr, 0)
+	require.Len(t, a.incarnations, 2)
+	require.EqualValues(t, 3, a.incarnations[1].incarnation)
+	require.EqualValues(t, 4, a.incarnations[1].kept)
+	require.EqualValues(t, 2, a.of(2).incarnation, "its replicas are still validated at the local level")
+	require.Equal(t, op.Incarnation(1), a.predecessor(tr.Lines[5].Event, 1))
 }

@@ -1,0 +1,169 @@
+package traces
+
+import (
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// This file builds the steps of a group piece. The group modules take a purge, a boot and a
+// snapshot install as one step each, so only those are inferred from a Boot.
+
+// Propose is an inferred step: it appends the ops of a new incarnation to the log.
+const Propose observe.Action = "Propose"
+
+// RequestPurge is an action of the metadata plane, which traces omit. Under reset-record, one is
+// inferred at the start of a group piece for the highest generation that any replica reaches.
+const RequestPurge observe.Action = "RequestPurge"
+
+// groupState is what the events so far show of the group as a whole.
+type groupState struct {
+	incarnation int                // an index into partitionLog.incarnations
+	recommitted map[op.Number]bool // the inherited ops that this incarnation has committed
+	leader      int
+}
+
+func (b *builder) addGroupEvents() {
+	b.group.leader = 1
+	if b.design.resets {
+		b.inferRequestPurge()
+	}
+	for _, l := range b.piece.Lines {
+		if b.design.resets || isCrash(l.Action) || b.enterIncarnation(l) {
+			b.addGroup(&b.replicas[l.Replica], l)
+		}
+	}
+}
+
+func (b *builder) inferRequestPurge() {
+	e := observe.Event{Action: RequestPurge, Replica: 1, Partition: b.piece.Partition}
+	for _, l := range b.piece.Lines {
+		if l.Action == ResetRecord || l.Action == Boot {
+			e.Generation = max(e.Generation, l.Generation)
+		}
+	}
+	if e.Generation > 0 {
+		b.add(step{Line: Line{Number: b.piece.Lines[0].Number, Event: e}, inferred: true, reads: words("r g")})
+	}
+}
+
+// addGroup adds the steps of one event.
+func (b *builder) addGroup(r *replicaState, l Line) {
+	s, log := step{Line: l}, &b.log.incarnations[b.group.incarnation]
+	switch l.Action {
+	case ProcessCrash, PowerLoss, Shutdown:
+		b.addCrash(r, l)
+		return
+	case Boot:
+		if r.installing { // the specification's install includes the boot
+			r.installing = false
+			return
+		}
+		b.inferGroupSteps(r, l, log.incarnation)
+		r.booted(l)
+	case Rejoin:
+		*r = emptyReplica
+	case StageManifest:
+		if !r.running && !b.design.resets { // it is part of a CopyState
+			return
+		}
+	case CommitInstall:
+		r.applied, r.generation, r.dataDir, r.installing = l.Op, l.Generation, l.Key, true
+	case CopyState:
+		r.generation, r.hasState = l.Generation, true
+	case PurgeComplete, ResetRecord:
+		r.generation = l.Generation
+	case PurgeDuplicate:
+		s.requested = log.commits[l.Op].Generation
+	case Materialize, Filtered, MaterializeFails:
+		if b.design.resets && l.Op <= r.applied { // ResetRecordGroup's Boot includes the replay
+			return
+		}
+		if l.Action != MaterializeFails {
+			r.applied = l.Op
+		}
+	case BecomeLeader:
+		b.group.leader = l.Replica
+	case Commit:
+		// A follower can report an op after the leader that committed it has crashed, but
+		// ResetRecordGroup commits only while the leader runs.
+		if leader := &b.replicas[b.group.leader]; b.design.resets && leader.crash != noCrash {
+			s.moved = true
+			b.insertBeforeCrash(leader, s)
+			return
+		}
+		if b.group.incarnation > 0 && log.reported < l.Op && l.Op <= log.base && !b.group.recommitted[l.Op] {
+			s.moved, b.group.recommitted[l.Op] = true, true
+		}
+	case NewIncarnation:
+		s.common = commonPosition(l.Event)
+		s.Last = op.Number(b.log.predecessor(l.Event, s.common.Incarnation))
+	}
+	b.add(s)
+}
+
+// inferGroupSteps adds the copy, install or purge that a Boot implies and that no event reported.
+func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) {
+	switch {
+	case r.bootsFromCopy(boot, i):
+		b.add(inferredAt(boot, snapshotEvent(CopyState, boot)))
+	case r.crash == noCrash:
+	case r.switchedDir(boot):
+		b.inferBeforeCrash(r, snapshotEvent(CommitInstall, boot))
+		r.applied = boot.Applied
+	case b.design.resets && boot.Generation > r.generation:
+		b.inferBeforeCrash(r, observe.Event{Action: ResetRecord, Op: boot.Op, Generation: boot.Generation, Applied: r.applied})
+	case !b.design.resets && boot.Kind == "complete" && boot.Generation != r.generation:
+		b.inferBeforeCrash(r, observe.Event{Action: PurgeComplete, Op: boot.Op, Generation: boot.Generation, Applied: boot.Op})
+	}
+}
+
+// enterIncarnation starts the incarnation of an event if that is a later one. It returns false,
+// and handles the event, if the incarnation has ended or was abandoned.
+func (b *builder) enterIncarnation(l Line) bool {
+	i := b.log.index(l.Incarnation)
+	if i < b.group.incarnation {
+		b.addEnded(l, i < 0)
+		return false
+	}
+	for b.group.incarnation < i {
+		b.startIncarnation(l)
+	}
+	return true
+}
+
+// startIncarnation infers the start of the next incarnation, in which all replicas have empty
+// disks. The specification's log already holds every op that will be committed, so a Propose
+// adds those of the new incarnation.
+func (b *builder) startIncarnation(at Line) {
+	b.group.incarnation++
+	b.group.recommitted = map[op.Number]bool{}
+	b.forgetReplicas()
+
+	log := &b.log.incarnations[b.group.incarnation]
+	start := inferredAt(at, observe.Event{Action: NewIncarnation, Incarnation: log.incarnation,
+		Kind: log.start.Kind, Op: log.base, Last: log.kept, Count: int(log.incarnation)})
+	propose := start
+	propose.Action, propose.reads = Propose, words("r op l")
+	start.common = commonPosition(log.start)
+	b.add(start, propose)
+}
+
+// addEnded handles an event of an incarnation that has ended. A machine that has not learned of
+// the end may boot in it and replay its log, so most events are skipped. Those that take part
+// in the group become steps that the specification rejects. An abandoned incarnation may still
+// elect a leader and commit, because its replicas replay the log that it inherited.
+func (b *builder) addEnded(l Line, abandoned bool) {
+	read := l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
+	if read || l.Action == Joined || !abandoned && (l.Action == BecomeLeader || l.Action == Commit) {
+		b.add(step{Line: l, ended: true})
+	}
+}
+
+// commonPosition returns the position in a NewIncarnation event, or offset -1 if it has none.
+func commonPosition(e observe.Event) op.Position {
+	at, err := op.ParsePosition(e.Key)
+	if err != nil {
+		return op.Position{Offset: -1}
+	}
+	return at
+}

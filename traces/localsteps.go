@@ -1,0 +1,243 @@
+package traces
+
+import (
+	"sort"
+
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// This file builds the steps of a local piece: the events of one replica, without crashes of
+// a replica that is already down, and with the durable steps that a crash left unreported.
+
+// localState is what the events so far show of the replica's disk.
+type localState struct {
+	checkpoint   op.Number
+	firstSegment op.Offset     // the base offset of the first segment
+	marker       purgeMarker   // under ordered
+	reset        resetProgress // under reset-record
+	staged       stagedSnapshot
+	manifests    int       // the StageManifest events so far
+	known        op.Number // the specification has received the ops up to here
+
+	materialized map[op.Number][]int // by op: the indexes of its Materialize events in the piece
+}
+
+// purgeMarker is the marker of an ordered purge. Its kind is one of bootKinds.
+type purgeMarker struct {
+	kind string
+	op   op.Number
+}
+
+// stagedSnapshot is a snapshot that the replica is receiving. Its op is 0 if there is none.
+type stagedSnapshot struct {
+	op         op.Number
+	generation op.Generation
+	complete   bool
+}
+
+func (b *builder) addLocalEvents() {
+	b.local = localState{known: firstOp, reset: resetProgress{stage: stageNone}, materialized: map[op.Number][]int{}}
+	for i, l := range b.piece.Lines {
+		if l.Action == Materialize {
+			b.local.materialized[l.Op] = append(b.local.materialized[l.Op], i)
+		}
+	}
+	for i, l := range b.piece.Lines {
+		b.addLocal(&b.replicas[b.piece.Replica], i, l)
+	}
+}
+
+// addLocal adds the steps of event i of the piece.
+func (b *builder) addLocal(r *replicaState, i int, l Line) {
+	s, disk := step{Line: l}, &b.local
+	if isCrash(l.Action) {
+		l.Last = disk.reset.journal
+		disk.reset.dropHeld()
+		b.addCrash(r, l)
+		return
+	}
+	if !b.design.resets && l.Incarnation < b.piece.Incarnation {
+		b.add(step{Line: l, ended: true})
+		return
+	}
+	switch l.Action {
+	case Boot:
+		b.inferFromBoot(r, i, &s.Line)
+		r.booted(l)
+		disk.checkpoint, disk.firstSegment, disk.marker = l.Applied, l.Offset, purgeMarker{l.Kind, l.Op}
+		disk.reset.booted(l)
+	case Journal:
+		b.add(b.journalSteps(i, l)...)
+		return
+	case Materialize:
+		disk.known = max(disk.known, l.Op)
+	case PurgeBegin:
+		disk.known, disk.marker = max(disk.known, l.Op), purgeMarker{"begun", l.Op}
+	case PurgeDuplicate:
+		disk.known, s.requested = max(disk.known, l.Op), b.ownLog().commits[l.Op].Generation
+	case PurgeComplete:
+		if !b.design.resets {
+			disk.checkpoint, disk.marker = l.Op, purgeMarker{"complete", l.Op}
+		}
+	case Checkpoint:
+		disk.checkpoint = l.Op
+	case Reclaim:
+		disk.firstSegment = l.Offset
+	case CopyState:
+		b.supplyOps(l.Applied, l)
+		r.hasState = true
+	case StageManifest:
+		if r.running || b.design.resets { // otherwise it is part of a CopyState
+			b.addManifest(l)
+		}
+		return
+	case StageState:
+		disk.staged.complete = true
+	case DropTransfer:
+		disk.staged.op = 0
+	case CommitInstall:
+		disk.staged.op, r.dataDir = 0, l.Key
+	}
+	steps := []step{s}
+	if b.design.resets {
+		if steps = disk.trackReset(s); steps == nil {
+			return
+		}
+	}
+	if r.running {
+		r.update(l.Event)
+	}
+	b.add(steps...)
+}
+
+// update takes the replica's state from an event. In other events than those below, gen is
+// unchanged or is a parameter, such as the target of a purge.
+func (r *replicaState) update(e observe.Event) {
+	r.applied, r.start, r.end = e.Applied, e.Start, e.End
+	if e.Action == PurgeComplete || e.Action == ResetRecord || e.Action == CommitInstall {
+		r.generation = e.Generation
+	}
+}
+
+// event returns an event that leaves the replica's applied op and offsets unchanged.
+func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) observe.Event {
+	return observe.Event{Action: a, Op: n, Generation: g, Applied: r.applied, Start: r.start, End: r.end}
+}
+
+// ownLog returns the log of the piece's incarnation.
+func (b *builder) ownLog() *incarnationLog { return b.log.of(b.piece.Incarnation) }
+
+// inferFromBoot adds the steps that event i, a Boot, implies and that no event reported.
+func (b *builder) inferFromBoot(r *replicaState, i int, boot *Line) {
+	switch {
+	case !b.design.resets && r.bootsFromCopy(*boot, b.piece.Incarnation):
+		b.supplyOps(boot.Applied, *boot)
+		b.add(inferredAt(*boot, snapshotEvent(CopyState, *boot)))
+	case r.switchedDir(*boot):
+		b.inferInstall(r)
+	case r.crash != noCrash:
+		b.inferDurableSteps(r, i, boot)
+		return
+	}
+	// Only the Boot shows where the segments of a snapshot begin.
+	if n := len(b.steps); n > 0 && (b.steps[n-1].Action == CommitInstall || b.steps[n-1].Action == CopyState) {
+		b.steps[n-1].Offset = boot.Offset
+	}
+}
+
+// inferDurableSteps inserts the steps whose effects a Boot found before the crash, and records
+// in the crash what survived it.
+func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
+	disk := &b.local
+	if b.design.resets {
+		b.inferReset(r, i, *boot)
+	} else {
+		b.inferMarker(r, *boot)
+	}
+	// The disk can show one op beyond the last reported one. Its replay after the Boot tells
+	// what it did. If it is never replayed, the Boot's front is left unchecked.
+	if boot.Front == r.applied+1 && boot.Applied <= r.applied && boot.Front != boot.Op {
+		if e, ok := b.nextMaterialize(boot.Front, i); ok {
+			b.inferBeforeCrash(r, e)
+			r.update(e)
+		} else {
+			boot.Front = 0
+		}
+	}
+	if boot.Applied > disk.checkpoint && (b.design.resets || boot.Generation == r.generation) {
+		b.inferBeforeCrash(r, r.event(Checkpoint, boot.Applied, r.generation))
+	}
+	if boot.Offset > disk.firstSegment {
+		e := r.event(Reclaim, 0, 0)
+		e.Offset = boot.Offset
+		b.inferBeforeCrash(r, e)
+	}
+	b.steps[r.crash].Front, b.steps[r.crash].Offset = boot.Front, boot.Offset
+}
+
+// inferMarker infers the step of an ordered purge that wrote the marker that a Boot found.
+func (b *builder) inferMarker(r *replicaState, boot Line) {
+	switch begun := b.local.marker == (purgeMarker{"begun", boot.Op}); {
+	case boot.Kind == "begun" && !begun && boot.Op == r.applied+1:
+		b.inferBeforeCrash(r, r.event(PurgeBegin, boot.Op, b.ownLog().commits[boot.Op].Generation))
+	case boot.Kind == "complete" && begun:
+		b.inferBeforeCrash(r, observe.Event{Action: PurgeComplete, Op: boot.Op, Generation: boot.Generation, Applied: boot.Op})
+		b.local.checkpoint = boot.Op
+	}
+}
+
+// nextMaterialize returns the first Materialize of op n after event i of the piece.
+func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
+	indexes := b.local.materialized[n]
+	if k := sort.SearchInts(indexes, i); k < len(indexes) {
+		return b.piece.Lines[indexes[k]].Event, true
+	}
+	return observe.Event{}, false
+}
+
+// supplyOps adds a CommitElsewhere for each op up to n that the replica never applied, because
+// a snapshot replaces it. It stops at the end of the committed log, so the specification
+// rejects a snapshot beyond it.
+func (b *builder) supplyOps(n op.Number, at Line) {
+	log := b.ownLog()
+	for n = min(n, log.last()); b.local.known < n; {
+		b.local.known++
+		// The module does not read the key, but TraceKeys must contain it.
+		s := inferredAt(at, observe.Event{Action: CommitElsewhere, Op: b.local.known, Key: log.effects[b.local.known].Key})
+		s.reads = words("op")
+		b.add(s)
+	}
+}
+
+// addManifest adds a StageManifest. It first drops any staged snapshot, so that a resumed
+// transfer counts as a new one.
+func (b *builder) addManifest(l Line) {
+	s, disk := step{Line: l}, &b.local
+	disk.manifests++
+	if b.design.resets {
+		s.Offset = op.Offset(disk.manifests) // the index of the snapshot's ops in TraceLogs
+		for _, e := range b.log.snapshotEffects(l) {
+			s.keys = append(s.keys, e.Key)
+		}
+	} else {
+		b.supplyOps(l.Op, l)
+	}
+	if disk.staged.op != 0 {
+		b.add(inferredAt(l, observe.Event{Action: DropTransfer, Op: disk.staged.op}))
+	}
+	disk.staged = stagedSnapshot{op: l.Op, generation: l.Generation}
+	b.add(s)
+}
+
+// inferInstall replaces a crash with the install that was committed just before it. The install
+// already stops the replica, and its data directory is durable, so the crash changes nothing.
+func (b *builder) inferInstall(r *replicaState) {
+	staged, crash := b.local.staged, b.steps[r.crash].Line
+	b.steps = b.steps[:r.crash]
+	if !staged.complete {
+		b.add(inferredAt(crash, r.event(StageState, staged.op, r.generation)))
+	}
+	b.add(inferredAt(crash, observe.Event{Action: CommitInstall, Op: staged.op, Generation: staged.generation}))
+	b.local.staged = stagedSnapshot{}
+}

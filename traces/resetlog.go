@@ -1,0 +1,99 @@
+package traces
+
+import (
+	"fmt"
+
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// This file reconstructs the log under reset-record. Each replica purges at its own floor there,
+// so the same op can have different effects on different replicas.
+
+// A resetPoint is a replica's generation and floor. The ops above the floor have the same effects
+// on all replicas with the same resetPoint.
+type resetPoint struct {
+	generation op.Generation
+	floor      op.Number
+}
+
+// effectsByReset returns the first Materialize of each op at each resetPoint of a partition.
+// TLC checks that the later ones agree.
+func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]observe.Event {
+	out := map[resetPoint]map[op.Number]observe.Event{}
+	points := make([]resetPoint, t.Header.Replicas+1)
+	for _, l := range t.Lines {
+		if l.Partition != p {
+			continue
+		}
+		switch at := &points[l.Replica]; l.Action {
+		case ResetRecord, Boot:
+			*at = resetPoint{l.Generation, l.Op}
+		case Materialize:
+			if out[*at] == nil {
+				out[*at] = map[op.Number]observe.Event{}
+			}
+			if _, ok := out[*at][l.Op]; !ok {
+				out[*at][l.Op] = l.Event
+			}
+		}
+	}
+	return out
+}
+
+// snapshotEffects returns the effects of the ops above the floor of a StageManifest's snapshot.
+func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
+	var out []observe.Event
+	effects := a.byReset[resetPoint{manifest.Generation, manifest.Boundary}]
+	for n := manifest.Boundary + 1; n <= manifest.Op; n++ {
+		out = append(out, effects[n])
+	}
+	return out
+}
+
+// resetLocalLogs returns TraceLogs for a local piece: the ops of each snapshot that it stages.
+func resetLocalLogs(p Piece, a *partitionLog) [][]string {
+	var out [][]string
+	for _, l := range p.Lines {
+		if l.Action != StageManifest {
+			continue
+		}
+		var ops []string
+		for _, e := range a.snapshotEffects(l) {
+			ops = append(ops, opRecord(e))
+		}
+		out = append(out, ops)
+	}
+	return out
+}
+
+// resetGroupLogs returns TraceLogs for a group piece: the committed log from op 1, with each op
+// as it was requested. An append that no replica executed is a retry of another. An op of kind
+// other that stores a bookmark is an auto-commit poll, for the first key that was reported.
+func resetGroupLogs(p Piece, a *partitionLog) [][]string {
+	executed, polls := map[op.Number]bool{}, map[op.Number]string{}
+	for _, l := range p.Lines {
+		if l.Kind == "append" && (l.Action == Materialize || l.Action == Filtered) {
+			executed[l.Op] = true
+		}
+		if l.Kind == "store" && l.Action == Materialize && polls[l.Op] == "" {
+			polls[l.Op] = l.Key
+		}
+	}
+	log, out := a.of(0), []string{otherOp}
+	for n, last := op.Number(firstOp+1), log.last(); n <= last; n++ {
+		switch c := log.commits[n]; {
+		case c.Kind == "other" && polls[n] != "":
+			out = append(out, fmt.Sprintf(`[k |-> "poll", key |-> "%s"]`, polls[n]))
+		case c.Kind == "append" && !executed[n]:
+			out = append(out, otherOp)
+		case c.Kind == "append":
+			out = append(out, fmt.Sprintf(`[k |-> "append", n |-> %d]`, c.Count))
+		case c.Kind == "store":
+			out = append(out, fmt.Sprintf(`[k |-> "store", key |-> "%s", o |-> %d]`, c.Key, c.Offset))
+		default:
+			out = append(out, opRecord(c))
+		}
+	}
+	return [][]string{out}
+}
