@@ -13,7 +13,7 @@ import (
 // contractFlags say how a history file is read and which contract applies.
 type contractFlags struct {
 	semantics, format, commits *choice
-	allow                      []string
+	allow, limits              []string
 	deliveryLimit              uint16
 	maxPurgeDelay              string
 }
@@ -32,6 +32,7 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 	fs.StringSliceVar(&f.allow, "allow", nil, "behaviours to tolerate because the broker permits them: "+strings.Join(contract.OptionNames(), ", "))
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
+	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's retention limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
 		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration for ISO-8601 times")
 }
@@ -82,6 +83,12 @@ func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contr
 		d.DeliveryLimit = new(uint32(f.deliveryLimit))
 	} else if given("delivery-limit") {
 		d.DeliveryLimit = nil
+	}
+	for _, limit := range f.limits {
+		name, value, _ := strings.Cut(limit, "=")
+		if err := d.Limits.Set(name, value); err != nil {
+			return contract.Contract{}, usageError("--limits: %w", err)
+		}
 	}
 	c, err := contract.Declared(&d)
 	if err != nil {

@@ -17,12 +17,14 @@ type Evidence struct {
 	// which a later reply would be wrong.
 	Purges     int `json:"purges_acknowledged"`
 	PurgesSeen int `json:"purges_seen"`
+	// Expiries counts the steps at which the limits of the topic removed messages.
+	Expiries int `json:"expiries,omitempty"`
 	// Excused counts, by allowance, the replies that the contract would reject without it.
 	Excused map[string]int `json:"excused_replies,omitempty"`
 }
 
 func newEvidence(e broker.Evidence, allowances []broker.Allowance) *Evidence {
-	out := &Evidence{Messages: e.Messages, Purges: e.Purges, PurgesSeen: len(e.Seen), Excused: map[string]int{}}
+	out := &Evidence{Messages: e.Messages, Purges: e.Purges, PurgesSeen: len(e.Seen), Expiries: e.Expiries, Excused: map[string]int{}}
 	for _, a := range allowances {
 		out.Excused[string(a)] = 0
 	}
@@ -44,6 +46,7 @@ func TotalEvidence(partitions []Result) *Evidence {
 			total = &Evidence{Excused: map[string]int{}}
 		}
 		total.Messages, total.Purges, total.PurgesSeen = total.Messages+e.Messages, total.Purges+e.Purges, total.PurgesSeen+e.PurgesSeen
+		total.Expiries += e.Expiries
 		for name, n := range e.Excused {
 			total.Excused[name] += n
 		}
@@ -56,6 +59,9 @@ func (e *Evidence) String() string {
 	parts := []string{
 		count(e.Messages, "message", "messages") + " read back",
 		fmt.Sprintf("%d of %s seen to take effect", e.PurgesSeen, count(e.Purges, "acknowledged purge", "acknowledged purges")),
+	}
+	if e.Expiries > 0 {
+		parts = append(parts, count(e.Expiries, "removal", "removals")+" by the limits")
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Excused)) {
 		parts = append(parts, count(e.Excused[name], "reply", "replies")+" excused by "+name)

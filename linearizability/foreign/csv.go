@@ -149,7 +149,7 @@ func (t *table) readLine() error {
 	case slices.EqualFunc(cells, t.columns, namesColumn):
 		t.notes.count(repeatedHeaders)
 		return nil
-	case cells[t.process].Text == nemesis && !isFunction(cells[t.f].Text):
+	case cells[t.process].Text == nemesis && (!isFunction(cells[t.f].Text) || fields.IsNemesisEvent(strings.ToLower(cells[t.f].Text))):
 		return t.nemesisRow(cells)
 	case t.rows.unended:
 		t.notes.count(unendedRows)

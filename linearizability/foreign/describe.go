@@ -25,7 +25,7 @@ func (o *Op) DescribeRequest() string {
 	add(a.Key != "", "%s", Printable(a.Key))
 	add(len(a.Payloads) > 0, "%s", DescribeList(len(a.Payloads), func(k int) string { return Printable(a.Payloads[k]) }))
 	add(o.F == Poll && a.Strategy != op.AtOffset, "%s", a.Strategy)
-	add(o.F == ListOffsets, "%s", a.Which)
+	add(o.F == ListOffsets || o.F == CreateConsumer && a.At == nil, "%s", a.Which)
 	add(a.Timestamp != nil, "%d", orZero(a.Timestamp))
 	add(a.At != nil, "at %s", a.At)
 	add(a.Subject != "", "subject %s", Printable(a.Subject))

@@ -103,7 +103,7 @@ func (r *Reader) applyNemesis(ops []Op) error {
 	return nil
 }
 
-var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "excerpt"}
+var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "excerpt"}
 
 // declare reads the value of a contract event. It refuses unknown fields, because each
 // one may change the verdict.
@@ -131,6 +131,8 @@ func (r *Reader) declare(v *form.Value) error {
 		case name == "delivery_limit":
 			d.DeliveryLimit = new(uint32)
 			err = fields.Unsigned(x, d.DeliveryLimit)
+		case name == "limits":
+			err = readLimits(x, &d.Limits)
 		default:
 			return key.Errorf("unknown field %q of a contract event: expected one of %v", key.Text, declarationFields)
 		}
@@ -142,5 +144,25 @@ func (r *Reader) declare(v *form.Value) error {
 		return v.Errorf("the history declares two different contracts")
 	}
 	r.declared = d
+	return nil
+}
+
+func readLimits(v *form.Value, to *history.Limits) error {
+	if v.Kind != form.Map {
+		return v.Errorf("expected an object, got %s", v.Kind)
+	}
+	for i := 0; i < len(v.Items); i += 2 {
+		key, x := &v.Items[i], &v.Items[i+1]
+		if x.Kind == form.Nil {
+			continue
+		}
+		var value string
+		if err := fields.Text(x, &value); err != nil {
+			return fields.About(key.Text, err)
+		}
+		if err := to.Set(fields.CanonicalName(key.Text), fields.Integral(value)); err != nil {
+			return key.Errorf("%w", err)
+		}
+	}
 	return nil
 }

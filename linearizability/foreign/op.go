@@ -37,6 +37,18 @@ const (
 	Return = "return"
 )
 
+// The operations that create and remove consumers and topics.
+const (
+	// CreateConsumer begins at Ask.At, or without it where Ask.Which says.
+	CreateConsumer = "create-consumer"
+	DeleteConsumer = "delete-consumer"
+	// SeekConsumer makes a consumer forget its deliveries and continue at Ask.At.
+	SeekConsumer = "seek-consumer"
+	// RecreateTopic deletes the topic and creates it again. It is the first operation of the
+	// partition that stands for the new topic.
+	RecreateTopic = "recreate-topic"
+)
+
 // The operations that only the histories of purgelab's replicas have.
 const (
 	Register       = "register"
@@ -44,7 +56,10 @@ const (
 )
 
 // Functions lists them.
-var Functions = []string{Append, Poll, StoreBookmark, DeleteBookmark, GetBookmark, ListOffsets, DeleteRecords, Purge, Settle, Return}
+var Functions = []string{
+	Append, Poll, StoreBookmark, DeleteBookmark, GetBookmark, ListOffsets, DeleteRecords, Purge, Settle, Return,
+	CreateConsumer, DeleteConsumer, SeekConsumer, RecreateTopic,
+}
 
 // Op is one operation: what was asked, and what is known of its end.
 type Op struct {
@@ -83,12 +98,12 @@ type Ask struct {
 	Strategy   op.Strategy // of poll
 	Reset      op.Reset
 	AutoCommit bool
-	Which      op.Which  // of list-offsets
+	Which      op.Which  // of list-offsets and create-consumer
 	MayLose    op.Losses // of new-incarnation
 	Subject    string    // of append, poll and purge: what the message is about
 	Keep       *uint32   // of purge: how many of the newest stay
 
-	Timestamp *op.Timestamp // of a poll or list-offsets by time
+	Timestamp *op.Timestamp // of a poll or list-offsets by time, or that a producer sets
 	Session   op.Session    // the producer; 0 is a valid id
 	Sequence  *op.Sequence  // a request is numbered if and only if this is not nil
 	Intent    op.Generation // of purge; 0: none
@@ -108,6 +123,11 @@ type Answer struct {
 	Start, End *int64
 	Session    op.Session // that a register opened
 	Agreed     *Position  // of new-incarnation: the last committed end of the previous one
+}
+
+// Repositions reports whether the operation creates, deletes or seeks a consumer.
+func (o *Op) Repositions() bool {
+	return o.F == CreateConsumer || o.F == DeleteConsumer || o.F == SeekConsumer
 }
 
 // Unread tells whether nobody knows what a poll got that was answered.

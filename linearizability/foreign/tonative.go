@@ -16,7 +16,7 @@ func (o *Op) IsNative() bool {
 	ledger := func(p *Position) bool { return p != nil && p.Entry() }
 	_, numberedKey := fields.ParseKey(q.Key)
 	switch {
-	case o.F == Settle, o.F == Return, q.Subject != "", q.Keep != nil, o.Before != nil, o.FromStart, o.Follows, o.Conditions != nil:
+	case o.F == Settle, o.F == Return, o.Repositions(), o.F == RecreateTopic, q.Subject != "", q.Keep != nil, o.Before != nil, o.FromStart, o.Follows, o.Conditions != nil:
 	case !numberedKey && (q.Key != "" || q.needsKey(o.F) || q.AutoCommit):
 	case q.needsAt(o.F) != (q.At != nil), ledger(q.At), ledger(a.Position), q.Expected != nil && !q.Expected.tagged():
 	case o.F == Poll && q.Max == nil, slices.ContainsFunc(a.Records, func(r Record) bool { return r.At != nil }):

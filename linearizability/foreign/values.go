@@ -130,12 +130,12 @@ func (o *Op) validate() error {
 }
 
 func (a *Ask) needsAt(f string) bool {
-	return f == StoreBookmark || f == DeleteRecords || f == Poll && a.Strategy == op.AtOffset
+	return f == StoreBookmark || f == DeleteRecords || f == SeekConsumer || f == Poll && a.Strategy == op.AtOffset
 }
 
 func (a *Ask) needsKey(f string) bool {
 	switch f {
-	case StoreBookmark, GetBookmark, DeleteBookmark, Settle, Return:
+	case StoreBookmark, GetBookmark, DeleteBookmark, Settle, Return, CreateConsumer, DeleteConsumer, SeekConsumer:
 		return true
 	}
 	return f == Poll && a.Strategy == op.Next

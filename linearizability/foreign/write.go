@@ -173,6 +173,10 @@ func (o *Op) value() map[string]any {
 		}
 	case ListOffsets:
 		v["which"] = a.Which.String()
+	case CreateConsumer:
+		if a.Which != op.EarliestOffset {
+			v["which"] = a.Which.String()
+		}
 	}
 	putPosition(v, "at", a.At)
 	putPosition(v, "before", o.Before)

@@ -13,6 +13,7 @@ type Declaration struct {
 	Commits       string   `json:"commits,omitempty"`
 	MaxPurgeDelay string   `json:"max_purge_delay,omitempty"`
 	DeliveryLimit *uint32  `json:"delivery_limit,omitempty"`
+	Limits        Limits   `json:"limits,omitzero"`
 	// Excerpt is "contiguous" or "sparse" if the file holds only some operations of a history.
 	Excerpt string `json:"excerpt,omitempty"`
 }

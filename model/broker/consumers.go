@@ -10,7 +10,7 @@ import (
 // checkConsumers applies the rules for clients that keep their own position, as in
 // Jepsen's kafka workload. These rules hold in any order of the operations.
 func (p *Partition) checkConsumers() {
-	removals := p.Retention || p.has(foreign.Purge) || p.has(foreign.DeleteRecords)
+	removals := p.Retention || p.Limits.isSet() || p.has(foreign.Purge) || p.has(foreign.DeleteRecords)
 	lastSend, lastPoll := int32(noOp), map[int]int32{}
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]

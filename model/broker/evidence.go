@@ -16,6 +16,8 @@ type Evidence struct {
 	Purges int
 	// Seen lists those of them without which a later reply would be wrong.
 	Seen []int32
+	// Expiries counts the steps at which the limits of the topic removed messages.
+	Expiries int
 	// Excused lists, for each allowance, the operations whose replies need it.
 	Excused map[Allowance][]int32
 }
@@ -42,6 +44,9 @@ func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Eviden
 		if x := p.execution(step); x.phase != fence {
 			before, after = unfenced(before), unfenced(after)
 			effects.step(x, before, after)
+			if p.Limits.isSet() && !x.Removes() && lostMessages(before, after) {
+				e.Expiries++
+			}
 			excuses.step(step, before, after)
 		}
 		excuses.next(step, unfenced(after))
@@ -49,6 +54,15 @@ func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Eviden
 	slices.Sort(effects.seen)
 	e.Seen, e.Excused = slices.Compact(effects.seen), excuses.finish()
 	return e
+}
+
+// lostMessages reports whether a step of a log or a stream removed messages.
+func lostMessages(before, after search.State) bool {
+	if s, ok := before.(*logState); ok {
+		next := after.(*logState)
+		return next.start.lo > s.start.lo && next.start.lo <= s.expirable || len(next.entries) < len(s.entries)
+	}
+	return before.(*streamState).purges != after.(*streamState).purges
 }
 
 func acknowledgedRemoval(o *foreign.Op) bool {

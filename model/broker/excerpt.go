@@ -144,7 +144,7 @@ func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 			continue
 		}
 		changes := !isRead(o) || p.Kind != Log && consumes(o)
-		if changes && o.F != foreign.Register && (o.F != foreign.Append || e != Sparse) && o.Under().NextSettled >= first {
+		if changes && o.F != foreign.Register && (o.F != foreign.Append || e != Sparse || p.Limits.bySize()) && o.Under().NextSettled >= first {
 			out = append(out, i)
 		}
 	}

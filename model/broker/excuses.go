@@ -120,6 +120,9 @@ func (w *excuseWatch) add(a Allowance, i int32) {
 // step examines a step at its place in the order.
 func (w *excuseWatch) step(step int32, before, after search.State) {
 	x := w.execution(step)
+	if x.isInstant() {
+		return
+	}
 	w.latePurges(x, before)
 	if len(w.allowances) == 0 || !answered(x.Op) {
 		return

@@ -65,7 +65,9 @@ type logBounds struct {
 	generation, start span
 	end               int64
 	// unsure is the highest cutoff of a deletion that may be undone.
-	unsure      int64
+	unsure int64
+	// expirable is the offset up to which the start may move without a request.
+	expirable   int64
 	timestamp   int64  // the highest so far
 	content     uint64 // hash of the entries
 	time        int64  // see timeClock
@@ -75,7 +77,7 @@ type logBounds struct {
 }
 
 func (s *logState) Hash(key search.Key) uint64 {
-	h := mix(s.content, s.generation.lo, s.generation.hi, s.start.lo, s.start.hi, s.end, s.unsure, s.timestamp)
+	h := mix(s.content, s.generation.lo, s.generation.hi, s.start.lo, s.start.hi, s.end, s.unsure, s.expirable, s.timestamp)
 	for _, b := range selected(s.bookmarks, key) {
 		h = mix(h, b.lo, b.hi, b.peak)
 	}
@@ -148,15 +150,16 @@ func newLog(p *Partition) *logModel {
 // initialState is a log with the given end. If it is not empty, its start and its
 // bookmarks are unknown.
 func (m *logModel) initialState(end int64) *logState {
-	s := &logState{model: m, sessions: m.sessions.early, startBy: noOp, endBy: noOp, purgeBy: noOp, settledBy: noOp, registerBy: noOp}
+	s := &logState{model: m, sessions: m.sessions.early, startBy: noOp, endBy: m.creation, purgeBy: noOp, settledBy: noOp, registerBy: noOp}
 	s.generation, s.start, s.end = atLeast(0), span{0, end}, end
 	if m.BeginsEmpty {
 		s.generation.hi = 0
 	}
-	if m.Retention {
-		s.start.hi = infinite
+	if s.expirable = m.expiry.at(0); m.Retention {
+		s.expirable = infinite
 	}
-	b := bookmark{span: exactly(absent), by: noOp}
+	s.start.hi = max(s.start.hi, s.expirable)
+	b := bookmark{span: exactly(absent), by: m.creation}
 	if end > 0 {
 		b.hi, b.peak = end-1, end
 		if m.UncheckedCommits {

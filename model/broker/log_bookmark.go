@@ -63,8 +63,10 @@ func (x *logStep) bookmarkIn(shown span) bool {
 	case shown.hi < x.mark.lo && x.F == foreign.Poll:
 		return x.reject(BookmarkRewound, cited, "%s has %s, and its poll went back to offset %d",
 			foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), shown.hi+1)
-	case shown.hi < x.mark.lo, x.mark.hi == absent && x.mark.by != noOp && x.F != foreign.Poll:
+	case shown.hi < x.mark.lo, x.mark.hi == absent && x.mark.by != noOp && x.mark.by != x.model.creation && x.F != foreign.Poll:
 		class = BookmarkRewound
+	case x.mark.by != noOp && x.mark.by == x.model.creation && x.F != foreign.Poll:
+		class = OldBookmark
 	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != foreign.Poll || x.earlierCommit() != noOp):
 		class, cited = OldBookmark, by(x.purgeBy, x.earlierCommit())
 	case x.F == foreign.Poll:
@@ -234,6 +236,8 @@ func (x *logStep) blindPoll() bool {
 	}
 	last := span{x.lastOf(from.lo, wanted), x.lastOf(from.hi, wanted)}
 	switch {
+	case x.model.compacts():
+		last = span{from.lo, x.end - 1}
 	case x.model.SplitAutoCommit:
 		last.lo = absent // the commit may also be still to come
 	case x.model.ShortPolls || x.Ask.Max == nil:

@@ -96,7 +96,7 @@ func (m *logModel) neededStart(i int32) span {
 // canWait reports that an append that nobody read can wait if the required
 // step does not need a longer log, directly or through another unknown outcome.
 func (m *logModel) canWait(s search.State, optional, required int32) bool {
-	if m.endMatters || !m.Steps[optional].Is(search.Forced) {
+	if m.endMatters || m.compacts() || !m.Steps[optional].Is(search.Forced) {
 		return false
 	}
 	i := m.Steps[required].Op

@@ -86,7 +86,7 @@ func (x *logStep) poll() bool {
 
 // remaining counts the messages at or above an offset.
 func (x *logStep) remaining(offset int64) int64 {
-	if x.model.Holes {
+	if x.model.hasGaps() {
 		return int64(len(x.entries) - seek(x.entries, offset))
 	}
 	return x.end - offset
@@ -94,7 +94,7 @@ func (x *logStep) remaining(offset int64) int64 {
 
 // lowestEquivalent is the lowest offset from which only holes lead to the given one.
 func (x *logStep) lowestEquivalent(offset int64) int64 {
-	if !x.model.Holes {
+	if !x.model.hasGaps() {
 		return offset
 	}
 	if i := seek(x.entries, offset); i > 0 {
@@ -145,7 +145,7 @@ func (x *logStep) locateRecords() (first int, ok bool) {
 			return 0, x.reject(WrongOrder, by(m.append, previous.append), "the poll returned %s after %s", m, previous)
 		case i > first+k:
 			return 0, x.missing(x.entries[first+k].offset)
-		case !x.model.Holes && x.entries[i].offset != x.entries[i-1].offset+1:
+		case !x.model.hasGaps() && x.entries[i].offset != x.entries[i-1].offset+1:
 			return 0, x.reject(Gap, by(), "the poll returned offset %d after offset %d", x.entries[i].offset, x.entries[i-1].offset)
 		}
 	}
@@ -167,6 +167,8 @@ func (x *logStep) notStored(m *message, at int64) bool {
 		return x.reject(PositionReused, by(x.entries[i].append, m.append), "offset %d holds %s, but the poll returned %s there", at, x.entries[i].message, m)
 	case m.append == noOp:
 		return x.reject(Invented, by(x.purgeBy), "%s was read, but no operation appended it", m)
+	case x.model.compacts() && at != unknown && at < x.end:
+		return x.reject(PurgedReturned, by(m.append, x.compactedBy(m)), "%s was read after an earlier read had shown that compaction removed it", m)
 	case x.purgeBy != noOp && !current && x.model.deadline(m.append) < x.Return:
 		return x.reject(PurgedReturned, by(m.append, x.purgeBy), "%s was read after a purge had removed it", m)
 	}

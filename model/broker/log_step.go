@@ -31,6 +31,12 @@ func newLogStep(s *logState, e execution) logStep {
 
 func (m *logModel) apply(from search.State, e execution, out []search.State) []search.State {
 	s, before := from.(*logState), len(out)
+	if e.phase == expiry {
+		next := *s
+		next.expirable = max(s.expirable, m.expiry[e.nth].end)
+		next.start.hi = max(s.start.hi, next.expirable)
+		return append(out, &next)
+	}
 	variants, timestamps := 1, []int64(nil)
 	switch {
 	case e.phase == blind || e.F == foreign.Poll && e.Ask.Strategy == op.Next && e.phase == primary:
@@ -115,9 +121,9 @@ func (x *logStep) execute() bool {
 	case foreign.Append:
 		return x.append()
 	case foreign.Poll:
-		return x.poll()
+		return x.readCompacted(x.poll)
 	case foreign.ListOffsets:
-		return x.listOffsets()
+		return x.readCompacted(x.listOffsets)
 	case foreign.StoreBookmark:
 		return x.storeBookmark()
 	case foreign.GetBookmark:
@@ -193,21 +199,28 @@ func (x *logStep) startFits(shown span) bool {
 	if x.model.stale(x.Op) {
 		shown.hi = infinite
 	}
-	if shown.lo > x.start.lo && shown.lo <= x.unsure {
+	if shown.lo > x.start.lo && shown.lo <= x.undoable() {
 		return true
 	}
 	start := x.start
 	if !start.narrow(shown) || !x.reaches(start.lo) {
 		return false
 	}
-	if x.model.Retention {
-		start.hi = infinite
-	}
-	if start.lo > x.start.lo && (x.model.Retention || x.startBy == noOp) {
+	start.hi = max(start.hi, x.expirable)
+	if start.lo > x.start.lo && (start.lo <= x.expirable || x.startBy == noOp) {
 		x.startBy = x.index
 	}
 	x.start = start
 	return true
+}
+
+// undoable is the highest start that a reply may show and a later one may contradict. Each
+// replica enforces the limits by itself, so a new leader may be behind in that too.
+func (x *logStep) undoable() int64 {
+	if x.model.UndoneCuts && x.model.Limits.isSet() && !x.Settled() {
+		return max(x.unsure, min(x.expirable, x.end))
+	}
+	return x.unsure
 }
 
 // startIn checks a reply that shows the start.
@@ -247,9 +260,9 @@ func (x *logStep) startShownBy() int32 {
 func (x *logStep) missing(offset int64) bool {
 	if i := seek(x.entries, offset); i < len(x.entries) {
 		e := x.entries[i]
-		return x.reject(LostAppend, by(e.append, x.startBy), "%s at offset %d is missing, but no request removed it", e.message, e.offset)
+		return x.reject(LostAppend, by(e.append, x.startBy), "%s at offset %d is missing, but %s", e.message, e.offset, x.model.noCause(" it"))
 	}
-	return x.reject(LostAppend, by(x.endBy, x.startBy), "offset %d is missing, but no request removed it", offset)
+	return x.reject(LostAppend, by(x.endBy, x.startBy), "offset %d is missing, but %s", offset, x.model.noCause(" it"))
 }
 
 func (x *logStep) append() bool {
@@ -262,9 +275,7 @@ func (x *logStep) append() bool {
 	if base := x.model.base(x.index); placed && base != unknown && !x.endIs(base) {
 		return false
 	}
-	if !x.model.Retention {
-		x.start.hi = min(x.start.hi, x.end)
-	}
+	x.start.hi = min(x.start.hi, max(x.end, x.expirable))
 	for _, m := range x.model.of[x.index] {
 		e := entry{stamp: batch, message: m}
 		if placed && (m.at != unknown && !x.endIs(m.at) || !x.follows(m)) {
@@ -279,7 +290,7 @@ func (x *logStep) append() bool {
 			}
 			x.timestamp = e.stamp
 		}
-		if m.identified() || answered(x.Op) || x.model.Holes || e.stamp != unknown {
+		if m.identified() || answered(x.Op) || x.model.hasGaps() || e.stamp != unknown {
 			x.entries, x.content = extend(x.entries, e), x.content+e.hash()
 		}
 		x.end++
@@ -296,7 +307,7 @@ func (x *logStep) follows(m *message) bool {
 		last = x.entries[len(x.entries)-1].message
 	}
 	switch {
-	case m.at != unknown:
+	case m.at != unknown || x.model.compacts():
 		return true
 	case last != nil && last.next != nil && last.next != m:
 		m = last.next

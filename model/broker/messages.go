@@ -19,6 +19,7 @@ type message struct {
 	payload op.Payload
 	subject string
 	id      uint64
+	size    int64 // as a limit on bytes counts it, or 0 without one
 	append  int32 // noOp if the recording has no append of it
 	// shared says that several appends have this payload, so reads do not identify it.
 	shared bool
@@ -47,7 +48,7 @@ func (m *message) identity() uint64 {
 	if m.identified() {
 		return m.id
 	}
-	return xxhash.Sum64String(m.subject)
+	return xxhash.Sum64String(m.subject) + uint64(m.size)
 }
 
 // messages indexes the messages of a partition.
@@ -65,6 +66,9 @@ type messages struct {
 
 func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
 	m := &message{payload: payload, id: uint64(len(p.all)), append: appendedBy, at: unknown, timestamp: unknown, placedBy: noOp, stampedBy: noOp, stored: search.Forever}
+	if p.Limits.Bytes > 0 {
+		m.size = max(int64(len(payload)), p.Limits.PaddedTo) + p.Limits.MessageOverhead
+	}
 	p.all = append(p.all, m)
 	return m
 }
@@ -116,6 +120,9 @@ func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
 	for k, payload := range o.Ask.Payloads {
 		m := p.newMessage(payload, i)
 		m.subject, m.stored, p.of[i][k] = o.Ask.Subject, o.Return, m
+		if k == 0 {
+			m.size += p.Limits.AppendOverhead
+		}
 		if at := o.Answer.Position; at != nil && granted(o) {
 			m.at, m.placedBy, p.ledgers = offsetOf(at)+int64(k), i, p.ledgers || at.Entry()
 		}
@@ -143,7 +150,7 @@ func (p *Partition) recordOffset(o *foreign.Op, k int) int64 {
 		return offsetOf(at)
 	}
 	first := cmp.Or(o.Answer.Records[0].At, o.Answer.Position)
-	if first == nil || k > 0 && (p.Kind != Log || p.Holes) {
+	if first == nil || k > 0 && (p.Kind != Log || p.hasGaps()) {
 		return unknown
 	}
 	return offsetOf(first) + int64(k)
@@ -181,7 +188,7 @@ func (p *Partition) indexPoll(i int32) {
 			continue
 		}
 		m.readers, m.stored = append(m.readers, i), min(m.stored, o.Return)
-		if !p.stale(o) && !p.lagging(o) && !p.repeat[i] && !p.rollsBack {
+		if !p.stale(o) && !p.lagging(o) && !p.expiresApart(o) && !p.repeat[i] && !p.rollsBack {
 			m.needed = max(m.needed, o.Call)
 		}
 		if m.append != noOp && o.Return < p.Ops[m.append].Call {
@@ -234,6 +241,9 @@ func (p *Partition) reportMoved(poll int32, m *message, at int64) {
 
 func (p *Partition) indexPositions() {
 	for _, m := range p.all {
+		if m.append == noOp && len(m.readers) > 0 && p.creation != noOp {
+			p.report(Invented, m.readers[0], by(p.creation), "%s was read from the new topic, but no operation appended it there", m)
+		}
 		if m.at != unknown && p.Kind != Queue {
 			p.placed = append(p.placed, m)
 		} else if m.append == noOp && len(m.readers) > 0 && !p.Backlog {
@@ -344,6 +354,11 @@ func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s
 		return s, true
 	}
 	s.Class = p.class(foreign.Append, len(p.of[i]), p.Ops[i].Ask.Subject, classSuffix(&p.Ops[i]))
+	for _, m := range p.of[i] {
+		if m.size > 0 {
+			s.Class = p.class("size", s.Class, m.size)
+		}
+	}
 	return s, !p.Holes
 }
 

@@ -84,6 +84,9 @@ const manyMessages = 1 << 32
 // likely first. The end never moves without an operation, so it is one that the first
 // replies show, less the messages that were appended at unrecorded positions.
 func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
+	if p.creation != noOp {
+		return []int64{empty}
+	}
 	until := int64(search.Forever)
 	for i := range int32(len(p.Ops)) {
 		if p.Ops[i].Call <= until && needs(i).lo == needs(i).hi {

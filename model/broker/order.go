@@ -50,7 +50,7 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 		case x.phase == diverge:
 			kept = count
 			return
-		case x.phase == secondary, x.phase == fence, x.phase == rewind && kept == count:
+		case x.phase == secondary, x.isInstant(), x.phase == rewind && kept == count:
 			return
 		case x.phase == rewind:
 			e.Kind, e.Open = cut, kept
@@ -81,7 +81,7 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	stepsOf := make([][]int, len(p.Ops))
 	for n := range p.Steps {
 		s, x := p.Steps[n], p.execution(int32(n))
-		if x.phase != fence && !x.isCopy() && x.F != foreign.NewIncarnation {
+		if !x.isInstant() && !x.isCopy() && x.F != foreign.NewIncarnation {
 			stepsOf[s.Op] = append(stepsOf[s.Op], n)
 			continue
 		}

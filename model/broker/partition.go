@@ -36,6 +36,9 @@ type Partition struct {
 	// ordersIntents says that the clock has intentClock in place of timeClock.
 	ordersIntents bool
 	messages
+	expiry highWater // see expiries
+	// creation is the recreate-topic with which the partition begins empty, or noOp.
+	creation int32
 
 	// rollsBack says that the history has a new-incarnation. Successions are the answered ones.
 	rollsBack   bool
@@ -68,8 +71,12 @@ const (
 	blind           // a poll whose records nobody saw
 	diverge         // see log_incarnation.go
 	rewind
-	fence // the instant after which some operations of unknown outcome never take effect
+	fence  // the instant after which some operations of unknown outcome never take effect
+	expiry // the instant from which a limit lets some messages be removed
 )
+
+// isInstant reports whether a step marks a point in time, and is no part of its operation.
+func (x part) isInstant() bool { return x.phase == fence || x.phase == expiry }
 
 // role tells the copies of a request apart.
 type role uint8
@@ -96,8 +103,11 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	if p.rollsBack = p.has(foreign.NewIncarnation); !rules.Protocol {
 		p.mergeRetries()
 	}
+	p.creation = int32(slices.IndexFunc(p.Ops, func(o foreign.Op) bool { return o.F == foreign.RecreateTopic && granted(&o) }))
 	p.indexMessages()
 	p.checkConsumers()
+	p.checkSupported()
+	p.expiry = p.expiries()
 	switch rules.Kind {
 	case Log:
 		p.model = newLog(p)
@@ -108,7 +118,7 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	}
 	for i := range ops {
 		// A Pulsar truncation that failed may have moved some of the cursors.
-		if p.repeat[i] || ops[i].F == foreign.NewIncarnation || ops[i].F == foreign.Register && !rules.Protocol || p.Ops[i].Outcome == history.NoEffect && !(rules.Cursors && ops[i].F == foreign.Purge) {
+		if p.repeat[i] || ops[i].F == foreign.NewIncarnation || ops[i].F == foreign.RecreateTopic || ops[i].F == foreign.Register && !rules.Protocol || p.Ops[i].Outcome == history.NoEffect && !(rules.Cursors && ops[i].F == foreign.Purge) {
 			continue
 		}
 		before := len(p.Steps)
@@ -117,8 +127,21 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 			p.Unchecked++
 		}
 	}
+	p.addExpiries()
 	p.addFences()
 	return p
+}
+
+// checkSupported finds the histories that lack what the limits or a new topic need.
+func (p *Partition) checkSupported() {
+	switch {
+	case p.Limits.isSet() && p.any(func(o *foreign.Op) bool { return o.F == foreign.Append && granted(o) && o.Answer.Position == nil }):
+		p.Unsupported = "limits need the position of every acknowledged append"
+	case p.creation != noOp && p.any(func(o *foreign.Op) bool {
+		return o != &p.Ops[p.creation] && o.Outcome != history.NoEffect && (o.F == foreign.RecreateTopic || answered(o) && o.Call < p.Ops[p.creation].Return)
+	}), p.creation == noOp && p.has(foreign.RecreateTopic) && p.any(answered):
+		p.Unsupported = "recreate-topic must succeed once, before the other operations of its partition; record those that overlap it as info"
+	}
 }
 
 // Initial implements search.Model.
@@ -143,7 +166,7 @@ func (p *Partition) Apply(s search.State, step int32, out []search.State) []sear
 
 // CanWait implements search.Postponer.
 func (p *Partition) CanWait(s search.State, optional, required int32) bool {
-	return p.parts[required].phase != fence && p.model.canWait(unfenced(s), optional, required)
+	return !p.parts[required].isInstant() && p.model.canWait(unfenced(s), optional, required)
 }
 
 func (p *Partition) execution(step int32) execution {
@@ -169,7 +192,7 @@ func (p *Partition) Explain(d search.DeadEnd) Violation {
 func (p *Partition) Counts() (checked, unknown, replies int) {
 	for n := range p.Steps {
 		i := p.Steps[n].Op
-		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].phase == fence {
+		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].isInstant() {
 			continue
 		}
 		checked++

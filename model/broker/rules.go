@@ -34,6 +34,8 @@ type Rules struct {
 	StaleReads bool // a read that is not a consumer's may show an earlier state
 	Retention  bool // the oldest messages may be removed without a request
 	Holes      bool // positions need not be consecutive
+	// Limits apply to a Stream without Cursors, and to a Log whose offsets never fall.
+	Limits Limits
 
 	// Rules of a Log.
 	Restarts          bool // a purge deletes the bookmarks and restarts offsets at 0

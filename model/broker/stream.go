@@ -22,6 +22,8 @@ type streamModel struct {
 	nakked map[delivery][]int32
 	// truncations is empty unless the broker is Pulsar.
 	truncations activity
+	// repositions are the creations, deletions and seeks of each consumer.
+	repositions map[string]activity
 }
 
 type delivery struct {
@@ -47,6 +49,8 @@ type streamBounds struct {
 	expirable int64
 	// expired is the position below which they have been.
 	expired int64
+	// aged is the position below which messages may have reached the limit on their age.
+	aged    int64
 	content uint64 // hash of live
 	time    int64  // see timeClock
 }
@@ -91,9 +95,9 @@ func (s *streamState) selectLive(from, to int64, filter string, n int) []entry {
 }
 
 func (s *streamState) Hash(key search.Key) uint64 {
-	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired)
+	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired, s.aged)
 	for _, c := range selected(s.cursors, key) {
-		h = mix(mix(h, c.next, c.cleared, int64(len(c.unacked)), int64(len(c.returned))), c.unacked...)
+		h = mix(mix(h, c.next, c.cleared, int64(c.existence), int64(len(c.unacked)), int64(len(c.returned))), c.unacked...)
 		h = mix(h, c.returned...)
 	}
 	return h
@@ -123,13 +127,19 @@ func newStream(p *Partition) *streamModel {
 		}
 	}
 	m.truncations = p.activityOf(func(o *foreign.Op) bool { return p.Cursors && o.F == foreign.Purge && o.Ask.Key == "" })
+	if p.any((*foreign.Op).Repositions) {
+		m.repositions = map[string]activity{}
+		for _, key := range p.names {
+			m.repositions[key] = p.activityOf(func(o *foreign.Op) bool { return o.Repositions() && o.Ask.Key == key })
+		}
+	}
 	empty := int64(1)
 	if p.Cursors || len(p.placed) > 0 && p.placed[0].at == 0 {
 		empty = 0
 	}
 	for _, end := range p.initialEnds(empty, m.neededEnd) {
-		s := &streamState{cursors: slices.Repeat([]cursor{{next: unknown, by: noOp, clearedBy: noOp}}, len(p.names)), endBy: noOp}
-		s.end, s.oldStart, s.oldEnd = end, empty, end
+		s := &streamState{cursors: slices.Repeat([]cursor{{next: unknown, by: p.creation, clearedBy: noOp}}, len(p.names)), endBy: p.creation}
+		s.end, s.oldStart, s.oldEnd, s.aged = end, empty, end, p.expiry.at(0)
 		if p.Retention {
 			s.expirable = infinite
 		}
@@ -153,10 +163,10 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	s, i := from.(*streamState), m.Steps[required].Op
 	o, need := &m.Ops[i], m.neededEnd(i)
 	switch {
-	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || s.end < need.lo:
+	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || m.Limits.isSet() || s.end < need.lo:
 		return false
 	case o.F != foreign.Purge:
-		return need.lo == need.hi || o.F != foreign.Append && o.F != foreign.StoreBookmark && !isBlind(o)
+		return need.lo == need.hi || o.F != foreign.Append && o.F != foreign.StoreBookmark && o.F != foreign.CreateConsumer && !isBlind(o)
 	case o.Answer.Count == nil:
 		return false
 	}
@@ -208,7 +218,9 @@ func (m *streamModel) add(i int32) {
 	case o.F == foreign.Purge:
 		m.addPurge(s)
 	case o.F == foreign.Append:
-		m.push(s, part{})
+		m.addAppend(s)
+	case o.Repositions():
+		m.addReposition(s)
 	case o.F == foreign.Return && !answered(o): // an unacknowledged message may come again anyway
 	case o.F != foreign.StoreBookmark && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.nakked[delivery{o.Ask.Key, named}] != nil }):
 		// An ack that cancels no nak only forbids a redelivery, so it enables nothing.

@@ -18,7 +18,8 @@ type cursor struct {
 	// unacked are the delivered positions that may come again, as after an ack timeout.
 	unacked []int64
 	// returned are those that a nak puts before all new messages.
-	returned []int64
+	returned  []int64
+	existence existence
 	// by is the operation that last moved the cursor, and clearedBy its latest purge.
 	by, clearedBy int32
 }
@@ -47,6 +48,9 @@ func notBelow(list []int64, at int64) []int64 {
 func (x *streamStep) change() *cursor {
 	c := &x.cursor
 	c.by, x.moved = x.index, true
+	if c.existence == presumed && x.model.repositions != nil {
+		c.existence = present
+	}
 	if !x.model.LaggingConsumers {
 		c.unacked, c.returned = notBelow(c.unacked, x.start()), notBelow(c.returned, x.start())
 	}
@@ -170,6 +174,11 @@ func (x *streamStep) blindPoll() {
 
 // acknowledge is an ack or a nak of single messages.
 func (x *streamStep) acknowledge() {
+	if x.model.mayBeStale(x.index) {
+		if x.variants = 2; x.variant == 1 {
+			return
+		}
+	}
 	for _, m := range x.model.of[x.index] {
 		at, _ := x.find(m)
 		if _, unacked := slices.BinarySearch(x.cursor.unacked, at); !unacked {

@@ -47,6 +47,10 @@ func (m *streamModel) apply(from search.State, e execution, out []search.State) 
 
 func (x *streamStep) run() bool {
 	switch {
+	case x.phase == expiry:
+		x.aged = max(x.aged, x.model.expiry[x.nth].end)
+	case x.F == foreign.Append && x.phase == secondary:
+		x.enforceLimits()
 	case x.F == foreign.Append:
 		return x.append()
 	case x.F == foreign.ListOffsets:
@@ -59,6 +63,11 @@ func (x *streamStep) run() bool {
 		x.skipAll()
 	case x.F == foreign.StoreBookmark:
 		x.acknowledgeThrough()
+	case x.Repositions():
+		return x.reposition()
+	case consumes(x.Op) && x.cursor.existence == deleted:
+		return x.phase != primary || len(x.Answer.Records) == 0 || x.reject(DeletedConsumer, by(x.cursor.by),
+			"%s got %s after it had been deleted", foreign.Printable(x.Ask.Key), x.model.of[x.index][x.nth])
 	case x.F != foreign.Poll:
 		x.acknowledge()
 	case x.phase == blind:
@@ -102,6 +111,7 @@ func (x *streamStep) append() bool {
 		x.live, x.content, x.end = extend(x.live, e), x.content+e.hash(), e.offset+1
 	}
 	x.endBy = x.index
+	x.exceedLimits()
 	return true
 }
 
@@ -146,6 +156,9 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 			shown = i
 		}
 	}
+	if shown == noOp && purge != noOp && x.model.Ops[purge].F == foreign.Append {
+		return x.reject(LimitExceeded, by(appended, purge), "the reply shows the start at %s after later messages had filled the limit", x.model.position(at))
+	}
 	if shown == noOp && purge != noOp && !answered(&x.model.Ops[purge]) {
 		return x.reject(PurgedReturned, by(appended, purge),
 			"the reply shows the start at %s, but other replies need a purge that removes that message", x.model.position(at))
@@ -165,8 +178,12 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			return true
 		}
 		e, consumer := found[0], x.F == foreign.Poll && x.Ask.Strategy == op.Next
+		if e.offset < x.aged && x.model.expiresApart(x.Op) {
+			from = e.offset + 1
+			continue
+		}
 		// Pulsar trims no ledger that an existing subscription still needs.
-		if e.offset < x.expirable && (x.model.Retention || !consumer || x.cursor.next == unknown) {
+		if x.mayExpire(e) && (x.model.Retention || !x.model.Cursors || !consumer || x.cursor.next == unknown) {
 			x.expire(e)
 			continue
 		}
@@ -175,10 +192,10 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 		}
 		if consumer {
 			return x.reject(FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),
-				"%s did not get %s at %s, which no request removed", foreign.Printable(x.Ask.Key), e.message, x.model.position(e.offset))
+				"%s did not get %s at %s, which %s", foreign.Printable(x.Ask.Key), e.message, x.model.position(e.offset), x.model.noCause(""))
 		}
 		return x.reject(LostAppend, by(e.append, x.latestPurge(), x.pendingPurge()),
-			"%s at %s is missing, but no request removed it", e.message, x.model.position(e.offset))
+			"%s at %s is missing, but %s", e.message, x.model.position(e.offset), x.model.noCause(" it"))
 	}
 }
 
@@ -245,10 +262,14 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 		return at, x.reject(Invented, by(), "%s was read, but no operation appended it", m)
 	case at >= x.end:
 		return at, x.reject(Gap, by(m.append, x.endBy), "%s was read at %s, but the next position is %s", m, x.model.position(at), x.model.position(x.end))
-	case live || behind:
+	case live || behind || at < x.aged && x.model.expiresApart(x.Op):
 		return at, true
 	}
-	return at, x.reject(PurgedReturned, by(m.append, x.removedBy(m, at)), "%s was read after it had been removed", m)
+	remover := x.removedBy(m, at)
+	if remover != noOp && x.model.Ops[remover].F == foreign.Append {
+		return at, x.reject(LimitExceeded, by(m.append, remover), "%s was read after later messages had filled the limit", m)
+	}
+	return at, x.reject(PurgedReturned, by(m.append, remover), "%s was read after it had been removed", m)
 }
 
 // removedBy finds, for an explanation, the operation that removed a message.
@@ -358,7 +379,7 @@ func (x *streamStep) purge() bool {
 	removed := seek(selected, below)
 	if count := x.Answer.Count; count != nil {
 		switch surplus := removed - int(*count); {
-		case surplus > 0 && x.model.Retention:
+		case surplus > 0 && x.mayExpire(selected[surplus-1]):
 			x.expire(selected[surplus-1])
 		case surplus > 0 || int64(-surplus) > old:
 			return x.reject(WrongCount, by(x.latestPurge(), x.endBy), "the purge reports %d removed messages, but it selects %d", *count, removed)

@@ -46,6 +46,8 @@ const (
 	UnrequestedPurge Class = "unrequested purge"
 	MalformedReply   Class = "malformed reply"
 	Oversized        Class = "too many records"
+	LimitExceeded    Class = "limit not enforced"
+	DeletedConsumer  Class = "deleted consumer served"
 )
 
 var promises = map[Class]string{
@@ -76,6 +78,8 @@ var promises = map[Class]string{
 	UnrequestedPurge: "a purge request begins one generation, and nothing else begins any",
 	MalformedReply:   "a reply has the fields that the contract gives it",
 	"":               "every reply is the one that the contract gives at some instant between its call and its return",
+	LimitExceeded:    "a stream is within its limits on size when it acknowledges an append",
+	DeletedConsumer:  "a deleted consumer gets no message until it is created again",
 	Oversized:        "a poll returns at most the requested number of messages",
 }
 

@@ -88,6 +88,15 @@ type kept struct {
 	name        string
 	make        func() world
 	noPositions bool
+	limits      history.Limits
+}
+
+// with adds the limits of the world to a contract, in place of the allowance retention.
+func (w kept) with(c Contract) Contract {
+	if c.Limits = w.limits; w.limits != (history.Limits{}) {
+		delete(c.allowed, retention.Name)
+	}
+	return c
 }
 
 var worlds = []kept{
@@ -144,12 +153,13 @@ func seedCount() uint64 { return seeds.OrShort(seeds.Count(), 4) }
 
 // What a correct broker does passes, with any allowances.
 func TestRightHistoriesPass(t *testing.T) {
-	for _, w := range worlds {
-		t.Run(w.name, func(t *testing.T) {
+	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
+		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			for seed := range 6 * seedCount() {
 				r := rand.New(rand.NewPCG(seed, 1))
 				ops := w.record(r, 3, 40, 0.1)
 				for _, c := range []Contract{find(t, w.name), withSomeAllowances(t, w.name, r), weakest(t, find(t, w.name))} {
+					c = w.with(c)
 					rep, err := c.Judge(t.Context(), &History{Foreign: ops}, Options{})
 					require.NoError(t, err)
 					require.Equal(t, verdict.Pass, rep.Total.Verdict, "seed %d, %v: %s %v%s", seed, c.allowed, rep.Total.Reason, rep.Total.Shown, listing(ops))
@@ -161,8 +171,8 @@ func TestRightHistoriesPass(t *testing.T) {
 
 // The fast search, porcupine and a search without reductions agree under every contract.
 func TestCheckersAgree(t *testing.T) {
-	for _, w := range worlds {
-		t.Run(w.name, func(t *testing.T) {
+	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
+		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			count, runs := map[bool]uint64{}, 40*seedCount()
 			for seed := range runs {
 				r := rand.New(rand.NewPCG(seed, 2))
@@ -170,7 +180,7 @@ func TestCheckersAgree(t *testing.T) {
 				for range r.IntN(4) {
 					damage(ops, r)
 				}
-				c := withSomeAllowances(t, w.name, r)
+				c := w.with(withSomeAllowances(t, w.name, r))
 				rules, err := c.rules(&History{})
 				require.NoError(t, err)
 				p := broker.New(rules, ops)

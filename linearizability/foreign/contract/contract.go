@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
 	"purgelab/model/broker"
 )
 
@@ -31,9 +32,13 @@ type Contract struct {
 	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
 	// DefaultDeliveryLimit.
 	DeliveryLimit *int
+	// Limits are those of the topic. Unlike the allowance retention, they excuse only the
+	// removal of messages that exceed them.
+	Limits history.Limits
 
 	base      broker.Rules
 	strict    bool            // it is the contract of docs/contract.md
+	limited   bool            // it defines Limits
 	functions []string        // the operations that it defines
 	allowed   map[string]bool // by name
 }
@@ -66,12 +71,15 @@ var (
 var (
 	logFunctions = []string{
 		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.DeleteBookmark, foreign.GetBookmark,
-		foreign.ListOffsets, foreign.DeleteRecords, foreign.Purge,
+		foreign.ListOffsets, foreign.DeleteRecords, foreign.Purge, foreign.RecreateTopic,
 	}
 	streamFunctions = []string{
 		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.ListOffsets, foreign.Purge, foreign.Settle, foreign.Return,
 	}
-	queueFunctions = []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge}
+	natsFunctions = slices.Concat(streamFunctions, []string{
+		foreign.CreateConsumer, foreign.DeleteConsumer, foreign.SeekConsumer, foreign.RecreateTopic,
+	})
+	queueFunctions = []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge, foreign.RecreateTopic}
 )
 
 // Contracts lists them; the first is the default.
@@ -99,7 +107,8 @@ var Contracts = []Contract{
 		Says:      "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
 		Options:   []Option{shortPolls, staleReads, redelivery, lagging, retention},
 		base:      broker.Rules{Kind: broker.Stream},
-		functions: streamFunctions,
+		limited:   true,
+		functions: natsFunctions,
 	},
 	{
 		Name:      "pulsar",
@@ -125,6 +134,7 @@ var Contracts = []Contract{
 		base: broker.Rules{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, EmptyAboveEnd: true, LeaderOffsets: true,
 		},
+		limited:   true,
 		functions: logFunctions,
 	},
 	{

@@ -23,7 +23,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 	if commits := cmp.Or(d.Commits, LastRead); commits != LastRead && commits != NextOffset {
 		return c, fmt.Errorf("commits %q: expected %s or %s", commits, LastRead, NextOffset)
 	}
-	c.NextOffsetCommits, c.MaxPurgeDelay = d.Commits == NextOffset, d.MaxPurgeDelay
+	c.NextOffsetCommits, c.MaxPurgeDelay, c.Limits = d.Commits == NextOffset, d.MaxPurgeDelay, d.Limits
 	if d.DeliveryLimit != nil {
 		c.DeliveryLimit = new(int(*d.DeliveryLimit))
 	}
@@ -32,7 +32,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 
 // Declaration is the inverse of Declared.
 func (c *Contract) Declaration() *history.Declaration {
-	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay}
+	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits}
 	for _, a := range c.allowances() {
 		d.Allow = append(d.Allow, string(a))
 	}
@@ -60,5 +60,11 @@ func (c *Contract) Describe() string {
 	if d.DeliveryLimit != nil {
 		parts = append(parts, fmt.Sprint("with a delivery limit of ", *d.DeliveryLimit))
 	}
+	if limits := d.Limits.String(); limits != "" {
+		parts = append(parts, "with the limits "+limits)
+	}
 	return strings.Join(parts, ", ")
 }
+
+// IsTimed reports whether a verdict depends on the times of a history, and not only on their order.
+func (c *Contract) IsTimed() bool { return c.MaxPurgeDelay != "" || c.Limits.Age != "" }

@@ -88,7 +88,32 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 			err = fmt.Errorf("--max-purge-delay: %w", err)
 		}
 	}
+	if err == nil {
+		if r.Limits, err = c.limits(h); err != nil {
+			err = fmt.Errorf("limits: %w", err)
+		}
+	}
 	return r, err
+}
+
+// limits converts the times of the limits to the instants of a history.
+func (c *Contract) limits(h *History) (l broker.Limits, err error) {
+	l = broker.Limits{
+		Messages: int64(c.Limits.Messages), Bytes: int64(c.Limits.Bytes), PerSubject: int(c.Limits.PerSubject),
+		PaddedTo: int64(c.Limits.PaddedTo), MessageOverhead: int64(c.Limits.MessageOverhead), AppendOverhead: int64(c.Limits.AppendOverhead),
+	}
+	switch {
+	case c.Limits == history.Limits{}:
+	case !c.limited:
+		err = fmt.Errorf("only nats and kafka define them; under %s, use --allow retention", c.Name)
+	case c.allows(retention):
+		err = errors.New("the allowance retention excuses every removal, so use one or the other")
+	case l.Bytes == 0 && l.PaddedTo+l.MessageOverhead+l.AppendOverhead > 0:
+		err = errors.New("padded_to and the overheads need the limit bytes")
+	case c.Limits.Age != "":
+		l.Aged, err = h.delayed(c.Limits.Age)
+	}
+	return l, err
 }
 
 // prepare returns the input for package broker.
@@ -121,6 +146,8 @@ func (c *Contract) accepts(o *foreign.Op) error {
 		return fmt.Errorf("keep, at, subject: a purge under %s supports none of these fields", c.Name)
 	case o.F == foreign.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && a.At.Offset > 0:
 		return errors.New("keep, at: a purge can have only one of these fields")
+	case o.F == foreign.CreateConsumer && (a.Which == op.OffsetForTimestamp || a.Which == op.LatestOffset && a.At != nil):
+		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
 	case o.F == foreign.Poll && a.AutoCommit && a.Key == "":
 		return errors.New("key: a poll with auto_commit needs the consumer")
 	}

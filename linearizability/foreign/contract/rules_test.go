@@ -43,10 +43,16 @@ func sequentialTable(script string) string {
 	return table
 }
 
-// TestRules runs testdata/rules. A command names a contract, and its arguments are
+// TestRules runs the scripts in testdata. A command names a contract, and its arguments are
 // allowances and settings. Each violation is printed with the input lines that it cites.
 func TestRules(t *testing.T) {
-	datadriven.RunTest(t, "testdata/rules", func(t *testing.T, d *datadriven.TestData) string {
+	for _, file := range []string{"rules", "limits", "lifecycle"} {
+		runRules(t, filepath.Join("testdata", file))
+	}
+}
+
+func runRules(t *testing.T, file string) {
+	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		var allow []string
 		d.MaybeScanArgs(t, "allow", &allow)
 		c := find(t, d.Cmd, allow...)
@@ -54,6 +60,12 @@ func TestRules(t *testing.T) {
 		d.MaybeScanArgs(t, "delay", &c.MaxPurgeDelay)
 		if limit := 0; d.MaybeScanArgs(t, "limit", &limit) {
 			c.DeliveryLimit = &limit
+		}
+		var limits []string
+		d.MaybeScanArgs(t, "limits", &limits)
+		for _, limit := range limits {
+			name, value, _ := strings.Cut(limit, ":")
+			require.NoError(t, c.Limits.Set(name, value))
 		}
 		name := filepath.Join(t.TempDir(), "history.csv")
 		require.NoError(t, os.WriteFile(name, []byte(sequentialTable(d.Input)), 0o644))

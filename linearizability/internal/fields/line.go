@@ -13,10 +13,12 @@ const Nemesis = "nemesis"
 
 var (
 	// Functions lists the values of f.
-	Functions = []string{
+	Functions = append([]string{
 		"append", "poll", "store-bookmark", "delete-bookmark", "get-bookmark", "list-offsets", "delete-records", "purge",
 		"settle", "return", "register", "new-incarnation",
-	}
+	}, Lifecycle...)
+	// Lifecycle are those that the nemesis may also use, as names of faults.
+	Lifecycle = []string{"create-consumer", "delete-consumer", "seek-consumer", "recreate-topic"}
 	// Types lists the values of type, in the order of history.Type.
 	Types = []string{"invoke", "ok", "fail", "info"}
 
@@ -40,7 +42,12 @@ type Line struct {
 
 // OfNemesis reports whether an event is one of the nemesis.
 func OfNemesis(v *form.Value) bool {
-	return Where(v, "process").Text == Nemesis && !slices.Contains(Functions, Where(v, "f").Text)
+	return Where(v, "process").Text == Nemesis && IsNemesisEvent(Where(v, "f").Text)
+}
+
+// IsNemesisEvent reports whether f, in the process of the nemesis, names no operation.
+func IsNemesisEvent(f string) bool {
+	return !slices.Contains(Functions, f) || slices.Contains(Lifecycle, f)
 }
 
 // Line decodes the event of an operation. The result is valid until the next call.

@@ -63,7 +63,7 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	}
 	return r, func(w io.Writer, small *HistoryResult) error {
 		d, write := c.Declaration(), foreign.Write
-		if d.Excerpt = string(max(small.excerpt, h.Excerpt)); c.MaxPurgeDelay != "" {
+		if d.Excerpt = string(max(small.excerpt, h.Excerpt)); c.IsTimed() {
 			write = h.WriteWithTimes
 		}
 		return errors.Join(write(w, cut(ops, small.Ops, small.Until)), d.Write(w))

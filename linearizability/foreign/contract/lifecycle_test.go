@@ -1,0 +1,122 @@
+package contract
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+)
+
+// lifecycleWorlds have limits, or consumers that are created, deleted and moved.
+var lifecycleWorlds = []kept{
+	limited("nats", history.Limits{}),
+	limited("nats", history.Limits{Messages: 2}),
+	limited("nats", history.Limits{Bytes: 20, MessageOverhead: 4, PerSubject: 2}),
+	limited("nats", history.Limits{PerSubject: 1, Age: "20"}),
+	limited("nats", history.Limits{Age: "12"}),
+	limited("kafka", history.Limits{Bytes: 12, MessageOverhead: 4}),
+	limited("kafka", history.Limits{Age: "12"}),
+	limited("kafka", history.Limits{PerSubject: 1}),
+}
+
+func limited(name string, l history.Limits) kept {
+	return kept{name: name, limits: l, make: func() world {
+		w := &limitedWorld{streamWorld: newStreamWorld(false), limits: l, stamps: map[op.Payload]int64{}, deleted: map[string]bool{}}
+		if name == "kafka" {
+			w.exact, w.last = true, *foreign.At(-1)
+		}
+		return w
+	}}
+}
+
+// limitedWorld is NATS, or if exact Kafka, with limits on its topic.
+type limitedWorld struct {
+	*streamWorld
+	limits  history.Limits
+	clock   int64 // the latest timestamp
+	stamps  map[op.Payload]int64
+	deleted map[string]bool
+}
+
+func (w *limitedWorld) pick(r *rand.Rand, n int) foreign.Op {
+	if w.exact || r.IntN(5) > 0 {
+		return w.streamWorld.pick(r, n)
+	}
+	o := foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: fmt.Sprintf("c%d", r.IntN(2))}}
+	switch r.IntN(6) {
+	case 0, 1:
+		o.F = foreign.DeleteConsumer
+	case 2:
+		o.F, o.Ask.At = foreign.SeekConsumer, foreign.At(1+r.Int64N(5))
+	case 3:
+		o.Ask.At = foreign.At(1 + r.Int64N(5))
+	case 4:
+		o.Ask.Which = op.LatestOffset
+	}
+	return o
+}
+
+func (w *limitedWorld) does(o *foreign.Op, r *rand.Rand) {
+	switch key := o.Ask.Key; {
+	case o.F == foreign.DeleteConsumer:
+		w.deleted[key] = true
+	case o.F == foreign.SeekConsumer && w.deleted[key]:
+		o.Answer.Code = op.NotFound
+	case o.F == foreign.SeekConsumer, o.F == foreign.CreateConsumer && w.deleted[key]:
+		w.deleted[key], w.cursors[key] = false, *foreign.At(0)
+		if o.Ask.At != nil {
+			w.cursors[key] = *foreign.At(o.Ask.At.Offset - 1)
+		} else if o.Ask.Which == op.LatestOffset {
+			w.cursors[key] = w.last
+		}
+	case !w.deleted[key]:
+		w.streamWorld.does(o, r)
+	}
+	if o.F == foreign.Append {
+		if w.clock = max(w.clock, o.Call); w.exact { // the producer sets the timestamp
+			w.clock = o.Call
+		}
+		w.stamps[o.Ask.Payloads[0]] = w.clock
+	}
+	if !w.exact || r.IntN(2) == 0 {
+		w.compact()
+		w.trim(func(oldest foreign.Record) bool { return w.overflows() })
+	}
+	if age, err := strconv.ParseInt(w.limits.Age, 10, 64); err == nil && r.IntN(2) == 0 {
+		w.trim(func(oldest foreign.Record) bool { return w.stamps[oldest.Payload]+age < o.Call })
+	}
+}
+
+func (w *limitedWorld) trim(due func(oldest foreign.Record) bool) {
+	for len(w.log) > 0 && due(w.log[0]) {
+		w.start, w.log = w.log[0].At.Offset+1, w.log[1:]
+	}
+}
+
+// overflows reports whether the oldest message goes. NATS stays below a limit, and Kafka above it.
+func (w *limitedWorld) overflows() bool {
+	l, counted, slack := w.limits, w.log, uint32(0)
+	if w.exact {
+		counted, slack = counted[1:], 1
+	}
+	var bytes uint32
+	for _, m := range counted {
+		bytes += uint32(len(m.Payload)) + l.MessageOverhead
+	}
+	return l.Messages > 0 && uint32(len(counted))+slack > l.Messages || l.Bytes > 0 && bytes+slack > l.Bytes
+}
+
+func (w *limitedWorld) compact() {
+	left := map[string]uint32{}
+	for _, m := range w.log {
+		left[w.subject[m.Payload]]++
+	}
+	w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool {
+		left[w.subject[m.Payload]]--
+		return w.limits.PerSubject > 0 && left[w.subject[m.Payload]] >= w.limits.PerSubject
+	})
+}

@@ -1,0 +1,137 @@
+package broker
+
+import (
+	"slices"
+	"sort"
+
+	"purgelab/model/search"
+)
+
+// Limits say which messages a broker may remove without a request. Zero sets no limit.
+//
+// A stream enforces the limits on size before it acknowledges an append (stream_limits.go).
+// Expiry by age, and all retention of a log, runs in the background and may be late by any
+// time. For those, the history gives each message an instant before which it must stay. Each
+// such instant is a step, after which a reply may show that the message is gone.
+type Limits struct {
+	Messages, Bytes int64
+	// The size of a message is that of its payload, but at least PaddedTo, plus
+	// MessageOverhead. The first message of an append also has AppendOverhead.
+	PaddedTo, MessageOverhead, AppendOverhead int64
+	// PerSubject is the number of messages that each subject keeps.
+	PerSubject int
+	// Aged maps the call of an append to the last instant at which its messages are not
+	// older than the limit.
+	Aged func(called int64) int64
+}
+
+// bySize reports whether an append can cause the removal of other messages.
+func (l *Limits) bySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSubject > 0 }
+
+func (l *Limits) isSet() bool { return l.bySize() || l.Aged != nil }
+
+// volume measures some messages.
+type volume struct{ messages, bytes int64 }
+
+func (v volume) plus(w volume) volume  { return volume{v.messages + w.messages, v.bytes + w.bytes} }
+func (v volume) minus(w volume) volume { return volume{v.messages - w.messages, v.bytes - w.bytes} }
+
+func (l *Limits) reachedBy(v volume) bool {
+	return l.Messages > 0 && v.messages >= l.Messages || l.Bytes > 0 && v.bytes >= l.Bytes
+}
+
+func (l *Limits) exceededBy(v volume) bool { return l.reachedBy(v.minus(volume{1, 1})) }
+
+func volumeOf(m *message) volume { return volume{1, m.size} }
+
+// expiries lists the instants from which the oldest messages may be removed, each with the
+// position below which they may. A message without a known position may go with the one
+// before it, and one without an append at any time.
+func (p *Partition) expiries() (list highWater) {
+	if p.Limits.Aged == nil && (p.Kind != Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
+		return nil
+	}
+	due, later := p.displacements(), int64(search.Forever)
+	for n, m := range slices.Backward(p.placed) {
+		if p.Limits.Aged != nil && m.append != noOp {
+			due[n] = min(due[n], min(p.Limits.Aged(p.Ops[m.append].Call), search.Forever-1)+1)
+		}
+		// A stream stamps its messages in order. In a log an older message may follow a younger
+		// one, and expire once a deletion has removed that.
+		if p.Kind == Log && m.append != noOp {
+			later = min(later, due[n])
+			due[n] = later
+		}
+	}
+	list = highWater{{0, infinite}}
+	for n, m := range p.placed {
+		if last := &list[len(list)-1]; m.append != noOp && due[n] > last.time {
+			last.end = m.at
+			list = append(list, timedEnd{due[n], infinite})
+		}
+	}
+	return list
+}
+
+// displacements returns, for each placed message of a log, an instant before which the later
+// messages cannot have filled a limit, or Forever. A leader also counts the messages that it
+// has not replicated yet, so an append counts from its call, even if it is lost afterwards.
+func (p *Partition) displacements() []int64 {
+	due := slices.Repeat([]int64{search.Forever}, len(p.placed))
+	if p.Kind != Log {
+		return due
+	}
+	unplaced := slices.DeleteFunc(slices.Clone(p.all), func(m *message) bool { return m.at != unknown || m.append == noOp })
+	through := make([]volume, len(p.placed)) // through[n] measures placed[:n+1]
+	var total volume
+	for n, m := range p.placed {
+		total = total.plus(volumeOf(m))
+		through[n] = total
+	}
+	// filled is the call of the append that fills a limit after placed[n], given other messages.
+	filled := func(n int, others volume) int64 {
+		k := n + sort.Search(len(through)-n, func(k int) bool { return p.Limits.reachedBy(through[n+k].minus(through[n]).plus(others)) })
+		switch {
+		case k == len(through):
+			return search.Forever
+		case p.placed[k].append == noOp:
+			return 0
+		}
+		return p.Ops[p.placed[k].append].Call
+	}
+	for n, m := range p.placed {
+		var others volume
+		without := filled(n, volume{})
+		for _, u := range unplaced {
+			if m.append != noOp && p.Ops[u.append].Call < without && p.latest(u.append) >= p.Ops[m.append].Call {
+				others = others.plus(volumeOf(u))
+			}
+		}
+		due[n] = filled(n, others)
+	}
+	return due
+}
+
+// addExpiries adds a step for each expiry up to the last reply. It only widens what replies
+// may show, so it commutes.
+func (p *Partition) addExpiries() {
+	var last int64
+	for i := range p.Ops {
+		if o := &p.Ops[i]; answered(o) {
+			last = max(last, o.Return)
+		}
+	}
+	for n := 1; n < len(p.expiry) && p.expiry[n].time <= last; n++ {
+		at, _ := p.placedAt(p.expiry[n-1].end)
+		s := search.Step{Op: p.placed[at].placedBy, Call: p.expiry[n].time, Return: p.expiry[n].time, Hi: search.Unbounded, Flags: search.Commutes}
+		p.push(s, part{phase: expiry, nth: int32(n)})
+	}
+}
+
+// noCause words that nothing explains the loss of a message. The object follows the verb.
+func (p *Partition) noCause(object string) string {
+	if p.Limits.isSet() {
+		return "no request or limit removed" + object
+	}
+	return "no request removed" + object
+}

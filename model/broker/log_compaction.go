@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+)
+
+// Compaction may remove a message once its subject has Limits.PerSubject newer ones. Offsets
+// and the start stay as they are. A read is checked against the log without all such messages
+// that it does not return. The state then loses only those that the read is known to have passed.
+
+func (p *Partition) compacts() bool { return p.Limits.PerSubject > 0 }
+
+// hasGaps reports whether adjacent messages may have offsets that are not consecutive.
+func (p *Partition) hasGaps() bool { return p.Holes || p.compacts() }
+
+// superseded lists, the newest first, the entries that exceed the limit of their subject.
+func (p *Partition) superseded(entries []entry) (out []entry) {
+	if !p.compacts() {
+		return nil
+	}
+	newer := map[string]int{}
+	for _, e := range slices.Backward(entries) {
+		if newer[e.subject]++; newer[e.subject] > p.Limits.PerSubject && e.subject != "" {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// readCompacted applies a poll or a list-offsets.
+func (x *logStep) readCompacted(read func() bool) bool {
+	if !x.model.compacts() {
+		return read()
+	}
+	all, readable := x.entries, x.entries
+	if !x.model.stale(x.Op) {
+		readable = all[seek(all, x.start.lo):]
+	}
+	shown := map[int64]bool{offsetOf(x.Answer.Position): x.F == foreign.ListOffsets}
+	for _, m := range x.model.of[x.index] {
+		shown[m.at] = true
+	}
+	for k := range x.Answer.Records {
+		shown[x.model.recordOffset(x.Op, k)] = true
+	}
+	absent := slices.DeleteFunc(x.model.superseded(readable), func(e entry) bool { return shown[e.offset] })
+	x.entries = withoutEntries(readable, absent)
+	ok := read()
+	passed := x.passed()
+	absent = slices.DeleteFunc(absent, func(e entry) bool { return e.offset < passed.lo || e.offset > passed.hi })
+	x.entries = withoutEntries(all, absent)
+	for _, e := range absent {
+		x.content -= e.hash()
+	}
+	return ok
+}
+
+// passed is the range of offsets in which a read has shown all messages for good. Each replica
+// compacts by itself, so there is none if another replica may serve a later read.
+func (x *logStep) passed() span {
+	n := len(x.Answer.Records)
+	if n == 0 || x.model.UndoneCuts || x.model.StaleReads {
+		return span{0, -1}
+	}
+	s := span{x.model.recordOffset(x.Op, 0), x.model.recordOffset(x.Op, n-1)}
+	if x.Ask.Strategy == op.AtOffset {
+		s.lo = x.Ask.At.Offset
+	}
+	return s
+}
+
+// withoutEntries removes some entries, which are sorted newest first, from an immutable list.
+func withoutEntries(entries, removed []entry) []entry {
+	if len(removed) == 0 {
+		return entries
+	}
+	out := make([]entry, 0, len(entries)-len(removed))
+	for _, e := range entries {
+		if n := len(removed) - 1; n >= 0 && removed[n] == e {
+			removed = removed[:n]
+		} else {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// compactedBy finds, for an explanation, an earlier poll that passed a message without it.
+func (x *logStep) compactedBy(m *message) int32 {
+	for i := range int32(len(x.model.Ops)) {
+		earlier := logStep{execution: execution{Op: &x.model.Ops[i]}, logState: logState{model: x.model}}
+		if s := earlier.passed(); earlier.Call < x.Return && s.lo <= m.at && m.at <= s.hi && !slices.Contains(x.model.of[i], m) {
+			return i
+		}
+	}
+	return noOp
+}

@@ -1,0 +1,72 @@
+package broker
+
+import (
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+	"purgelab/model/search"
+)
+
+// A consumer exists when the history begins, unless its first request creates it.
+
+// existence is what a state knows of a consumer.
+type existence int64
+
+const (
+	presumed existence = iota // no request has shown it yet
+	present
+	deleted
+)
+
+func (m *streamModel) addReposition(s search.Step) {
+	o := &m.Ops[s.Op]
+	if s.Key = m.keys[o.Ask.Key]; o.Ask.Which == op.LatestOffset {
+		s.Flags |= search.Timed
+	}
+	s.Class = m.class(o.F, s.Key, o.Ask.At, o.Ask.Which)
+	m.push(s, part{})
+}
+
+// reposition creates, deletes or seeks a consumer. The first two are idempotent.
+func (x *streamStep) reposition() bool {
+	to := cursor{next: max(offsetOf(x.Ask.At), 0), existence: present, by: x.index, clearedBy: noOp}
+	switch {
+	case x.F == foreign.DeleteConsumer:
+		to.existence = deleted
+	case x.F == foreign.SeekConsumer && x.cursor.existence == deleted:
+		return x.reject(WrongAcceptance, by(x.cursor.by), "%s was moved after it had been deleted", foreign.Printable(x.Ask.Key))
+	case x.F == foreign.SeekConsumer:
+	case x.cursor.existence == present:
+		return true
+	case x.cursor.existence == presumed && x.variant == 1:
+		x.variants = 2
+		x.change()
+		return true
+	case x.cursor.existence == presumed:
+		x.variants = 2
+	}
+	if x.Ask.Which == op.LatestOffset {
+		to.next = x.end
+	}
+	x.cursor, x.moved = to, true
+	return true
+}
+
+// mayBeStale reports whether the consumer may have been moved or replaced between a delivery
+// and its ack or nak. The server then matches the request against another delivery, or none.
+func (m *streamModel) mayBeStale(i int32) bool {
+	o, moves := &m.Ops[i], m.repositions[m.Ops[i].Ask.Key]
+	if len(moves) == 0 {
+		return false
+	}
+	since := foreign.Op{Call: o.Call, Return: o.Return}
+	for _, named := range m.of[i] {
+		delivered := int64(1) // the first instant
+		for _, j := range named.readers {
+			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Process == o.Process && poll.Return <= o.Call {
+				delivered = max(delivered, poll.Call)
+			}
+		}
+		since.Call = min(since.Call, delivered)
+	}
+	return moves.overlaps(&since)
+}

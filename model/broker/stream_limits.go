@@ -1,0 +1,64 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/search"
+)
+
+// An append to a stream with limits on its size is two steps. The first stores the message,
+// and the excess may disappear from then on. The second removes what is left of the excess.
+// An append of unknown outcome has one step that does both.
+
+func (m *streamModel) addAppend(s search.Step) {
+	stored := m.push(s, part{})
+	if m.Limits.bySize() && !s.Is(search.Optional) {
+		s = m.step(s.Op)
+		s.After, s.Flags = stored, search.Observes // another append's excess has a step of its own
+		m.push(s, part{phase: secondary})
+	}
+}
+
+// excess returns the position below which the messages exceed a limit of the whole stream,
+// once the superseded ones are gone, or 0.
+func (x *streamStep) excess(superseded []entry) int64 {
+	var newer volume
+	for _, e := range slices.Backward(x.live) {
+		if len(superseded) > 0 && superseded[0] == e {
+			superseded = superseded[1:]
+		} else if newer = newer.plus(volumeOf(e.message)); x.model.Limits.exceededBy(newer) {
+			return e.offset + 1
+		}
+	}
+	return 0
+}
+
+// exceedLimits follows the storing of an append.
+func (x *streamStep) exceedLimits() {
+	if !x.model.Limits.bySize() {
+		return
+	}
+	if x.model.deadline(x.index) == search.Forever {
+		x.enforceLimits()
+	} else {
+		x.expirable = max(x.expirable, x.excess(x.model.superseded(x.live)))
+	}
+}
+
+func (x *streamStep) enforceLimits() {
+	for _, e := range x.model.superseded(x.live) {
+		x.remove(e.offset+1, e.subject)
+	}
+	if below := x.excess(nil); below > 0 {
+		x.remove(below, "")
+	}
+}
+
+// mayExpire reports whether a message may be removed without a request.
+func (x *streamStep) mayExpire(e entry) bool { return e.offset < max(x.expirable, x.aged) }
+
+// expiresApart reports whether a poll may read a replica that expires messages by its own timer.
+func (p *Partition) expiresApart(o *foreign.Op) bool {
+	return p.Limits.Aged != nil && p.LaggingConsumers && consumes(o)
+}
