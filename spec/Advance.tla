@@ -13,10 +13,7 @@
    the properties. *)
 EXTENDS Effects, TLC
 
-CONSTANTS
-    Ops,                 \* the ops that may be committed
-    StartNotStored,      \* defect switches
-    WholeBatchDeleted
+CONSTANT Ops   \* the ops that may be committed
 
 VARIABLES
     log,
@@ -77,19 +74,9 @@ Booted ==
     [FreshFacts(disk.ckpt.applied, 0, 0) EXCEPT !.start = disk.ckpt.start, !.end = disk.ckpt.end,
         !.bm = Loaded(disk.ckpt.applied)]
 
-(* The start offset after a deletion up to o. It may lie inside a batch. *)
-Cut(o) ==
-    LET around == {i \in DOMAIN disk.segs :
-                     disk.segs[i].base < o /\ o < disk.segs[i].base + disk.segs[i].n}
-    IN \* DEFECT WholeBatchDeleted: the batch that straddles the cutoff is deleted whole
-       IF WholeBatchDeleted /\ around # {}
-       THEN LET i == CHOOSE x \in around : TRUE IN disk.segs[i].base + disk.segs[i].n
-       ELSE o
-
-(* The effect of op o in state m. *)
-Effect(m, o) ==
-    LET e == EffectOf(m, o)
-    IN IF e.k = "advance" THEN [e EXCEPT !.o = Cut(@)] ELSE e
+(* The effect of op o in state m. It does not depend on the segments, so the new
+   start offset may lie inside a batch. *)
+Effect(m, o) == EffectOf(m, o)
 
 (* State m after replaying the log through op n. *)
 RECURSIVE Replayed(_, _)
@@ -131,6 +118,9 @@ Materialize(n, o) ==
    least these durable. *)
 Covered(entries, n) == Cardinality({j \in DOMAIN entries : entries[j].op <= n})
 
+(* The checkpoint of state m at op n. *)
+CheckpointAt(n, m) == [applied |-> n, start |-> m.start, end |-> m.end]
+
 (* ACTION Checkpoint
    The replica fsyncs what the ops up to n wrote, and then durably records op n
    with its start and end offsets.
@@ -139,13 +129,9 @@ Checkpoint(n) ==
     /\ Running
     /\ n > disk.ckpt.applied
     /\ n <= mem.applied
-    /\ LET m == FactsAt(n)
-       IN disk' = [disk EXCEPT
-            !.synced = Max(@, Covered(disk.segs, n)),
-            !.bmsSynced = Max(@, Covered(disk.bms, n)),
-            !.ckpt = [applied |-> n, end |-> m.end,
-                      \* DEFECT StartNotStored: the checkpoint omits the start offset
-                      start |-> IF StartNotStored THEN 0 ELSE m.start]]
+    /\ disk' = [disk EXCEPT !.synced = Max(@, Covered(disk.segs, n)),
+                            !.bmsSynced = Max(@, Covered(disk.bms, n)),
+                            !.ckpt = CheckpointAt(n, FactsAt(n))]
     /\ last' = [a |-> "Checkpoint", n |-> n]
     /\ UNCHANGED <<log, up, mem, ghosts>>
 

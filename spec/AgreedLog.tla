@@ -25,19 +25,12 @@ EXTENDS Agreement, FiniteSets
 
 CONSTANTS
     Replicas,
-    Values,          \* the ops that may be proposed
-    AckBeforeSync,   \* defect switches
-    AckCarried,
-    AnyoneLeads,
-    SuspectVotes,
-    SuspectAcks,
-    CommitClamped,
-    TwoIncarnations
+    Values,           \* the ops that may be proposed
+    TwoIncarnations   \* a defect switch; see NewIncarnation
 
 VARIABLES
     journal, stable,
-    suspect,       \* for each replica: -1 if it is trusted, Gone, or how many ops it
-                   \* may have acknowledged
+    suspect,       \* for each replica: -1 if it is trusted, 0 if it is suspect, or Gone
     down,          \* replicas that do not run
     term,          \* of the latest leader
     inc,           \* the number of the incarnation
@@ -60,10 +53,6 @@ MayStop(r)    == FALSE   \* matters only for liveness, because a stopped replica
 MayBegin      == TRUE
 MaxForgotten == 2   \* how many ops a power loss may remove
 
-(* Defect switches, which a model may replace. *)
-SuspectsUnheard == FALSE
-FewShown        == FALSE
-
 (* Marks a suspect replica that has lost its disk. *)
 Gone == -2
 
@@ -84,18 +73,16 @@ Live    == Trusted \ down
 Leads(r) == r \in Live /\ journal[r] = log
 
 (* Op n may be acknowledged before it is synced. *)
-Early(n) ==
-    \/ ~Persisted(log[n])
-       \* DEFECT AckBeforeSync: a journaled op is acknowledged before its fsync
-    \/ AckBeforeSync
-       \* DEFECT AckCarried: so is an op of an earlier term
-    \/ AckCarried /\ log[n].t < term
+Early(n) == ~Persisted(log[n])
+
+(* Nothing that a suspect replica has acknowledged counts, because it may have
+   lost any of it. *)
+AckedBySuspect(r) == 0
 
 (* The last op that r has acknowledged: the one before the first that still
    needs an fsync. *)
 Acked(r) ==
-    \* DEFECT SuspectAcks: the acknowledgements of a suspect replica still count
-    IF IsSuspect(r) THEN IF SuspectAcks THEN Least(suspect[r], Len(log)) ELSE 0
+    IF IsSuspect(r) THEN AckedBySuspect(r)
     ELSE LET late == {n \in stable[r] + 1 .. Held(r) : ~Early(n)}
          IN IF late = {} THEN Held(r) ELSE (CHOOSE n \in late : \A m \in late : n <= m) - 1
 
@@ -162,8 +149,11 @@ Forgets(r, n) ==
     /\ ghost_losses' = ghost_losses + 1
     /\ UNCHANGED <<agreement, down, term, inc, old>>
 
-(* Only the defect SuspectAcks needs to know how much r had acknowledged. *)
-Suspected(r) == [suspect EXCEPT ![r] = IF SuspectAcks THEN Acked(r) ELSE 0]
+(* `suspect` after replica r has become suspect. *)
+Suspected(r) == [suspect EXCEPT ![r] = 0]
+
+(* A power loss may have removed an op that the replica acknowledged. *)
+DoubtsAcks == Volatile
 
 (* ACTION LosePower
    Replica r loses its unsynced entries above n. If the policy lets it
@@ -173,8 +163,7 @@ LosePower(r, n) ==
     /\ r \in Trusted
     /\ n \in stable[r] .. Len(journal[r])
     /\ Forgets(r, n)
-       \* DEFECT CommitClamped: the replica stays trusted with what it has left
-    /\ suspect' = IF Volatile /\ ~CommitClamped THEN Suspected(r) ELSE suspect
+    /\ suspect' = IF DoubtsAcks THEN Suspected(r) ELSE suspect
 
 (* ACTION ReplaceDisk
    Replica r loses its whole journal, through corruption or a replaced disk. *)
@@ -221,6 +210,9 @@ AtLeast(a, b) ==
     \/ LastTerm(a) > LastTerm(b)
     \/ LastTerm(a) = LastTerm(b) /\ Len(a) >= Len(b)
 
+AllTrusted(Q)  == Q \subseteq Trusted
+Outranks(r, Q) == \A q \in Q : AtLeast(journal[r], journal[q])
+
 (* ACTION Elect
    Quorum Q elects r, whose journal is at least as up to date as each of theirs
    and becomes the log. Suspect replicas do not vote, because they may have lost
@@ -230,13 +222,14 @@ Elect(r, Q) ==
     /\ MayElect
     /\ r \in Q
     /\ Q \cap down = {}
-       \* DEFECT SuspectVotes: a suspect replica votes under its old identity
-    /\ SuspectVotes \/ Q \subseteq Trusted
-       \* DEFECT AnyoneLeads: voters do not compare journals
-    /\ AnyoneLeads \/ \A q \in Q : AtLeast(journal[r], journal[q])
+    /\ AllTrusted(Q)
+    /\ Outranks(r, Q)
     /\ log' = journal[r]
     /\ term' = term + 1
     /\ UNCHANGED <<commit, journal, stable, suspect, down, inc, old, ghost_losses>>
+
+QuorumLost  == Trusted \notin Quorums
+EnoughDisks == Showing \ down \in Quorums
 
 (* ACTION NewIncarnation
    The trusted replicas are no quorum, so the metadata plane starts an
@@ -249,11 +242,8 @@ NewIncarnation(j) ==
     /\ MayBegin
        \* DEFECT TwoIncarnations: one starts without the stopped members, and another when they return
     /\ TwoIncarnations \/ down = {}
-    /\ \/ /\ Trusted \notin Quorums
-          \* DEFECT FewShown: an incarnation starts although a majority of the disks is lost
-          /\ FewShown \/ Showing \ down \in Quorums
-          \* DEFECT SuspectsUnheard: the journals of suspect replicas are ignored
-          /\ ~SuspectsUnheard
+    /\ \/ /\ QuorumLost
+          /\ EnoughDisks
           /\ j \in {journal[r] : r \in Replicas \ down}
           /\ \A r \in Replicas \ down : AtLeast(j, journal[r])
           /\ UNCHANGED down
@@ -263,7 +253,7 @@ NewIncarnation(j) ==
     /\ journal' = [r \in Replicas |-> j]
     /\ stable' = [r \in Replicas |-> Len(j)]
     /\ suspect' = [r \in Replicas |-> IF r \in down' THEN Gone ELSE -1]
-    /\ term' = term + 1   \* it begins anew, which nothing can tell
+    /\ term' = term + 1   \* real terms restart here, which no action could observe
     /\ inc' = inc + 1
     /\ old' = {x \in {journal[r] : r \in down'} : ~AtLeast(j, x)}
     /\ UNCHANGED ghost_losses

@@ -4,7 +4,7 @@
      [k |-> "append", id, n]       n messages; id is the session, or NoSession
      [k |-> "store", key, g, o]    a bookmark; g = -1 for a bare offset
      [k |-> "commit", key, n, at]  an auto-commit poll of at most n messages;
-                                   at = -1 except under StaleAutoCommit
+                                   at = -1, unless a defect fixes the offset
      [k |-> "delete", key]         deletes a bookmark
      [k |-> "advance", o]          DeleteRecords; o = -1 is the end
      [k |-> "purge", g]            a purge that starts generation g

@@ -15,8 +15,6 @@
    entries. *)
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
-CONSTANT MarkerNoDirSync   \* defect switch
-
 NoMarker         == [st |-> "none", g |-> 0, p |-> 0]
 MarkerOf(st, g, p) == [st |-> st, g |-> g, p |-> p]
 
@@ -31,10 +29,8 @@ LastOp(entries) == IF entries = <<>> THEN 0 ELSE entries[Len(entries)].op
 (* Appends an entry unless replay finds it there already. *)
 Keep(entries, e) == IF e.op <= LastOp(entries) THEN entries ELSE Append(entries, e)
 
-WriteMarker(d, m) ==
-    [d EXCEPT !.marker = m,
-              \* DEFECT MarkerNoDirSync: the marker is renamed into place without a directory fsync
-              !.stable = IF MarkerNoDirSync THEN @ ELSE m]
+(* The write ends with an fsync of the directory, so no power loss undoes it. *)
+WriteMarker(d, m) == [d EXCEPT !.marker = m, !.stable = m]
 
 MakeFolder(d, g, ckpt) ==
     [d EXCEPT !.dirs = (g :> Folder(ckpt)) @@ @, !.gone = @ \ {g}]

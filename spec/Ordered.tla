@@ -14,15 +14,9 @@
 EXTENDS Effects, Disk
 
 CONSTANTS
-    FirstOp,                     \* the number of ops that create the partition
-    Ops,                         \* the ops that may be committed
-    Reads,                       \* the reads that clients may send
-    BookmarkGenerationIgnored,   \* defect switches
-    ReplayBelowBoundary,
-    ApplyPastPurge,
-    CompleteEarly,
-    CheckpointBeforeSync,
-    FutureBookmarks
+    FirstOp,   \* the number of ops that create the partition
+    Ops,       \* the ops that may be committed
+    Reads      \* the reads that clients may send
 
 VARIABLES
     log,            \* the committed ops that this replica has received
@@ -79,30 +73,29 @@ Generations == {o.g : o \in {x \in Ops : x.k = "purge"}}
 
 Using  == disk.dirs[mem.gen]
 
+(* Entry e was written by op n or an earlier one. *)
+WrittenBy(e, n) == e.op <= n
+
 (* The bookmarks as of op n. Later entries of the bookmark log are ignored until
    replay reaches their ops. *)
 Loaded(entries, n) ==
     [k \in Keys |->
-        LET \* DEFECT FutureBookmarks: entries above the checkpoint are loaded at once
-            mine == SelectSeq(entries, LAMBDA e : e.key = k /\ (FutureBookmarks \/ e.op <= n))
+        LET mine == SelectSeq(entries, LAMBDA e : e.key = k /\ WrittenBy(e, n))
         IN IF mine = <<>> THEN NoBookmark
            ELSE [op |-> mine[Len(mine)].op, o |-> mine[Len(mine)].o]]
 
-Before(d, g) ==
-    LET older == {h \in Folders(d) : h < g}
-    IN IF older = {} THEN <<>> ELSE d.dirs[CHOOSE h \in older : \A x \in older : x <= h].bms
+(* A boot reads the bookmarks of generation g only, and replays only the ops
+   after its checkpoint. Nothing from before the purge can therefore return. *)
+BookmarkLog(d, g) == d.dirs[g].bms
+ReplayAfter(ckpt) == ckpt.applied
 
 (* The state that a boot loads from disk d. *)
 Facts(d) ==
     LET g == OpenedAtBoot(d)
-        f == d.dirs[g]
-        \* DEFECT BookmarkGenerationIgnored: the older generation's bookmarks are loaded too
-        entries == IF BookmarkGenerationIgnored THEN Before(d, g) \o f.bms ELSE f.bms
-        \* DEFECT ReplayBelowBoundary: replay starts at the first op, despite a complete marker
-        from == IF ReplayBelowBoundary THEN FirstOp ELSE f.ckpt.applied
-    IN [applied |-> from, gen |-> g, boundary |-> f.ckpt.boundary,
-        start |-> f.ckpt.start, end |-> f.ckpt.end, settled |-> f.ckpt.settled,
-        bm |-> Loaded(entries, f.ckpt.applied)]
+        c == d.dirs[g].ckpt
+    IN [applied |-> ReplayAfter(c), gen |-> g, boundary |-> c.boundary,
+        start |-> c.start, end |-> c.end, settled |-> c.settled,
+        bm |-> Loaded(BookmarkLog(d, g), c.applied)]
 
 (* State m after replaying the log through op n. *)
 RECURSIVE Replayed(_, _)
@@ -143,10 +136,14 @@ Materialize(n, o) ==
           /\ last' = [a |-> "Materialize", n |-> n, o |-> o, e |-> e]
     /\ UNCHANGED <<up, ghost_top, ghost_found, ghost_crashes>>
 
+(* The state in memory while purge n is under way. The op does not count as
+   applied yet, so no later op can reach the old generation's directory. *)
+WhilePurging(n) == mem
+
 (* ACTION PurgeBegin
    The replica has applied every op below n, and op n is a purge to a new
-   generation g. It makes the marker "begun" durable. The op does not count as
-   applied yet, so no later op can reach the old generation's directory.
+   generation g. It makes the marker "begun" durable, and applies nothing else
+   until the purge is complete.
    Go: impl/engine/tagged.begin *)
 PurgeBegin(n, g) ==
     /\ Running
@@ -154,8 +151,7 @@ PurgeBegin(n, g) ==
     /\ g > mem.settled
     /\ Given(n, PurgeOp(g))
     /\ disk' = WriteMarker(disk, MarkerOf("begun", g, n))
-       \* DEFECT ApplyPastPurge: ops after n are applied before the purge is complete
-    /\ mem' = IF ApplyPastPurge THEN [mem EXCEPT !.applied = n] ELSE mem
+    /\ mem' = WhilePurging(n)
     /\ last' = [a |-> "PurgeBegin", n |-> n, g |-> g]
     /\ UNCHANGED <<up, ghost_top, ghost_found, ghost_crashes>>
 
@@ -176,6 +172,9 @@ PurgeSwitch(n, g) ==
     /\ last' = [a |-> "PurgeSwitch", n |-> n, g |-> g]
     /\ UNCHANGED <<log, up, mem, ghosts>>
 
+(* PurgeSwitch has created the directory for the purge at op n. *)
+Switched(n, g) == g \in Folders(disk) /\ disk.dirs[g].ckpt.applied = n
+
 (* ACTION PurgeComplete
    The replica makes the marker "complete" durable and switches to the new
    directory. This one write replaces messages and bookmarks together. It must
@@ -184,8 +183,7 @@ PurgeSwitch(n, g) ==
 PurgeComplete(n, g) ==
     /\ Running
     /\ Pending(n, g)
-       \* DEFECT CompleteEarly: the marker does not wait for the directory
-    /\ CompleteEarly \/ (g \in Folders(disk) /\ disk.dirs[g].ckpt.applied = n)
+    /\ Switched(n, g)
     /\ disk' = WriteMarker(disk, MarkerOf("complete", g, n))
     /\ mem' = FreshFacts(Max(n, mem.applied), g, g)
     /\ ghost_top' = Max(g, ghost_top)
@@ -210,6 +208,9 @@ PurgeDuplicate(n, g) ==
    least these durable. *)
 Covered(entries, n) == Cardinality({j \in DOMAIN entries : entries[j].op <= n})
 
+(* The number of durable segment entries after an fsync for op n. *)
+SegsSyncedFor(n) == Max(Using.segsSynced, Covered(Using.segs, n))
+
 (* ACTION Checkpoint
    The replica fsyncs its segments and bookmark log through op n, and then
    durably records its state as of that op. Replay starts after n from now on,
@@ -221,8 +222,7 @@ Checkpoint(n) ==
     /\ n <= mem.applied
     /\ disk' = [disk EXCEPT
             !.dirs[mem.gen].ckpt = Checkpointed(FactsAt(n)),
-            \* DEFECT CheckpointBeforeSync: the record does not wait for the segments
-            !.dirs[mem.gen].segsSynced = IF CheckpointBeforeSync THEN @ ELSE Max(@, Covered(Using.segs, n)),
+            !.dirs[mem.gen].segsSynced = SegsSyncedFor(n),
             !.dirs[mem.gen].bmsSynced = Max(@, Covered(Using.bms, n))]
     /\ last' = [a |-> "Checkpoint", n |-> n]
     /\ UNCHANGED <<log, up, mem, ghosts>>

@@ -13,14 +13,9 @@ EXTENDS Effects, Agreement, Intent
 
 CONSTANTS
     Replicas,
-    Ops,                   \* the ops that clients may propose
-    Reads,                 \* the reads that clients may send
-    Open,                  \* the sessions that are already registered
-    LocalBoundary,         \* defect switches
-    DuplicatePurgeWipes,
-    SessionsLostAtPurge,
-    StaleAutoCommit,
-    StaleRead
+    Ops,     \* the ops that clients may propose
+    Reads,   \* the reads that clients may send
+    Open     \* the sessions that are already registered
 
 VARIABLES
     rep,            \* for each replica: its state (see Effects), its segment entries,
@@ -36,18 +31,13 @@ vars   == <<store, last, ghosts>>
 
 NotSeen == [op |-> 0, o |-> -1]
 
-(* A replica's state just after the purge at op n. Sessions survive a purge, or
-   a retried append would be executed again. *)
+(* A replica's state just after the purge at op n. *)
 EraStart(n, g, seen) ==
     [applied |-> n, gen |-> g, boundary |-> n, start |-> 0, end |-> 0, settled |-> g,
      bm |-> [k \in Keys |-> NoBookmark], segs |-> <<>>, seen |-> seen, up |-> TRUE]
 
 (* A replica that has applied nothing. *)
 Newborn == EraStart(0, 0, [s \in Sessions |-> NotSeen])
-
-(* Defect switches, which a model may replace. *)
-SettledAtProposal == FALSE
-BoundaryOutlives  == FALSE
 
 (* Whether new incarnations can start. *)
 Begins == FALSE
@@ -102,18 +92,11 @@ Current == ghost_hist[Len(ghost_hist)]
 BootPoints(r) == rep[r].boundary .. rep[r].applied
 
 (* Replica r may answer a read now. *)
-MayAnswer(r) ==
-    \* DEFECT StaleRead: reads do not wait for what is committed
-    StaleRead \/ rep[r].applied = commit
+MayAnswer(r) == rep[r].applied = commit
 
 (* The op that is proposed for o. An auto-commit carries no offset, because its
    effect is computed when it is applied. *)
-Proposed(o) ==
-    \* DEFECT StaleAutoCommit: the offset is computed when the op is proposed
-    IF StaleAutoCommit /\ o.k = "commit"
-    THEN {[o EXCEPT !.at = LET e == EffectOf(rep[r], o) IN IF e.k = "store" THEN e.o ELSE -1] :
-              r \in {x \in Replicas : rep[x].applied = commit}}
-    ELSE {o}
+Proposed(o) == {o}
 
 PurgesUnderWay == {o.g : o \in {x \in Outstanding : x.k = "purge"}}
 
@@ -127,6 +110,10 @@ RequestPurge(g) ==
     /\ last' = [a |-> "RequestPurge", g |-> g]
     /\ UNCHANGED <<log, commit, rep, ghosts>>
 
+(* A proposal changes no replica's state. An election may drop it, and r must
+   then propose generation g again. *)
+AfterProposing(r, g) == rep
+
 (* ACTION Reconcile
    Replica r proposes the purge to generation g, which it has not settled and
    which is not among the uncommitted ops. A lagging replica may propose a purge
@@ -137,8 +124,7 @@ Reconcile(r, g) ==
     /\ g \in Wanted(rep[r].settled, PurgesUnderWay)
     /\ MayPropose(PurgeOp(g))
     /\ AddProposal(PurgeOp(g))
-       \* DEFECT SettledAtProposal: a proposed purge counts as settled
-    /\ rep' = IF SettledAtProposal THEN [rep EXCEPT ![r].settled = g] ELSE rep
+    /\ rep' = AfterProposing(r, g)
     /\ last' = [a |-> "Reconcile", r |-> r, g |-> g]
     /\ UNCHANGED <<intent, ghosts>>
 
@@ -192,19 +178,23 @@ Materialize(r, n, o) ==
     /\ last' = [a |-> "Materialize", r |-> r, n |-> n, o |-> o]
     /\ UNCHANGED <<log, commit, intent, ghosts>>
 
+(* Replica r has not yet applied or refused a purge to generation g. *)
+Unsettled(r, g) == g > rep[r].settled
+
+(* Sessions survive a purge, or a retried append would be executed again. *)
+KeptSessions(r) == rep[r].seen
+
+(* The boundary is the purge's own op n, whatever else a replica has journaled. *)
+BoundaryOf(n) == n
+
 (* ACTION PurgeComplete
    Replica r applies the purge at op n and starts the empty generation g. Every
    replica does so at the same op, so all discard the same messages.
    Go: impl/replica.applyPurge *)
 PurgeComplete(r, n, g) ==
     /\ Comes(r, n, PurgeOp(g))
-       \* DEFECT DuplicatePurgeWipes: a purge of a settled generation wipes again
-    /\ DuplicatePurgeWipes \/ g > rep[r].settled
-    /\ LET \* DEFECT SessionsLostAtPurge: the purge clears the session table
-           seen == IF SessionsLostAtPurge THEN [s \in Sessions |-> NotSeen] ELSE rep[r].seen
-           \* DEFECT LocalBoundary: the boundary is the end of the journal, not the purge's op
-           b == IF LocalBoundary THEN Len(log) ELSE n
-       IN rep' = [rep EXCEPT ![r] = [EraStart(n, g, seen) EXCEPT !.boundary = b]]
+    /\ Unsettled(r, g)
+    /\ rep' = [rep EXCEPT ![r] = [EraStart(n, g, KeptSessions(r)) EXCEPT !.boundary = BoundaryOf(n)]]
     /\ last' = [a |-> "PurgeComplete", r |-> r, n |-> n, g |-> g]
     /\ UNCHANGED <<log, commit, intent, ghosts>>
 
@@ -286,6 +276,9 @@ Carried(f, ops) ==
                     ELSE Step(f, n, o),
                     Tail(ops))
 
+(* The state with which a replica starts an incarnation from the log `ops`. *)
+Inherited(ops) == Carried(Newborn, ops)
+
 (* ACTION NewIncarnation
    A majority of the replicas are suspect, so the metadata plane restarts all
    from the log of one. That log has n committed ops and perhaps one, `rest`,
@@ -298,10 +291,7 @@ NewIncarnation(n, rest, o) ==
     /\ n \in Floor .. commit
     /\ o \in 0 .. End(ghost_hist[n + 1])
     /\ ContinueFrom(n, rest \o <<BeginOp(o)>>)
-    /\ rep' = [r \in Replicas |->
-                  LET f == Carried(Newborn, log')
-                  \* DEFECT BoundaryOutlives: the old boundary is compared with the new op numbers
-                  IN IF BoundaryOutlives THEN [f EXCEPT !.boundary = @ + f.applied] ELSE f]
+    /\ rep' = [r \in Replicas |-> Inherited(log')]
     /\ LET kept == SubSeq(ghost_hist, 1, n + 1)
            all  == IF rest = <<>> THEN kept ELSE Remember(kept, n + 1, Head(rest))
        IN /\ ghost_hist' = Append(all, Begin(all[Len(all)], kept[n + 1].gen, o))

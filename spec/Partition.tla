@@ -52,9 +52,6 @@ MayDo(q) == TRUE
 MayBegin == TRUE
 Ends == 0 .. 0   \* the offsets up to which two incarnations may be known to match
 
-(* A defect switch, which a model may replace. *)
-AgreedToTheEnd == FALSE
-
 (* Updates `past`. Once a persisted request has had an effect, no earlier state
    can come back. *)
 Keep(q) ==
@@ -288,6 +285,10 @@ Retry(s) ==
     /\ sent' = [sent EXCEPT ![s] = NoRequest]
     /\ UNCHANGED loose
 
+(* The offsets up to which two incarnations may be known to match, if the new one
+   starts in state c. Only the past state k is common to both. *)
+Matching(k, c) == 0 .. End(k)
+
 (* ACTION NewIncarnation
    A majority of the replicas may have lost writes, so the metadata plane starts
    an incarnation from the log of one. That log gives a past state, perhaps
@@ -301,8 +302,7 @@ NewIncarnation(q, o) ==
     /\ q = NoRequest.q \/ (q \in Mutations /\ MayLose(q) /\ MayDo(q))
     /\ \E k \in past :
         LET c == IF q = NoRequest.q THEN k ELSE Do(k, q).c
-        IN \* DEFECT AgreedToTheEnd: the whole inherited log counts as matching
-           /\ o \in 0 .. End(IF AgreedToTheEnd THEN c ELSE k)
+        IN /\ o \in Matching(k, c)
            /\ core' = Begin(c, k.gen, o)
            /\ Saw("NewIncarnation", NoSession, [f |-> "new-incarnation", kept |-> k, q |-> q, o |-> o], NoReply)
     /\ past' = IF MayBegin' THEN {core'} ELSE {}

@@ -22,13 +22,7 @@ NeedsEntry == commit < Len(log) /\ log[Len(log)].t < term
 (* A model replaces this operator to bound its state space. *)
 MayAsk(v) == TRUE
 
-(* A defect switch, which a model may replace. *)
-NoFirstEntry == FALSE
-
-WantsEntry(v) ==
-    IF v # Empty THEN MayAsk(v) /\ ~InLog(v)
-       \* DEFECT NoFirstEntry: a new leader waits for a client's request
-    ELSE ~NoFirstEntry /\ NeedsEntry
+WantsEntry(v) == IF v # Empty THEN MayAsk(v) /\ ~InLog(v) ELSE NeedsEntry
 
 (* Nobody leads: an election is due. *)
 NobodyLeads == \A r \in Replicas : ~Leads(r)

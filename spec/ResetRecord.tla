@@ -119,10 +119,11 @@ Checkpoint(n) ==
    generation g. *)
 EmptyAt(g) == [applied |-> mem.applied, start |-> 0, end |-> 0, resetting |-> g]
 
+(* The messages are reset only once for each generation. *)
+NeedsReset(g) == g > mem.gen
+
 MayReset(g) ==
-    /\ \/ g > mem.gen
-          \* DEFECT RetryResetsAgain: a retry resets the messages again
-       \/ RetryResetsAgain /\ Pending /\ g = mem.gen
+    /\ NeedsReset(g)
     /\ g >= disk.ckpt.resetting
 
 (* ACTION ResetFrontier
@@ -178,48 +179,64 @@ ResetRecord(g, n) ==
     /\ last' = [a |-> "ResetRecord", g |-> g, n |-> n]
     /\ UNCHANGED <<log, up, held, ghost_top, ghost_owed, ghost_seqs, ghost_crashes>>
 
+(* The purge is at its bookmark cleanup. *)
+Cleaning == work.step = "clean"
+
 (* ACTION UnlinkBookmarks
    The replica unlinks the file of bookmark k. A power loss may still bring it
    back.
    Go: impl/engine/flat.unlinkBookmarks *)
 UnlinkBookmarks(k) ==
-    /\ work.step \in {"clean", "late"}
+    /\ Cleaning
     /\ disk.files[k].es # <<>>
     /\ disk' = [disk EXCEPT !.files[k] = NoFile,
                             !.back[k] = IF k \in disk.lost THEN @ ELSE disk.files[k].es]
     /\ last' = [a |-> "UnlinkBookmarks", k |-> k]
     /\ UNCHANGED <<log, up, mem, work, held, ghosts>>
 
+(* The disk after an fsync of the bookmark directories: no unlinked file can come
+   back, unless a failed fsync has dropped its unlink. *)
+UnlinksSynced == [disk EXCEPT !.back = [k \in Keys |-> IF k \in disk.lost THEN @[k] ELSE <<>>]]
+
+(* Only the completion is left after the cleanup. *)
+WorkAfterCleanup == [work EXCEPT !.step = "cleaned"]
+
 (* ACTION SyncBookmarks
    All bookmark files are unlinked, and the replica fsyncs their directories.
    Go: impl/engine/flat.syncBookmarks *)
 SyncBookmarks ==
-    /\ work.step \in {"clean", "late"}
+    /\ Cleaning
     /\ \A k \in Keys : disk.files[k].es = <<>>
-    /\ work' = IF work.step = "late" THEN NoWork ELSE [work EXCEPT !.step = "cleaned"]
-       \* DEFECT BookmarkNoDirSync: the unlinks get no directory fsync
-    /\ disk' = IF BookmarkNoDirSync THEN disk
-               ELSE [disk EXCEPT !.back = [k \in Keys |-> IF k \in disk.lost THEN @[k] ELSE <<>>]]
+    /\ work' = WorkAfterCleanup
+    /\ disk' = UnlinksSynced
     /\ last' = [a |-> "SyncBookmarks"]
     /\ UNCHANGED <<log, up, mem, held, ghosts>>
+
+(* The cleanup is durable, and the completion ends the purge. *)
+Completable         == work.step = "cleaned"
+WorkAfterCompletion == NoWork
+
+(* The held changes outlast the purge, because their clients wait for a reply. *)
+StillHeld == held
 
 (* ACTION PurgeComplete
    The replica durably writes purge.gen. From now on a boot trusts every
    bookmark file, so this step must come last.
    Go: impl/engine/flat.complete *)
 PurgeComplete(g) ==
-    /\ \/ work.step = "cleaned"
-          \* DEFECT CompleteBeforeCleanup: completion does not wait for the cleanup
-       \/ CompleteBeforeCleanup /\ work.step = "clean"
+    /\ Completable
     /\ g = work.g
-    /\ work' = IF work.step = "clean" THEN [work EXCEPT !.step = "late"] ELSE NoWork
+    /\ work' = WorkAfterCompletion
     /\ disk' = [Durable(disk) EXCEPT !.done = g]
     /\ mem' = [mem EXCEPT !.settled = g]
-       \* DEFECT HeldDropped: the held changes are dropped
-    /\ held' = IF HeldDropped THEN <<>> ELSE held
+    /\ held' = StillHeld
     /\ ghost_top' = g
     /\ last' = [a |-> "PurgeComplete", g |-> g]
     /\ UNCHANGED <<log, up, ghost_era, ghost_owed, ghost_seqs, ghost_crashes>>
+
+(* A failure ends the attempt, and memory never gets ahead of the records. *)
+WorkAfterFailure == NoWork
+MemAfterFailure  == mem
 
 (* ACTION StepFails
    A step of the purge fails without effect. The replica abandons this attempt.
@@ -227,16 +244,8 @@ PurgeComplete(g) ==
 StepFails ==
     /\ work.step # "none"
     /\ MayFail
-       \* DEFECT DirsyncFailureIgnored: the purge continues after a failed directory fsync
-    /\ work' = IF DirsyncFailureIgnored /\ work.step = "clean" /\ (\A k \in Keys : disk.files[k].es = <<>>)
-               THEN [work EXCEPT !.step = "cleaned"] ELSE NoWork
-    /\ mem' = CASE work.step = "cleaned" ->
-                    \* DEFECT CompletionFailureIgnored: the purge counts as complete without its record
-                    IF CompletionFailureIgnored THEN [mem EXCEPT !.settled = work.g] ELSE mem
-                [] work.step = "empty" ->
-                    \* DEFECT AdvancedOnFailure: the generation changes without its record
-                    IF AdvancedOnFailure THEN [mem EXCEPT !.gen = work.g, !.end = 0] ELSE mem
-                [] OTHER -> mem
+    /\ work' = WorkAfterFailure
+    /\ mem' = MemAfterFailure
     /\ last' = [a |-> "StepFails", step |-> work.step]
     /\ UNCHANGED <<log, up, held, disk, ghosts>>
 
@@ -260,6 +269,9 @@ RecordNotSynced(g) ==
     /\ work' = NoWork
     /\ UNCHANGED <<log, up, mem, held, ghosts>>
 
+(* The reset for generation g is done, but its cleanup is not. *)
+NeedsCleanup(g) == Pending /\ g = mem.gen
+
 (* ACTION RetryPurge
    The replica retries the purge to generation g after its reset. It repeats
    only the bookmark cleanup, because newer messages may have arrived.
@@ -267,9 +279,7 @@ RecordNotSynced(g) ==
 RetryPurge(g) ==
     /\ Running
     /\ work.step = "none"
-    /\ Pending
-    /\ g = mem.gen
-    /\ ~RetryResetsAgain
+    /\ NeedsCleanup(g)
     /\ work' = [step |-> "clean", g |-> g, floor |-> disk.reset.floor]
     /\ last' = [a |-> "RetryPurge", g |-> g]
     /\ UNCHANGED <<log, up, mem, held, disk, ghosts>>
@@ -292,6 +302,9 @@ Hold(o) ==
    Journal event reports the result. *)
 Proposed(o) == Append(log, o)
 
+(* The index of the held change to propose next: they keep their order. *)
+NextHeld == 1
+
 (* ACTION Release
    The cleanup is complete, and the leader proposes the oldest held change.
    Go: impl/replica.release *)
@@ -300,11 +313,9 @@ Release ==
     /\ work.step = "none"
     /\ ~Pending
     /\ held # <<>>
-    /\ LET \* DEFECT HeldReordered: the newest held change is proposed first
-           i == IF HeldReordered THEN Len(held) ELSE 1
-       IN /\ log' = Proposed(held[i])
-          /\ held' = [j \in 1 .. Len(held) - 1 |-> held[IF j < i THEN j ELSE j + 1]]
-          /\ last' = [a |-> "Release", n |-> Len(log) + 1, o |-> held[i]]
+    /\ log' = Proposed(held[NextHeld])
+    /\ held' = [j \in 1 .. Len(held) - 1 |-> held[IF j < NextHeld THEN j ELSE j + 1]]
+    /\ last' = [a |-> "Release", n |-> Len(log) + 1, o |-> held[NextHeld]]
     /\ ghost_owed' = Tail(ghost_owed)
     /\ UNCHANGED <<up, mem, work, disk, ghost_era, ghost_top, ghost_seqs, ghost_crashes>>
 
@@ -357,7 +368,7 @@ PowerLossLeaving(d, s, f) ==
 (* The replica is about to fsync a file or a directory. *)
 Syncs ==
     \/ work.step = "unlinked"
-    \/ work.step \in {"clean", "late"} /\ \A k \in Keys : disk.files[k].es = <<>>
+    \/ Cleaning /\ \A k \in Keys : disk.files[k].es = <<>>
     \/ work.step = "none" /\ ~Pending /\ mem.applied > disk.ckpt.applied
 
 (* ACTION SyncFails
@@ -393,6 +404,9 @@ BeginSequence ==
     /\ last' = [a |-> "BeginSequence"]
     /\ UNCHANGED ghost_top
 
+(* Nothing of a deleted partition remains, not even its floor. *)
+RecreatedDisk == BlankDisk
+
 (* ACTION Recreate
    An operator deletes the partition and creates it again. The new incarnation
    is empty and has its own op numbers. *)
@@ -400,9 +414,7 @@ Recreate ==
     /\ MayRecreate
     /\ log # <<>>
     /\ log' = <<>>
-       \* DEFECT FloorKeptAcrossIncarnations: the deleted partition's floor is used
-    /\ disk' = IF FloorKeptAcrossIncarnations THEN [BlankDisk EXCEPT !.reset.floor = disk.reset.floor]
-               ELSE BlankDisk
+    /\ disk' = RecreatedDisk
     /\ Stops
     /\ ghost_era' = [g |-> 0, floor |-> 0]
     /\ ghost_top' = 0

@@ -4,17 +4,11 @@
 EXTENDS Effects, TLC
 
 CONSTANTS
-    Ops,                     \* the ops that may enter the journal
-    Generations,             \* the purge intents that the replica may learn
-    Tagged,                  \* variant: each bookmark names its generation
-    KeepFloor,               \* variant: the floor is kept when op numbers restart
-    RetrySync,               \* variant: a failed fsync is retried without a reboot
-    RetryResetsAgain,        \* defect switches
-    CompleteBeforeCleanup,
-    CompletionFailureIgnored,
-    BookmarkNoDirSync,
-    FloorNotKept,
-    HeldDropped
+    Ops,           \* the ops that may enter the journal
+    Generations,   \* the purge intents that the replica may learn
+    Tagged,        \* variant: each bookmark names its generation
+    KeepFloor,     \* variant: the floor is kept when op numbers restart
+    RetrySync      \* variant: a failed fsync is retried without a reboot
 
 VARIABLES
     log,            \* the journal
@@ -52,12 +46,6 @@ BlankDisk ==
      segs |-> NoFile, files |-> [k \in Keys |-> NoFile],
      segsBack |-> <<>>, back |-> [k \in Keys |-> <<>>], segsLost |-> FALSE, lost |-> {},
      reset |-> [g |-> 0, floor |-> 0], done |-> 0, undo |-> NoUndo]
-
-(* Defect switches, which a model may replace. *)
-DirsyncFailureIgnored == FALSE
-AdvancedOnFailure     == FALSE
-HeldReordered         == FALSE
-FloorKeptAcrossIncarnations == FALSE
 
 (* A model replaces these operators to bound its state space. *)
 MayJournal(o) == TRUE
@@ -131,11 +119,12 @@ Fitting(d) ==
    BeginSequence. *)
 Foreign(d) == Len(log) < d.reset.floor
 
+(* A boot restores the floor, so that replay skips the purged ops. *)
+StoredFloor(d) == d.reset.floor
+
 (* The state that a boot loads from disk d. *)
 FactsOf(d) ==
-    [applied |-> d.ckpt.applied, gen |-> d.reset.g,
-     \* DEFECT FloorNotKept: the floor is forgotten
-     boundary |-> IF FloorNotKept THEN 0 ELSE d.reset.floor,
+    [applied |-> d.ckpt.applied, gen |-> d.reset.g, boundary |-> StoredFloor(d),
      start |-> d.ckpt.start, end |-> d.ckpt.end, settled |-> d.done,
      bm |-> IF d.reset.g > d.done THEN NoMarks ELSE Loaded(d, d.ckpt.applied),
      orphan |-> ~KeepFloor /\ Foreign(d)]

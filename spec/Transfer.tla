@@ -15,17 +15,6 @@
    because nothing reads them. *)
 EXTENDS Ordered
 
-CONSTANTS
-    InstallBeforeSync,   \* defect switches
-    StagedRenameWithoutSync,
-    OldGenerationBookmarksTransferred,
-    OlderOfferAccepted,
-    PurgeRacesInstall,
-    BoundaryNotRebased,
-    ReplayCoveredOps,
-    JournaledOpsDropped,
-    CompactPastCheckpoint
-
 VARIABLES
     peers,          \* an up-to-date peer's snapshot after each committed op
     journal,        \* [first, held]: the journal files, also those of old data
@@ -58,13 +47,14 @@ TransferInit ==
     /\ root = [n |-> 0, there |-> "yes"]
     /\ ghost_installs = 0
 
+(* A peer's snapshot after the purge to generation g at op n. It keeps nothing
+   of the snapshot p before it. *)
+PeerPurged(p, n, g) == [m |-> FreshFacts(n, g, g), segs |-> <<>>, bms |-> <<>>]
+
 (* A peer's snapshot after op n, which is o, given its snapshot p before it. *)
 PeerAfter(p, n, o) ==
     IF o.k = "purge"
-    THEN IF o.g <= p.m.settled THEN [p EXCEPT !.m.applied = n]
-         ELSE [m |-> [FreshFacts(n, o.g, o.g) EXCEPT !.boundary = n], segs |-> <<>>,
-               \* DEFECT OldGenerationBookmarksTransferred: the snapshot keeps purged bookmarks
-               bms |-> IF OldGenerationBookmarksTransferred THEN p.bms ELSE <<>>]
+    THEN IF o.g <= p.m.settled THEN [p EXCEPT !.m.applied = n] ELSE PeerPurged(p, n, o.g)
     ELSE LET e == EffectOf(p.m, o)
          IN [m |-> After(p.m, n, e),
              segs |-> IF e.k = "append" THEN Append(p.segs, [op |-> n, base |-> e.base, n |-> e.n])
@@ -82,11 +72,14 @@ Follow ==
 Offered(n) == peers[n + 1]
 Chunks(n)  == Len(Offered(n).segs)
 
+(* The boundary comes with snapshot p, because the replica may have missed the
+   purge. *)
+InstalledBoundary(p) == p.m.boundary
+
 (* The data directory that results from installing the snapshot at op n. *)
 Home(n) ==
     LET p == Offered(n)
-        \* DEFECT BoundaryNotRebased: the replica keeps its own boundary
-        b == IF BoundaryNotRebased THEN mem.boundary ELSE p.m.boundary
+        b == InstalledBoundary(p)
         c == [Checkpointed(p.m) EXCEPT !.boundary = b]
         m == IF p.m.gen = 0 THEN NoMarker ELSE MarkerOf("complete", p.m.gen, b)
         synced == IF stage.synced THEN Len(p.segs) ELSE 0
@@ -98,17 +91,10 @@ Home(n) ==
    journaled, so discarding the journal loses nothing that it acknowledged. If
    it holds op n, it needs no snapshot. If it holds another op in that place,
    that op and all later ones never committed. *)
-Newer(n) ==
-    \/ n > journal.held
-    \* DEFECT JournaledOpsDropped: ops not known to be committed may be discarded
-    \/ JournaledOpsDropped /\ n > mem.applied
-    \* DEFECT OlderOfferAccepted: any snapshot is accepted
-    \/ OlderOfferAccepted
+Newer(n) == n > journal.held
 
-(* The last op that the journal may drop. *)
-CompactTo ==
-    \* DEFECT CompactPastCheckpoint: applied ops are dropped before they are durable
-    IF CompactPastCheckpoint THEN mem.applied ELSE Using.ckpt.applied
+(* The last op that the journal may drop: that of the durable checkpoint. *)
+CompactTo == Using.ckpt.applied
 
 (* What a step of Ordered does to the variables of this module. *)
 Beside ==
@@ -192,6 +178,13 @@ SyncPiece ==
     /\ last' = [a |-> "SyncPiece"]
     /\ UNCHANGED <<store, ghosts, peers, journal, root, ghost_installs>>
 
+(* The chunks are durable. A switch before that could lose messages. *)
+ChunksDurable == stage.synced
+
+(* The `state` of the remaining files after StageState, which fsyncs their
+   directories. *)
+StateWritten == "yes"
+
 (* ACTION StageState
    The replica durably writes the bookmarks, the checkpoint, the marker and an
    empty journal. The new data directory is now complete, but not in use.
@@ -199,24 +192,24 @@ SyncPiece ==
 StageState ==
     /\ Running
     /\ Whole
-       \* DEFECT InstallBeforeSync: the install does not wait for the fsync of the chunks
-    /\ InstallBeforeSync \/ stage.synced
-       \* DEFECT StagedRenameWithoutSync: the renames get no directory fsync
-    /\ stage' = [stage EXCEPT !.state = IF StagedRenameWithoutSync THEN "unsynced" ELSE "yes"]
+    /\ ChunksDurable
+    /\ stage' = [stage EXCEPT !.state = StateWritten]
     /\ last' = [a |-> "StageState"]
     /\ UNCHANGED <<store, ghosts, peers, journal, root, ghost_installs>>
 
+(* The replica may have journaled further ops, such as a purge, during the
+   download, so it compares the snapshot with its journal again. *)
+StillNewer(n) == Newer(n)
+
 (* ACTION CommitInstall
-   The replica switches to the new data directory by replacing one record. It
-   first checks again that the snapshot is newer, because it may have journaled
-   further ops, such as a purge, during the download.
+   The replica switches to the new data directory by replacing one record. A
+   crash therefore leaves the old state or the new one.
    Go: impl/replica.install *)
 CommitInstall(n) ==
     /\ Running
     /\ stage.state # "no"
     /\ n = stage.n
-       \* DEFECT PurgeRacesInstall: ops journaled during the download are ignored
-    /\ PurgeRacesInstall \/ Newer(n)
+    /\ StillNewer(n)
     /\ disk' = Home(n)
     /\ root' = [n |-> n, there |-> stage.state]
     /\ journal' = [journal EXCEPT !.held = n]
@@ -241,10 +234,9 @@ DropTransfer ==
     /\ UNCHANGED <<store, ghosts, peers, journal, root, ghost_installs>>
 
 -----------------------------------------------------------------------------
-(* The op after which a boot replays. *)
-ReplayFrom ==
-    \* DEFECT ReplayCoveredOps: journal files from before the install are replayed
-    IF ReplayCoveredOps /\ journal.first < root.n THEN journal.first ELSE Facts(disk).applied
+(* The op after which a boot replays. Journal files from before an install hold
+   only ops that the snapshot covers. *)
+ReplayFrom == Facts(disk).applied
 
 (* Ordered's Boot, in the current data directory. *)
 OpenHome(n, g) ==

@@ -13,12 +13,6 @@
    Boot also stands for the replay of a compacted journal from its checkpoint. *)
 EXTENDS OrderedGroup
 
-CONSTANTS
-    SessionsNotTransferred,   \* defect switches
-    EmptyLeaderOverwrites,
-    ChunkOfAnotherOffer,
-    OlderIncarnationAccepted
-
 VARIABLES
     dropped,         \* the last compacted op; only a journal that already held such
                      \* ops still has them
@@ -46,9 +40,6 @@ MayLetGo(s)   == TRUE
 Counted(x)    == x + 1
 Holds(r)      == known[r]   \* the end of r's journal, unless a model tracks it
 
-(* A defect switch, which a model may replace. *)
-StalePullKept == FALSE
-
 TransferInit ==
     /\ Init
     /\ dropped = 0
@@ -66,21 +57,29 @@ Incarnation == Current.inc
    its op. *)
 Known(r) == known[r]
 
+(* A snapshot of state f includes its sessions, or the receiver would execute a
+   retried append again. *)
+SentSessions(f) == f.seen
+
 (* The snapshot that replica r offers for op n: a checkpoint's state. A replica
    that has not applied n could only mislabel an older state, which
    OfferTransfer forbids. *)
 Snapshot(r, n) ==
     LET f == IF n < rep[r].applied THEN Booted(rep[r], n) ELSE rep[r]
-        \* DEFECT SessionsNotTransferred: the snapshot omits the session table
-        seen == IF SessionsNotTransferred THEN [s \in Sessions |-> NotSeen] ELSE f.seen
-    IN [i |-> Incarnation, n |-> n, f |-> [f EXCEPT !.seen = seen, !.applied = n]]
+    IN [i |-> Incarnation, n |-> n, f |-> [f EXCEPT !.seen = SentSessions(f), !.applied = n]]
 
-(* Snapshot x belongs to the current incarnation and is above every op that r
-   holds. *)
+(* Op numbers of different incarnations cannot be compared. *)
+OfThisIncarnation(x) == x.i = Incarnation
+
+(* Snapshot x is above every op that r holds. *)
 Newer(r, x) ==
-    \* DEFECT OlderIncarnationAccepted: op numbers are compared, incarnations are not
-    /\ OlderIncarnationAccepted \/ x.i = Incarnation
+    /\ OfThisIncarnation(x)
     /\ x.n > known[r]
+
+(* Replica s has applied op n, and all that it knows to be committed. *)
+Offerable(s, n) == rep[s].applied >= Known(s) /\ n <= rep[s].applied
+
+SameSnapshot(x, y) == x.n = y.n /\ x.i = y.i
 
 -----------------------------------------------------------------------------
 (* ACTION OfferTransfer
@@ -93,8 +92,7 @@ OfferTransfer(s, n) ==
     /\ MayOffer(s)
     /\ n > 0
     /\ n >= rep[s].boundary
-       \* DEFECT EmptyLeaderOverwrites: a replica offers whatever state it has
-    /\ EmptyLeaderOverwrites \/ (rep[s].applied >= Known(s) /\ n <= rep[s].applied)
+    /\ Offerable(s, n)
     /\ pin[s].n # n
     /\ pin' = [pin EXCEPT ![s] = Snapshot(s, n)]
     /\ ghost_exports' = Counted(ghost_exports)
@@ -151,8 +149,7 @@ StageChunk(r, s) ==
     /\ pull[r] # NoPull
     /\ pull[r].got < 2
     /\ pin[s] # NoOffer
-       \* DEFECT ChunkOfAnotherOffer: only the chunk's number is checked
-    /\ ChunkOfAnotherOffer \/ (pin[s].n = pull[r].n /\ pin[s].i = pull[r].i)
+    /\ SameSnapshot(pin[s], pull[r])
     /\ LET f == pin[s].f
        IN pull' = [pull EXCEPT ![r].got = @ + 1,
                                ![r].f = IF pull[r].got = 0 THEN [@ EXCEPT !.segs = f.segs]
@@ -183,15 +180,16 @@ Stale(r) ==
     /\ \/ ~Newer(r, pull[r])
        \/ pull[r].got < 2 /\ ~\E s \in Replicas : pin[s] # NoOffer /\ pin[s].n = pull[r].n /\ pin[s].i = pull[r].i
 
+(* A model may restrict which downloads are abandoned, but not the stale ones. *)
+Abandons(r) == MayDrop(r) \/ Stale(r)
+
 (* ACTION DropTransfer
    Replica r abandons its download. It must do so if the download is stale, or
    it would wait forever.
    Go: impl/replica.abandonFetch *)
 DropTransfer(r) ==
     /\ pull[r] # NoPull
-    /\ MayDrop(r) \/ Stale(r)
-       \* DEFECT StalePullKept: the replica keeps waiting for the original sender
-    /\ ~StalePullKept
+    /\ Abandons(r)
     /\ pull' = [pull EXCEPT ![r] = NoPull]
     /\ last' = [a |-> "DropTransfer", r |-> r]
     /\ UNCHANGED <<store, ghosts, dropped, known, pin, counts>>

@@ -20,14 +20,6 @@
    directories is left out. *)
 EXTENDS ResetRecord
 
-CONSTANTS
-    FloorNotRebased,            \* defect switches
-    OlderGenerationInstalled,
-    InstallBeforeSync,
-    StagedRenameWithoutSync,
-    PurgeRacesInstall,
-    CompactPastCheckpoint
-
 VARIABLES
     common,         \* the ops that the group has committed
     first,          \* the last op that the journal has dropped
@@ -95,6 +87,9 @@ Offered(x) == Made(x, common)
 
 Chunks(x) == Len(Offered(x).segs)
 
+(* The floor comes with snapshot x, whose contents depend on it. *)
+InstalledFloor(x) == x.floor
+
 (* The data directory that results from installing snapshot x. *)
 Home(x) ==
     LET p == Offered(x)
@@ -103,25 +98,21 @@ Home(x) ==
         !.ckpt = [applied |-> x.n, start |-> p.m.start, end |-> p.m.end, resetting |-> 0],
         !.segs = [es |-> p.segs, synced |-> IF stage.synced THEN Len(p.segs) ELSE 0],
         !.files = [k \in Keys |-> File(p.files[k])],
-        !.reset = [g |-> x.g,
-                   \* DEFECT FloorNotRebased: the replica keeps its own floor
-                   floor |-> IF FloorNotRebased THEN disk.reset.floor ELSE x.floor],
+        !.reset = [g |-> x.g, floor |-> InstalledFloor(x)],
         !.done = x.g]
 
-(* Snapshot x is above every committed op that the replica holds, and undoes
-   none of its purges. *)
+(* Snapshot x undoes none of the replica's purges. *)
+KeepsPurges(x) == x.g >= mem.gen
+
+(* Snapshot x is also above every committed op that the replica holds. *)
 Newer(x) ==
     /\ x.n > mem.applied
     /\ ~Holds(x.n)
-       \* DEFECT OlderGenerationInstalled: only op numbers are compared
-    /\ OlderGenerationInstalled \/ x.g >= mem.gen
+    /\ KeepsPurges(x)
 
 (* The last op that the journal may drop: that of a checkpoint which no power
    loss can undo. *)
-CompactTo ==
-    \* DEFECT CompactPastCheckpoint: applied ops are dropped before they are durable
-    IF CompactPastCheckpoint THEN mem.applied
-    ELSE IF disk.undo.k = "ckpt" THEN disk.undo.v.applied ELSE disk.ckpt.applied
+CompactTo == IF disk.undo.k = "ckpt" THEN disk.undo.v.applied ELSE disk.ckpt.applied
 
 Staging(s) ==
     /\ stage' = s
@@ -200,6 +191,13 @@ SyncPiece ==
     /\ last' = [a |-> "SyncPiece"]
     /\ Staging([stage EXCEPT !.synced = TRUE])
 
+(* The chunks are durable. A switch before that could lose messages. *)
+ChunksDurable == stage.synced
+
+(* The `state` of the remaining files after StageState, which fsyncs their
+   directories. *)
+StateWritten == "yes"
+
 (* ACTION StageState
    The replica durably writes the bookmarks, the checkpoint, purge.reset,
    purge.gen and an empty journal. The new data directory is now complete, but
@@ -208,11 +206,13 @@ SyncPiece ==
 StageState ==
     /\ Running
     /\ Whole
-       \* DEFECT InstallBeforeSync: the install does not wait for the fsync of the chunks
-    /\ InstallBeforeSync \/ stage.synced
+    /\ ChunksDurable
     /\ last' = [a |-> "StageState"]
-       \* DEFECT StagedRenameWithoutSync: the renames get no directory fsync
-    /\ Staging([stage EXCEPT !.state = IF StagedRenameWithoutSync THEN "unsynced" ELSE "yes"])
+    /\ Staging([stage EXCEPT !.state = StateWritten])
+
+(* The replica may have purged or journaled further ops during the download, so
+   it compares the snapshot with its state again. *)
+StillNewer(x) == Newer(x)
 
 (* ACTION CommitInstall
    The replica switches to the new data directory by replacing one record, if
@@ -224,8 +224,7 @@ CommitInstall(x) ==
     /\ stage.state # "no"
     /\ x = stage.x
     /\ held = <<>>
-       \* DEFECT PurgeRacesInstall: a purge during the download is ignored
-    /\ PurgeRacesInstall \/ Newer(x)
+    /\ StillNewer(x)
     /\ disk' = Home(x)
     /\ root' = [n |-> x.n, there |-> stage.state]
     /\ log' = Agreed(x.n)

@@ -12,8 +12,6 @@
    whenever it lags. *)
 EXTENDS ResetRecordGroup
 
-CONSTANT EmptyLeaderOverwrites   \* defect switch
-
 VARIABLES
     pin,            \* for each replica, the snapshot that it offers, or NoOffer
     pull,           \* for each replica, the snapshot that it downloads, or NoOffer
@@ -39,9 +37,7 @@ TransferInit ==
 Snapshot(r, n) == [n |-> n, g |-> rep[r].gen, floor |-> rep[r].floor, f |-> rep[r]]
 
 (* Replica r may offer a snapshot of op n. *)
-Offerable(r, n) ==
-    \* DEFECT EmptyLeaderOverwrites: a replica offers whatever state it has
-    EmptyLeaderOverwrites \/ (rep[r].applied = n /\ n = commit)
+Offerable(r, n) == rep[r].applied = n /\ n = commit
 
 (* Snapshot x is above every op that r holds, and is not of an older generation. *)
 Newer(r, x) == x.n > rep[r].held /\ x.g >= rep[r].gen

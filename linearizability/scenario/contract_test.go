@@ -39,7 +39,8 @@ func toured(t *testing.T, numbering string, steps ...string) *behaviours.Behavio
 	for file, changes := range map[string][]string{
 		m.Module: {"\n====", "\n" + fmt.Sprintf(tour, strings.Join(next, ` \/ `), len(steps))},
 		m.Cfg: {
-			" Spec", " Tour", "PROPERTY OffsetUnique\nVIEW View", "INVARIANT Unfinished", "AgreedToTheEnd = TRUE", "", "restart", numbering,
+			" Spec", " Tour", "PROPERTY OffsetUnique\nVIEW View", "INVARIANT Unfinished", "restart", numbering,
+			"AgreedToTheEnd = TRUE", "", "Matching <- AgreedToTheEnd_Matching", "", `{"AgreedToTheEnd"}`, "{}",
 			"{k1}", "{k1, g1}", "Sessions = {}", "Sessions = {s1}", "TableSize = 0", "TableSize = 1", "MaxEnd = 2", "MaxEnd = 9",
 		},
 	} {

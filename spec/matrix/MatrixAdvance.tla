@@ -5,8 +5,8 @@
 EXTENDS MCAdvance
 
 CONSTANTS
-    Faults,     \* crashes that may happen, by the names of actions
-    InRecovery  \* a crash after the first falls into the recovery from it
+    Faults,     \* the names of the crash actions that are enabled
+    InRecovery  \* each later crash happens during recovery
 
 May(fault) ==
     /\ fault \in Faults

@@ -7,8 +7,8 @@
 EXTENDS MCOrderedGroup
 
 CONSTANTS
-    Faults,  \* what may happen, by the names of actions; "Retry": a request comes twice
-    Untagged, \* positions are mere offsets
+    Faults,  \* the names of the enabled faults; "Retry": a request arrives twice
+    Untagged, \* clients send bare offsets
     Kinds    \* ops that clients propose: "append", "request" (numbered), "store",
              \* "commit", "advance"
 

@@ -12,8 +12,8 @@
 EXTENDS MCOrderedLocal
 
 CONSTANTS
-    Faults,     \* crashes that may happen, by the names of actions
-    InRecovery  \* a crash after the first falls into the recovery from it
+    Faults,     \* the names of the crash actions that are enabled
+    InRecovery  \* each later crash happens during recovery
 
 Recovering == up = "replay" \/ ghost_found # "none"
 

@@ -4,8 +4,8 @@
 EXTENDS MCResetRecord
 
 CONSTANTS
-    Faults,     \* what may happen, by the names of actions
-    InRecovery  \* a crash after the first falls into the recovery from it
+    Faults,     \* the names of the enabled faults
+    InRecovery  \* each later crash happens during recovery
 
 Recovering == up = "replay" \/ work.step # "none"
 

@@ -1,6 +1,6 @@
 ------------------------------ MODULE MCAdvance ------------------------------
 (* Bounds for one replica of the design advance. *)
-EXTENDS AdvanceShows
+EXTENDS AdvanceShows, MCAdvanceDefects
 
 CONSTANTS MaxOps, MaxCrashes, k1
 

@@ -1,6 +1,6 @@
 ----------------------------- MODULE MCAgreedLog -----------------------------
 (* Bounds for AgreedLog. *)
-EXTENDS AgreedLog, TLC
+EXTENDS AgreedLog, MCAgreedLogDefects, TLC
 
 CONSTANTS MaxLog, MaxTerm, MaxLosses, MaxReplaced, MaxInc, r1, r2, r3
 

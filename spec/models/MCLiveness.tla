@@ -3,7 +3,7 @@
    purge, and one replica stays up. That replica's steps and proposals are fair,
    and so is a commit that is possible again and again. Liveness checks allow
    neither symmetry nor a view. *)
-EXTENDS OrderedGroup
+EXTENDS OrderedGroup, MCOrderedGroupDefects
 
 CONSTANTS MaxOps, MaxIntent, MaxCrashes, k1, r1, r2
 

@@ -1,6 +1,6 @@
 --------------------------- MODULE MCOrderedGroup ---------------------------
 (* Bounds for three replicas. *)
-EXTENDS OrderedGroupShows, TLC
+EXTENDS OrderedGroupShows, MCOrderedGroupDefects, TLC
 
 CONSTANTS MaxOps, MaxIntent, MaxCrashes, k1, c1, r1, r2, r3
 

@@ -1,6 +1,6 @@
 --------------------------- MODULE MCOrderedLocal ---------------------------
 (* Bounds for one replica. *)
-EXTENDS OrderedShows
+EXTENDS OrderedShows, MCOrderedDefects
 
 CONSTANTS MaxOps, MaxCrashes, k1
 

@@ -1,6 +1,6 @@
 ----------------------------- MODULE MCPartition -----------------------------
 (* Bounds for the contract. *)
-EXTENDS PartitionShows
+EXTENDS PartitionShows, MCPartitionDefects
 
 CONSTANTS MaxEnd, MaxUnknown, MaxGen, k1, g1, s1, s2
 

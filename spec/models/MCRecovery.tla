@@ -1,7 +1,7 @@
 ------------------------------ MODULE MCRecovery ------------------------------
 (* Bounds for Recovery. Liveness checks allow neither symmetry nor a view, so
    faults hit only the replicas in Struck; the other cases differ only in names. *)
-EXTENDS Recovery
+EXTENDS Recovery, MCRecoveryDefects
 
 CONSTANTS MaxTerm, MaxFaults, Struck, Replicated, r1, r2, r3
 

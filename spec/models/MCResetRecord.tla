@@ -1,6 +1,6 @@
 ---------------------------- MODULE MCResetRecord ----------------------------
 (* Bounds for one replica of the design reset-record. *)
-EXTENDS ResetRecordShows
+EXTENDS ResetRecordShows, MCResetRecordDefects
 
 CONSTANTS MaxOps, MaxCrashes, MaxFails, FailSyncs, MaxHeld, MaxSeqs, k1
 

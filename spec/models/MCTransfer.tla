@@ -1,6 +1,6 @@
 ----------------------------- MODULE MCTransfer -----------------------------
 (* Bounds for one replica that installs snapshots. *)
-EXTENDS TransferShows
+EXTENDS TransferShows, MCTransferDefects
 
 CONSTANTS MaxOps, MaxCrashes, MaxInstalls, MaxLag, MinInstalls, k1
 

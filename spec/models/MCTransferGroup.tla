@@ -1,6 +1,6 @@
 --------------------------- MODULE MCTransferGroup ---------------------------
 (* Bounds for a group whose replicas exchange snapshots. *)
-EXTENDS TransferGroupShows, TLC
+EXTENDS TransferGroupShows, MCTransferGroupDefects, TLC
 
 CONSTANTS MaxOps, MaxIntent, MaxCrashes, MaxOffers, MaxInstalls, k1, c1, r1, r2, r3
 

@@ -3,7 +3,7 @@
    the sender may stop or replace its snapshot. The replicas' steps are fair;
    client requests and compaction are not. Liveness checks allow neither
    symmetry nor a view. *)
-EXTENDS TransferGroup
+EXTENDS TransferGroup, MCTransferGroupDefects
 
 CONSTANTS MaxOps, MaxCrashes, k1, r1, r2
 
@@ -16,7 +16,7 @@ MCMayLead(r)    == FALSE
 MCMayCrash(r)   == r = r2 /\ ghost_crashes < MaxCrashes
 MCMayAccept(r)  == r = r1
 MCMayDrop(r)    == FALSE
-MCMayLetGo(s)   == {r \in Replicas : pull[r].n = pin[s].n} = {}   \* while somebody asks
+MCMayLetGo(s)   == {r \in Replicas : pull[r].n = pin[s].n} = {}   \* an offer stays while a replica requests it
 Forget(hist, n, o) == hist
 ForgetLast(hist, n, o, before) == before
 Uncounted(x)    == x

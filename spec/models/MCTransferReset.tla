@@ -1,6 +1,6 @@
 --------------------------- MODULE MCTransferReset ---------------------------
 (* Bounds for one `reset-record` replica that installs snapshots. *)
-EXTENDS TransferResetShows
+EXTENDS TransferResetShows, MCTransferResetDefects
 
 CONSTANTS MaxOps, MaxCrashes, MaxFails, MaxInstalls, MaxLag, MaxSeqs, k1
 

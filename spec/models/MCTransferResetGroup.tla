@@ -1,6 +1,6 @@
 ------------------------- MODULE MCTransferResetGroup -------------------------
 (* Bounds for `reset-record` replicas that exchange snapshots. *)
-EXTENDS TransferResetGroup, TLC
+EXTENDS TransferResetGroup, MCTransferResetGroupDefects, TLC
 
 CONSTANTS MaxOps, MaxIntent, MaxTerms, MaxCrashes, MaxInstalls, r1, r2, r3
 

@@ -5,7 +5,7 @@
    restated against that floor. *)
 EXTENDS ResetRecord
 
-(* The facts that ops above the floor should have left, as of op n. *)
+(* The state that the ops above the floor should have left, as of op n. *)
 RECURSIVE Carried(_, _)
 Carried(m, n) ==
     IF m.applied >= n THEN m

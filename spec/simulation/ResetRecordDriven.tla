@@ -19,14 +19,14 @@ EXTENDS ResetRecord
 
 VARIABLES
     undoable,    \* keys of bookmarks, and "segs", whose removal a power loss can undo
-    finishing,   \* a boot ends a cleanup
-    found,       \* the highest op that the disk gave evidence of at the last boot
-    cut          \* the journal is about to go on with another op than it did
+    finishing,   \* a boot is finishing a cleanup
+    found,       \* the highest op of which the disk held a trace at the last boot
+    cut          \* the journal was truncated, and its next op is not yet written
 
 driven == <<undoable, finishing, found, cut>>
 
 SimSyncedTo(f, n) ==
-    IF f.es # <<>> /\ "base" \in DOMAIN f.es[1] /\ f.es[1].op > n THEN f   \* no file of messages is used yet
+    IF f.es # <<>> /\ "base" \in DOMAIN f.es[1] /\ f.es[1].op > n THEN f   \* no segment file is in use yet
     ELSE [f EXCEPT !.synced = Len(f.es)]
 
 SimFitting(d) ==

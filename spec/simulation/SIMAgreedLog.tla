@@ -26,14 +26,14 @@ EXTENDS MCAgreedLog
 
 VARIABLES
     last,      \* the last action
-    leader,    \* who leads: a set of at most one
+    leader,    \* the leader, as a set of at most one replica
     floor,     \* the first op of its term
-    pending,   \* replicas that have to sync before they go on
-    due,       \* replicas that synced in a step of another name: SyncJournal says it
-    deaf,      \* replicas that have not heard of the present term
-    fresh,     \* replicas that were booted, and led nothing to its commit since
-    over,      \* replicas that dropped what was synced, and have not synced since
-    basis      \* how much of the log is that of incarnations before
+    pending,   \* replicas that must fsync before their next step
+    due,       \* replicas whose fsync in another step still needs its SyncJournal
+    deaf,      \* replicas that do not know the current term
+    fresh,     \* replicas that have committed no op as leader since their boot
+    over,      \* replicas that overwrote synced ops, and have not synced since
+    basis      \* the number of ops inherited from earlier incarnations
 
 sim == <<leader, floor, pending, due, deaf, fresh, over, basis>>
 

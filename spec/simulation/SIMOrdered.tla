@@ -8,11 +8,11 @@
      removal can be undone. *)
 EXTENDS MCOrderedLocal
 
-VARIABLE undoable   \* folders whose removal a power loss can undo
+VARIABLE undoable   \* directories whose removal a power loss can undo
 
 SimCovered(entries, n) ==
     IF entries = <<>> THEN 0
-    ELSE IF "base" \in DOMAIN entries[1] /\ entries[1].op > n THEN 0   \* no file of messages is used yet
+    ELSE IF "base" \in DOMAIN entries[1] /\ entries[1].op > n THEN 0   \* no segment file is in use yet
     ELSE Len(entries)
 
 SimInit == Init /\ undoable = {}

@@ -18,14 +18,14 @@
 EXTENDS MCOrderedGroup
 
 VARIABLES
-    leader,    \* who leads: a set of at most one
+    leader,    \* the leader, as a set of at most one replica
     floor,     \* the first op of its term
-    held,      \* per replica: how much its journal holds
-    stale,     \* replicas whose journal goes on with what was dropped
+    held,      \* per replica: the last op of the log in its journal
+    stale,     \* replicas whose journal still holds dropped ops
     told,      \* per replica: the highest intent that it knows
-    proposed,  \* the op by which the leader proposed a purge that it waits for
+    proposed,  \* the op of the leader's pending purge proposal
     top,       \* per replica: the highest op that it ever applied
-    still      \* per replica: elections since it applied one
+    still      \* per replica: elections since it applied an op
 
 sim == <<leader, floor, held, stale, told, proposed, top, still>>
 

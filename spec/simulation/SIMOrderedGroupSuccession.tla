@@ -20,13 +20,13 @@ EXTENDS SIMOrderedGroup
 VARIABLES
     term,     \* of the latest leader of this incarnation
     entries,  \* the log, with the term of each op: [o, t]
-    journal,  \* per replica: the same of what it has on its disk
-    kept,     \* per replica: the journal of the member before, until it counts again
-    stable,   \* per replica: how much of its journal outlives a loss of power
-    deaf,     \* replicas that have not heard of the present term
-    member,   \* per replica: "voter", "lost" (its memory), "new" (back, as another one), "learner"
-    basis,    \* how much of the log is that of incarnations before
-    change    \* the change of members that is on its way: its op, of whom, and what
+    journal,  \* per replica: its journal, in the same form
+    kept,     \* per replica: the journal of its old identity, until it has rejoined
+    stable,   \* per replica: the synced length of its journal
+    deaf,     \* replicas that do not know the current term
+    member,   \* per replica: "voter", "lost" (suspect), "new" (restarted with a new identity), "learner"
+    basis,    \* the number of ops inherited from earlier incarnations
+    change    \* the membership change in flight: its op, replica and kind
 
 members == <<term, entries, journal, kept, stable, deaf, member, basis, change>>
 

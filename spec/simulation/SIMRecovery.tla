@@ -1,7 +1,7 @@
 ----------------------------- MODULE SIMRecovery -----------------------------
 (* The properties of Recovery, for behaviours that can be replayed; see
    SIMAgreedLog. A step may have to wait for others here, so fairness is strong. *)
-EXTENDS SIMAgreedLog, Recovery
+EXTENDS SIMAgreedLog, Recovery, MCRecoveryDefects
 
 CONSTANTS MaxFaults, Struck, Replicated
 

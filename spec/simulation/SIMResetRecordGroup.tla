@@ -19,7 +19,7 @@ EXTENDS MCResetRecordGroup
 
 VARIABLES
     first,   \* the first op of the leader's term
-    stale,   \* replicas whose journal goes on with what was dropped
+    stale,   \* replicas whose journal still holds dropped ops
     still    \* per replica: elections since it applied an op
 
 SimInit ==

@@ -13,12 +13,12 @@
 EXTENDS MCTransfer
 
 VARIABLES
-    undoable,   \* folders whose removal a power loss can undo
-    kept        \* chunks that are safe before all are synced
+    undoable,   \* directories whose removal a power loss can undo
+    kept        \* chunks that are durable before SyncPiece
 
 SimCovered(entries, n) ==
     IF entries = <<>> THEN 0
-    ELSE IF "base" \in DOMAIN entries[1] /\ entries[1].op > n THEN 0   \* no file of messages is used yet
+    ELSE IF "base" \in DOMAIN entries[1] /\ entries[1].op > n THEN 0   \* no segment file is in use yet
     ELSE Len(entries)
 
 (* Adds entry e to table b, which holds the newest entry of each key in op

@@ -28,13 +28,13 @@
    nothing is proposed while a lagging replica downloads. An available offer is
    dropped only if nobody downloads it and the log starts after it. Reads are
    rare. *)
-EXTENDS TransferGroupShows, SIMOrderedGroup
+EXTENDS TransferGroupShows, SIMOrderedGroup, MCTransferGroupDefects
 
 VARIABLES
     saved,    \* per replica: the op of its last checkpoint
-    shared,   \* per replica: its journal and the log have no more in common than this
-    live,     \* replicas that go on with what they are given without being offered it anew
-    owed      \* replicas that installed what the leader offered since it leads
+    shared,   \* per replica: a bound on the common prefix of its journal and the log
+    live,     \* replicas that continue their download without a new offer
+    owed      \* replicas that installed a snapshot of the current leader
 
 simTransfer == <<saved, shared, live, owed>>
 

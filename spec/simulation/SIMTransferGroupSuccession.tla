@@ -11,7 +11,7 @@
      an installed snapshot; the specification makes that copy one step. *)
 EXTENDS SIMTransferGroup, SIMOrderedGroupSuccession
 
-VARIABLE above   \* replicas whose journal goes on from a state that they installed
+VARIABLE above   \* replicas whose journal starts after an installed snapshot
 
 BeginsInit == SimTransferInit /\ SuccessionInit /\ above = {}
 

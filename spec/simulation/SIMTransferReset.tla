@@ -13,7 +13,7 @@
 EXTENDS MCTransferReset, ResetRecordDriven
 
 VARIABLES
-    kept,   \* chunks that are safe before all are synced
+    kept,   \* chunks that are durable before SyncPiece
     told    \* the highest intent that the replica knows of
 
 (* Whether a new leader may replace uncommitted ops. *)

@@ -14,11 +14,11 @@
    SIMTransferGroup cover them. To keep behaviours interesting, a leader lasts a
    while and does not purge before its offer is taken, a lagging replica waits
    for that offer, and purges follow other ops. *)
-EXTENDS TransferResetGroup, SIMResetRecordGroup
+EXTENDS TransferResetGroup, SIMResetRecordGroup, MCTransferResetGroupDefects
 
 VARIABLES
-    offering,  \* the leader offers, and can be asked for it
-    begins     \* per replica: its journal has no op up to here
+    offering,  \* the leader has a snapshot available
+    begins     \* per replica: the op after which its journal starts
 
 simTransfer == <<offering, begins>>
 

@@ -128,7 +128,7 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if m.Mode == "simulate" {
 		opt.Simulate, opt.Depth, opt.Seed = m.Count, m.Steps, m.Seed
 	}
-	res, err := tlc.Run(ctx, tool, opt)
+	res, err := runWithSwitches(ctx, tool, opt)
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
 	}

@@ -37,6 +37,11 @@ func verbatim(text string) (string, string) { return text, imports(text) }
 
 // hashModules is HashModule with another reading.
 func hashModules(h io.Writer, dirs []string, root string, read reading) error {
+	return walkModules(dirs, root, read, func(name, text string) { fmt.Fprintf(h, "%q %q\n", name, text) })
+}
+
+// walkModules visits root and, once each, every module that it imports.
+func walkModules(dirs []string, root string, read reading, visit func(name, text string)) error {
 	pending, err := moduleFiles(dirs)
 	if err != nil {
 		return err
@@ -45,7 +50,7 @@ func hashModules(h io.Writer, dirs []string, root string, read reading) error {
 	add = func(name string) error {
 		path, ok := pending[name]
 		if !ok {
-			return nil // hashed already, a standard module, or just a word
+			return nil // visited already, a standard module, or just a word
 		}
 		delete(pending, name)
 		raw, err := os.ReadFile(path)
@@ -53,7 +58,7 @@ func hashModules(h io.Writer, dirs []string, root string, read reading) error {
 			return err
 		}
 		text, imports := read(string(raw))
-		fmt.Fprintf(h, "%q %q\n", name, text)
+		visit(name, text)
 		for _, word := range reWord.FindAllString(imports, -1) {
 			if err := add(word); err != nil {
 				return err

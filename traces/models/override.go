@@ -55,29 +55,47 @@ func Override(dir string, m Model, settings []string, scratch string) (Model, er
 // reAssignment matches the start of "NAME = value" or "NAME <- Operator".
 var reAssignment = regexp.MustCompile(`(\w+)\s*(=|<-)\s*`)
 
-// setConstant replaces the value of a constant in the text of a TLC configuration.
-func setConstant(text, name, value string) (string, error) {
+// An assignment is "name = value" or "name <- value" at text[from:to] of a configuration.
+type assignment struct {
+	name, operator, value string
+	from, to              int
+}
+
+// assignments returns the assignments in the text of a TLC configuration, in order.
+func assignments(text string) []assignment {
 	code := blankComments(text)
-	var names []string
+	var list []assignment
 	for at := 0; ; {
 		match := reAssignment.FindStringSubmatchIndex(code[at:])
 		if match == nil {
-			slices.Sort(names)
-			return "", fmt.Errorf("no constant %s; the constants are: %s", name, strings.Join(names, ", "))
+			return list
 		}
-		found, operator := code[at+match[2]:at+match[3]], code[at+match[4]:at+match[5]]
-		start := at + match[1]
-		at = start + valueLength(code[start:])
-		if found != name {
-			names = append(names, found)
+		rest := code[at:]
+		end := match[1] + valueLength(rest[match[1]:])
+		list = append(list, assignment{
+			name: rest[match[2]:match[3]], operator: rest[match[4]:match[5]], value: rest[match[1]:end],
+			from: at + match[0], to: at + end,
+		})
+		at += end
+	}
+}
+
+// setConstant replaces the value of a constant in the text of a TLC configuration.
+func setConstant(text, name, value string) (string, error) {
+	var names []string
+	for _, a := range assignments(text) {
+		if a.name != name {
+			names = append(names, a.name)
 			continue
 		}
-		value, err := checkValue(operator, code[start:at], value)
+		value, err := checkValue(a.operator, a.value, value)
 		if err != nil {
-			return "", fmt.Errorf("%s %w (it is %s now)", name, err, code[start:at])
+			return "", fmt.Errorf("%s %w (it is %s now)", name, err, a.value)
 		}
-		return text[:start] + value + text[at:], nil
+		return text[:a.to-len(a.value)] + value + text[a.to:], nil
 	}
+	slices.Sort(names)
+	return "", fmt.Errorf("no constant %s; the constants are: %s", name, strings.Join(names, ", "))
 }
 
 var (

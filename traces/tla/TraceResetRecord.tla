@@ -187,7 +187,7 @@ TakeUnlinkBookmarks ==
        /\ UnlinkBookmarks(CHOOSE k \in Filed : TRUE)
        /\ Stays
     \/ /\ Takes("UnlinkBookmarks")
-       /\ work.step \in {"clean", "late"}
+       /\ Cleaning
        /\ Filed = {}
        /\ UNCHANGED vars
        /\ OfPurge
@@ -394,7 +394,7 @@ Enabled ==
             \cup If(ENABLED UnlinkSegments, "UnlinkSegments")
             \cup If(ENABLED SyncSegments, "SyncSegments")
             \cup If(ENABLED ResetRecord(work.g, work.floor), "ResetRecord")
-            \cup If(work.step \in {"clean", "late"}, "UnlinkBookmarks")    \* of none, too
+            \cup If(Cleaning, "UnlinkBookmarks")   \* of none, too
             \cup If(ENABLED SyncBookmarks, "SyncBookmarks")
             \cup If(ENABLED PurgeComplete(work.g), "PurgeComplete")
             \cup If(ENABLED StepFails, "StepFails")

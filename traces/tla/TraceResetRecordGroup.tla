@@ -17,8 +17,8 @@ EXTENDS TransferResetGroup, TraceTold, TraceData, TLC
 
 VARIABLES
     piece, cursor,
-    was,    \* per replica, of its era: [n, f, list], what it had as of op n, and then
-    offers  \* what was offered
+    was,    \* per replica: [n, f, list], its state in this generation at op n and after each later op
+    offers  \* the snapshots that have been offered
 
 trace == <<piece, cursor, told, was, offers>>
 
@@ -39,7 +39,7 @@ TraceUpon(f, e) ==
       [] E.k = "advance" -> [f EXCEPT !.start = E.o]
       [] E.k = "other"   -> f
 
-(* What a replica has of its era as of op n, and after each op above it. *)
+(* The state of a replica in its generation at op n, and after each later op. *)
 Remembered(n, f) == [n |-> Most(n, f.floor), f |-> f, list |-> <<>>]
 
 TraceSnapshot(r, n) ==

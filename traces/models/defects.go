@@ -1,0 +1,134 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
+// describes. This file derives them, so that a configuration or --set needs only the switch.
+
+// overridden is the constant that names the switches whose overrides a configuration has.
+const overridden = "Overridden"
+
+// rootWithDefects names the generated module that adds the defects to a model's module.
+const rootWithDefects = "ModelWithDefects"
+
+var (
+	reExtends = regexp.MustCompile(`\bEXTENDS\s+\w+(?:\s*,\s*\w+)*`)
+	reVariant = regexp.MustCompile(`(?m)^([[:alnum:]]+)_(\w+)(?:\([^)]*\))?\s*==`)
+)
+
+// A variant is the wrong version of an operator that a switch selects.
+type variant struct{ module, switchName, operator string }
+
+func (v variant) name() string { return v.switchName + "_" + v.operator }
+
+// variantsOf returns the variants of every design module that root extends.
+func variantsOf(dirs []string, root string) ([]variant, error) {
+	files, err := moduleFiles(dirs)
+	if err != nil {
+		return nil, err
+	}
+	var candidates []string
+	extended := func(text string) (string, string) {
+		return "", strings.Join(reExtends.FindAllString(blankComments(text), -1), " ")
+	}
+	err = walkModules(dirs, root, extended, func(name, _ string) { candidates = append(candidates, "MC"+name+"Defects") })
+	if err != nil {
+		return nil, err
+	}
+	var variants []variant
+	for _, module := range candidates {
+		if files[module] == "" {
+			continue
+		}
+		text, err := os.ReadFile(files[module])
+		if err != nil {
+			return nil, err
+		}
+		for _, match := range reVariant.FindAllStringSubmatch(blankComments(string(text)), -1) {
+			variants = append(variants, variant{module, match[1], match[2]})
+		}
+	}
+	return variants, nil
+}
+
+// matchSwitches rewrites a configuration so that it has the overrides of exactly the switches
+// that are on, and returns the modules that define them. If it has them already, it is
+// returned as it is. Overrides that the constant Overridden does not account for are kept.
+func matchSwitches(cfg string, variants []variant) (text string, modules []string) {
+	list := assignments(cfg)
+	values := map[string]string{}
+	for _, a := range list {
+		values[a.name] = a.value
+	}
+	had := reWord.FindAllString(values[overridden], -1)
+	want, obsolete := map[string]bool{}, map[string]bool{}
+	overrides := map[string]string{} // by operator
+	stale := false
+	for _, v := range variants {
+		on, listed := values[v.switchName] == "TRUE", slices.Contains(had, v.switchName)
+		stale, obsolete[v.name()] = stale || on != listed, on || listed
+		if on {
+			want[`"`+v.switchName+`"`], overrides[v.operator] = true, v.name()
+			modules = append(modules, v.module)
+		}
+	}
+	if !stale {
+		return cfg, nil
+	}
+	text = cfg
+	for _, a := range slices.Backward(list) {
+		if a.name == overridden || obsolete[a.value] {
+			text = text[:a.from] + text[a.to:]
+		}
+	}
+	if len(want) > 0 {
+		text += fmt.Sprintf("\nCONSTANTS\n%s = {%s}\n", overridden, strings.Join(slices.Sorted(maps.Keys(want)), ", "))
+	}
+	for _, operator := range slices.Sorted(maps.Keys(overrides)) {
+		text += fmt.Sprintf("%s <- %s\n", operator, overrides[operator])
+	}
+	return text, slices.Compact(modules)
+}
+
+// runWithSwitches is tlc.Run with the overrides of the configuration's defect switches.
+func runWithSwitches(ctx context.Context, tool tlc.Tool, o tlc.Options) (*tlc.Result, error) {
+	cfg, err := os.ReadFile(tlc.Locate(o.Dir, o.Config))
+	if err != nil {
+		return nil, err
+	}
+	path := tlc.Locate(o.Dir, o.Module)
+	dirs, root := []string{filepath.Dir(path), o.Dir}, strings.TrimSuffix(filepath.Base(path), ".tla")
+	variants, err := variantsOf(dirs, root)
+	if err != nil {
+		return nil, err
+	}
+	text, modules := matchSwitches(string(cfg), variants)
+	if text == string(cfg) {
+		return tlc.Run(ctx, tool, o)
+	}
+	scratch, err := os.MkdirTemp("", "purgelab-defects-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(scratch)
+	// A user's module may extend a design without its defects.
+	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n====\n", rootWithDefects, strings.Join(append([]string{root}, modules...), ", "))
+	o.Dir, o.Library, o.Module, o.Config = scratch, dirs, rootWithDefects+".tla", rootWithDefects+".cfg"
+	for name, text := range map[string]string{o.Module: module, o.Config: text} {
+		if err := os.WriteFile(filepath.Join(scratch, name), []byte(text), 0o666); err != nil {
+			return nil, err
+		}
+	}
+	return tlc.Run(ctx, tool, o)
+}
