@@ -1,6 +1,6 @@
 # The targets need Go, a Java runtime, and Maven or the TLC jar that TLA2TOOLS_JAR
-# names. Go fetches its modules, and purgelab fetches TLC on first use. The tests and the
-# proofs also need z3, or pip to fetch it.
+# names. Go fetches its modules, and purgelab fetches TLC on first use. The demo, the tests
+# and the proofs also need z3, or pip to fetch it.
 #
 # make exits with 2 whenever a command fails. Call bin/purgelab directly to tell a
 # violation (1) from an undecided check (2) and a usage error (3).
@@ -69,7 +69,7 @@ dist: ## archives for PLATFORMS, with SHA256SUMS, in out/dist
 tools: build ## find Java and TLC, and fetch TLC if it is missing
 	@$(BIN) tools
 
-demo: tools ## models, fault-injected runs, traces and broker recordings, in under a minute
+demo: tools ## proofs, models, fault-injected runs, traces and broker recordings, in under a minute
 	$(BIN) demo --out $(OUT)/demo
 
 test: tools ## the quick tests of every layer

@@ -19,7 +19,7 @@ func newDemoCmd() *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Check models, simulated runs and traces in under a minute",
+		Short: "Check proofs, models, simulated runs and traces in under a minute",
 		Long: `Check four topics (purge, retry, recovery and state transfer) in three layers:
 
   specification  TLC checks the models of the demo tier.
@@ -28,9 +28,10 @@ func newDemoCmd() *cobra.Command {
                  linearizability and their replicas against the invariants.
   traces         TLC validates traces of some of those runs.
 
-The demo also checks two recordings of real brokers, one healthy and one with a
-published bug. It prints a table of verdicts and writes report.html, which compares
-the three designs and shows one bug step by step.
+The demo also runs the proofs of 'spec prove', and checks two recordings of real
+brokers, one healthy and one with a published bug. It prints a table of verdicts and
+writes report.html, which compares the three designs and shows one bug step by step.
+TLC and Z3 are downloaded on first use. What needs a missing tool is undecided.
 
 A second table counts how often each topic occurred in each layer. A topic that did
 not occur is undecided. An "expected violation" is a known limit of a design and
@@ -65,6 +66,10 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 		return err
 	} else if err != nil {
 		o.Missing = err.Error()
+	} else if o.Z3, err = locateZ3(cmd); codeOf(err) == exitUsage {
+		return err
+	} else if err != nil {
+		o.MissingZ3 = err.Error()
 	}
 	o.Stage = func(message string, steps int) (step, done func()) {
 		fmt.Fprintln(cmd.ErrOrStderr(), message)
@@ -80,7 +85,7 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 	if jsonWanted(cmd) {
 		write = demoJSON
 	}
-	if err := write(cmd.OutOrStdout(), r, o.Missing); err != nil {
+	if err := write(cmd.OutOrStdout(), r, cmp.Or(o.Missing, o.MissingZ3)); err != nil {
 		return err
 	}
 	return exitWith(r.Verdict.ExitCode())

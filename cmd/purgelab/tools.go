@@ -32,9 +32,9 @@ The cache directory is $PURGELAB_CACHE, or "purgelab" in the user's cache
 directory (~/.cache on Linux, ~/Library/Caches on macOS). The jar's checksum is
 verified; set TLA2TOOLS_SHA256 to accept another build in TLA2TOOLS_JAR.
 
-With --z3 it also locates the Z3 solver, which only 'spec prove' needs. That is the
-z3 in PATH, else a pinned release in the same directories as TLC. On first use, pip
-downloads it from the z3-solver package, and its checksum is verified.
+With --z3 it also locates the Z3 solver, which 'spec prove' and 'demo' need. That
+is the z3 in PATH, else a pinned release in the same directories as TLC. On first use,
+pip downloads it from the z3-solver package, and its checksum is verified.
 
 Exit codes: 0 the tools are ready, 2 one is missing (the message says what to
 install), 3 a file has the wrong checksum.`,

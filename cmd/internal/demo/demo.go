@@ -1,6 +1,6 @@
-// Package demo exercises every layer of purgelab once: it model-checks the demo tier
-// of the specification, checks fault-injected runs, validates traces of some of those
-// runs, and checks two recordings of real brokers.
+// Package demo exercises every layer of purgelab once: it proves the theorems of the
+// specification, model-checks its demo tier, checks fault-injected runs, validates traces
+// of some of those runs, and checks two recordings of real brokers.
 //
 // It also counts how often each topic (purge, retry, recovery, state transfer)
 // occurred in each layer. A topic that did not occur in some layer is undecided, and
@@ -19,6 +19,7 @@ import (
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
+	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
 )
 
@@ -28,6 +29,7 @@ const DefaultRuns = 144
 
 // Values of report.Check.Layer.
 const (
+	layerProofs  = "proofs"
 	layerModels  = "specification"
 	layerRuns    = "runs"
 	layerTraces  = "traces"
@@ -36,9 +38,9 @@ const (
 	LayerCoverage = "coverage"
 )
 
-// tlcTimeout bounds each TLC process. It is generous so that a slow machine still
-// reaches its verdicts.
-const tlcTimeout = 10 * time.Minute
+// toolTimeout bounds each TLC process and each step of a proof. It is generous so that a
+// slow machine still reaches its verdicts.
+const toolTimeout = 10 * time.Minute
 
 const notChecked = "not checked: TLC is missing"
 
@@ -54,6 +56,9 @@ type Options struct {
 	Tool     tlc.Tool
 	// Missing says why Tool is unavailable; it is empty if TLC was found.
 	Missing string
+	Z3      proof.Z3
+	// MissingZ3 says why Z3 is unavailable. Without TLC, both fields are ignored.
+	MissingZ3 string
 
 	// Stage announces a stage with the given number of steps. The demo calls step
 	// after each of them, one call at a time, and done at the end.
@@ -92,6 +97,7 @@ func newDemo(o Options) *demo {
 // undecided.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	d := newDemo(o)
+	d.prove(ctx)
 	d.checkModels(ctx)
 	if err := d.checkRuns(ctx); err != nil {
 		return nil, err
@@ -126,9 +132,11 @@ func (d *demo) finish() (*Result, error) {
 	d.page.Title, d.page.Verdict = "purgelab demo", d.verdict.String()
 	d.page.Lead = fmt.Sprintf("Purge, retry, recovery and state transfer, checked in three layers: models of the "+
 		"specification, simulated runs under faults, and traces of those runs validated against the specification. "+
-		"Two recordings of real brokers are checked as well. Finished in %.0f s.", r.Seconds)
+		"The demo also runs the proofs and checks two recordings of real brokers. Finished in %.0f s.", r.Seconds)
 	if d.Missing != "" {
 		d.page.Lead += " TLC is missing: " + d.Missing
+	} else if d.MissingZ3 != "" {
+		d.page.Lead += " Z3 is missing: " + d.MissingZ3
 	}
 	d.page.Comparison = d.tally.comparison()
 	d.page.Runs = withExampleFirst(append(d.counterexamples, d.page.Runs...))

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/models"
+	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
 )
 
@@ -115,6 +116,35 @@ func TestTopicThatDidNotOccurIsUndecided(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestProofPassesOnlyIfEveryStepIsProved(t *testing.T) {
+	proved := proof.Result{Verdict: tlc.Pass, Proved: 2}
+	slow, refuted := proof.Result{Problem: "no answer"}, proof.Result{Verdict: tlc.Fail, Problem: "violates Inv"}
+	for _, c := range []struct {
+		results []proof.Result
+		want    verdict.Verdict
+		detail  string
+	}{
+		{[]proof.Result{proved, proved}, verdict.Pass, "4 obligations proved, for every size"},
+		{[]proof.Result{proved, slow}, verdict.Undecided, "no answer"},
+		{[]proof.Result{slow, refuted, proved}, verdict.Fail, "violates Inv"},
+		{nil, verdict.Undecided, ""},
+	} {
+		r, _ := finished(t, func(d *demo) { d.addProof(report.Check{}, c.results) })
+		require.Equal(t, c.want, r.Verdict)
+		require.Equal(t, c.detail, r.Checks[0].Detail)
+	}
+}
+
+func TestMissingZ3IsUndecided(t *testing.T) {
+	r, page := finished(t, func(d *demo) {
+		d.MissingZ3 = "install Z3"
+		d.prove(t.Context())
+	})
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Equal(t, report.Check{Layer: layerProofs, Name: "Purge", Verdict: report.Undecided, Detail: "not proved: Z3 is missing"}, r.Checks[0])
+	require.Contains(t, page, "Z3 is missing: install Z3")
 }
 
 func TestCountEvents(t *testing.T) {

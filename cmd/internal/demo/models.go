@@ -21,7 +21,7 @@ func (d *demo) checkModels(ctx context.Context) {
 	}
 	step, done := d.Stage(fmt.Sprintf("checking %s with %s", text.Plural(len(d.Models), "model"), d.Tool), len(d.Models))
 	defer done()
-	options := models.Options{Dir: d.Spec, Workers: 1, Timeout: tlcTimeout, Coverage: true}
+	options := models.Options{Dir: d.Spec, Workers: 1, Timeout: toolTimeout, Coverage: true}
 	models.Check(ctx, d.Tool, d.Models, options, func(o models.Outcome) {
 		step()
 		d.addModel(o)

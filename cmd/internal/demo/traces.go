@@ -38,7 +38,7 @@ func (d *demo) validateTraces(ctx context.Context) {
 	_, done := d.Stage("validating "+name+" against the specification", 1)
 	defer done()
 	begun := time.Now()
-	reports, err := traces.Validate(ctx, d.Tool, traces.Options{Spec: d.Spec, Jobs: runtime.NumCPU(), Timeout: tlcTimeout}, list)
+	reports, err := traces.Validate(ctx, d.Tool, traces.Options{Spec: d.Spec, Jobs: runtime.NumCPU(), Timeout: toolTimeout}, list)
 	if err != nil {
 		undecided(err.Error())
 		return
