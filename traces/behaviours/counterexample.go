@@ -179,7 +179,7 @@ func violation(ctx context.Context, tool tlc.Tool, o tlc.Options, m models.Model
 		return nil, "", fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	case res.Verdict == tlc.Pass:
 		return nil, "", &HoldsError{m.Name}
-	case res.Verdict != tlc.Fail:
+	case res.Verdict != tlc.Fail || len(res.Trace) == 0: // a false assumption has no behaviour
 		return nil, "", fmt.Errorf("behaviours: model %s: TLC: %v %s", m.Name, res.Verdict, res.Reason)
 	}
 	h.Model, h.Number = m.Name, 1

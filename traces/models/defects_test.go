@@ -79,6 +79,6 @@ func TestSwitchAloneIsEnough(t *testing.T) {
 	}
 	res, err := tlc.Run(t.Context(), tool, tlc.Options{Dir: specDir, Module: "MCAdvance.tla", Config: m.Cfg, Short: true})
 	require.NoError(t, err)
-	require.NotEqual(t, tlc.Pass, res.Verdict)
+	require.Equal(t, tlc.Fail, res.Verdict)
 	require.Contains(t, res.Reason, "StartNotStored")
 }

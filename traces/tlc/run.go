@@ -61,9 +61,9 @@ var codeOf = map[int][]int{
 	msgPropertyInitial:  {12, 13},
 	msgActionProperty:   {13},
 	msgTemporal:         {13},
-	// 14 in an action; the others when TLC was evaluating an initial state, an
-	// invariant or an action property.
-	msgAssertion: {14, 75, 76, 77},
+	// 14 in an action; the others when TLC was evaluating an assumption, an initial
+	// state, an invariant or an action property.
+	msgAssertion: {14, 10, 75, 76, 77},
 }
 
 // Run starts TLC and waits for its answer. An error means that it could not be
