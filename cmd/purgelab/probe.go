@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +28,14 @@ type probeCommand struct {
 	probe.Options
 	tls   tlsFlags
 	junit junitFlag
+	// These belong to a sweep.
+	seeds     string
+	jobs      int
+	timeLimit time.Duration
 }
+
+// defaultShrinkTimeout applies unless the probe is a single one of a running broker, or a replay.
+const defaultShrinkTimeout = 3 * time.Minute
 
 // newProbeCmd is "purgelab probe".
 func newProbeCmd() *cobra.Command {
@@ -49,6 +57,13 @@ Targets:
   purgelabd this project's server, found beside this program or on PATH
   exec      any other broker, through an adapter program (docs/adapters.md)
 
+To look for bugs, run many short probes with --vary and --seeds. Each seed draws the
+settings, requests and faults that no flag fixes, and equal violations are grouped.
+After a violation the probe shrinks its workload to a script, which --replay runs,
+and writes a bug report in the broker's own terms.
+
+Settings for --set:
+` + settingsHelp() + `
 With --addr the probe uses a running broker. It creates one topic with a random
 name, touches nothing else, and deletes that topic. It reads the login from
 PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
@@ -56,7 +71,9 @@ PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
 Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
 the broker is unreachable, meets none of the faults, returns no message, or shows
 no purge taking effect.`,
-		Example: `  purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
+		Example: `  purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
+  purgelab probe nats --replay out/nats/seed-7/script.txt
+  purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
   purgelab probe kafka --faults kill,power
   purgelab probe kafka --addr localhost:9092 --fault-command 'systemctl restart kafka'
   purgelab probe purgelabd --nodes 3 --design advance --faults kill,pause,partition,power
@@ -73,6 +90,11 @@ no purge taking effect.`,
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
+	fs.StringVar(&f.seeds, "seeds", "", "A..B: run a probe for each of these seeds, and group their violations")
+	fs.DurationVar(&f.timeLimit, "time-limit", 0, "begin no probe after this time; without --seeds, the seeds count up from 1")
+	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: two per core; one for kafka, pulsar, rabbitmq and --addr)")
+	fs.StringVar(&f.Replay, "replay", "", "run the steps of this script `file` in place of a workload")
+	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failing workload to a script; 0s: not at all (default: 3m; 0s with --replay, and with --addr but no --seeds)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
@@ -116,13 +138,25 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.Login.User, f.Login.Password = os.Getenv("PURGELAB_USER"), os.Getenv("PURGELAB_PASSWORD")
 	f.Login.Token, f.Login.CredentialsFile = os.Getenv("PURGELAB_TOKEN"), os.Getenv("PURGELAB_NATS_CREDS")
 
-	begin := time.Now()
+	many := cmd.Flags().Changed("seeds") || cmd.Flags().Changed("time-limit")
+	if !many && cmd.Flags().Changed("jobs") {
+		return usageError("--jobs needs --seeds or --time-limit")
+	}
+	if running := len(f.Addrs) > 0 || f.Target == "exec" && f.NodeCommand == ""; !cmd.Flags().Changed("shrink-timeout") && f.Replay == "" && (many || !running) {
+		f.ShrinkTimeout = defaultShrinkTimeout
+	}
 
 	// Unlike other commands, this one outlasts a second interrupt: it has processes to end.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+	if many {
+		return f.sweep(ctx, cmd)
+	}
+	begin := time.Now()
 	progress := &probeProgress{out: cmd.ErrOrStderr(), duration: f.Duration}
-	f.Log, f.Progress = progress, progress.update
+	if f.Log = progress; !f.Vary || cmd.Flags().Changed("duration") { // a drawn duration is short
+		f.Progress = progress.update
+	}
 	r, err := probe.Run(ctx, f.Options)
 	progress.finish()
 	switch {
@@ -168,11 +202,13 @@ func (p *probeProgress) finish() {
 	}
 }
 
+func probeRow(b *bytes.Buffer, name, format string, args ...any) {
+	fmt.Fprintf(b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
+}
+
 func printProbe(out io.Writer, r *probe.Result) error {
 	var b bytes.Buffer
-	row := func(name, format string, args ...any) {
-		fmt.Fprintf(&b, "%-10s %s\n", name, fmt.Sprintf(format, args...))
-	}
+	row := func(name, format string, args ...any) { probeRow(&b, name, format, args...) }
 	if r.Operations > 0 {
 		row("broker", "%s, %s, %s", r.Version, plural(r.Nodes, "node"), plural(r.Clients, "client"))
 		row("contract", "%s", r.Contract)
@@ -214,6 +250,15 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Reduced > 0 {
 		row("reduced", "%s in %s", plural(r.Reduced, "operation"), filepath.Join(r.Out, probe.ReducedFile))
 	}
+	if r.Attempts > 1 {
+		row("attempts", "%d, of which this is the last", r.Attempts)
+	}
+	if r.Reproduction != nil {
+		printReproduction(&b, r.Reproduction)
+	}
+	if r.BugReport != "" {
+		row("bug report", "%s", r.BugReport)
+	}
 	for _, w := range r.Warnings {
 		row("warning", "%s", w)
 	}
@@ -233,16 +278,15 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	return err
 }
 
-func faultSummary(r *probe.Result) string {
+func faultSummary(r *probe.Result) string { return cmp.Or(faultCounts(r), "none") + " took effect" }
+
+func faultCounts(r *probe.Result) string {
 	effective := r.Effective()
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(effective)) {
 		parts = append(parts, fmt.Sprintf("%d %s", effective[name], name))
 	}
-	if len(parts) == 0 {
-		return "none took effect"
-	}
-	return strings.Join(parts, ", ") + " took effect"
+	return strings.Join(parts, ", ")
 }
 
 func settingsText(settings map[string]string) string {
@@ -251,4 +295,24 @@ func settingsText(settings map[string]string) string {
 		parts = append(parts, name+"="+settings[name])
 	}
 	return strings.Join(parts, ", ")
+}
+
+// settingsHelp lists the settings: first those of all targets, then each target's own.
+func settingsHelp() string {
+	var b strings.Builder
+	common := probe.Settings("exec")
+	for _, target := range append([]string{"all"}, probe.Targets()...) {
+		settings := common
+		if target != "all" {
+			settings = probe.Settings(target)[len(common):]
+		}
+		for _, s := range settings {
+			values := "N"
+			if s.Max == 0 {
+				values = strings.Join(slices.Concat(s.Values, s.Undrawn), "|")
+			}
+			fmt.Fprintf(&b, "  %-9s %s=%s\n            %s\n", target, s.Name, values, s.Help)
+		}
+	}
+	return b.String()
 }

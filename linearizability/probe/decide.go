@@ -40,9 +40,6 @@ func (p *probe) decide(ctx context.Context, incomplete error) error {
 			return err
 		}
 	}
-	if r.Verdict == verdict.Fail {
-		p.reduce(ctx)
-	}
 	if v, ok := errors.AsType[*target.Violation](incomplete); ok {
 		r.Violations = append(r.Violations, check.Violation{Promise: v.Promise, Reason: p.redact(v), Shown: []verdict.Shown{}})
 		r.Verdict, r.Reason, r.Evidence, incomplete = verdict.Fail, r.Violations[0].Reason, nil, nil
@@ -63,6 +60,7 @@ func (p *probe) decide(ctx context.Context, incomplete error) error {
 func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 	faults, evidence := p.result.Faults, p.result.Evidence
 	exit := slices.IndexFunc(faults, func(f Fault) bool { return f.Fault == nemesis.Exit })
+	purges := p.script == nil || len(p.script.Purges()) > 0
 	switch {
 	case ctx.Err() != nil:
 		return "interrupted"
@@ -70,14 +68,14 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return p.redact(incomplete)
 	case exit >= 0:
 		return faults[exit].Detail
-	case p.result.Purges == 0:
+	case p.result.Purges == 0 && purges:
 		return "the broker acknowledged no purge; the notes in " + HistoryFile + " have its errors"
 	case len(p.Faults) > 0 && !slices.ContainsFunc(faults, func(f Fault) bool { return f.Effect }):
 		return "no fault took effect; raise --duration or lower --fault-interval"
 	// A file may lack these, but each settle of a probe reads live messages after a purge.
 	case evidence != nil && evidence.Messages == 0:
 		return "no message was read back"
-	case evidence != nil && evidence.PurgesSeen == 0 && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
+	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
 		return "no reply shows that a purge took effect"
 	}
 	return ""

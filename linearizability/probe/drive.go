@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
@@ -23,7 +23,7 @@ type driver struct {
 	*probe
 	nemesis *nemesis.Nemesis
 	clients *traffic.Traffic
-	nodes   *cluster.Cluster // nil for a broker that the probe did not start
+	nodes   *deployment // nil for a broker that the probe did not start
 	// patience bounds the wait for a broker that does not answer.
 	patience time.Duration
 	// elapsed is the time that the workload has run. Settling does not count.
@@ -31,7 +31,7 @@ type driver struct {
 }
 
 // drive records the history: a first read, and then rounds of workload that each end with a settle.
-func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *cluster.Cluster) (err error) {
+func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *deployment) (err error) {
 	history, err := os.Create(p.path(HistoryFile))
 	if err != nil {
 		return err
@@ -49,16 +49,28 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	})
 	d.nemesis = &nemesis.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
-		Logs: p.path(LogsDir), Cluster: nodes, Broker: broker, Traffic: d.clients, Recorder: recorder,
+		Logs: p.path(LogsDir), Broker: broker, Traffic: d.clients, Recorder: recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,
+	}
+	if nodes != nil {
+		d.nemesis.Cluster = nodes.Cluster
 	}
 	defer func() {
 		d.clients.Close()
 		p.result.Counts = recorder.Counts()
 		err = errors.Join(err, recorder.Flush(), history.Close())
 	}()
-	if err := d.begin(ctx, profile); err != nil {
+	if err := d.begin(ctx); err != nil {
 		return err
+	}
+	if p.script != nil {
+		return d.play(ctx, profile)
+	}
+	if profile.LatePurges() {
+		// This measures the delay of a purge while no other is pending.
+		if err := d.settle(ctx); err != nil {
+			return err
+		}
 	}
 	p.say("running the workload on %s for %s", profile.Version, p.Duration)
 	for round := 0; d.elapsed < p.Duration; round++ {
@@ -78,21 +90,19 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 }
 
 // begin waits for the new topic and reads it.
-func (d *driver) begin(ctx context.Context, profile *target.Profile) error {
+func (d *driver) begin(ctx context.Context) error {
 	if err := d.await(ctx, d.clients.ReadAll); err != nil {
 		return fmt.Errorf("could not read the new topic: %w", err)
 	}
 	if d.nodes != nil {
-		d.patience = recoveryTimeout + 3*time.Since(d.started)
+		d.nodes.startup = cmp.Or(d.nodes.startup, time.Since(d.nodes.started))
+		d.patience = recoveryTimeout + 3*d.nodes.startup
 		// The first power loss is to hit a topic that exists, not its creation.
 		if err := d.nodes.SyncDisks(); err != nil {
 			return err
 		}
 	}
 	d.patience += 2 * d.SettleTimeout
-	if profile.LatePurges() {
-		return d.settle(ctx) // measures the delay of a purge while no other is pending
-	}
 	return nil
 }
 
@@ -103,10 +113,14 @@ func (d *driver) settle(ctx context.Context) error {
 	if err := d.await(ctx, d.clients.Settle); err != nil {
 		return fmt.Errorf("could not settle after the faults were healed: %w", err)
 	}
+	d.warnIfOverdue()
+	return nil
+}
+
+func (d *driver) warnIfOverdue() {
 	if d.clients.Overdue() > 0 {
 		d.warnNow("the broker had not caught up after %s (--settle-timeout), so its reads were checked without waiting longer", d.SettleTimeout)
 	}
-	return nil
 }
 
 // runWorkload runs the clients and the nemesis until a settle is due, the time is up or one

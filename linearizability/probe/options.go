@@ -26,6 +26,7 @@ import (
 	"purgelab/linearizability/probe/internal/pulsar"
 	"purgelab/linearizability/probe/internal/purgelabd"
 	"purgelab/linearizability/probe/internal/rabbitmq"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/target"
 )
 
@@ -119,6 +120,13 @@ type Options struct {
 	// supports Faults. docs/adapters.md lists its placeholders.
 	NodeCommand string
 
+	// Replay is the file of a script, whose steps then take the place of the workload and of
+	// Faults. Its settings apply unless Settings has others, and its nodes unless Fixed names them.
+	Replay string
+	// ShrinkTimeout bounds the replays that shrink the workload to a script after a violation.
+	// 0 means that there are none.
+	ShrinkTimeout time.Duration
+
 	Out   string
 	Force bool
 	// Log receives a line for each phase, and Progress the counts several times a second.
@@ -127,6 +135,7 @@ type Options struct {
 	Progress func(elapsed time.Duration, counts Counts)
 
 	target target.Target
+	script *script.Script // nil unless the probe is a replay
 }
 
 // Defaults returns the default options for a target. The caller must set Out.
@@ -190,8 +199,8 @@ func (o *Options) complete() error {
 		return fmt.Errorf("--rate must not be negative, not %d", o.Rate)
 	case o.Duration <= 0 || o.Timeout <= 0 || o.FaultInterval <= 0:
 		return errors.New("--duration, --timeout and --fault-interval must be positive")
-	case o.SettleInterval < 0 || o.SettleTimeout < 0:
-		return errors.New("--settle-interval and --settle-timeout must not be negative")
+	case o.SettleInterval < 0 || o.SettleTimeout < 0 || o.ShrinkTimeout < 0:
+		return errors.New("--settle-interval, --settle-timeout and --shrink-timeout must not be negative")
 	case o.MaxPurgeDelay != 0 && o.MaxPurgeDelay < time.Microsecond:
 		return fmt.Errorf("--max-purge-delay must be at least 1µs, not %s", o.MaxPurgeDelay)
 	case o.MaxPurgeDelay > o.SettleTimeout:

@@ -10,6 +10,7 @@
 //	powerfs   data directories that can lose power
 //	traffic   the clients, their workload, settling, and the recorder with its fences
 //	nemesis   the faults
+//	script    the scripts that reproduce a violation: their format, shrinking and replay
 //
 // docs/brokers.md describes the adapters and what they have shown.
 package probe
@@ -26,11 +27,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
@@ -43,7 +45,12 @@ const (
 	FaultsFile  = "faults.jsonl"
 	ReportFile  = "report.html"
 	LogsDir     = "logs"
+	// ScriptFile reproduces a violation, and BugFile reports it in the broker's own terms.
+	ScriptFile = "script.txt"
+	BugFile    = "bug.md"
 )
+
+var probeFiles = []string{ResultFile, HistoryFile, ReducedFile, ReportFile, LogsDir, ScriptFile, BugFile, FaultsFile}
 
 // formatVersion is the version of ResultFile.
 const formatVersion = 1
@@ -92,6 +99,12 @@ type Result struct {
 	contract.Findings
 	// Reduced is the number of operations in ReducedFile.
 	Reduced int `json:"reduced,omitempty"`
+	// Reproduction is set after a violation if the workload was shrunk.
+	Reproduction *Reproduction `json:"reproduction,omitempty"`
+	// Attempts is how often a replay ran its script. The other fields describe the last time.
+	Attempts int `json:"attempts,omitempty"`
+	// BugReport is the path of BugFile, if a replay has failed.
+	BugReport string `json:"bug_report,omitempty"`
 	// Warnings name what the user may have to clean up or look at.
 	Warnings []string `json:"warnings,omitempty"`
 	// Check is the command that checks the history again.
@@ -110,7 +123,22 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return p.run(ctx)
 }
 
+// run repeats a script that passes as often as it asks.
 func (p *probe) run(ctx context.Context) (*Result, error) {
+	for attempt := 1; ; attempt++ {
+		if p.script != nil {
+			p.result.Attempts = attempt
+		}
+		r, err := p.runOnce(ctx)
+		if err != nil || r.Verdict != verdict.Pass || p.script == nil || attempt == p.script.Attempts {
+			return r, err
+		}
+		p = p.Options.probe()
+		p.Force = true
+	}
+}
+
+func (p *probe) runOnce(ctx context.Context) (*Result, error) {
 	if err := claimDirectory(p.Out, p.Force); err != nil {
 		return nil, usageError{err}
 	}
@@ -121,7 +149,29 @@ func (p *probe) run(ctx context.Context) (*Result, error) {
 	if err := p.decide(ctx, incomplete); err != nil {
 		return nil, err
 	}
+	if p.result.Verdict == verdict.Fail {
+		if err := p.explainFailure(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return p.result, p.writeFiles()
+}
+
+// explainFailure writes the files that follow a violation.
+func (p *probe) explainFailure(ctx context.Context) error {
+	wanted := p.wantsScript == nil || p.wantsScript()
+	if len(p.partitions) > 0 && (wanted || p.ShrinkTimeout == 0) && len(p.result.Violations[0].Shown) > 0 {
+		p.reduce(ctx)
+	}
+	switch {
+	case p.history == nil:
+	case wanted && p.ShrinkTimeout > 0:
+		return errors.Join(p.writeFiles(), p.reproduce(ctx))
+	case p.script != nil:
+		p.result.BugReport = p.path(BugFile)
+		return os.WriteFile(p.result.BugReport, p.bugReport().markdown(p.script, nil), 0o644)
+	}
+	return nil
 }
 
 // usageError matches ErrUsage without adding to the text.
@@ -137,7 +187,16 @@ type probe struct {
 	history    *contract.History // nil if nothing was recorded
 	partitions []check.Result
 	secrets    *strings.Replacer
-	started    time.Time // when the local broker was started
+	broker     target.Broker
+	clusterDir string          // of a local broker, which is gone after the recording
+	played     []script.Played // of a replay
+
+	// shared, if not nil, is a running deployment to use in place of a new one.
+	shared *deployment
+	// wantsScript, if not nil, is asked after a violation whether to shrink the workload.
+	wantsScript func() bool
+	// leftovers are the warnings that name something to clean up.
+	leftovers []string
 
 	// output guards Log, Progress and the warnings, which several goroutines use.
 	output sync.Mutex
@@ -152,9 +211,19 @@ func newProbe(o Options) (*probe, error) {
 	if err := o.findTarget(); err != nil {
 		return nil, err
 	}
+	if o.Replay != "" {
+		if err := o.loadScript(); err != nil {
+			return nil, err
+		}
+	}
 	if err := complete(); err != nil {
 		return nil, err
 	}
+	return o.probe(), nil
+}
+
+// probe returns a probe with complete options and a new topic.
+func (o Options) probe() *probe {
 	if o.Log == nil {
 		o.Log = io.Discard
 	}
@@ -168,7 +237,7 @@ func newProbe(o Options) (*probe, error) {
 		Format: formatVersion, Target: o.Target, Topic: "purgelab-" + strings.ToLower(rand.Text()[:12]),
 		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Without: o.Without, Settings: o.Settings,
 		Faults: []Fault{}, Out: o.Out,
-	}}, nil
+	}}
 }
 
 // redact returns the text of an error without the user's secrets.
@@ -194,6 +263,15 @@ func (p *probe) warn(format string, args ...any) string {
 	return text
 }
 
+// warnOfLeftover is warn for something that the user has to clean up.
+func (p *probe) warnOfLeftover(format string, args ...any) {
+	if text := p.warn(format, args...); text != "" {
+		p.output.Lock()
+		defer p.output.Unlock()
+		p.leftovers = append(p.leftovers, text)
+	}
+}
+
 // warnNow also logs the warning. An adapter's warnings can be endless, so it keeps only the first.
 func (p *probe) warnNow(format string, args ...any) {
 	if p.logged.Load() >= maxLoggedWarnings {
@@ -208,7 +286,7 @@ func (p *probe) warnNow(format string, args ...any) {
 // claimDirectory creates the output directory. It replaces only the files of an earlier
 // probe, and only if force is set.
 func claimDirectory(dir string, force bool) error {
-	for _, name := range []string{ResultFile, HistoryFile, ReducedFile, FaultsFile, ReportFile, LogsDir} {
+	for _, name := range probeFiles {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err != nil {
 			continue
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
@@ -33,30 +32,29 @@ const (
 func (p *probe) record(ctx context.Context) error {
 	config := p.config()
 	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, p.warnNow
-	var nodes *cluster.Cluster
-	if p.local() {
+	nodes := p.shared
+	if nodes == nil && p.local() {
 		var err error
-		nodes, err = cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Power: config.Power})
-		if err != nil {
+		if nodes, err = p.deploy(ctx, config); err != nil {
 			return err
 		}
-		defer func() {
-			if err := nodes.Close(); err != nil {
-				p.warn("could not remove the data directories: %v", err)
-			}
-		}()
-		if err := p.start(ctx, nodes, &config); err != nil {
-			return err
-		}
+		defer p.undeploy(nodes)
+	}
+	if nodes != nil {
+		config.Addrs, config.Login, p.clusterDir = nodes.addrs, nodes.login, nodes.Dir()
 	}
 	broker, err := p.target.Open(config)
 	if err != nil {
 		return usageError{err}
 	}
+	p.broker = broker
 	profile, err := p.createTopic(ctx, broker, nodes)
 	if !p.local() {
 		// A failed attempt may have created part of the topic.
 		defer p.deleteTopic(context.WithoutCancel(ctx), broker, err == nil)
+	}
+	if p.shared != nil && err == nil {
+		defer p.dropTopic(ctx, broker)
 	}
 	if err == nil {
 		err = p.selectContract(&profile)
@@ -71,21 +69,8 @@ func (p *probe) record(ctx context.Context) error {
 	return err
 }
 
-func (p *probe) start(ctx context.Context, nodes *cluster.Cluster, config *target.Config) error {
-	p.say("starting %s on loopback", p.Target)
-	err := p.target.Launch(ctx, nodes, config)
-	if errors.Is(err, target.ErrSetup) {
-		return usageError{err}
-	}
-	if err != nil {
-		return err
-	}
-	p.started = time.Now()
-	return nodes.StartAll()
-}
-
 // createTopic tries until a local broker has started, or a few times on a running one.
-func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cluster.Cluster) (target.Profile, error) {
+func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *deployment) (target.Profile, error) {
 	remind := p.reminder(startTimeout)
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		remind()
@@ -114,8 +99,15 @@ func (p *probe) deleteTopic(ctx context.Context, broker target.Broker, created b
 		err = broker.Delete(ctx) // the broker may still be recovering from a fault
 	}
 	if err != nil && created {
-		p.warn("could not delete the topic %s: %v", p.result.Topic, err)
+		p.warnOfLeftover("could not delete the topic %s: %v", p.result.Topic, err)
 	}
+}
+
+// dropTopic tries once to delete the topic, so that a shared broker restarts quickly.
+func (p *probe) dropTopic(ctx context.Context, broker target.Broker) {
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
+	defer cancel()
+	_ = broker.Delete(ctx) // the topic ends with the deployment in any case
 }
 
 func (p *probe) selectContract(profile *target.Profile) error {

@@ -95,6 +95,9 @@ func New(o Options) (_ *Cluster, err error) {
 	return c, nil
 }
 
+// Dir is the temporary directory that holds those of the nodes.
+func (c *Cluster) Dir() string { return c.dir }
+
 // PID returns the process ID of a node that is up.
 func (n *Node) PID() int { return n.process.cmd.Process.Pid }
 

@@ -20,7 +20,6 @@ const maxReplies = 4096
 
 // Error codes of the JetStream API.
 const (
-	badRequest      = 10003
 	noMessageFound  = 10037
 	streamNameInUse = 10058
 	streamNotFound  = 10059
@@ -101,7 +100,7 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	}
 }
 
-func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) purgeRequest(ask *foreign.Ask) map[string]any {
 	request := map[string]any{}
 	if ask.Subject != "" {
 		request["filter"] = c.subject(ask.Subject)
@@ -112,10 +111,11 @@ func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, e
 	if ask.Keep != nil {
 		request["keep"] = *ask.Keep
 	}
-	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, request)
-	if hasCode(err, badRequest) { // such as a sequence together with a keep
-		err = target.NoEffect(err)
-	}
+	return request
+}
+
+func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, c.purgeRequest(ask))
 	return foreign.Answer{Count: &r.Purged}, err
 }
 
@@ -132,8 +132,7 @@ func (c *client) bound(ctx context.Context, which op.Which) (foreign.Answer, err
 	return foreign.Answer{Position: foreign.At(r.State.Last + 1)}, nil
 }
 
-// get reads one message from the stream leader.
-func (c *client) get(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) getRequest(ask *foreign.Ask) map[string]any {
 	request := map[string]any{}
 	switch ask.Strategy {
 	case op.First:
@@ -145,7 +144,12 @@ func (c *client) get(ctx context.Context, ask *foreign.Ask) (foreign.Answer, err
 			request["next_by_subj"] = c.subject(ask.Subject)
 		}
 	}
-	r, err := c.api(ctx, "STREAM.MSG.GET."+c.stream, request)
+	return request
+}
+
+// get reads one message from the stream leader.
+func (c *client) get(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+	r, err := c.api(ctx, "STREAM.MSG.GET."+c.stream, c.getRequest(ask))
 	if hasCode(err, noMessageFound) {
 		return foreign.Answer{Records: []foreign.Record{}}, nil
 	}

@@ -2,6 +2,7 @@ package target
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,6 +35,8 @@ func (p *Profile) Supports(o *foreign.Op) error {
 	switch {
 	case ask.Key != "" && !slices.Contains(Keys, ask.Key):
 		return fmt.Errorf("the consumers are %v, not %s", Keys, ask.Key)
+	case ask.At != nil && ask.Keep != nil:
+		return errors.New("a purge takes at or keep, not both")
 	case ask.Subject != "" && !slices.Contains(AllSubjects, ask.Subject):
 		return fmt.Errorf("the subjects are %v, not %s", AllSubjects, ask.Subject)
 	}

@@ -107,6 +107,15 @@ type Wiping interface {
 	ReplicaFiles() string
 }
 
+// Explaining is a Broker that can put a bug report in its own terms. Both methods return Markdown.
+type Explaining interface {
+	// Setup lists what Create does.
+	Setup() []string
+	// Explain says how a client sends a request, or returns "" if it has no better words than
+	// the history's.
+	Explain(*foreign.Op) string
+}
+
 // Transferring is a Broker that counts its state transfers.
 type Transferring interface {
 	// Transfers asks the nodes and returns the total so far. It misses the transfers that a

@@ -45,8 +45,7 @@ func (g *generator) aimAtEdge(ask *foreign.Ask) {
 		edges := []int64{0, 1, g.start - 1, g.start, g.start + 1, g.end - 2, g.end - 1, g.end, g.end + 1, g.end + 7, g.start + g.rand.Int64N(size+1)}
 		ask.At = foreign.At(max(edges[g.rand.IntN(len(edges))], 0))
 	}
-	both := ask.At != nil && g.profile.Has(target.Subjects) && g.profile.Has(target.PurgeKeep) && g.rand.IntN(16) == 0
-	if ask.Keep != nil || both {
+	if ask.Keep != nil {
 		edges := []int64{1, size / 2, size - 1, size, size + 1}
 		ask.Keep = new(uint32(max(edges[g.rand.IntN(len(edges))], 1)))
 	}

@@ -1,0 +1,50 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// deployment is a broker that the probe has started. The replays of a shrinking share one,
+// each with a topic of its own.
+type deployment struct {
+	*cluster.Cluster
+	addrs []string
+	login Login
+	// started is when the nodes were started, and startup how long they took to serve a
+	// topic, or 0 until they have.
+	started time.Time
+	startup time.Duration
+}
+
+// deploy starts the nodes. The caller must Close the deployment.
+func (p *probe) deploy(ctx context.Context, config target.Config) (*deployment, error) {
+	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Power: config.Power})
+	if err != nil {
+		return nil, err
+	}
+	p.say("starting %s on loopback", p.Target)
+	if err = p.target.Launch(ctx, nodes, &config); errors.Is(err, target.ErrSetup) {
+		err = usageError{err}
+	}
+	d := &deployment{Cluster: nodes, addrs: config.Addrs, login: config.Login, started: time.Now()}
+	if err == nil {
+		err = nodes.StartAll()
+	}
+	if err != nil {
+		p.undeploy(d)
+		return nil, err
+	}
+	return d, nil
+}
+
+func (p *probe) undeploy(d *deployment) {
+	if err := d.Close(); err != nil {
+		p.warnOfLeftover("could not remove the data directories: %v", err)
+	}
+}

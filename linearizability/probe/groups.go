@@ -1,0 +1,148 @@
+package probe
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+)
+
+// Group is a set of failed probes whose scripts show the same class of violation and need the
+// same settings and faults, on one node or on a cluster.
+type Group struct {
+	Class    string   `json:"class"`
+	Cluster  bool     `json:"cluster"`
+	Settings []string `json:"settings,omitempty"`
+	Faults   []string `json:"faults,omitempty"`
+	// Reproduced is false for probes whose violation no replay showed again, or that were not
+	// shrunk. Their group has the faults that they met.
+	Reproduced bool `json:"reproduced"`
+	// Example is the seed of the first probe, and Reason its violation.
+	Example uint64 `json:"example"`
+	Reason  string `json:"reason"`
+	// Seeds also holds the probes that were not shrunk because they resemble one that was.
+	Seeds []uint64 `json:"seeds"`
+	// Scripts holds the best script for each combination of purges, the best of all first.
+	Scripts []*Reproduction `json:"scripts"`
+}
+
+// Title describes the group in a line.
+func (g *Group) Title() string {
+	parts := []string{"one node"}
+	if g.Cluster {
+		parts[0] = "cluster"
+	}
+	if len(g.Faults) == 0 {
+		parts = append(parts, "no fault")
+	}
+	if parts = slices.Concat(parts, g.Faults, g.Settings); !g.Reproduced {
+		parts = append(parts, "not reproduced")
+	}
+	return fmt.Sprintf("%s (%s)", cmp.Or(g.Class, "violation without a class"), strings.Join(parts, ", "))
+}
+
+// grouping decides which failed probes to shrink, and groups them.
+type grouping struct{ failures []*failure }
+
+// failure is one failed probe.
+type failure struct {
+	seed   uint64
+	reason string
+	// symptom is equal for probes whose violations look alike before shrinking.
+	symptom string
+	// met holds the probe's own nodes and the faults that it met before the violation.
+	met Cause
+	// shrunk is set if the probe is shrunk, which began at begin and took the time spent.
+	shrunk bool
+	begin  time.Time
+	spent  time.Duration
+	done   bool
+	script *Reproduction // nil unless shrunk and done
+}
+
+// add notes a failed probe. The probe is to be shrunk if it is the first with its symptom, or
+// if the others with that symptom are done and have taken less than budget together.
+func (g *grouping) add(p *probe, budget time.Duration) *failure {
+	v := p.result.firstViolation()
+	f := &failure{seed: p.Seed, reason: v.Reason, met: Cause{Class: string(v.Class), Nodes: p.Nodes}, begin: time.Now()}
+	faults := map[string]bool{}
+	for _, e := range p.result.Faults {
+		// A violation among requests that all follow a fault seldom needs it.
+		n := len(v.Shown)
+		if e.Effect && e.Fault != nemesis.Elect && (n == 0 || e.From < v.Shown[n-1].Call && e.To > v.Shown[0].Call) {
+			faults[nemesis.ActionOf(e.Fault)] = true
+		}
+	}
+	f.met.Faults = slices.Sorted(maps.Keys(faults))
+	f.symptom = fmt.Sprint(f.met.Class, f.met.Faults, len(faults) > 0 && p.Nodes > 1)
+	f.shrunk = p.ShrinkTimeout > 0
+	for _, other := range g.failures {
+		if other.symptom == f.symptom && other.shrunk {
+			budget -= other.spent
+			f.shrunk = f.shrunk && other.done && budget > 0
+		}
+	}
+	g.failures = append(g.failures, f)
+	return f
+}
+
+func (f *failure) finish(r *Result) {
+	f.done, f.script, f.spent = true, r.Reproduction, time.Since(f.begin)
+}
+
+func (f *failure) reproduced() bool { return f.script != nil && f.script.Reproduced > 0 }
+
+// list returns the groups of the finished probes, in the order of their first failures.
+func (g *grouping) list() []*Group {
+	groups := []*Group{}
+	for _, f := range g.failures {
+		if !f.done {
+			continue
+		}
+		like := f
+		if i := slices.IndexFunc(g.failures, func(o *failure) bool { return o.symptom == f.symptom && o.reproduced() }); !f.shrunk && i >= 0 {
+			like = g.failures[i]
+		}
+		cause := f.met
+		if like.reproduced() {
+			cause = like.script.Cause
+		}
+		group := &Group{
+			Class: cause.Class, Cluster: cause.Nodes > 1, Settings: cause.Settings, Faults: cause.Faults,
+			Reproduced: like.reproduced(), Example: f.seed, Reason: f.reason, Scripts: []*Reproduction{},
+		}
+		if i := slices.IndexFunc(groups, func(other *Group) bool { return other.Title() == group.Title() }); i >= 0 {
+			group = groups[i]
+		} else {
+			groups = append(groups, group)
+		}
+		group.Seeds = append(group.Seeds, f.seed)
+		if f.script != nil {
+			group.Scripts = append(group.Scripts, f.script)
+		}
+	}
+	for _, group := range groups {
+		slices.Sort(group.Seeds)
+		group.Scripts = bestScripts(group.Scripts)
+	}
+	return groups
+}
+
+// bestScripts sorts scripts by how often they reproduce and then by length, and keeps the
+// first with each combination of purges.
+func bestScripts(scripts []*Reproduction) []*Reproduction {
+	slices.SortStableFunc(scripts, func(a, b *Reproduction) int {
+		return cmp.Or(cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays), cmp.Compare(a.Steps, b.Steps))
+	})
+	seen := map[string]bool{}
+	return slices.DeleteFunc(scripts, func(r *Reproduction) bool {
+		key := strings.Join(r.Purges, ",")
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+}

@@ -1,0 +1,45 @@
+package kafka
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+)
+
+// Setup implements target.Explaining.
+func (b *broker) Setup() []string {
+	text := fmt.Sprintf("Create the topic `%s` with one partition and replication factor %d", b.Topic, b.Replicas)
+	config := b.topicConfig()
+	for _, name := range slices.Sorted(maps.Keys(config)) {
+		text += fmt.Sprintf(", `%s=%s`", name, config[name])
+	}
+	return []string{text + ". Each request goes once to the leader or the group's coordinator."}
+}
+
+// Explain implements target.Explaining. A bookmark is the last message read, and a committed
+// offset the next to read.
+func (b *broker) Explain(o *foreign.Op) string {
+	switch ask := &o.Ask; o.F {
+	case foreign.Append:
+		return fmt.Sprintf("Produce one batch with the values `%s` and acks=all, and take the base offset", ask.Payloads)
+	case foreign.Poll:
+		return fmt.Sprintf("Fetch from offset %s, and take at most %d records", ask.At, *ask.Max)
+	case foreign.DeleteRecords:
+		return fmt.Sprintf("DeleteRecords before offset %s, and take the low watermark", ask.At)
+	case foreign.StoreBookmark:
+		return fmt.Sprintf("OffsetCommit of offset %d for the group `%s`", ask.At.Offset+1, ask.Key)
+	case foreign.GetBookmark:
+		return fmt.Sprintf("OffsetFetch for the group `%s`, and take the offset less 1", ask.Key)
+	case foreign.DeleteBookmark:
+		return fmt.Sprintf("OffsetDelete for the group `%s`", ask.Key)
+	case foreign.ListOffsets:
+		if ask.Which == op.OffsetForTimestamp {
+			return fmt.Sprintf("ListOffsets for the timestamp %d", *ask.Timestamp)
+		}
+		return fmt.Sprintf("ListOffsets for the %s offset", ask.Which)
+	}
+	return ""
+}

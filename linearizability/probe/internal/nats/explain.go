@@ -1,0 +1,60 @@
+package nats
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// Setup implements target.Explaining.
+func (b *broker) Setup() (lines []string) {
+	for _, r := range b.streamRequests() {
+		lines = append(lines, explainAPI(r.api, r.config))
+	}
+	c := &client{stream: b.Topic}
+	for i, key := range target.Keys {
+		lines = append(lines, explainAPI("CONSUMER.DURABLE.CREATE."+b.Topic+"."+key, c.consumer(i, key)))
+	}
+	return lines
+}
+
+// Explain implements target.Explaining.
+func (b *broker) Explain(o *foreign.Op) string {
+	c := &client{stream: b.Topic}
+	switch ask := &o.Ask; {
+	case o.F == foreign.Append:
+		return fmt.Sprintf("Publish `%s` on `%s`, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject))
+	case o.F == foreign.Purge:
+		return explainAPI("STREAM.PURGE."+b.Topic, c.purgeRequest(ask))
+	case o.F == foreign.ListOffsets && ask.Which == op.EarliestOffset:
+		return explainAPI("STREAM.INFO."+b.Topic, nil) + ", and take `first_seq`"
+	case o.F == foreign.ListOffsets:
+		return explainAPI("STREAM.INFO."+b.Topic, nil) + ", and take `last_seq` + 1"
+	case o.F == foreign.Settle:
+		return fmt.Sprintf("Send `+ACK` for `%s` of `%s`, and wait for the confirmation", ask.Payloads[0], ask.Key)
+	case o.F == foreign.Return:
+		return fmt.Sprintf("Send `-NAK` for `%s` of `%s`, and wait for the confirmation", ask.Payloads[0], ask.Key)
+	case o.F != foreign.Poll:
+		return ""
+	case ask.Strategy == op.Next:
+		return explainAPI("CONSUMER.MSG.NEXT."+b.Topic+"."+ask.Key, map[string]any{"batch": *ask.Max, "no_wait": true})
+	default:
+		return explainAPI("STREAM.MSG.GET."+b.Topic, c.getRequest(ask))
+	}
+}
+
+func explainAPI(path string, request map[string]any) string {
+	text := "Request `$JS.API." + path + "`"
+	if len(request) == 0 {
+		return text
+	}
+	var body strings.Builder
+	encoder := json.NewEncoder(&body)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(request) // the client has encoded it too
+	return text + " with `" + strings.TrimSpace(body.String()) + "`"
+}

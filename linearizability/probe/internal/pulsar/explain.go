@@ -1,0 +1,34 @@
+package pulsar
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// Setup implements target.Explaining.
+func (b *broker) Setup() []string {
+	return []string{fmt.Sprintf("Create the topic `%s` without partitions, and the subscriptions `%s` at its earliest position.",
+		b.path, strings.Join(target.Keys, "`, `"))}
+}
+
+// Explain implements target.Explaining.
+func (b *broker) Explain(o *foreign.Op) string {
+	switch ask := &o.Ask; {
+	case o.F == foreign.Append:
+		return fmt.Sprintf("Produce `%s` without batching, and take the ledger and entry", ask.Payloads[0])
+	case o.F == foreign.Purge && ask.Key == "":
+		return fmt.Sprintf("`DELETE /admin/v2/%s/truncate`", b.path)
+	case o.F == foreign.Purge:
+		return fmt.Sprintf("`POST /admin/v2/%s/subscription/%s/skip_all`", b.path, ask.Key)
+	case o.F != foreign.Poll:
+		return ""
+	case ask.Strategy == op.First:
+		return fmt.Sprintf("Open a reader at the earliest position, and take at most %d messages", *ask.Max)
+	default:
+		return fmt.Sprintf("Attach an exclusive consumer to `%s`, take at most %d messages, and close it", ask.Key, *ask.Max)
+	}
+}

@@ -1,0 +1,73 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/internal/textfile"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+const maxScriptMiB = 4
+
+// loadScript reads the script of Replay, and takes from it what the user has not fixed.
+func (o *Options) loadScript() error {
+	text, err := textfile.ReadFile(o.Replay, maxScriptMiB)
+	if err != nil {
+		return fmt.Errorf("--replay: %w", err)
+	}
+	s, err := script.Parse(o.Replay, string(text))
+	switch {
+	case err != nil:
+		return err
+	case s.Target != "" && s.Target != o.Target:
+		return fmt.Errorf("%s is a script for the target %q; remove its line \"target\" to replay it on %s", o.Replay, s.Target, o.Target)
+	case o.Vary || len(o.Faults) > 0:
+		return errors.New("--replay takes neither --vary nor --faults, because the script has the requests and the faults")
+	case !o.local() && slices.ContainsFunc(s.Faults(), func(f string) bool { return f != nemesis.Command }):
+		return fmt.Errorf("%s has faults, which need a broker that the probe starts", o.Replay)
+	case slices.Contains(s.Faults(), nemesis.Command) && o.FaultCommand == "":
+		return fmt.Errorf("%s has the step command, which needs --fault-command", o.Replay)
+	}
+	if slices.Contains(o.Fixed, "nodes") {
+		s.Nodes = o.Nodes
+	}
+	maps.Copy(s.Settings, o.Settings)
+	s.Target, s.Without = o.Target, slices.Concat(s.Without, o.Without)
+	o.useScript(s)
+	return nil
+}
+
+// useScript makes the options those of a replay.
+func (o *Options) useScript(s *script.Script) {
+	o.script, o.Vary, o.Clients = s, false, script.MaxRacers
+	o.Nodes, o.Settings, o.Without, o.Faults = s.Nodes, s.Settings, s.Without, s.Faults()
+	if !o.injects(nemesis.Command) {
+		o.FaultCommand, o.HealCommand = "", ""
+	}
+	if !o.local() {
+		o.Faults = nil // FaultCommand implies its fault
+	}
+}
+
+// play runs the steps of the script in place of a workload.
+func (d *driver) play(ctx context.Context, profile *target.Profile) (err error) {
+	if err := d.script.Check(profile); err != nil {
+		return usageError{fmt.Errorf("%s: %w", d.Replay, err)}
+	}
+	d.say("replaying %d steps on %s", len(d.script.Steps), profile.Version)
+	d.played, err = d.script.Play(ctx, script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Await: d.await})
+	d.warnIfOverdue()
+	if i := slices.IndexFunc(d.played, func(step script.Played) bool { return step.Skipped != "" }); err == nil && i >= 0 {
+		return skippedError{fmt.Errorf("the step on line %d could not run: %s", d.script.Steps[i].Line, d.played[i].Skipped)}
+	}
+	return err
+}
+
+// skippedError says that a replay ran to its end without one of its steps.
+type skippedError struct{ error }

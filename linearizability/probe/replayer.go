@@ -1,0 +1,174 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+// replayer replays scripts for a failed probe, in temporary directories. It keeps the brokers
+// of finished replays running for later ones. It is safe for concurrent use.
+type replayer struct {
+	failed *probe
+
+	mu   sync.Mutex
+	idle []idleBroker // the least recently used first
+}
+
+type idleBroker struct {
+	*deployment
+	key string // see deploymentKey
+	dir string // holds its logs
+}
+
+func newReplayer(failed *probe) *replayer { return &replayer{failed: failed} }
+
+// jobs is the number of replays that may run at a time.
+func (r *replayer) jobs() int {
+	if o := r.failed; o.local() && !o.target.SlowStart && o.Nodes > 1 && len(o.Faults) > 0 {
+		return replayJobs
+	}
+	return 1
+}
+
+// prepare returns the probe of one replay, or nil if the script does not suit the options.
+// The caller must remove its output directory.
+func (r *replayer) prepare(s *script.Script) *probe {
+	o := r.failed.Options
+	o.Log, o.Progress, o.Force, o.Server.Design = nil, nil, false, ""
+	o.useScript(s)
+	var err error
+	if o.Out, err = os.MkdirTemp("", "purgelab-replay-"); err != nil {
+		r.failed.warn("could not replay: %v", err)
+		return nil
+	}
+	if o.complete() != nil {
+		r.remove(o.Out)
+		return nil
+	}
+	o.target = r.failed.target
+	return o.probe()
+}
+
+func (r *replayer) remove(dir string) {
+	if err := os.RemoveAll(dir); err != nil {
+		r.failed.warnOfLeftover("could not remove the files of a replay: %v", err)
+	}
+}
+
+// check runs a replay and returns the reason why its recording is incomplete. A warning about
+// what the replay left behind becomes one of the failed probe.
+func (r *replayer) check(ctx context.Context, p *probe) error {
+	if err := claimDirectory(p.Out, false); err != nil {
+		return err
+	}
+	incomplete := p.record(ctx)
+	for _, leftover := range p.leftovers {
+		r.failed.warnOfLeftover("%s", leftover)
+	}
+	return errors.Join(incomplete, p.decide(ctx, incomplete))
+}
+
+// fresh replays a script on a new broker. It returns nil if there was no violation.
+func (r *replayer) fresh(ctx context.Context, s *script.Script) *bugReport {
+	p := r.prepare(s)
+	if p == nil {
+		return nil
+	}
+	defer r.remove(p.Out)
+	if _ = r.check(ctx, p); p.result.Verdict != verdict.Fail {
+		return nil
+	}
+	return p.bugReport()
+}
+
+// shared replays a script on a broker that may have served other replays. It returns nil if
+// the script did not run.
+func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
+	p := r.prepare(s)
+	if p == nil {
+		return nil
+	}
+	defer r.remove(p.Out)
+	p.SettleTimeout = max(min(p.SettleTimeout, replaySettleTimeout), p.MaxPurgeDelay)
+	if !p.local() {
+		_ = r.check(ctx, p) // the result has the reason
+		return p.result
+	}
+	b, err := r.acquire(ctx, p)
+	if err != nil {
+		return nil
+	}
+	p.shared = b.deployment
+	err = r.check(ctx, p)
+	_, skipped := errors.AsType[skippedError](err)
+	// A wipe or a failing disk may have harmed more than the topic.
+	damaged := p.injects(nemesis.Wipe) || p.config().Power && p.result.Verdict != verdict.Pass
+	r.release(b, (err == nil || skipped) && !damaged)
+	return p.result
+}
+
+// deploymentKey is equal for probes that start their nodes in the same way.
+func (o *Options) deploymentKey() string {
+	config := o.config()
+	key := fmt.Sprint(o.Nodes, config.Faults, config.Power, o.injects(nemesis.Partition))
+	for _, s := range o.settings() {
+		if s.Server {
+			key += " " + s.Name + "=" + o.Settings[s.Name]
+		}
+	}
+	return key
+}
+
+func (r *replayer) acquire(ctx context.Context, p *probe) (b idleBroker, err error) {
+	b.key = p.deploymentKey()
+	r.mu.Lock()
+	if i := slices.IndexFunc(r.idle, func(idle idleBroker) bool { return idle.key == b.key }); i >= 0 {
+		b = r.idle[i]
+		r.idle = slices.Delete(r.idle, i, i+1)
+	}
+	r.mu.Unlock()
+	if b.deployment != nil {
+		return b, nil
+	}
+	if b.dir, err = os.MkdirTemp("", "purgelab-replay-"); err != nil {
+		return b, err
+	}
+	config := p.config()
+	config.Logs, config.Progress, config.Warn = b.dir, p.Log, p.warnNow
+	if b.deployment, err = p.deploy(ctx, config); err != nil {
+		r.remove(b.dir)
+	}
+	return b, err
+}
+
+// release keeps a healthy broker for later replays, in place of the one that has been idle longest.
+func (r *replayer) release(b idleBroker, healthy bool) {
+	if healthy {
+		r.mu.Lock()
+		r.idle = append(r.idle, b)
+		if healthy = len(r.idle) <= 1+r.jobs(); !healthy {
+			b, r.idle = r.idle[0], r.idle[1:]
+		}
+		r.mu.Unlock()
+	}
+	if !healthy {
+		r.failed.undeploy(b.deployment)
+		r.remove(b.dir)
+	}
+}
+
+// close stops the idle brokers. No replay may be running.
+func (r *replayer) close() {
+	for _, b := range r.idle {
+		r.release(b, false)
+	}
+	r.idle = nil
+}

@@ -1,0 +1,192 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/batch"
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/external"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+const (
+	// A script is confirmed by this many replays on new brokers, or by fewer if a start is slow.
+	confirmations, slowConfirmations = 5, 3
+	// replayJobs is the number of replays at a time on a broker that starts quickly and then
+	// mostly waits for elections.
+	replayJobs = 4
+	// replaySettleTimeout bounds the settling of the many replays that only guide the search.
+	replaySettleTimeout = 2 * time.Second
+)
+
+// Reproduction describes the script that repeats a violation.
+type Reproduction struct {
+	// Script and Report are the paths of ScriptFile and BugFile. There is no report unless a
+	// replay on a new broker showed the violation.
+	Script string `json:"script"`
+	Report string `json:"report,omitempty"`
+	Steps  int    `json:"steps"`
+	// Reproduced of Replays replays, each on a new broker, showed a violation.
+	Reproduced int `json:"reproduced"`
+	Replays    int `json:"replays"`
+	// Command replays the script.
+	Command string `json:"command"`
+	Cause
+}
+
+// Cause is what a script needs to show a violation.
+type Cause struct {
+	// Class is that of the violation, or empty if it has none.
+	Class string `json:"class"`
+	Nodes int    `json:"nodes"`
+	// Settings names the settings that differ from their defaults.
+	Settings []string `json:"settings,omitempty"`
+	Faults   []string `json:"faults,omitempty"`
+	// Purges lists the kinds of purge with the names of their arguments.
+	Purges []string `json:"purges,omitempty"`
+}
+
+// firstViolation returns the violation that the earliest operation decides. The later ones
+// may only follow from it.
+func (r *Result) firstViolation() check.Violation {
+	line := func(v check.Violation) int {
+		if len(v.Shown) == 0 {
+			return math.MaxInt
+		}
+		return v.Shown[len(v.Shown)-1].Line
+	}
+	return slices.MinFunc(r.Violations, func(a, b check.Violation) int { return cmp.Compare(line(a), line(b)) })
+}
+
+// shows reports whether the result has a violation of a class. Any violation will do for one
+// without a class.
+func (r *Result) shows(class string) bool {
+	return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return class == "" || string(v.Class) == class })
+}
+
+// transcript returns the script of the history up to a violation, and the lines that explain it.
+func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
+	ops, end := p.history.Foreign, int64(math.MaxInt64)
+	if len(v.Shown) > 0 {
+		end = 0
+		for _, s := range v.Shown {
+			cited, end = append(cited, s.Line), max(end, s.Call, s.Return)
+		}
+		decisive := ops[slices.IndexFunc(ops, func(o foreign.Op) bool { return o.Line == cited[len(cited)-1] })]
+		ops = slices.DeleteFunc(slices.Clone(ops), func(o foreign.Op) bool { return o.Partition != decisive.Partition })
+	}
+	faults := slices.DeleteFunc(slices.Clone(p.result.Faults), func(f Fault) bool { return f.From < ops[0].Call })
+	return &script.Script{
+		Target: p.Target, Nodes: p.Nodes, Settings: maps.Clone(p.Settings), Without: p.result.Without, Attempts: 1,
+		Steps: script.Transcribe(ops, faults, end),
+	}, cited
+}
+
+// reproduce shrinks the failing workload by replaying it, and writes the script and the report.
+func (p *probe) reproduce(ctx context.Context) error {
+	p.say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
+	v, replays := p.result.firstViolation(), newReplayer(p)
+	defer replays.close()
+	shrinker := script.Shrinker{Jobs: replays.jobs(), FixedNodes: !p.local() || p.external(), Fails: func(ctx context.Context, s *script.Script) bool {
+		replayed := replays.shared(ctx, s)
+		return replayed != nil && replayed.shows(string(v.Class))
+	}}
+	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
+	defer cancel()
+	whole, cited := p.transcript(v)
+	s := shrinker.Reproduce(limited, whole, cited)
+	if s == nil {
+		p.warn("no replay showed the violation again, so %s holds the whole workload", ScriptFile)
+		return p.writeScript(whole, &Reproduction{Cause: causeOf(whole, v)})
+	}
+	s = shrinker.Shrink(limited, s).Renamed()
+	// With all reads, scripts of one bug show the same violation first.
+	if complete := *s; len(s.Without) > 0 {
+		complete.Without = nil
+		if replayed := replays.shared(ctx, &complete); replayed != nil && replayed.Verdict == verdict.Fail {
+			s, v = &complete, replayed.firstViolation()
+		}
+	}
+	replays.close()
+	return p.confirm(ctx, replays, s, v)
+}
+
+// confirm replays a script on new brokers. If fewer than all of those fail, it replays more.
+func (p *probe) confirm(ctx context.Context, replays *replayer, s *script.Script, v check.Violation) error {
+	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
+	if p.target.SlowStart {
+		n = slowConfirmations
+	}
+	var report *bugReport
+	for round := 0; round == 0 || round < 4 && r.Reproduced < r.Replays && !p.target.SlowStart; round++ {
+		work := func(ctx context.Context, _ int) (*bugReport, error) { return replays.fresh(ctx, s), ctx.Err() }
+		_ = batch.Run(ctx, replays.jobs(), batch.Range(n), work, func(_ int, b *bugReport) { // an interrupt leaves the counts so far
+			if r.Replays++; b == nil {
+				return
+			}
+			if r.Reproduced++; report == nil || b.violation.Class == v.Class {
+				report = b
+			}
+		})
+	}
+	if r.Reproduced < r.Replays {
+		// About one replay in twenty then misses a violation that is as frequent as here.
+		s.Attempts = 3 * r.Replays / max(r.Reproduced, 1)
+	}
+	if report != nil {
+		r.Report, r.Cause = p.path(BugFile), causeOf(s, report.violation)
+	}
+	if err := p.writeScript(s, r); err != nil || report == nil {
+		return err
+	}
+	return os.WriteFile(r.Report, report.markdown(s, r), 0o644)
+}
+
+func causeOf(s *script.Script, v check.Violation) Cause {
+	return Cause{
+		Class: string(v.Class), Nodes: s.Nodes, Settings: slices.Sorted(maps.Keys(s.Settings)),
+		Faults: slices.Sorted(slices.Values(s.Faults())), Purges: s.Purges(),
+	}
+}
+
+func (p *probe) writeScript(s *script.Script, r *Reproduction) error {
+	r.Script, r.Steps = p.path(ScriptFile), len(s.Steps)
+	r.Command = p.command("--replay", r.Script)
+	p.result.Reproduction = r
+	comment := fmt.Sprintf("# %s on %s: %d of %d replays\n", cmp.Or(r.Class, "a violation"), oneLine(p.result.Version), r.Reproduced, r.Replays)
+	return os.WriteFile(r.Script, []byte(comment+s.String()), 0o644)
+}
+
+// command returns the command line of a probe of the same broker. It leaves out the storage
+// URL and the TLS flags, and the fault commands, which may hold secrets.
+func (o *Options) command(args ...string) string {
+	words := slices.Concat([]string{"purgelab", "probe", o.Target}, args)
+	for _, flag := range [][2]string{
+		{"--server-bin", o.ServerBin}, {"--node-command", o.NodeCommand}, {"--addr", strings.Join(o.Addrs, ",")},
+		{"--defect", o.Server.Defect}, {"--allow", strings.Join(o.Allow, ",")},
+	} {
+		if flag[1] != "" {
+			words = append(words, flag[:]...)
+		}
+	}
+	for _, arg := range o.Server.Args {
+		words = append(words, "--server-arg", arg)
+	}
+	if o.external() {
+		words = slices.Concat(words, []string{"--"}, o.Command)
+	}
+	for i := range words {
+		words[i] = external.ShellWord(words[i])
+	}
+	return strings.Join(words, " ")
+}

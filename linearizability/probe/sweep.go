@@ -1,0 +1,234 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/batch"
+	"purgelab/linearizability/verdict"
+)
+
+// SweepFile holds the SweepResult. Each probe that did not pass has a directory seed-N beside it.
+const SweepFile = "probes.json"
+
+// MaxJobs bounds Sweep.Jobs.
+const MaxJobs = 64
+
+// shrinkShare is the inverse of the part of a sweep's time that goes into shrinking further
+// probes whose violation resembles an earlier one. They may yet have another cause.
+const shrinkShare = 20
+
+// Sweep is a probe for each seed of a range. Options.Seed, Log and Progress are not used.
+type Sweep struct {
+	Options
+	From, To uint64
+	// Jobs is the number of probes at a time. 0 selects one for a running broker and for one
+	// that is slow to start, and otherwise two for each core.
+	Jobs int
+	// TimeLimit, if not 0, is the time after which no further probe begins.
+	TimeLimit time.Duration
+	// Finished, if not nil, receives each probe's result. Its calls do not overlap.
+	Finished func(*Result)
+}
+
+// SweepResult is the outcome of a sweep.
+type SweepResult struct {
+	Format  int    `json:"format"`
+	Target  string `json:"target"`
+	Version string `json:"version,omitempty"`
+	// Probes counts those that ran to a verdict, and Passed those that passed.
+	Probes    int         `json:"probes"`
+	Passed    int         `json:"passed"`
+	Groups    []*Group    `json:"groups"`
+	Undecided []Undecided `json:"undecided"`
+	// Interrupted is set if the sweep ended before its last seed and before its time limit.
+	Interrupted bool            `json:"interrupted,omitempty"`
+	Verdict     verdict.Verdict `json:"verdict"`
+	Warnings    []string        `json:"warnings,omitempty"`
+	Out         string          `json:"out"`
+}
+
+// Undecided is a probe without a verdict.
+type Undecided struct {
+	Seed   uint64 `json:"seed"`
+	Reason string `json:"reason"`
+}
+
+// SeedDir is the directory of one probe of a sweep.
+func SeedDir(out string, seed uint64) string { return filepath.Join(out, fmt.Sprintf("seed-%d", seed)) }
+
+// sweeping is the state of one Run.
+type sweeping struct {
+	*Sweep
+	begin time.Time
+
+	mu     sync.Mutex
+	result SweepResult
+	groups grouping
+}
+
+// Run runs the probes and groups their violations. It keeps SweepFile up to date, and returns
+// what it has found when ctx ends.
+func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
+	first, err := w.probe(w.From)
+	switch {
+	case err != nil:
+	case w.To < w.From:
+		err = fmt.Errorf("the seeds %d..%d are no range", w.From, w.To)
+	case w.Jobs < 0 || w.Jobs > MaxJobs:
+		err = fmt.Errorf("--jobs must be between 0 and %d, not %d", MaxJobs, w.Jobs)
+	case w.Jobs > 1 && w.FaultCommand != "" && !first.local():
+		err = errors.New("--fault-command needs --jobs 1, because each probe must know all the faults that it meets")
+	case w.TimeLimit < 0:
+		err = errors.New("--time-limit must not be negative")
+	default:
+		err = claimSweepDirectory(w.Out, w.Force)
+	}
+	if err != nil {
+		return nil, usageError{err}
+	}
+	s := &sweeping{Sweep: w, begin: time.Now(), result: SweepResult{Format: formatVersion, Target: w.Target, Out: w.Out, Undecided: []Undecided{}}}
+	if err := s.save(true); err != nil {
+		return nil, err
+	}
+	jobs := w.Jobs
+	if jobs == 0 {
+		if jobs = min(2*batch.Jobs(0), MaxJobs); first.target.SlowStart || !first.local() {
+			jobs = 1
+		}
+	}
+	err = batch.Run(ctx, jobs, s.seeds, s.runSeed, func(uint64, struct{}) {})
+	if ctx.Err() != nil {
+		err = nil
+	}
+	return &s.result, errors.Join(err, s.save(ctx.Err() != nil || err != nil))
+}
+
+func (w *Sweep) probe(seed uint64) (*probe, error) {
+	o := w.Options
+	if o.Out != "" {
+		o.Out = SeedDir(w.Out, seed)
+	}
+	o.Seed, o.Log, o.Progress = seed, nil, nil
+	return newProbe(o)
+}
+
+func (s *sweeping) seeds(yield func(uint64) bool) {
+	for seed := s.From; yield(seed) && seed < s.To && (s.TimeLimit == 0 || time.Since(s.begin) < s.TimeLimit); seed++ {
+	}
+}
+
+func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err error) {
+	p, err := s.probe(seed)
+	if err != nil {
+		return none, usageError{err}
+	}
+	var failure *failure
+	p.wantsScript = func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		failure = s.groups.add(p, time.Since(s.begin)/shrinkShare)
+		return failure.shrunk
+	}
+	r, err := p.runOnce(ctx)
+	if err != nil {
+		return none, err
+	}
+	interrupted := r.Verdict == verdict.Undecided && ctx.Err() != nil
+	if r.Verdict == verdict.Pass || interrupted {
+		if err := removeProbe(p.Out); err != nil {
+			return none, err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, leftover := range p.leftovers {
+		s.result.Warnings = append(s.result.Warnings, fmt.Sprintf("seed %d: %s", seed, leftover))
+	}
+	if interrupted {
+		return none, nil
+	}
+	if s.result.Probes++; s.result.Version == "" {
+		s.result.Version = r.Version
+	}
+	switch r.Verdict {
+	case verdict.Pass:
+		s.result.Passed++
+	case verdict.Undecided:
+		s.result.Undecided = append(s.result.Undecided, Undecided{seed, r.Reason})
+	default:
+		failure.finish(r)
+	}
+	if s.Finished != nil {
+		s.Finished(r)
+	}
+	return none, s.save(true)
+}
+
+// save completes the result and writes it.
+func (s *sweeping) save(unfinished bool) error {
+	r := &s.result
+	r.Groups, r.Interrupted, r.Verdict = s.groups.list(), unfinished, verdict.Pass
+	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
+	switch {
+	case len(r.Groups) > 0:
+		r.Verdict = verdict.Fail
+	case len(r.Undecided) > 0 || unfinished:
+		r.Verdict = verdict.Undecided
+	}
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(s.Out, SweepFile), append(text, '\n'), 0o644)
+}
+
+var seedDirName = regexp.MustCompile(`^seed-[0-9]+$`)
+
+// claimSweepDirectory creates the output directory. It removes only the probes of an earlier
+// sweep, and only if force is set.
+func claimSweepDirectory(dir string, force bool) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	swept := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == SweepFile })
+	if swept && !force {
+		return fmt.Errorf("--out %s holds earlier probes; choose another directory, or replace them with --force", dir)
+	}
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !seedDirName.MatchString(e.Name()) })
+	for _, e := range entries {
+		if _, err := os.Stat(filepath.Join(dir, e.Name(), FaultsFile)); !swept || err != nil {
+			return fmt.Errorf("--out %s already holds %s, which no sweep of probes wrote; choose another directory", dir, e.Name())
+		}
+	}
+	for _, e := range entries {
+		if err := removeProbe(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeProbe removes the files of a probe, and its directory unless that holds others.
+func removeProbe(dir string) error {
+	for _, name := range probeFiles {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	_ = os.Remove(dir) // fails if the user has put a file there
+	return nil
+}
