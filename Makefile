@@ -218,7 +218,7 @@ engines: engine-tools ## install and start what the storage ENGINES need; run sc
 
 bench-engines: engine-tools ## measure deletion and appends on the storage ENGINES
 	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0 -engines $(ENGINES)
-	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 200x -timeout 0 -engines $(ENGINES)
+	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 4x -timeout 0 -engines $(ENGINES)
 
 agree: ## compare both checkers with exhaustive searches on small random histories
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400

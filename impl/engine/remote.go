@@ -46,6 +46,9 @@ type StoreStatus struct {
 	Accepts bool
 	// Stored is the last op up to which the store has committed every effect.
 	Stored op.Number
+	// KeepingUp is true if the store has recently accepted a commit of this engine, and lacks
+	// only a small backlog.
+	KeepingUp bool
 	// Outage, if not nil, is the error of the last attempt to commit. The engine keeps trying.
 	Outage error
 	// Removal is the progress of removing deleted batches and unneeded logs.
@@ -91,6 +94,12 @@ type Poller interface {
 type Calls struct {
 	// Blocking runs a call to completion. If it is nil, the call runs without a deadline.
 	Blocking func(*Call)
+	// Linger is true while nothing waits for a commit. The engine may then collect changes until
+	// the next tick.
+	Linger bool
+	// Millis is the time of the replica's current step. Unlike ticks, it advances while the
+	// process is paused.
+	Millis int64
 
 	now     int64
 	pollers []Poller

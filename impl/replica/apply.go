@@ -222,6 +222,7 @@ func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
 // reply answers the client of op n if it waits at this replica.
 func (r *Replica) reply(n op.Number, c *command, reply op.Reply) {
 	if token, ok := r.proposer.takeWaiter(c); ok {
-		r.answer(token, reply, n)
+		a := Answer{Token: token, Reply: reply, Op: n}
+		r.answerOnceStored(unsentAnswer{Answer: a, needs: r.applied, append: c.Request.Kind == op.Append})
 	}
 }

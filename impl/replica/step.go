@@ -99,7 +99,7 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 			out, err = Output{}, r.cfg.fatal(consensus.Recovered(r.node, v))
 		}
 	}()
-	r.now = in.Now
+	r.now, r.dir.Calls.Millis = in.Now, in.Now
 	r.out = Output{Messages: r.out.Messages[:0], Answers: r.out.Answers[:0]}
 	if err := r.dispatch(&in); err != nil {
 		r.flagCorruption(err)
@@ -111,7 +111,7 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 		r.purger.Reconcile(purgeHost{r})
 	}
 	if r.cfg.Engine != nil {
-		r.out.Calls = r.dir.Calls.Take()
+		r.out.Calls = r.takeCalls()
 	}
 	r.out.Work = r.hasWork()
 	return r.out, nil

@@ -12,11 +12,17 @@ import (
 // store call to its driver, so consensus continues however slow the store is. Work that needs
 // a result gets engine.ErrPending, and is retried when a call has finished.
 //
-//	commit ─ apply to the engine's buffer ─ store commit of many ops ─ answer
+//	commit ─ apply to the engine's buffer ─┬─ answer an append
+//	                                       └─ store commit of many ops ─ answer anything else
 //
-// An answer leaves only when the store has committed the state that it shows. While commits
-// fail, new requests are refused with StorageError. Mutations that are already in the log will
-// take effect, so their clients wait. A leader whose outage lasts lets another replica lead.
+// While the store keeps up, an append is answered on the strength of the journal, as it is with
+// segment files. A checkpoint waits for the store, so the journal keeps every op that the store
+// lacks, and replay commits those after a crash. Any other answer, and that of an append while
+// the store lags, leaves only when the store has committed the state that it shows.
+//
+// While commits fail, new requests are refused with StorageError. Mutations that are already in
+// the log will take effect, so their clients wait. A leader whose outage lasts lets another
+// replica lead.
 //
 // A store that has lost data is handled like a corrupt file. The replica also stops if another
 // writer has fenced it (engine.ErrFenced), and if a call fails that it had to wait for
@@ -34,8 +40,9 @@ type storeState struct {
 // unsentAnswer waits until the store has committed the ops up to needs.
 type unsentAnswer struct {
 	Answer
-	needs op.Number
-	read  bool // the request has no effect
+	needs  op.Number
+	read   bool // the request has no effect
+	append bool // the answer may leave earlier, if the store keeps up
 }
 
 // storeStatus describes segment files as a store that is never behind.
@@ -71,7 +78,7 @@ func (r *Replica) answerOnceStored(a unsentAnswer) {
 // have to wait for the end of an outage.
 func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
 	switch {
-	case a.needs <= status.Stored:
+	case a.needs <= status.Stored, a.append && status.KeepingUp:
 		r.sendAnswer(a.Answer)
 	case a.read && status.Outage != nil:
 		r.refuse(a.Token, op.StorageError)
@@ -79,6 +86,13 @@ func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bo
 		return false
 	}
 	return true
+}
+
+// takeCalls returns the store calls that are due.
+func (r *Replica) takeCalls() []*engine.Call {
+	r.dir.Calls.Linger = r.running() && len(r.store.unsent) == 0 && len(r.reads.active) == 0 &&
+		r.upkeep.checkpoint == nil && !r.purger.Running()
+	return r.dir.Calls.Take()
 }
 
 // callFinished passes the result of a store call to the engine.

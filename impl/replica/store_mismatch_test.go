@@ -121,6 +121,7 @@ func TestStoreLosesDataWhileInUse(t *testing.T) {
 		for i, payloads := range [][]op.Payload{{"a", "b", "c"}, {"d", "e"}, {"f"}} {
 			c.do(&op.Request{Kind: op.Append, Payloads: payloads, Batch: &op.Batch{Timestamp: op.Timestamp(i + 1), Producer: -1}})
 		}
+		c.pass(1 + quietTicks)
 		x.spoil(s)
 		token := c.ask(x.req)
 		c.settle()
@@ -216,6 +217,7 @@ func TestLogStaysUsableAfterItsStoreOutlivesAPowerLoss(t *testing.T) {
 	for range 21 {
 		c.append("x")
 	}
+	c.pass(1)
 	require.Contains(t, c.actions(1), "Compact")
 	last := c.replicas[0].View().Last
 	c.replicas[0] = nil

@@ -49,6 +49,7 @@ func filledStore(t *testing.T, design Design) (*cluster, *slowRemoval) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Design, cfg.Engine = design, tagged.Factory{Store: s, Kind: "test"} })
 	c.elect()
 	c.appendKilobytes(50)
+	c.pass(1)
 	return c, s
 }
 

@@ -55,13 +55,17 @@ func newStoreCluster(t *testing.T, change func(*Config), engines ...engine.Facto
 	return c
 }
 
-// newStoreReplica is a single replica that holds the batches "a b c", "d e" and "f".
+// quietTicks without a commit make the next append wait for the store.
+const quietTicks = 50
+
+// newStoreReplica is an idle single replica whose store holds the batches "a b c", "d e" and "f".
 func newStoreReplica(t *testing.T) (*cluster, *memstore.Store) {
 	s := &memstore.Store{}
 	c := newStoreCluster(t, func(*Config) {}, over(s))
 	c.append("a", "b", "c")
 	c.append("d", "e")
 	c.append("f")
+	c.pass(1 + quietTicks)
 	return c, s
 }
 
@@ -180,7 +184,7 @@ func TestStoreCommitsManyOpsAtOnceAndRemovesInChunks(t *testing.T) {
 		c.ask(&op.Request{Kind: op.Append, Payloads: []op.Payload{"x"}})
 	}
 	c.settle()
-	require.Empty(t, c.answers, "no answer precedes the store's commit")
+	require.Empty(t, c.answers, "the store has not been heard from lately")
 	c.hung = false
 	c.settle()
 	require.Len(t, c.answers, 4500)

@@ -21,7 +21,8 @@ type Stores struct {
 	// Every is 1 if each machine has a store, 2 if machines 1, 3 and 5 do, and 0 if none does.
 	Every int
 	// Failures is the percentage of calls that fail until Heal, in any way that package memstore
-	// knows. Some failures begin an outage, in which every call fails.
+	// knows. Some failures begin an outage, in which every call fails. As many calls are slow, so
+	// that the store falls behind the acknowledged appends.
 	Failures int
 }
 
@@ -58,7 +59,11 @@ func (c *Cluster) engineOf(m *machine) engine.Factory {
 // Only such calls fail, so that watchers, which read with blocking calls, draw nothing.
 func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	s, member := m.store, m.members[h].Replica
-	c.After(1+s.rand.Int64N(maxStoreLatency), func() {
+	latency := int64(maxStoreLatency)
+	if percent := c.o.Stores.Failures; percent > 0 && s.rand.IntN(100) < percent {
+		latency = maxStoreDelay
+	}
+	c.After(1+s.rand.Int64N(latency), func() {
 		crashed := m.members[h].Replica != member
 		s.Inject = func(method, _ string) memstore.Fault {
 			if crashed { // only the first request of the call had left the machine

@@ -49,3 +49,21 @@ func TestDeletionDefectsAreCaughtOverStores(t *testing.T) {
 		require.True(t, caught, name)
 	}
 }
+
+// A store lags behind the acknowledged appends, so only the journal has those.
+func TestCheckpointDefectsAreCaughtOverStores(t *testing.T) {
+	for _, name := range []string{"checkpoint-before-sync", "compact-past-checkpoint"} {
+		caught := false
+		for seed := uint64(1); seed <= 20 && !caught; seed++ {
+			s := Settings{Seed: seed, Replicas: 1, Faults: "process", CompactOps: 4, Tune: "stores=1,store-failures=5,journal-bytes=256", NoTrace: true}
+			r, err := Run(t.Context(), s)
+			require.NoError(t, err)
+			require.Equal(t, verdict.Pass, r.Verdict, r.Settings.Replay())
+			s.Defect = name
+			r, err = Run(t.Context(), s)
+			require.NoError(t, err)
+			caught = r.Verdict == verdict.Fail
+		}
+		require.True(t, caught, name)
+	}
+}

@@ -3,6 +3,7 @@ package storage_test
 import (
 	"context"
 	"fmt"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,7 +16,6 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/impl/engine/store"
-	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
 
@@ -30,11 +30,11 @@ type bench struct {
 	removed atomic.Int64 // the offset up to which removal is complete
 }
 
-func newBench(b *testing.B, db storagetest.Database, messages replica.Durability) *bench {
+func newBench(b *testing.B, db storagetest.Database) *bench {
 	x := &bench{b: b}
 	x.broker = servertest.Start(b, servertest.Options{
 		Args: func(int) []string {
-			return []string{"--storage", db.URL(), "--design", "advance", "--messages", messages.String()}
+			return []string{"--storage", db.URL(), "--design", "advance"}
 		},
 		Configure: func(c *broker.Config) { c.Store = watchedStore{c.Store, &x.removed} },
 	}).Nodes[0].Broker
@@ -64,6 +64,9 @@ func (x *bench) appendAll(n int) {
 		require.Equal(x.b, op.OK, answer.Reply.Code)
 	}
 }
+
+// drain waits until the database has every append, as the answer to a read does.
+func (x *bench) drain() { x.time(op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}) }
 
 // appendWhile returns the latencies of one append after the other.
 func (x *bench) appendWhile(more func(done int) bool) (latencies []time.Duration) {
@@ -106,13 +109,14 @@ func percentile(samples []time.Duration, p int) float64 {
 func BenchmarkDeleteRecords(b *testing.B) {
 	for _, e := range storagetest.Engines(b) {
 		b.Run(e.Name, func(b *testing.B) {
-			x := newBench(b, e.New(b), replica.Persisted)
+			x := newBench(b, e.New(b))
 			var small, large, removing, idle []time.Duration
 			fill := func(records int) {
 				x.time(op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true})
 				for left := records / benchRecords; left > 0; left -= 250 {
 					x.appendAll(min(left, 250))
 				}
+				x.drain()
 				time.Sleep(300 * time.Millisecond) // the checkpoint after the deletion above ends
 			}
 			for b.Loop() {
@@ -156,30 +160,55 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkAppend alternates appends with a loop on the bare driver, which stores
-// as many bytes in one transaction for each group of appends that are in flight together.
-// Both wait for the database's commit. A persisted append also waits for an fsync of the journal.
+// throughput collects the turns of one side of BenchmarkAppend.
+type throughput struct {
+	latencies []time.Duration
+	elapsed   time.Duration
+}
+
+// turn repeats write for half a second, and then calls drain.
+func (t *throughput) turn(write, drain func()) {
+	begin := time.Now()
+	for start := begin; start.Sub(begin) < 500*time.Millisecond; start = time.Now() {
+		write()
+		t.latencies = append(t.latencies, time.Since(start))
+	}
+	drain()
+	t.elapsed += time.Since(begin)
+}
+
+func (t *throughput) rate() float64 { return float64(len(t.latencies)) / t.elapsed.Seconds() }
+
+// BenchmarkAppend alternates persisted appends with a loop on the bare driver, which stores as
+// many bytes in one transaction for each group of appends that are in flight together. A turn of
+// appends ends only when the database has committed all of them.
 func BenchmarkAppend(b *testing.B) {
 	for _, e := range storagetest.Engines(b) {
-		for _, messages := range []replica.Durability{replica.Replicated, replica.Persisted} {
-			for _, inFlight := range []int{1, 32} {
-				b.Run(fmt.Sprintf("%s/%v/%d", e.Name, messages, inFlight), func(b *testing.B) {
-					x, bare := newBench(b, e.New(b), messages), e.New(b).Bare(b)
-					values := slices.Repeat([][]byte{make([]byte, benchRecords*benchBytes)}, inFlight)
-					var ours, theirs time.Duration
-					b.ReportAllocs()
-					for b.Loop() {
-						start := time.Now()
-						x.appendAll(inFlight)
-						middle := time.Now()
-						bare(values)
-						ours, theirs = ours+middle.Sub(start), theirs+time.Since(middle)
-					}
-					b.ReportMetric(0, "ns/op")
-					b.ReportMetric(float64(b.N*inFlight)/ours.Seconds(), "appends/s")
-					b.ReportMetric(theirs.Seconds()/ours.Seconds(), "of-bare")
-				})
-			}
+		for _, inFlight := range []int{1, 32} {
+			b.Run(fmt.Sprintf("%s/%d", e.Name, inFlight), func(b *testing.B) {
+				x, bare := newBench(b, e.New(b)), e.New(b).Bare(b)
+				values := slices.Repeat([][]byte{make([]byte, benchRecords*benchBytes)}, inFlight)
+				var ours, theirs throughput
+				var heap uint64
+				for b.Loop() {
+					ours.turn(func() { x.appendAll(inFlight) }, x.drain)
+					heap = max(heap, liveHeap())
+					theirs.turn(func() { bare(values) }, func() {})
+				}
+				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(ours.rate()*float64(inFlight), "appends/s")
+				b.ReportMetric(ours.rate()/theirs.rate(), "of-bare")
+				b.ReportMetric(percentile(ours.latencies, 99), "p99-ms")
+				b.ReportMetric(percentile(theirs.latencies, 99), "bare-p99-ms")
+				b.ReportMetric(float64(heap)/(1<<20), "heap-MiB")
+			})
 		}
 	}
+}
+
+// liveHeap returns the bytes that were live at the last garbage collection.
+func liveHeap() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }

@@ -213,7 +213,7 @@ func (f *fixture) restart() {
 }
 
 // expectStored waits until the storage holds, of partition 0, exactly the records
-// from first up to end. It fails at once if one of those is missing.
+// from first up to end. It fails at once if one of those was there and is gone.
 func (b *backend) expectStored(t testing.TB, checks require.TestingT, first, end int64) {
 	eventually(checks, func() (pending error) {
 		contents := b.contents(t)
@@ -223,8 +223,8 @@ func (b *backend) expectStored(t testing.TB, checks require.TestingT, first, end
 			case stored && offset < first && first >= b.replayed:
 				pending = fmt.Errorf("record %d is still in the storage", offset)
 			case stored || offset < first:
-			case b.db == nil && offset >= b.seen:
-				pending = fmt.Errorf("record %d is not in a segment file yet", offset)
+			case offset >= b.seen:
+				pending = fmt.Errorf("record %d is not in the storage yet", offset)
 			default:
 				require.Failf(checks, "lost from the storage", "record %d", offset)
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -134,6 +135,13 @@ func restart(f *fixture) {
 	f.expectAll(20, 24)
 }
 
+// idle lets so much time pass that the next append waits for the database.
+func (f *fixture) idle() {
+	if f.db != nil {
+		time.Sleep(time.Second)
+	}
+}
+
 // awaitStorageError sends the batch at an offset until the answer is a storage
 // error. An earlier attempt may have an unknown outcome, but none may succeed.
 func (c *client) awaitStorageError(base int64) {
@@ -152,6 +160,7 @@ func outage(f *fixture) {
 	f.expectAll(4, 20)
 	heal := sync.OnceFunc(f.interrupt(f.tb))
 	defer heal()
+	f.idle()
 	f.awaitStorageError(20)
 	heal()
 	f.produce(0, 20, 28)
@@ -174,6 +183,7 @@ func olderCopy(f *fixture) {
 	require.NoError(f.t, os.CopyFS(second.Dir, os.DirFS(f.dir)))
 	f.restart()
 	f.produce(0, 20, 24)
+	f.expectAll(0, 24)
 	if f.db != nil && !f.inMemory() {
 		require.ErrorContains(f.t, second.TryStart(), "the directory is older")
 	}
@@ -195,7 +205,7 @@ func emptyDatabase(f *fixture) {
 }
 
 // secondWriter lets another node take over with a current copy of the data directory. The first
-// node acknowledges nothing more.
+// node, which was idle, acknowledges nothing more.
 func secondWriter(f *fixture) {
 	if f.db == nil {
 		secondServer(f)
@@ -211,6 +221,7 @@ func secondWriter(f *fixture) {
 	c := f.connect(f.t, second)
 	c.producer = f.producer
 	c.expect(0, 0, 20)
+	f.idle()
 	if f.inMemory() { // it has no stamp, so only the log is fenced
 		f.awaitStorageError(20)
 	} else {

@@ -17,6 +17,13 @@ const (
 	commitBytes   = 4 << 20
 	// maxBackoff is the longest pause, in ticks, between two attempts to fence or commit.
 	maxBackoff = 50
+
+	// The store keeps up while the buffer is within both limits, and for confirmMillis after a
+	// successful write. A writer that is fenced while it is idle therefore learns of that before
+	// it acknowledges anything.
+	backlogChanges = commitChanges / 4
+	backlogBytes   = commitBytes / 2
+	confirmMillis  = 500
 )
 
 // writer runs one fence or commit at a time. Changes that arrive meanwhile form the next commit.
@@ -26,6 +33,9 @@ type writer struct {
 	outage  error   // of the last attempt
 	backoff int64   // ticks
 	retryAt int64
+
+	startedAt   int64 // tick of the last attempt
+	succeededAt int64 // milliseconds
 }
 
 // commit takes the first changes of the buffer from state prev to state next.
@@ -50,7 +60,7 @@ func (l *Log) pollWriter() {
 			state, err = l.fence(ctx)
 			return err
 		}, func() { l.stored = state })
-	case len(l.buffer) > 0:
+	case len(l.buffer) > 0 && !l.lingers():
 		if w.commit == nil {
 			w.commit = l.nextCommit()
 		}
@@ -59,15 +69,27 @@ func (l *Log) pollWriter() {
 	}
 }
 
+func (l *Log) keepingUp() bool {
+	w := &l.writer
+	return l.fenced() && w.outage == nil && l.o.Calls.Millis-w.succeededAt < confirmMillis &&
+		len(l.buffer) <= backlogChanges && l.bytes <= backlogBytes
+}
+
+// lingers limits the commits that nothing waits for to one per tick. Each costs the store a
+// transaction, which competes with the journal if the two share a machine.
+func (l *Log) lingers() bool {
+	return l.o.Calls.Linger && l.now == l.writer.startedAt && len(l.buffer) < backlogChanges/2 && l.bytes < backlogBytes/2
+}
+
 // write starts an attempt, and calls succeeded if it does.
 func (l *Log) write(do func(context.Context) error, succeeded func()) {
 	w := &l.writer
-	w.running = true
+	w.running, w.startedAt = true, l.now
 	l.background(do, func(err error) error {
 		w.running = false
 		switch {
 		case err == nil:
-			w.outage, w.backoff = nil, 0
+			w.outage, w.backoff, w.succeededAt = nil, 0, l.o.Calls.Millis
 			succeeded()
 		case fatal(err):
 			w.retryAt = math.MaxInt64

@@ -119,7 +119,8 @@ func (l *Log) Poll(now int64) {
 
 // Status says how far the store has come.
 func (l *Log) Status() engine.StoreStatus {
-	s := engine.StoreStatus{Fenced: l.fenced(), Accepts: l.fenced() && !l.Full(), Outage: l.writer.outage, Removal: l.cleaner.status}
+	s := engine.StoreStatus{Fenced: l.fenced(), Accepts: l.fenced() && !l.Full(), KeepingUp: l.keepingUp()}
+	s.Outage, s.Removal = l.writer.outage, l.cleaner.status
 	switch {
 	case !s.Fenced:
 	case len(l.buffer) > 0:
