@@ -103,7 +103,7 @@ func TestClusterOutlivesAStartOnTheWrongDatabase(t *testing.T) {
 func TestStoreThatIsEmptiedStopsTheNode(t *testing.T) {
 	for name, req := range map[string]op.Request{
 		"poll":   {Kind: op.Poll, Strategy: op.First, Max: 100},
-		"append": {Kind: op.Append, Payloads: []op.Payload{"unknown outcome"}},
+		"append": {Kind: op.Append, Payloads: []op.Payload{"last"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, d := startOnDatabase(t, 1)
@@ -111,13 +111,14 @@ func TestStoreThatIsEmptiedStopsTheNode(t *testing.T) {
 			c.put("a", 0, numbered(30)...)
 			c.stop(1)
 			c.start(1)
-			c.awaitEnd(1, "a", 30)
+			require.Equal(t, numbered(30), c.read("a", 0))
 			b := c.node(1)
 			b.pairing.raising <- struct{}{} // no raise may come between the dump and the loss
 			intact := d.dump("")
 			d.restore()
 			a, err := b.Do(c.ctx, "a", 0, &req)
-			require.True(t, err != nil || a.Reply.Code != op.OK)
+			acknowledged := err == nil && a.Reply.Code == op.OK
+			require.False(t, acknowledged && req.Kind == op.Poll)
 			_, err = await(c.ctx, b, b.Done())
 			require.NotErrorIs(t, err, context.DeadlineExceeded)
 			require.ErrorContains(t, b.Close(), "it was emptied")
@@ -127,7 +128,9 @@ func TestStoreThatIsEmptiedStopsTheNode(t *testing.T) {
 
 			d.restore(intact)
 			c.start(1)
-			require.Equal(t, numbered(30), c.read("a", 0)[:30])
+			records := c.read("a", 0)
+			require.Equal(t, numbered(30), records[:30])
+			require.True(t, !acknowledged || len(records) == 31, "the journal has kept the append")
 		})
 	}
 }
