@@ -91,6 +91,7 @@ func (c *client) createTopic(partitions int32) {
 func (c *client) produce(partition int32, from, to int64) {
 	for base := from; base < to; base += batchSize {
 		require.NoError(c.t, c.settle(func() error { return c.tryProduce(partition, base) }))
+		c.listOffset(partition, latest) // waits for the database, so that no two batches share an object
 	}
 }
 
