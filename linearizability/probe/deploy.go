@@ -28,19 +28,33 @@ func (p *probe) deploy(ctx context.Context, config target.Config) (*deployment, 
 	if err != nil {
 		return nil, err
 	}
-	p.say("starting %s on loopback", p.Target)
-	if err = p.target.Launch(ctx, nodes, &config); errors.Is(err, target.ErrSetup) {
-		err = usageError{err}
-	}
-	d := &deployment{Cluster: nodes, addrs: config.Addrs, login: config.Login, started: time.Now()}
-	if err == nil {
-		err = nodes.StartAll()
-	}
-	if err != nil {
+	d := &deployment{Cluster: nodes}
+	if err := p.start(ctx, nodes, &config); err != nil {
 		p.undeploy(d)
 		return nil, err
 	}
+	d.addrs, d.login, d.started = config.Addrs, config.Login, time.Now()
 	return d, nil
+}
+
+func (p *probe) start(ctx context.Context, nodes *cluster.Cluster, config *target.Config) error {
+	p.say("starting %s on loopback", p.Target)
+	err := p.target.Launch(ctx, nodes, config)
+	if errors.Is(err, target.ErrSetup) {
+		return usageError{err}
+	}
+	if err != nil {
+		return err
+	}
+	return nodes.StartAll()
+}
+
+// nodes returns nil for a broker that the probe did not start.
+func (d *deployment) nodes() *cluster.Cluster {
+	if d == nil {
+		return nil
+	}
+	return d.Cluster
 }
 
 func (p *probe) undeploy(d *deployment) {

@@ -49,11 +49,8 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	})
 	d.nemesis = &nemesis.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
-		Logs: p.path(LogsDir), Broker: broker, Traffic: d.clients, Recorder: recorder,
+		Logs: p.path(LogsDir), Cluster: nodes.nodes(), Broker: broker, Traffic: d.clients, Recorder: recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,
-	}
-	if nodes != nil {
-		d.nemesis.Cluster = nodes.Cluster
 	}
 	defer func() {
 		d.clients.Close()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
@@ -32,23 +33,23 @@ const (
 func (p *probe) record(ctx context.Context) error {
 	config := p.config()
 	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, p.warnNow
-	nodes := p.shared
-	if nodes == nil && p.local() {
+	local := p.shared
+	if local == nil && p.local() {
 		var err error
-		if nodes, err = p.deploy(ctx, config); err != nil {
+		if local, err = p.deploy(ctx, config); err != nil {
 			return err
 		}
-		defer p.undeploy(nodes)
+		defer p.undeploy(local)
 	}
-	if nodes != nil {
-		config.Addrs, config.Login, p.clusterDir = nodes.addrs, nodes.login, nodes.Dir()
+	if local != nil {
+		config.Addrs, config.Login, p.clusterDir = local.addrs, local.login, local.Dir()
 	}
 	broker, err := p.target.Open(config)
 	if err != nil {
 		return usageError{err}
 	}
 	p.broker = broker
-	profile, err := p.createTopic(ctx, broker, nodes)
+	profile, err := p.createTopic(ctx, broker, local.nodes())
 	if !p.local() {
 		// A failed attempt may have created part of the topic.
 		defer p.deleteTopic(context.WithoutCancel(ctx), broker, err == nil)
@@ -61,7 +62,7 @@ func (p *probe) record(ctx context.Context) error {
 	}
 	if err == nil {
 		p.selectRequests(&profile)
-		err = p.drive(ctx, broker, &profile, nodes)
+		err = p.drive(ctx, broker, &profile, local)
 	}
 	if errors.Is(err, target.ErrProtocol) {
 		return usageError{err}
@@ -70,7 +71,7 @@ func (p *probe) record(ctx context.Context) error {
 }
 
 // createTopic tries until a local broker has started, or a few times on a running one.
-func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *deployment) (target.Profile, error) {
+func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cluster.Cluster) (target.Profile, error) {
 	remind := p.reminder(startTimeout)
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		remind()

@@ -45,7 +45,7 @@ func (o *Options) loadScript() error {
 
 // useScript makes the options those of a replay.
 func (o *Options) useScript(s *script.Script) {
-	o.script, o.Vary, o.Clients = s, false, script.MaxRacers
+	o.script, o.Vary, o.Clients = s, false, s.Clients()
 	o.Nodes, o.Settings, o.Without, o.Faults = s.Nodes, s.Settings, s.Without, s.Faults()
 	if !o.injects(nemesis.Command) {
 		o.FaultCommand, o.HealCommand = "", ""

@@ -19,7 +19,7 @@ import (
 
 // Stage is what a script is played on.
 type Stage struct {
-	Traffic *traffic.Traffic // with MaxRacers clients
+	Traffic *traffic.Traffic // with Script.Clients clients
 	Nemesis *nemesis.Nemesis
 	// Await calls a function that tries until its context is done, and gives up when the
 	// broker has had time enough.

@@ -197,6 +197,21 @@ func (s *Script) Faults() (names []string) {
 	return names
 }
 
+// Clients is the largest number of requests that race.
+func (s *Script) Clients() int {
+	clients, racers := 1, 0
+	for i := range s.Steps {
+		if !s.Steps[i].Races {
+			racers = 0
+		}
+		if s.Steps[i].IsRequest() {
+			racers++
+		}
+		clients = max(clients, racers)
+	}
+	return clients
+}
+
 // Purges lists the kinds of purge in the script, such as "purge keep subject", in sorted order.
 func (s *Script) Purges() (kinds []string) {
 	for i := range s.Steps {
