@@ -1,20 +1,17 @@
-// Package bookmark stores the bookmarks of one generation: a log of what was
-// set and removed, and the table that it adds up to.
+// Package bookmark stores the bookmarks (consumer offsets) of one generation, as a log of changes
+// and a table in memory.
 //
-// It keeps true:
-//   - The table is as of the last op applied. What the disk holds of later ops,
-//     found when the log was opened, counts when replay comes to it.
-//   - Store and Delete are idempotent by op number. A delete leaves a tombstone
-//     with its op, so that replay knows it was there.
-//   - Nothing is durable before Sync and the sync of the directory, which a
-//     checkpoint does. The checkpoint names the file and how long it is; that
-//     much must be there whole, or Open refuses. Above it the journal is the
-//     source, and what is torn is cut off and reported.
-//   - A log that has grown long is rewritten into a file of the next number, the
-//     table as of the checkpoint first, then what came later. The checkpoint
-//     record, which names the new number, is what makes it the log.
+// Invariants:
+//   - The table reflects the last applied op. Frames of later ops that Open finds on disk take
+//     effect when replay reaches them.
+//   - Store and Delete are idempotent by op number. A delete writes a tombstone.
+//   - Nothing is durable until a checkpoint has fsynced the file and its directory. The
+//     checkpoint records the file's number and length, and Open fails if that much is not
+//     intact. A torn tail above that length is truncated and reported; the journal restores it.
+//   - A long log is compacted into a file with the next number: the table as of the checkpoint,
+//     and then the later frames. The new file takes effect when the checkpoint record names it.
 //
-// A file bookmarks-<number>.log, little endian:
+// The format of bookmarks-<number>.log, little endian:
 //
 //	+0   magic       u32   "PLK1"
 //	+4   identity    20    cluster, partition, replica, incarnation
@@ -23,8 +20,8 @@
 //	+32  crc32c      u32   of bytes 0..31
 //	+36  frames of 44 bytes:
 //
-//	+0   crc32c      u32   of the rest, begun with bytes 4..31 of the file
-//	+4   flags       u8    1: a tombstone; 2: of the table that begins the file
+//	+0   crc32c      u32   of the rest, seeded with bytes 4..31 of the file
+//	+4   flags       u8    1: a tombstone; 2: part of the initial table
 //	+5   kind        u8    of the owner
 //	+6   zero        u16
 //	+8   id          u32   of the owner
@@ -59,7 +56,7 @@ const (
 	table     = 2
 )
 
-// ErrFailed means that a sync failed; the log must be opened anew.
+// ErrFailed means that an fsync failed; the log must be reopened.
 var ErrFailed = fmt.Errorf("bookmark: unusable after an I/O error: %w", vfs.ErrUnsure)
 
 // Entry is one bookmark and the op that set it.
@@ -69,8 +66,8 @@ type Entry struct {
 	Op       op.Number
 }
 
-// Options of Open. Number and Length are those of the checkpoint: the file, and
-// how much of it is durable; 1 and 0 before the first one.
+// Options configures Open. Number and Length come from the checkpoint: the log file's number and
+// its durable length. They are 1 and 0 before the first checkpoint.
 type Options struct {
 	FS         vfs.FS
 	Dir        string
@@ -79,19 +76,19 @@ type Options struct {
 	Number     uint32
 	Length     int64
 	Applied    op.Number
-	// Slack is how many dead frames, beyond as many as live, the log may hold
-	// before it is rewritten; 0 means DefaultSlack.
+	// Slack is how many obsolete frames the log may hold, beyond one per bookmark, before it is
+	// rewritten; 0 means DefaultSlack.
 	Slack   int
 	Defects defect.Set
 }
 
-// frame is one line of the log.
+// frame is one entry of the log file: a store or a tombstone.
 type frame struct {
 	Entry
 	flags byte
 }
 
-// Log is the bookmarks of one generation. It is not safe for concurrent use.
+// Log holds the bookmarks of one generation. It is not safe for concurrent use.
 type Log struct {
 	o     Options
 	sum   uint32
@@ -107,7 +104,7 @@ type Log struct {
 	ahead  []frame // found at Open above the checkpoint, not yet passed
 	lastOp op.Number
 
-	// rewriting: frames since the capture, to follow the table in the new file.
+	// During a rewrite, the frames written since the capture are kept for the new file.
 	rewriting bool
 	since     []frame
 	buf       []byte
@@ -124,16 +121,16 @@ func (l *Log) Get(k op.Key) (op.Position, bool) {
 	return op.Position{}, false
 }
 
-// All returns the bookmarks by key. The slice is the caller's.
+// All returns a copy of all bookmarks, sorted by key.
 func (l *Log) All() []Entry { return slices.Clone(l.table) }
 
-// NewNames tells whether the directory must be synced; Named says it was.
+// NewNames reports whether a file was created since the directory was last fsynced.
 func (l *Log) NewNames() bool { return l.newName }
 
-// Named notes that the directory was synced.
+// Named records that the directory was fsynced.
 func (l *Log) Named() { l.newName = false }
 
-// Store sets a bookmark by op n.
+// Store applies op n, which sets a bookmark.
 func (l *Log) Store(n op.Number, k op.Key, p op.Position) error {
 	if err := l.write(frame{Entry: Entry{Key: k, Position: p, Op: n}}); err != nil {
 		return err
@@ -142,7 +139,7 @@ func (l *Log) Store(n op.Number, k op.Key, p op.Position) error {
 	return nil
 }
 
-// Delete removes a bookmark by op n.
+// Delete applies op n, which removes a bookmark.
 func (l *Log) Delete(n op.Number, k op.Key) error {
 	if err := l.write(frame{Entry: Entry{Key: k, Op: n}, flags: tombstone}); err != nil {
 		return err
@@ -151,8 +148,8 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 	return nil
 }
 
-// Passed checks, once op n is applied, that the disk holds no frame of an op up
-// to n which the log has not.
+// Passed is called after op n is applied. It fails if the disk has a frame for an op up to n that
+// replay did not produce.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
 		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}
@@ -198,14 +195,14 @@ func (l *Log) write(f frame) error {
 	return nil
 }
 
-// keep remembers a frame for a rewrite under way.
+// keep saves a frame for the rewrite in progress, if there is one.
 func (l *Log) keep(f frame) {
 	if l.rewriting {
 		l.since = append(l.since, f)
 	}
 }
 
-// frames is how many the file holds.
+// frames returns the number of frames in the file.
 func (l *Log) frames() uint32 { return uint32((l.size - fileHeader) / frameSize) }
 
 func (l *Log) find(k op.Key) (int, bool) {
@@ -234,7 +231,7 @@ func (l *Log) unset(k op.Key) {
 	}
 }
 
-// Close lets the file go; it syncs nothing.
+// Close closes the file without an fsync.
 func (l *Log) Close() {
 	if l.h != nil {
 		l.h.Close()
@@ -255,7 +252,7 @@ func (l *Log) header(b []byte, number uint32) []byte {
 	return framed.SealHeader(b, at)
 }
 
-// frameSum is where the checksum of a frame begins: with what the header says.
+// frameSum returns the seed of the frames' checksums, which is derived from the file header.
 func (l *Log) frameSum(number uint32) uint32 {
 	return framed.Sum(l.header(nil, number)[4:32])
 }
@@ -274,7 +271,7 @@ func (l *Log) encode(b []byte, f frame, seq uint32) []byte {
 	return b
 }
 
-// decode reads the frame at b[0:], frame seq of the file.
+// decode parses the frame at the start of b, which must have the sequence number seq.
 func (l *Log) decode(at int64, b []byte, seq uint32) (frame, error) {
 	bad := func(off int64, what string, want, got any) (frame, error) {
 		return frame{}, &corrupt.Error{File: l.name(l.number), Offset: at + off, What: what, Want: want, Got: got}

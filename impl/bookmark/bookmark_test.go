@@ -30,13 +30,13 @@ func key(i int) op.Key { return op.Key{Kind: op.ConsumerKind(i % 2), ID: uint32(
 
 func at(o op.Offset) op.Position { return op.Position{Incarnation: 1, Generation: 3, Offset: o} }
 
-// script is ops 2 to 9; sets below zero are deletes.
+// script lists the test's ops 2 to 9. A negative offset means a delete.
 var script = []struct {
 	key int
 	to  op.Offset
 }{{1, 4}, {2, 5}, {1, 3}, {2, -1}, {3, 9}, {1, -1}, {2, 0}, {1, 8}}
 
-// apply takes op n of the script in.
+// apply applies op n of the script to the log.
 func apply(l *Log, n op.Number) error {
 	x := script[n-2]
 	err := error(nil)
@@ -51,7 +51,7 @@ func apply(l *Log, n op.Number) error {
 	return err
 }
 
-// after is the table after op n, by the map of a reader.
+// after returns the expected bookmarks after op n, computed with a plain map.
 func after(n op.Number) string {
 	m := map[op.Key]string{}
 	for i := range n - 1 {
@@ -77,7 +77,7 @@ func shown(l *Log) string {
 	return out
 }
 
-// sample holds ops 2 to 9, of which those up to 5 are durable and known to be.
+// sample builds a log with ops 2 to 9 and a checkpoint at op 5.
 func sample(t require.TestingT) (*crashfs.Disk, Options) {
 	d, o := newDisk(t)
 	l, _, err := Open(o)
@@ -95,7 +95,7 @@ func sample(t require.TestingT) (*crashfs.Disk, Options) {
 	return d, o
 }
 
-// TestAsOf: what the disk holds of later ops counts when replay comes to it.
+// After a restart, a frame above the checkpoint takes effect only when replay reaches its op.
 func TestAsOf(t *testing.T) {
 	_, o := sample(t)
 	l, _, err := Open(o)
@@ -168,9 +168,8 @@ func TestDamageOneByte(t *testing.T) {
 	require.EqualError(t, err, "corrupt: g/bookmarks-00000001.log at byte 4: bookmark log owner: want 7/p0/r2/i1/g4 number 1, got 7/p0/r2/i1/g3 number 1")
 }
 
-// TestRewrite: a log of dead frames becomes a table of the live ones, and ops
-// that come while it does are not lost, whichever of the two files is the log in
-// the end.
+// A rewrite drops obsolete frames. Ops applied during the rewrite survive, whether the old or the
+// new file ends up as the log.
 func TestRewrite(t *testing.T) {
 	d, o := newDisk(t)
 	l, _, err := Open(o)
@@ -246,7 +245,7 @@ func TestRewriteThatFailsChangesNothing(t *testing.T) {
 	}
 }
 
-// failing refuses the calls of one label.
+// failing makes the disk calls with one label fail.
 type failing struct {
 	vfs.FS
 	label vfs.Label
@@ -301,8 +300,8 @@ func TestFrameRoundTrip(t *testing.T) {
 	}
 }
 
-// TestEveryCrashPoint: whatever of ops 2 to 9 was lost, the table is as of the
-// last durable checkpoint, and replay completes it.
+// After a crash at any disk call, the log opens at its last durable checkpoint, and replay
+// restores the later ops.
 func TestEveryCrashPoint(t *testing.T) {
 	for point := 1; point < 60; point++ {
 		for draw := range uint64(20) {

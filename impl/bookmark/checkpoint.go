@@ -9,20 +9,19 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Capture is the log as it was when a checkpoint began.
+// Capture is the state of the log when a checkpoint began.
 type Capture struct {
-	// Number and Length are what the checkpoint record must say.
+	// Number and Length are the log file and its size, to be stored in the checkpoint record.
 	Number uint32
 	Length int64
 	table  []Entry // of a rewrite; nil when the file goes on
 }
 
-// DefaultSlack is how many dead frames a log may hold beyond as many as live.
+// DefaultSlack is the default of Options.Slack.
 const DefaultSlack = 64
 
-// Capture begins a checkpoint of the table as it is now; at most one is under
-// way. End it with Sync, or with Abandon. A log that holds many dead frames
-// will be rewritten by Sync.
+// Capture begins a checkpoint of the current table. Only one may be in progress; end it with Sync
+// or Abandon. If the log has many obsolete frames, Sync will rewrite it.
 func (l *Log) Capture() Capture {
 	l.Abandon()
 	if l.h == nil {
@@ -39,14 +38,14 @@ func (l *Log) Capture() Capture {
 	return Capture{Number: l.number, Length: l.size - int64(len(l.ahead))*frameSize}
 }
 
-// Abandon forgets a capture.
+// Abandon cancels the checkpoint in progress.
 func (l *Log) Abandon() { l.rewriting, l.since = false, nil }
 
-// Synced tells whether Sync has nothing to do for a capture.
+// Synced reports whether the captured state is already fsynced.
 func (l *Log) Synced(c Capture) bool { return c.Number == l.number && !l.dirty }
 
-// Sync makes what was captured durable, except for the name of a new file. After
-// an error the log is as before, and answers ErrFailed if the sync failed.
+// Sync fsyncs the captured state; the caller must fsync the directory of a new file. An error
+// leaves the log unchanged, but after a failed fsync later calls return ErrFailed.
 func (l *Log) Sync(c Capture) error {
 	if l.failed != nil {
 		return l.failed
@@ -65,7 +64,7 @@ func (l *Log) Sync(c Capture) error {
 	return nil
 }
 
-// rewrite makes the file of the next number and turns to it.
+// rewrite writes the compacted log to a file with the next number, and switches to it.
 func (l *Log) rewrite(c Capture) error {
 	name := l.name(c.Number)
 	// A leftover of a checkpoint that did not end. Never reuse its file.
@@ -103,11 +102,11 @@ func (l *Log) rewrite(c Capture) error {
 	return nil
 }
 
-// Number is that of the file being written.
+// Number returns the number of the current log file.
 func (l *Log) Number() uint32 { return l.number }
 
-// Reclaim removes one log of another number than keep, which the durable
-// checkpoint names, and than the one being written; false when there is none.
+// Reclaim removes one obsolete log file, and returns false if there is none. It keeps the current
+// file and file keep, which the durable checkpoint names.
 func (l *Log) Reclaim(keep uint32) (bool, error) {
 	names, err := l.o.FS.List(l.o.Dir)
 	if err != nil {

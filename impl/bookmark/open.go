@@ -15,8 +15,8 @@ import (
 // Report says what Open found and did.
 type Report struct {
 	Frames int
-	// Torn, if not nil, is why the log was cut above the checkpoint; Cut is how
-	// many bytes went.
+	// Torn, if not nil, is the reason why a torn tail was truncated. Cut is the number of bytes
+	// removed.
 	Torn *corrupt.Error
 	Cut  int64
 }
@@ -97,8 +97,8 @@ func (l *Log) checkHeader(name string, b []byte) error {
 	return nil
 }
 
-// fits checks the op of the next frame: what the checkpoint covers is at or
-// below its op, what follows is above it and ascends.
+// fits checks the op of the next frame. Frames within the checkpoint must not exceed its op, and
+// later frames must have higher, ascending ops.
 func (l *Log) fits(f frame) error {
 	bad := func(want string) error {
 		return &corrupt.Error{File: l.name(l.number), Offset: l.size + 16, What: "bookmark op", Want: want, Got: f.Op}
@@ -113,7 +113,7 @@ func (l *Log) fits(f frame) error {
 	return nil
 }
 
-// take uses a frame that the checkpoint covers and sets a later one aside.
+// take applies a frame that the checkpoint covers, and saves a later one for replay.
 func (l *Log) take(f frame) {
 	covered := l.size < l.o.Length
 	l.size += frameSize

@@ -2,7 +2,8 @@ package bookmark
 
 import "purgelab/impl/corrupt"
 
-// Proved lists the bytes that the checkpoint of o shows to be durable.
+// Proved lists the byte ranges that the checkpoint in o proves durable, so that corruption there
+// must be detected.
 func Proved(o Options) []corrupt.Span {
 	if o.Length == 0 {
 		return nil

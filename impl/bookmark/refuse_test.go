@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Whatever call of an Open fails, it is the disk's own error, nothing is taken for
-// damage, and the next Open finds everything.
+// If any disk call of Open fails, Open returns that error and does not report corruption. The
+// next Open finds all data.
 func TestEveryCallOfAnOpenFails(t *testing.T) {
 	for _, call := range []string{"open", "read", "truncate", "sync"} {
 		failed := 0
@@ -49,7 +49,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 	}
 }
 
-// After a sync that failed nothing is trusted any more.
+// After a failed fsync, the log refuses further work.
 func TestNothingAfterAFailedSync(t *testing.T) {
 	d, o := newDisk(t)
 	r := faultfs.New(faultfs.FailBefore)
@@ -64,8 +64,8 @@ func TestNothingAfterAFailedSync(t *testing.T) {
 	require.ErrorIs(t, apply(l, 3), ErrFailed)
 }
 
-// Frames that are intact, and of ops that cannot be there: below what the checkpoint
-// covers one that comes later, above it one that it has covered, or one twice.
+// Open rejects frames with valid checksums but impossible ops: too high for the checkpointed
+// part, too low for the part after it, or repeated.
 func TestOpsThatCannotBeThere(t *testing.T) {
 	for _, c := range []struct {
 		ops     []op.Number
@@ -100,7 +100,7 @@ func TestOpsThatCannotBeThere(t *testing.T) {
 	}
 }
 
-// Files of other logs that cannot be listed are reclaimed later.
+// If listing the directory fails, obsolete log files are removed by a later call.
 func TestReclaimThatCannotList(t *testing.T) {
 	d, o := newDisk(t)
 	r := faultfs.New(faultfs.FailBefore)
@@ -115,7 +115,7 @@ func TestReclaimThatCannotList(t *testing.T) {
 	require.False(t, more)
 }
 
-// What cannot be removed stays, and is removed another time.
+// If removing an obsolete file fails, a later call removes it.
 func TestRemovalsThatFail(t *testing.T) {
 	d, o := newDisk(t)
 	set := faultfs.NewSet()

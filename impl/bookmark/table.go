@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Table reads the bookmarks that the checkpoint of o covers, by key, without opening
-// the log.
+// Table returns the bookmarks at the checkpoint in o, sorted by key, without opening the log for
+// writing.
 func Table(o Options) ([]Entry, error) {
 	if o.Length == 0 {
 		return nil, nil
@@ -39,8 +39,8 @@ func Table(o Options) ([]Entry, error) {
 	return l.table, nil
 }
 
-// WriteTable makes the log of o.Number, which holds the bookmarks of list, by key, and
-// syncs it. Nothing is made of an empty list. What it returns a checkpoint must say.
+// WriteTable creates and fsyncs log file o.Number with the bookmarks in list, which is sorted by
+// key. An empty list creates no file. The result belongs in the checkpoint record.
 func WriteTable(o Options, list []Entry) (Capture, error) {
 	c := Capture{Number: o.Number}
 	if len(list) == 0 {

@@ -7,9 +7,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A leader that abstains sends nothing to its followers and
-// steps down, though all of them are there; it votes for the next one and never
-// campaigns.
+// An abstaining leader stops sending to its followers and steps down, although they are
+// reachable. It votes for the next leader and never campaigns.
 func TestAbstain(t *testing.T) {
 	g := newGroup(t, 3)
 	tick := func() {
@@ -78,7 +77,7 @@ func TestAbstain(t *testing.T) {
 	require.Equal(t, Leader, one.Status().Role)
 }
 
-// Members that abstain leave a group without a leader until one of them does not.
+// If all members abstain, the group has no leader until one of them stops abstaining.
 func TestAbstainingFollowerWaits(t *testing.T) {
 	g := newGroup(t, 3)
 	g.lose = func(m *raftpb.Message) bool { return m.GetFrom() == 1 || m.GetTo() == 1 }

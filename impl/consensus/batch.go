@@ -11,25 +11,24 @@ import (
 	"purgelab/model/op"
 )
 
-// Batch is what a member wants done. The package comment says in which order.
-// State, Entries and After may be reused after Advance; the other slices are the
-// caller's, and no Data is ever changed.
+// Batch is the work that a member asks its caller to do, like raft's Ready. The package comment
+// gives the order. State, Entries and After may be reused after Advance. The caller owns the
+// other slices, and entry data is never modified.
 type Batch struct {
-	// State to write, nil: nothing new that must be durable. It goes in front of
-	// Entries, so that what a power loss leaves of the two never holds an entry
-	// of a later term than its own. Its Commit is a hint that may lag behind.
+	// State is the hard state to write, or nil. It is written before Entries, so that a power
+	// loss cannot leave an entry whose term is above the stored term. Its Commit may lag.
 	State *raftlog.State
-	// Entries to write, consecutive; the first replaces what the log holds from
-	// its op on.
+	// Entries are consecutive entries to write. They replace any entries from the first one's op
+	// on.
 	Entries []raftlog.Entry
-	// After is a state to write after Entries, nil: none. It comes only with Entries,
-	// if a change of membership among them is committed: its Commit covers that.
+	// After is a hard state to write after Entries, or nil. It is set if Entries contain a
+	// committed membership change, which its Commit covers.
 	After *raftlog.State
-	// MustSync: what was written, and all before it, must be durable before Late
-	// leaves and before Advance. Without it Late may leave once it is written.
+	// MustSync requires an fsync before Late is sent and before Advance. Otherwise Late may be
+	// sent after the write.
 	MustSync bool
-	// Early messages depend on nothing durable, Late ones do: acknowledgements
-	// and votes.
+	// Early messages may be sent before the fsync. Late ones, acknowledgements and votes, may
+	// not.
 	Early, Late []*raftpb.Message
 	// Committed entries in op order, without gaps from batch to batch.
 	Committed []raftlog.Entry
@@ -37,15 +36,14 @@ type Batch struct {
 	Reads []Read
 }
 
-// Read is an answer to ReadIndex: the read sees everything that was
-// acknowledged before it began, once Index is applied.
+// Read is the answer to ReadIndex. The read is linearizable once Index has been applied.
 type Read struct {
 	Ctx   uint64
 	Index op.Number
 }
 
-// HasReady tells whether Ready has work to do. It may turn out to be none that
-// concerns the caller.
+// HasReady reports whether Ready may have work. Ready can still find nothing for the caller to
+// do.
 func (n *Node) HasReady() bool {
 	if n.out || !n.dirty {
 		return false
@@ -57,8 +55,8 @@ func (n *Node) HasReady() bool {
 	return n.ready
 }
 
-// Ready hands out a batch, or tells that there is nothing to do. Each batch is
-// followed by Advance before the next.
+// Ready returns the next batch, or false if there is no work. Call Advance before asking for
+// another.
 func (n *Node) Ready() (Batch, bool) {
 	if n.out {
 		panic("consensus: Ready called before Advance of the previous batch")
@@ -73,7 +71,7 @@ func (n *Node) Ready() (Batch, bool) {
 	return Batch{}, false
 }
 
-// batch is raft's Ready in our terms; some: it asks for anything.
+// batch converts raft's Ready to a Batch, and reports whether it contains any work.
 func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	if !raft.IsEmptySnap(rd.Snapshot) {
 		panic(fmt.Sprintf("consensus: raft unexpectedly restored a snapshot of op %d", rd.Snapshot.GetMetadata().GetIndex()))
@@ -112,9 +110,9 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	return b, b.State != nil || len(b.Entries) > 0 || len(rd.Messages) > 0 || len(b.Committed) > 0 || len(b.Reads) > 0
 }
 
-// Advance tells that the batch was written, sent and, where it asked for it,
-// synced. Committed entries need not be materialized yet, but changes of
-// membership among them take effect now, and are told.
+// Advance reports that the batch was written, sent and, if required, fsynced. Its committed
+// entries need not be applied yet, but membership changes among them take effect now and are
+// returned.
 func (n *Node) Advance() []Changed {
 	if !n.out {
 		panic("consensus: Advance called without a batch")
@@ -131,9 +129,8 @@ func (n *Node) Advance() []Changed {
 	return changed
 }
 
-// anyPersisted tells whether one of the entries must be synced before it is
-// acknowledged. That one syncs all before it: what is carried over from an older
-// term comes in a batch like any other.
+// anyPersisted reports whether any of the entries needs an fsync before it is acknowledged. That
+// fsync also covers all earlier entries, including those of older terms.
 func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 	if n.persisted == nil {
 		return len(es) > 0
@@ -146,14 +143,12 @@ func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 	return false
 }
 
-// save gives the states to write before entries and after them. There is none
-// if term and vote stand and there are no entries: a commit index alone is a hint,
-// not worth a write, unless it covers a change of membership.
+// save returns the hard states to write before and after the entries. A change of the commit
+// index alone is not written, unless it covers a membership change.
 //
-// A power loss may leave any beginning of what was written and not synced. Lest
-// a commit index without its entries survive and the member look suspect, the
-// one written in front of them stays below them. One that must cover a change of
-// membership among them is written after them.
+// A power loss may keep any prefix of the unsynced writes, and a commit index without its entries
+// would make the member suspect. The state before the entries therefore has a commit index below
+// them, and one that must cover them is written after them.
 func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	if n.hard == n.saved || len(es) == 0 && n.hard.Term == n.saved.Term && n.hard.Vote == n.saved.Vote && len(n.changes) == 0 {
 		return nil, nil
@@ -172,7 +167,7 @@ func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	return before, after
 }
 
-// noteOwnTerm finds the entry that a new leader begins its term with.
+// noteOwnTerm records the first entry of a new leader's term.
 func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 	if n.role != Leader || n.ownTerm != 0 {
 		return
@@ -185,8 +180,8 @@ func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 	}
 }
 
-// split parts the messages that may leave before the sync from those that
-// depend on it, keeping their order.
+// split separates the messages that may be sent before the fsync from those that must wait for
+// it, keeping their order.
 func (n *Node) split(ms []*raftpb.Message) (early, late []*raftpb.Message) {
 	// raft lists the late ones last, so nothing is copied unless a defect is on.
 	k := 0
@@ -212,7 +207,7 @@ func (n *Node) partition(ms []*raftpb.Message) (early, late []*raftpb.Message) {
 	return early, late
 }
 
-// late tells the messages that promise something durable.
+// late reports whether a message, such as a vote or an acknowledgement, must wait for the fsync.
 func (n *Node) late(t raftpb.MessageType) bool {
 	switch t {
 	case raftpb.MsgAppResp:

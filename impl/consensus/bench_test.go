@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/consensus/barebench"
 )
 
-// group is members in one loop, with nothing between them.
+// group runs raft members in one loop, without a network.
 type group struct {
 	nodes   []*Node
 	logs    []*memLog

@@ -16,17 +16,14 @@ import (
 	"purgelab/model/op"
 )
 
-// cluster runs members under faults, all drawn from one seed: messages are
-// lost, duplicated, delayed and so reordered, links are cut one way, members
-// crash between any two durable steps, lose power, and come back. It checks
-// that
-//
-//   - no two members lead in one term,
-//   - no two members commit different entries at one op, and none leaves one out,
-//   - a read is answered with an index at or above all that was committed
-//     anywhere when it began,
-//   - no member forgets a change of membership that it has acted upon,
-//   - no member comes back suspect or panics.
+// cluster runs raft members under seeded faults: lost, duplicated, delayed and reordered
+// messages, one-way partitions, crashes between any two durable steps, and power losses. It
+// checks that:
+//   - no term has two leaders,
+//   - all members commit the same entry at each op, without gaps,
+//   - a read's index covers everything that was committed when the read began,
+//   - no member forgets a membership change that it has acted on,
+//   - no member restarts as suspect, or panics.
 type cluster struct {
 	options
 	rand    *rand.Rand
@@ -42,7 +39,7 @@ type cluster struct {
 	reads     uint64
 	violation error
 
-	// What happened, so that a test can tell that it happened at all.
+	// Event counts, so that a test can require that each kind of event occurred.
 	elections, crashes, losses, answered, proposed, rejoined int
 
 	fetches            []fetch
@@ -54,10 +51,10 @@ type options struct {
 	voters  int
 	defects defect.Set
 	noSync  bool // the caller never syncs, whatever a batch asks for
-	// replicated: only term, vote and membership are synced. A member that loses
-	// power comes back under another id, unless sameID.
+	// With replicated, only term, vote and membership are fsynced. A member that loses power
+	// rejoins with a new ID, unless sameID is set.
 	replicated, sameID bool
-	// compact: members drop what they have applied, and fetch what others dropped.
+	// With compact, members compact their logs and fetch snapshots when they fall behind.
 	compact bool
 }
 
@@ -131,7 +128,8 @@ func (c *cluster) boot(m *member) {
 	m.node = n
 }
 
-// run runs for ticks and then, faults over, until all is at rest.
+// run runs the cluster under faults for the given ticks, and then without faults until it has
+// converged.
 func (c *cluster) run(ticks int) error {
 	for c.now < ticks && c.violation == nil {
 		c.tick()
@@ -150,8 +148,8 @@ func (c *cluster) run(ticks int) error {
 	return c.violation
 }
 
-// atRest tells that every member is up and handed out all that is committed,
-// under one leader whose own entry is among it.
+// atRest reports whether the cluster has converged: all members are up, follow one leader, and
+// have delivered every committed entry, including one of that leader's term.
 func (c *cluster) atRest() bool {
 	var leader *member
 	for _, m := range c.members {
@@ -195,7 +193,7 @@ func (c *cluster) tick() {
 	c.fetch()
 }
 
-// drive lets one tick of one member pass: time, work of clients, batches.
+// drive advances one member by a tick, submits client requests to it and processes its batches.
 func (c *cluster) drive(m *member) {
 	m.node.Tick()
 	if s := m.node.Status(); s.Role == Leader {
@@ -226,8 +224,8 @@ func (c *cluster) drive(m *member) {
 	c.pump(m)
 }
 
-// rejoin lets a leader take members in that lost their memory, and tells those
-// that are voters again.
+// rejoin has the leader add the members that lost their data, and notifies those that have become
+// voters.
 func (c *cluster) rejoin(m *member) {
 	if now := m.node.Members(); m.joining && now.Voter(m.id) && !now.Joint() {
 		m.joining = false
@@ -256,7 +254,7 @@ func (c *cluster) rejoin(m *member) {
 	}
 }
 
-// pump takes batches through their steps as far as the disk allows.
+// pump processes a member's batches until it has to wait for its disk.
 func (c *cluster) pump(m *member) {
 	for {
 		if m.batch == nil {
@@ -392,7 +390,7 @@ func (c *cluster) crash(m *member) {
 	}
 }
 
-// mayLose: no majority is without its memory.
+// mayLose reports whether another member may lose its data while a majority keeps theirs.
 func (c *cluster) mayLose(m *member) bool {
 	n := 1
 	for _, j := range c.members {
@@ -403,7 +401,7 @@ func (c *cluster) mayLose(m *member) bool {
 	return !c.replicated || n <= (c.voters-1)/2
 }
 
-// guard is the boundary at which a panic stops a member.
+// guard recovers from a member's panic and stops that member.
 func (c *cluster) guard(m *member, f func()) {
 	n := m.node
 	defer func() {

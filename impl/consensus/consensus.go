@@ -1,9 +1,8 @@
-// Package consensus drives one member of a raft group, go.etcd.io/raft's
-// RawNode, as a value machine: ticks, messages, proposals and reads go in;
-// what to write, to send, to apply and to answer comes out. It knows no disk,
-// no clock and no socket, and the same inputs give the same outputs.
+// Package consensus drives one member of a Raft group (go.etcd.io/raft's RawNode) as a
+// deterministic state machine. Its inputs are ticks, messages, proposals and reads. Its outputs
+// say what to write, send, apply and answer. It uses no disk, clock or socket.
 //
-// # What the caller owes for each batch
+// # How the caller processes a batch
 //
 //	for {
 //		b, ok := node.Ready()
@@ -17,42 +16,39 @@
 //		queue(b.Committed, b.Reads)        // materialized later, at the caller's pace
 //	}
 //
-// A crash anywhere in it is safe. A committed entry may be among the Entries
-// of its own batch, so nothing is applied before that batch was synced. Inputs
-// may arrive between Ready and Advance; there is one outstanding sync, and the
-// entries that gather behind it share the next one.
+// A crash at any point of this loop is safe. A committed entry may be among the Entries of its
+// own batch, so nothing is applied before that batch is fsynced. Inputs may arrive between Ready
+// and Advance. Only one fsync is outstanding, and the entries that arrive meanwhile share the
+// next.
 //
-// # Rules that are not raft's defaults
+// # Differences from raft's defaults
 //
-//   - Elections: raft's own election timer draws from the operating system, so
-//     raft is ticked only while it leads. A seeded timer here decides when to
-//     forget the leader (after the minimum timeout: until then a follower
-//     refuses votes, as CheckQuorum asks) and when to campaign. It is drawn
-//     anew when the leader of the current term was heard, when a real vote is
-//     granted, and at each campaign; and at no other moment, so that stale
-//     messages and refused candidates cannot put an election off.
-//   - Boot: the commit index is max(saved, applied). A log that ends below it,
-//     or a saved term below that of the last entry, means that something
-//     acknowledged was lost: New answers ErrSuspect and never repairs.
-//   - Reads: an answer names an index that is at least the first entry of the
-//     leader's own term, for a group of one as well, where raft itself answers
-//     with whatever commit index survived the restart.
-//   - An acknowledgement of op 0 is dropped: it is not one, see acksNothing.
-//   - Proposals are never forwarded. Propose answers an error only if the
-//     proposal has no effect, ever.
-//   - A snapshot message is an offer: raft never restores one, see Offered.
-//   - A message that a member may not receive over the network is refused:
-//     proposals, reads, local messages, and those of non-members.
+//   - Elections: raft's election timer is not seeded, so raft is ticked only while it leads. A
+//     seeded timer here decides when to campaign, and when to forget the leader (after the
+//     minimum timeout; until then a follower refuses votes, as CheckQuorum requires). The timer
+//     is reset only by a message from the current leader, a granted vote or a campaign, so stale
+//     messages and refused candidates cannot delay an election.
+//   - Startup: the commit index is max(saved, applied). If the log ends below it, or the saved
+//     term is below that of the last entry, acknowledged data was lost, and New returns
+//     ErrSuspect.
+//   - Reads: the read index is at least the first entry of the leader's term. That includes a
+//     group of one, where raft would return whatever commit index survived a restart.
+//   - An acknowledgement of op 0 is dropped; see acksNothing.
+//   - Proposals are never forwarded. An error from Propose means that the proposal will never
+//     take effect.
+//   - A snapshot message is only an offer, and raft never restores it; see Offered.
+//   - Proposals, reads, local messages and messages of non-members are refused if they arrive
+//     from the network.
 //
-// Membership is part of the log: a change of it takes effect when its batch is
-// advanced, and before that the commit index that covers it is durable, so that a
-// member never forgets a change that it has acted upon. The log begins with the
-// bootstrap, op 1 of term 1, as if a snapshot had been taken there; the first
-// entry is op 2. A member that joins starts from there too, with an empty log. A log
-// may begin later than that: what it dropped the caller must have kept.
+// A membership change takes effect when its batch is advanced. The commit index that covers it is
+// durable by then, so a member never forgets a change that it has acted on.
 //
-// The texts of raft's messages differ between builds. Nothing here stores or
-// hashes them; the binary encoding is stable.
+// Op 1 of term 1 is the bootstrap, which is treated like a snapshot; the first real entry is op
+// 2. A joining member starts there too. A compacted log begins later, and the caller must keep
+// the effects of the dropped ops.
+//
+// The text form of raft's messages differs between builds, so nothing stores or hashes it. The
+// binary encoding is stable.
 package consensus
 
 import (
@@ -82,17 +78,17 @@ const bootstrapTerm = 1
 
 // Config is what a member needs to start.
 type Config struct {
-	// ID of this member, not 0. Members are those as of Applied; it need not be
-	// one of them: a member that joins gets the log first.
+	// ID is this member's ID, not 0. Members is the membership as of Applied. It need not include
+	// ID, because a joining member receives the log first.
 	ID      uint64
 	Members Membership
 	// Log is read here and appended to by the caller.
 	Log raftlog.Log
-	// Applied is the last op whose effect the caller kept; entries above it are
-	// handed out again.
+	// Applied is the last op that the caller has applied durably. Later entries are delivered
+	// again.
 	Applied op.Number
-	// Persisted tells which entries must be synced before they are acknowledged;
-	// nil: all. Term and vote always must, and changes of membership.
+	// Persisted reports which entries need an fsync before they are acknowledged; nil means all.
+	// Term, vote and membership changes always do.
 	Persisted func(*raftlog.Entry) bool
 	// Rand draws election timeouts; for this member alone.
 	Rand *rand.Rand
@@ -100,16 +96,17 @@ type Config struct {
 	// election timeout, a multiple of HeartbeatTicks and at least twice as long;
 	// timeouts are drawn from [ElectionTicks, 2*ElectionTicks).
 	HeartbeatTicks, ElectionTicks int
-	// Forgot: the member lost its memory, and runs only because of a defect.
+	// Forgot marks a member that has lost data, and runs only because a defect is switched on.
 	Forgot bool
-	// Defects: those of syncs and of suspects are read here.
+	// Defects is the injected bug, if any. This package implements those about fsyncs and suspect
+	// members.
 	Defects defect.Set
 	// Logger may be nil: silent. raft's own lines appear at debug and trace.
 	Logger hclog.Logger
 }
 
-// ErrSuspect says that the log does not hold everything that this member once
-// promised to hold: it must not vote or acknowledge under its old identity.
+// ErrSuspect means that the log may have lost acknowledged data. The member must not vote or
+// acknowledge under its old ID.
 type ErrSuspect struct {
 	What       string // the fact that is missing
 	Have, Want uint64 // the log's value; the least value that would be sound
@@ -186,7 +183,7 @@ func New(c Config) (n *Node, err error) {
 	return n, nil
 }
 
-// bootState is the hard state and the applied op that raft starts from.
+// bootState returns the hard state and the applied op with which raft starts.
 func (c *Config) bootState() (raftlog.State, op.Number, error) {
 	log, applied := c.Log, c.Applied
 	base, last := log.First()-1, log.Last()

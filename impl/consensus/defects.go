@@ -53,7 +53,7 @@ func (n *Node) defectVoteEarly() bool { return n.defects.Has(defect.VoteBeforeSy
 
 // A member that may have lost acknowledged writes, which must not run at all.
 
-// defectRunsAsSuspect reports whether such a member runs anyway.
+// defectRunsAsSuspect reports whether a defect lets a member run although it has lost data.
 func (c *Config) defectRunsAsSuspect() bool {
 	return c.Forgot && c.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped)
 }

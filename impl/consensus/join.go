@@ -5,7 +5,7 @@ const (
 	joinSpread = 7
 )
 
-// JoinPause is how many ticks a member that asked so often to be taken in waits until it
-// asks again. The pauses differ, so that it does not always come when the leader has
-// just begun to count anew whom it hears, and takes nobody in.
+// JoinPause returns how many ticks a joining member waits before it repeats its request. The
+// pause varies with the attempt, so that requests do not always arrive just after the leader has
+// reset its record of active followers, when it admits nobody.
 func JoinPause(asked int) int { return joinTicks + asked%joinSpread }

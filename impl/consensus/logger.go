@@ -7,9 +7,9 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// newLogger gives raft a logger. raft is talkative: what it calls info is debug
-// here, its debug is trace. Texts are formatted only if they will be seen.
-// Fatal and Panic always panic; raft relies on not going on.
+// newLogger adapts a logger for raft. raft is verbose, so its info level becomes debug and its
+// debug level trace. Messages are formatted only if they are logged. Fatal and Panic always
+// panic, because raft expects them not to return.
 func newLogger(l hclog.Logger) raft.Logger {
 	if l == nil || !l.IsError() {
 		return silent{}
@@ -17,7 +17,7 @@ func newLogger(l hclog.Logger) raft.Logger {
 	return logger{l: l}
 }
 
-// silent drops everything but panics.
+// silent is a raft logger that discards all messages but still panics on Fatal and Panic.
 type silent struct{}
 
 func (silent) Debug(...any)            {}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// loud counts how often it is formatted.
+// loud is a log argument that counts how often it is formatted.
 type loud struct{ times *int }
 
 func (l loud) String() string { *l.times++; return "loud" }
@@ -51,7 +51,7 @@ func TestLevels(t *testing.T) {
 	require.Equal(t, "[DEBUG] raft: text=\"became follower at term 2\"\n", out.String())
 }
 
-// raft relies on not going on.
+// Fatal and Panic must panic, because raft expects them not to return.
 func TestPanicAndFatalPanic(t *testing.T) {
 	for _, l := range []hclog.Logger{nil, hclog.NewNullLogger(), hclog.New(&hclog.LoggerOptions{Output: &bytes.Buffer{}})} {
 		raft := newLogger(l)

@@ -16,30 +16,29 @@ import (
 	"purgelab/model/op"
 )
 
-// Membership says who belongs to a group. While one change is on its way to the
-// next there are two sets of voters, and what is decided needs a majority of
-// both; the group leaves that state by itself.
+// Membership lists the members of a group. During a change (joint consensus) there are two sets
+// of voters, and decisions need a majority of each. The group leaves that state automatically.
 type Membership struct {
 	Voters   []uint64 `cbor:"1,keyasint,omitempty"`
 	Learners []uint64 `cbor:"2,keyasint,omitempty"` // get the log, and do not count
-	// Outgoing are the voters of before, empty unless a change is half done; Next
-	// those that become learners when it is.
+	// During joint consensus, Outgoing are the previous voters, and Next are those that become
+	// learners afterwards.
 	Outgoing  []uint64 `cbor:"3,keyasint,omitempty"`
 	Next      []uint64 `cbor:"4,keyasint,omitempty"`
 	AutoLeave bool     `cbor:"5,keyasint,omitempty"`
-	// Gone were members once and never will be again.
+	// Gone lists removed members, whose IDs are never used again.
 	Gone []uint64 `cbor:"6,keyasint,omitempty"`
 }
 
-// Voter tells whether a member counts.
+// Voter reports whether a member may vote.
 func (m *Membership) Voter(id uint64) bool { return slices.Contains(m.Voters, id) }
 
-// Has tells whether a member gets the log.
+// Has reports whether a member belongs to the group, as a voter or a learner.
 func (m *Membership) Has(id uint64) bool {
 	return m.Voter(id) || slices.Contains(m.Learners, id) || slices.Contains(m.Outgoing, id)
 }
 
-// Joint: a change is half done.
+// Joint reports whether the group is in joint consensus.
 func (m *Membership) Joint() bool { return len(m.Outgoing) > 0 }
 
 func (m *Membership) toRaft() *raftpb.ConfState {
@@ -58,8 +57,7 @@ func membership(c *raftpb.ConfState) Membership {
 	}
 }
 
-// Check refuses what no group can be: one without voters, or with a member twice, in
-// roles that exclude each other.
+// Check rejects a membership that has no voters, or lists a member in conflicting roles.
 func (m *Membership) Check() error {
 	t := tracker.MakeProgressTracker(1, 0)
 	cfg, _, err := confchange.Restore(confchange.Changer{Tracker: t, LastIndex: 1}, m.toRaft())
@@ -77,14 +75,13 @@ func (m *Membership) Check() error {
 	return nil
 }
 
-// Change asks for another membership.
+// Change is a request to change the membership.
 type Change struct {
-	// Add this member, as a voter or as a learner; a learner is made a voter by
-	// being added once more. 0: nobody.
+	// Add is the member to add as a voter or learner, or 0. Adding a learner again promotes it.
 	Add     uint64
 	Learner bool
 	Remove  []uint64
-	// Context goes with it, for whoever applies it.
+	// Context is opaque data that is returned when the change is applied.
 	Context []byte
 }
 
@@ -95,12 +92,11 @@ type Changed struct {
 	Context []byte
 }
 
-// Members as of the last batch that was advanced.
+// Members returns the membership as of the last advanced batch.
 func (n *Node) Members() Membership { return n.members }
 
-// ProposeChange asks for another membership. It comes to nothing if a change is
-// under way already: then a later op is an empty entry instead. Without an error
-// the outcome is known when Advance tells of it, or never.
+// ProposeChange proposes a membership change. If another change is in progress, raft replaces the
+// proposal with an empty entry. Advance returns the change if it commits.
 func (n *Node) ProposeChange(c Change) error {
 	if n.role != Leader {
 		return ErrNotLeader
@@ -123,8 +119,8 @@ func (n *Node) ProposeChange(c Change) error {
 	return nil
 }
 
-// Match is the op up to which the log of a member is known to be this leader's;
-// false if this member does not lead, or has not heard from it lately.
+// Match returns the last op that a member is known to share with this leader. It returns false if
+// this member does not lead, or has not heard from the other recently.
 func (n *Node) Match(id uint64) (match op.Number, ok bool) {
 	if n.role != Leader {
 		return 0, false

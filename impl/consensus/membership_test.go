@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// What a batch must sync: term and vote, changes of membership, and entries as the
-// caller says; the defect acknowledges what an election carried over before that.
+// Term, vote and membership changes always need an fsync, and entries do if the caller's policy
+// says so. With the defect, entries of an earlier term are acknowledged before the fsync.
 func TestPersisted(t *testing.T) {
 	n := &Node{persisted: func(e *raftlog.Entry) bool { return len(e.Data) > 1 }}
 	require.False(t, n.anyPersisted([]raftlog.Entry{{Data: []byte("a")}, {}}))
@@ -58,9 +58,9 @@ func TestMembership(t *testing.T) {
 	require.Equal(t, m, func() Membership { x := membership(m.toRaft()); x.Next = nil; return x }())
 }
 
-// A change of membership comes alone, or in one message with the commit that covers
-// it. A member that acted upon it knows it after a power loss, and one that loses
-// power before that starts from whatever was left.
+// A member that has acted on a membership change still knows it after a power loss, whether or
+// not the change arrived together with its commit. After an earlier power loss it can start from
+// any part that survived.
 func TestChangeIsNotForgotten(t *testing.T) {
 	change, err := proto.Marshal(&raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{
 		{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: proto.Uint64(4)},
@@ -118,7 +118,7 @@ func TestChangeIsNotForgotten(t *testing.T) {
 	}
 }
 
-// A membership that no group can have is refused before raft panics over it.
+// An invalid membership is rejected with an error before it can make raft panic.
 func TestCheckMembership(t *testing.T) {
 	for _, m := range []Membership{
 		{Voters: []uint64{1}},

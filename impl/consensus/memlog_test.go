@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// memLog is a log in memory that knows what was synced, so that a power loss
-// can take the rest.
+// memLog is an in-memory log that tracks what was fsynced, so that a power loss can drop the
+// rest.
 type memLog struct {
 	image         // as read
 	synced  image // what a power loss leaves for certain
@@ -74,7 +74,7 @@ func (l *memLog) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, error
 	return es, nil
 }
 
-// Append is the caller's write: the state, then the entries.
+// Append writes the hard state and then the entries.
 func (l *memLog) Append(s *raftlog.State, es []raftlog.Entry) {
 	if s != nil {
 		state := *s
@@ -90,8 +90,8 @@ func (l *memLog) append(w write) {
 	l.image.append(w)
 }
 
-// append applies one frame. A suffix that is replaced stays as it was for those
-// who hold it.
+// append applies one frame. It copies a replaced suffix, so that slices returned earlier do not
+// change.
 func (i *image) append(w write) {
 	if w.state != nil {
 		i.state = *w.state
@@ -110,7 +110,7 @@ func (i *image) append(w write) {
 // Sync makes everything durable.
 func (l *memLog) Sync() { l.synced, l.pending = l.image, l.pending[:0] }
 
-// PowerLoss keeps what was synced, and any beginning of what was written since.
+// PowerLoss keeps what was fsynced, and a random prefix of the later writes.
 func (l *memLog) PowerLoss(r *rand.Rand) {
 	l.image = l.synced
 	l.entries = slices.Clip(l.entries)

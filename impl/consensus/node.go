@@ -15,18 +15,17 @@ import (
 	"purgelab/model/op"
 )
 
-// Why a call had no effect.
+// Errors of calls that had no effect.
 var (
-	// ErrNotLeader: this member does not lead, so the proposal or the read was
-	// dropped. It has no effect, ever.
+	// ErrNotLeader means that the proposal or read was dropped because this member does not lead.
 	ErrNotLeader = errors.New("consensus: not the leader")
-	// ErrDropped: too much is uncommitted. The proposal has no effect, ever.
+	// ErrDropped means that the proposal was dropped because too many entries are uncommitted.
 	ErrDropped = errors.New("consensus: proposal dropped")
-	// ErrRefused: a message that the network may not bring. Nothing changed.
+	// ErrRefused means that a message is not allowed from the network, and was ignored.
 	ErrRefused = errors.New("consensus: message refused")
 )
 
-// Role of a member.
+// Role is a member's raft role.
 type Role uint8
 
 // Roles. A pre-candidate asks whether it could win before it raises its term.
@@ -41,15 +40,14 @@ var roleNames = [...]string{"follower", "pre-candidate", "candidate", "leader"}
 
 func (r Role) String() string { return roleNames[r] }
 
-// Status is what a member knows of itself.
+// Status describes a member's raft state.
 type Status struct {
 	Role   Role
 	Leader uint64 // 0: unknown
 	Term   uint64
 	Commit op.Number // as of the last batch
-	// OwnTermEntry is the first entry of Term while this member leads, 0 until
-	// that entry was in a batch. Nothing is known to be the newest before it is
-	// applied.
+	// OwnTermEntry is the op of this leader's first entry in Term, or 0 until a batch has
+	// contained it. The leader's state may be stale until that op is applied.
 	OwnTermEntry op.Number
 }
 
@@ -66,8 +64,8 @@ type Node struct {
 	defects             defect.Set
 	persisted           func(*raftlog.Entry) bool // nil: all are
 
-	// What raft says of itself, exact after every method. Asking raft allocates,
-	// so it is asked only when a call may have changed the answer.
+	// A cache of raft's status, valid after every method. Reading the status allocates, so it is
+	// refreshed only when a call may have changed it.
 	role       Role
 	leader     uint64
 	term, vote uint64
@@ -96,7 +94,7 @@ type Node struct {
 	changes []raftlog.Entry // of membership, in the batch that is out
 }
 
-// Status of this member.
+// Status returns this member's raft state.
 func (n *Node) Status() Status {
 	return Status{Role: n.role, Leader: n.leader, Term: n.term, Commit: n.hard.Commit, OwnTermEntry: n.ownTerm}
 }
@@ -124,9 +122,8 @@ func (n *Node) Tick() {
 	}
 }
 
-// Step takes a message that another member sent to this one. It must be decoded
-// afresh for each delivery: parts of it are kept. An error says that the
-// message was refused; nothing has changed and the caller goes on.
+// Step processes a message from another member. It keeps parts of the message, so decode a new
+// copy for each delivery. An error means that the message was ignored; the caller can continue.
 func (n *Node) Step(m *raftpb.Message) error {
 	from, term := m.GetFrom(), m.GetTerm()
 	if !crossesNetwork(m.GetType()) || m.GetTo() != n.id || from == n.id || from == 0 || term == 0 || !n.mayBe(m) {
@@ -166,9 +163,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 	return nil
 }
 
-// mayBe tells whether the sender of a message may be a member. One that leads, or
-// wants to, may be a member that this one has not heard of: its log may end before
-// the change that made it one. Answers come from members only.
+// mayBe reports whether to accept a message from this sender. A leader or candidate may be
+// unknown, because this member's log may end before the change that added it. Responses are
+// accepted only from known members.
 func (n *Node) mayBe(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:
@@ -177,8 +174,8 @@ func (n *Node) mayBe(m *raftpb.Message) bool {
 	return n.members.Has(m.GetFrom())
 }
 
-// crossesNetwork tells whether a member without forwarding may get such a message
-// from another one.
+// crossesNetwork reports whether members may send each other this type of message, given that
+// proposals are never forwarded.
 func crossesNetwork(t raftpb.MessageType) bool {
 	switch t {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp,
@@ -188,17 +185,16 @@ func crossesNetwork(t raftpb.MessageType) bool {
 	return false
 }
 
-// acksNothing tells an acknowledgement of op 0, which no log here holds. A member
-// sends one to make the leader of an older term step down, and that has happened
-// if this member leads the newer one. Raft would then take it as an answer to its
-// probe and go on from op 1, which only a snapshot could deliver: for as long as
-// it leads, the other member would get nothing.
+// acksNothing reports whether a message acknowledges op 0. A follower sends one to make a leader
+// of an older term step down. If that member has since won a newer term, raft would take the
+// message as the answer to its probe and restart from op 1, which only a snapshot could deliver.
+// The follower would then receive nothing for the rest of the term.
 func (n *Node) acksNothing(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgAppResp && m.GetTerm() == n.term && m.GetIndex() == 0
 }
 
-// steady tells that a message cannot change role, leader, term or vote: the
-// traffic of a settled term, and what is older.
+// steady reports whether a message cannot change role, leader, term or vote. That is true of
+// normal replication traffic and of messages from older terms.
 func (n *Node) steady(m *raftpb.Message) bool {
 	term := m.GetTerm()
 	if term != n.term {
@@ -213,9 +209,8 @@ func (n *Node) steady(m *raftpb.Message) bool {
 	return false
 }
 
-// Propose asks for entries to be appended to the log, all or none. An error is
-// definite: they never take effect. Without one the outcome is known when they
-// are committed, or never. The data is copied; none may be empty.
+// Propose proposes entries, all or none. After an error they never take effect; otherwise they
+// may commit later. The data is copied, and no entry may be empty.
 func (n *Node) Propose(data ...[]byte) error {
 	if n.role != Leader {
 		return ErrNotLeader
@@ -241,19 +236,14 @@ func (n *Node) Propose(data ...[]byte) error {
 
 var proposalType = raftpb.MsgProp.Enum()
 
-// DropProposals makes this member answer ErrDropped to every proposal, as if too much
-// were uncommitted, and call dropped for each, until it is called with nil.
+// DropProposals makes every proposal fail with ErrDropped, and calls dropped for each. Passing
+// nil ends that.
 func (n *Node) DropProposals(dropped func()) { n.drops = dropped }
 
-// ReadIndex asks which op a linearizable read that begins now must wait for;
-// the answer is a Read of a later batch. It may never come: the leadership may
-// end first. So the caller keeps a timer and asks again, with a new ctx, or
-// gives up.
-//
-// A ctx is never used twice, restarts included, so that an answer cannot be
-// taken for that of another read: let its high half be a number of this boot,
-// counted or drawn, and its low half count. (This version of raft sends no ctx
-// over the network; the caller need not rely on that.)
+// ReadIndex starts a linearizable read. A later batch has a Read with the op to wait for. No
+// answer comes if leadership is lost, so the caller needs a timeout, and a retry needs a new ctx.
+// A ctx must never be reused, even after a restart: for example, put a boot number in its high
+// half and a counter in its low half.
 func (n *Node) ReadIndex(ctx uint64) error {
 	if n.role != Leader {
 		return ErrNotLeader
@@ -263,14 +253,13 @@ func (n *Node) ReadIndex(ctx uint64) error {
 	return nil
 }
 
-// changed notes that raft may have something to hand out and may have changed
-// its role.
+// changed notes that raft may have new output or a new role.
 func (n *Node) changed() {
 	n.dirty = true
 	n.refresh()
 }
 
-// refresh asks raft what it is.
+// refresh updates the cached raft status.
 func (n *Node) refresh() {
 	s := n.raw.BasicStatus()
 	role, term := roles[s.RaftState], s.GetTerm()
@@ -287,7 +276,7 @@ var roles = [...]Role{
 	raft.StatePreCandidate: PreCandidate,
 }
 
-// redraw starts the election timer anew.
+// redraw resets the election timer with a new random timeout.
 func (n *Node) redraw() {
 	n.elapsed = 0
 	n.timeout = n.election + n.rand.IntN(n.election)

@@ -29,7 +29,7 @@ func start(t *testing.T, c Config) *Node {
 	return n
 }
 
-// carryOut carries out one batch, if there is one.
+// carryOut processes the node's next batch, if there is one.
 func carryOut(n *Node, log *memLog) (Batch, bool) {
 	b, ok := n.Ready()
 	if ok {
@@ -41,8 +41,7 @@ func carryOut(n *Node, log *memLog) (Batch, bool) {
 	return b, ok
 }
 
-// The moments of campaigns follow from the source of randomness that was handed
-// in, and from nothing else: raft's own timer would strike at others.
+// Election timeouts depend only on the configured random source, not on raft's own timer.
 func TestCampaignsFollowTheSeed(t *testing.T) {
 	log := &memLog{}
 	n := start(t, config(1, 3, log))
@@ -85,7 +84,7 @@ func TestHeartbeats(t *testing.T) {
 	require.True(t, g.nodes[0].HasReady())
 }
 
-// A new leader may find entries of others in the batch that holds its own.
+// A new leader's first entry may share a batch with entries of earlier terms.
 func TestOwnTermEntryAmongOthers(t *testing.T) {
 	n := &Node{role: Leader, term: 3}
 	n.noteOwnTerm([]raftlog.Entry{{Op: 7, Term: 2}, {Op: 8, Term: 3}, {Op: 9, Term: 3}})
@@ -94,7 +93,7 @@ func TestOwnTermEntryAmongOthers(t *testing.T) {
 	require.EqualValues(t, 8, n.ownTerm)
 }
 
-// What was just appended is not read back to be committed or sent.
+// Entries that were just appended are committed and sent without reading the log.
 func TestNothingIsReadBackInSteadyFlow(t *testing.T) {
 	g := newGroup(t, 3)
 	for range 100 {
@@ -107,8 +106,8 @@ func TestNothingIsReadBackInSteadyFlow(t *testing.T) {
 	}
 }
 
-// A leader of a group of one must not answer with the commit index that it saved:
-// ops above it were acknowledged before it stopped.
+// After a restart, a sole member must not serve reads at its saved commit index, because it may
+// have acknowledged later ops.
 func TestSingleLeaderReadsNothingStale(t *testing.T) {
 	log := &memLog{}
 	log.Append(&raftlog.State{Term: 2, Vote: 1, Commit: 2}, []raftlog.Entry{
@@ -167,8 +166,8 @@ func TestWhatWaitsForTheSync(t *testing.T) {
 	}
 }
 
-// What is handed over stays as it was: proposals may come from a buffer that is
-// used again, committed entries wait for the caller.
+// The node copies proposals, so the caller may reuse its buffer, and it does not modify committed
+// entries that it has returned.
 func TestWhoOwnsTheBytes(t *testing.T) {
 	g := newGroup(t, 1)
 	buffer := []byte("first")
@@ -207,8 +206,8 @@ func TestRefusedProposalsNeverTakeEffect(t *testing.T) {
 	require.Panics(t, func() { _ = leader.Propose([]byte("a"), nil) })
 }
 
-// A member that missed everything is caught up from the log in bounded pieces,
-// and nobody keeps more than the end of the log in memory.
+// A member that missed everything catches up in messages of bounded size, and no member caches
+// more than the tail of the log.
 func TestCatchUpInPieces(t *testing.T) {
 	const entries, size = 3000, 1000
 	g := newGroup(t, 3)
@@ -295,7 +294,8 @@ func stopped(n *Node, f func()) (err error) {
 	return nil
 }
 
-// Settings of raft that the checks in front of it, and a fixed membership, hide.
+// This test checks the raft settings that no other test can observe, because this package's own
+// checks or a fixed membership mask them.
 func TestSettingsUnderneath(t *testing.T) {
 	g := newGroup(t, 3)
 	require.NotZero(t, g.nodes[1].Status().Leader)
@@ -334,7 +334,7 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// A log that lost ops below its first one cannot be applied from before them.
+// A member cannot start if its applied op lies before the beginning of its compacted log.
 func TestAppliedBelowTheLog(t *testing.T) {
 	log := cutLog{&memLog{}}
 	log.Append(&raftlog.State{Term: 2, Commit: 4}, []raftlog.Entry{{Op: 2, Term: 2}, {Op: 3, Term: 2}, {Op: 4, Term: 2}})
@@ -350,7 +350,7 @@ func TestAppliedBelowTheLog(t *testing.T) {
 	require.Equal(t, []op.Number{3, 4}, []op.Number{b.Committed[0].Op, b.Committed[1].Op})
 }
 
-// cutLog begins at op 3.
+// cutLog is a log that was compacted to begin at op 3.
 type cutLog struct{ *memLog }
 
 func (cutLog) First() op.Number { return 3 }

@@ -25,31 +25,32 @@ import (
 //	  Fetched: the leader asks what it has, and goes on from there
 //	  or, nothing heard for offerTimeouts: it offers anew
 
-// offerTimeouts is how many election timeouts an offer stands while nothing is heard
-// of it.
+// offerTimeouts is the number of election timeouts after which an unanswered snapshot offer
+// expires.
 const offerTimeouts = 4
 
-// Offer is what a leader says it can give to this member: all up to an op.
+// Offer is a leader's offer of a snapshot that covers everything up to an op.
 type Offer struct {
 	From uint64
 	Op   op.Number
 	Term uint64 // of Op
 }
 
-// sentOffer is one that this leader waits for.
+// sentOffer is a snapshot offer whose result this leader is waiting for.
 type sentOffer struct {
 	to   uint64
 	left int // ticks of raft
 }
 
-// Offered is the offer that came last, once; false if there is none.
+// Offered returns and clears the latest snapshot offer, or returns false if there is none.
 func (n *Node) Offered() (Offer, bool) {
 	o := n.offer
 	n.offer = Offer{}
 	return o, o.From != 0
 }
 
-// Fetching tells that a member works on an offer of this leader.
+// Fetching reports that a follower is still downloading this leader's snapshot, which keeps the
+// offer alive.
 func (n *Node) Fetching(id uint64) {
 	for i := range n.offers {
 		if n.offers[i].to == id {
@@ -58,8 +59,8 @@ func (n *Node) Fetching(id uint64) {
 	}
 }
 
-// Fetched tells that a member has what it was offered, or, without ok, that it gave
-// up.
+// Fetched reports that a follower has installed the offered snapshot or, if ok is false, has
+// given up.
 func (n *Node) Fetched(id uint64, ok bool) {
 	if n.role != Leader {
 		return
@@ -73,10 +74,11 @@ func (n *Node) Fetched(id uint64, ok bool) {
 	n.dirty = true
 }
 
-// offerTicks: raft is ticked once per heartbeat interval.
+// offerTicks returns the lifetime of an offer in raft ticks. raft is ticked once per heartbeat
+// interval.
 func (n *Node) offerTicks() int { return offerTimeouts * n.election / n.heartbeat }
 
-// noteOffers remembers to whom the messages of a batch offer something.
+// noteOffers records which followers the batch's messages offer a snapshot to.
 func (n *Node) noteOffers(ms []*raftpb.Message) {
 	for _, m := range ms {
 		if m.GetType() == raftpb.MsgSnap {
@@ -85,7 +87,7 @@ func (n *Node) noteOffers(ms []*raftpb.Message) {
 	}
 }
 
-// ageOffers gives offers up of which nothing is heard.
+// ageOffers expires the snapshot offers that have seen no progress.
 func (n *Node) ageOffers() {
 	for i := 0; i < len(n.offers); {
 		if n.offers[i].left--; n.offers[i].left > 0 {
@@ -96,10 +98,9 @@ func (n *Node) ageOffers() {
 	}
 }
 
-// takeOffer takes a snapshot message. raft gets it if it would not restore it: then
-// this member has what is offered, and raft's answer says so. Otherwise it is kept for
-// the caller if it comes from the leader that this member follows; any other one will
-// be repeated, or was meant for before.
+// takeOffer handles a snapshot message. If this member already has the offered op, raft gets the
+// message and acknowledges it. Otherwise the offer is saved for the caller if it comes from the
+// current leader, and dropped if not.
 func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	meta := m.GetSnapshot().GetMetadata()
 	o := Offer{From: m.GetFrom(), Op: op.Number(meta.GetIndex()), Term: meta.GetTerm()}
@@ -115,8 +116,8 @@ func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	return false, nil
 }
 
-// holds tells whether the log has what is offered. Something that is committed, and
-// whatever is offered is, does not go away again.
+// holds reports whether the log already contains the offered op. That op is committed, so it will
+// not be truncated.
 func (n *Node) holds(o Offer) bool {
 	if o.Op <= n.hard.Commit {
 		return true
@@ -129,9 +130,8 @@ func named(c *raftpb.ConfState, id uint64) bool {
 	return slices.Contains(c.GetVoters(), id) || slices.Contains(c.GetLearners(), id) || slices.Contains(c.GetVotersOutgoing(), id)
 }
 
-// Snapshot is what a member is offered that needs more than the log has: the op
-// before its first one. The membership is not that as of then but the present one,
-// which names whoever gets it; nobody restores it.
+// Snapshot describes the snapshot that a lagging follower is offered: the op before the log's
+// first. It carries the current membership, which includes the receiver. raft never restores it.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	base := s.log.First() - 1
 	if base <= 1 {

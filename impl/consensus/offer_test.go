@@ -13,14 +13,14 @@ import (
 	"purgelab/model/op"
 )
 
-// fetch is an offer that a member works on.
+// fetch is a snapshot download in progress.
 type fetch struct {
 	Offer
 	by, boot uint64
 	at       int // when it has everything
 }
 
-// drop lets the log of a member go that it has kept otherwise, but for a few ops.
+// drop compacts a member's log, keeping only the last few applied ops.
 func (c *cluster) drop(m *member) {
 	n := m.kept - min(m.kept, op.Number(c.rand.IntN(5)))
 	if !c.chance(15) || n < m.log.First() || n > m.log.synced.base()+op.Number(len(m.log.synced.entries)) {
@@ -31,8 +31,8 @@ func (c *cluster) drop(m *member) {
 	m.log.synced.compact(n)
 }
 
-// fetch ends what has been fetched: the member starts again from what the other one
-// kept, unless that is no more than it has.
+// fetch completes a snapshot download: the member restarts from the sender's state, unless it has
+// caught up meanwhile.
 func (c *cluster) fetch() {
 	c.fetches = slices.DeleteFunc(c.fetches, func(f fetch) bool {
 		m, from := c.members[f.by%10-1], c.members[f.From%10-1]
@@ -70,8 +70,8 @@ func (c *cluster) fetch() {
 	})
 }
 
-// Members that fall behind what others have kept go on from what they fetch, whatever
-// fails, and no acknowledged or committed op is lost, nor any promise.
+// Members that fall behind a compacted log catch up by snapshot under all faults, and lose no
+// vote and no acknowledged or committed op.
 func TestClustersThatCompact(t *testing.T) {
 	var fetched, rejoined, compacted int
 	runs := 12
@@ -91,14 +91,14 @@ func TestClustersThatCompact(t *testing.T) {
 	require.Positive(t, rejoined)
 }
 
-// offering is a message that offers op n of a term to member 2.
+// offering builds a snapshot message for member 2, with op n and the given term.
 func offering(from, term uint64, n op.Number, of uint64, voters ...uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: &from, To: proto.Uint64(2), Term: &term, Snapshot: &raftpb.Snapshot{
 		Metadata: &raftpb.SnapshotMetadata{Index: proto.Uint64(uint64(n)), Term: &of, ConfState: &raftpb.ConfState{Voters: voters}},
 	}}
 }
 
-// What a member does with an offer depends on what it has, and on who sends it.
+// Whether a member accepts a snapshot offer depends on its own log and on the sender.
 func TestOffers(t *testing.T) {
 	log := &memLog{image: image{state: raftlog.State{Term: 3, Commit: 2}, entries: []raftlog.Entry{{Op: 2, Term: 1}, {Op: 3, Term: 2}, {Op: 4, Term: 2}}}}
 	n := start(t, config(2, 3, log))
@@ -149,8 +149,8 @@ func TestOffers(t *testing.T) {
 	require.Zero(t, o, "not the leader")
 }
 
-// A log that begins above what a member has applied makes it suspect; one that begins
-// there does not, and is offered to those who need more.
+// A member is suspect if its log begins above its applied op. If the log begins right there, the
+// member starts, and offers a snapshot to followers that need older ops.
 func TestBeginsAboveTheFirstOp(t *testing.T) {
 	log := &memLog{image: image{state: raftlog.State{Term: 3, Commit: 70}, begin: 70, baseTerm: 2}}
 	c := config(1, 1, log)

@@ -45,8 +45,8 @@ func TestSafetyUnderFaults(t *testing.T) {
 	}
 }
 
-// A defect or a caller that breaks its promise must be seen within some runs. (A
-// vote before the sync is too rare here; testdata/vote-before-sync.txt shows it.)
+// The cluster's checks must catch each defect, and a caller that skips a required step, within a
+// few runs. (A vote before the fsync is too rare here; testdata/vote-before-sync.txt covers it.)
 func TestBrokenPromisesAreSeen(t *testing.T) {
 	for name, o := range map[string]options{
 		"acknowledge before sync": {defects: defect.AckBeforeSync},
@@ -65,9 +65,8 @@ func TestBrokenPromisesAreSeen(t *testing.T) {
 	}
 }
 
-// TestRejoin: nothing but term, vote and membership is synced. A member that loses
-// power comes back under another id and has to be taken in; under its old id it
-// would break what was agreed on.
+// If only term, vote and membership are fsynced, a member that loses power must rejoin with a new
+// ID. With its old ID it could make the group lose committed entries.
 func TestRejoin(t *testing.T) {
 	for _, voters := range []int{3, 5} {
 		rejoined, losses, committed := 0, 0, 0

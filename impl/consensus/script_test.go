@@ -16,8 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestScripts runs the files of testdata: commands, and what comes out of them.
-// After go test -run TestScripts -rewrite the diff is to be reviewed.
+// TestScripts runs the scripts in testdata and compares their output. The flag -rewrite updates
+// the expected output. The commands are:
 //
 //	group voters=N [ids=(1,2)|down] [defect=]   N fresh members, or some of them
 //	tick id= [n=]                       time passes for one member
@@ -35,7 +35,7 @@ import (
 //	log id= term= vote= commit= terms=(1,1,2)    writes a log by hand, synced
 //	boot id= [applied=]
 //
-// Batches are printed as they are carried out.
+// The output lists each batch as it is processed.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{}
@@ -242,7 +242,7 @@ func (s *script) result(err error) {
 	}
 }
 
-// take removes from the wire what the arguments match.
+// take removes and returns the in-flight messages that match the arguments.
 func (s *script) take(t *testing.T, d *datadriven.TestData) (taken []*raftpb.Message) {
 	var from, to uint64
 	var kind string

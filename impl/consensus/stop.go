@@ -5,8 +5,8 @@ import (
 	"runtime/debug"
 )
 
-// ErrPanic says that raft, or the code that drives it, found one of its
-// invariants broken. It is always a bug or a broken promise of the disk.
+// ErrPanic means that an invariant of raft or of this package was broken, by a bug or by a disk
+// that lost fsynced data.
 type ErrPanic struct {
 	Value any
 	Stack []byte
@@ -14,7 +14,7 @@ type ErrPanic struct {
 
 func (e *ErrPanic) Error() string { return fmt.Sprintf("consensus: panic: %v", e.Value) }
 
-// Recovered is n.Recovered, or for no n the panic itself.
+// Recovered calls n.Recovered, or wraps the panic value if n is nil.
 func Recovered(n *Node, v any) error {
 	if n == nil {
 		return &ErrPanic{Value: v, Stack: debug.Stack()}
@@ -22,10 +22,9 @@ func Recovered(n *Node, v any) error {
 	return n.Recovered(v)
 }
 
-// Recovered turns what a method of n panicked with into the error that stops
-// the replica: that of the log, if reading it failed, since raft knows no other
-// way to stop; an *ErrPanic otherwise. It is called from a deferred function,
-// where v is what recover returned.
+// Recovered converts v, the value recovered from a panic in a method of n, into the error that
+// stops the replica. That is the log's error if a read failed, which raft reports by panicking,
+// and otherwise an *ErrPanic.
 func (n *Node) Recovered(v any) error {
 	if n.log.err != nil {
 		return n.log.err

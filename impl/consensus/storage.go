@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Limits of the entries kept in raft's own form, so that what was just appended
-// need not be read and converted again when it commits or is resent.
+// Limits of the cache of recent entries, which avoids reading and converting an entry again when
+// it commits or is resent.
 const (
 	tailEntries = 1024
 	tailBytes   = 1 << 20
@@ -22,8 +22,8 @@ const (
 // type, term and index of up to 11 bytes each, and the length.
 const entryOverhead = 40
 
-// storage shows a raftlog.Log to raft. Entries handed out by Ready are in tail
-// before they are in the log; raft does not ask for them until Advance.
+// storage adapts a raftlog.Log to raft.Storage. Entries from Ready enter the cache (tail) before
+// they reach the log; raft does not read them until Advance.
 type storage struct {
 	log  raftlog.Log
 	hard *raftpb.HardState
@@ -94,7 +94,7 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return toRaft(es), nil
 }
 
-// at is the entry of op i if it is in the tail.
+// at returns the entry of op i if it is cached.
 func (s *storage) at(i uint64) *raftpb.Entry {
 	if k := i - s.first; k < uint64(len(s.tail)) { // below the first it wraps around
 		return s.tail[k]
@@ -102,7 +102,7 @@ func (s *storage) at(i uint64) *raftpb.Entry {
 	return nil
 }
 
-// extend puts entries that are about to be appended to the log in the tail.
+// extend caches entries that are about to be appended to the log.
 func (s *storage) extend(es []*raftpb.Entry) {
 	keep := 0
 	if next := es[0].GetIndex(); s.first < next && next <= s.first+uint64(len(s.tail)) {
@@ -125,7 +125,7 @@ func (s *storage) extend(es []*raftpb.Entry) {
 	}
 }
 
-// drop forgets the first entry of the tail.
+// drop evicts the oldest cached entry.
 func (s *storage) drop() {
 	s.bytes -= cost(s.tail[0])
 	s.tail, s.first = s.tail[1:], s.first+1
@@ -141,7 +141,7 @@ func (s *storage) failed(err error, format string, args ...any) error {
 	return s.err
 }
 
-// cost bounds the encoded size of an entry from above.
+// cost returns an upper bound on the encoded size of an entry.
 func cost(e *raftpb.Entry) int { return len(e.GetData()) + entryOverhead }
 
 var (

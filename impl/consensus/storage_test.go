@@ -12,8 +12,8 @@ import (
 	"purgelab/impl/raftlog"
 )
 
-// The log as raft sees it answers as raft's own storage does, whatever was
-// appended, replaced, or forgotten by a restart.
+// The storage adapter behaves like raft's MemoryStorage after any sequence of appends, overwrites
+// and restarts.
 func TestStorageAnswersAsMemoryStorage(t *testing.T) {
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -96,7 +96,7 @@ func compare(t *testing.T, r *rand.Rand, ours *storage, theirs *raft.MemoryStora
 	require.Equal(t, raft.ErrCompacted, err)
 }
 
-// The cost of an entry is a bound of its encoding.
+// The estimated cost of an entry is never below its encoded size.
 func TestCostBoundsTheEncoding(t *testing.T) {
 	for _, n := range []int{0, 1, 127, 128, 1 << 14, 1 << 21} {
 		e := &raftpb.Entry{Type: confChangeType, Term: proto.Uint64(^uint64(0)), Index: proto.Uint64(^uint64(0)), Data: make([]byte, n)}

@@ -1,5 +1,5 @@
-// Package corrupt is the one error for bytes on a disk that contradict what
-// must be there. It ends serving: nobody repairs by guess.
+// Package corrupt defines the error for corrupt data on disk. A replica that gets it stops
+// serving and does not attempt a repair.
 package corrupt
 
 import (
@@ -26,18 +26,18 @@ func (e *Error) Error() string {
 // Is makes errors.Is(err, ErrCorrupt) true.
 func (e *Error) Is(target error) bool { return target == ErrCorrupt }
 
-// Span is bytes of a file, from From up to To, whose damage must be refused:
-// something else on the disk shows that they were durable.
+// Span is the byte range [From, To) of a file that is known to be durable, so that corruption in
+// it must be detected.
 type Span struct {
 	File     string
 	From, To int64
 	Of       Kind
 }
 
-// Kind is what bytes of a disk hold.
+// Kind says what a Span contains.
 type Kind string
 
-// The kinds.
+// The kinds of data in a Span.
 const (
 	Journal   Kind = "journal"
 	Messages  Kind = "messages"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSwitches: every defect has a value of its own, which is not zero.
+// Every defect has a distinct, non-zero value.
 func TestSwitches(t *testing.T) {
 	all := map[Set]string{0: "none"}
 	for _, name := range Names() {

@@ -2,10 +2,9 @@ package engine
 
 import "purgelab/model/op"
 
-// Cut says where the start stands after a deletion of the records below cutoff:
-// -1 is the end, a cutoff at or below the start changes nothing, and any other
-// one outside of the partition is a *RangeError. It is the one place that decides
-// this, and does so before anything is changed.
+// Cut returns the start offset after a deletion up to cutoff. A cutoff of -1 means the end, and
+// one from 0 to the start changes nothing. Any other cutoff outside the log is a *RangeError. All
+// engines validate deletions here.
 func Cut(f Facts, cutoff op.Offset) (op.Offset, error) {
 	if cutoff == -1 {
 		cutoff = f.End

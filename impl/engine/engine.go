@@ -1,38 +1,29 @@
-// Package engine is the seam between a replica and what it materializes into:
-// the messages and the bookmarks of one partition. The interface Engine is all
-// that a replica knows of it; each layout is a package of its own below this one:
+// Package engine defines the interface between a replica and the storage of one partition's
+// messages and bookmarks. There are two implementations:
 //
-//	tagged  laid out by generation: a purge is one record, and what it purged is
-//	        removed later
-//	flat    one folder of segments and one file per bookmark: a purge empties them
+//	tagged  a directory per generation; a purge writes a marker, and old files are removed later
+//	flat    one directory of segments and one file per bookmark: a purge empties them
 //
-// The tagged engine can keep its messages in a database instead of segment files: see
-// Remote and package store.
+// The tagged engine can keep its messages in a database instead of segment files: see Remote and
+// package store.
 //
-// Package enginetest holds the contract that every one of them must keep:
-//
-//   - Facts, Read, FirstAt and Bookmark show the state as of Applied, whatever
-//     later ops the disk already holds. Front is the highest of those; a replica
-//     serves only when Applied has reached it.
-//   - Apply is idempotent by op number: what the disk holds is compared or
-//     passed over, not written again, and replay comes to the same state. The
-//     journal is the source; after a boot it is replayed above the checkpoint.
-//   - What a durable checkpoint covers is there whole at boot, or it is refused: by
-//     Open, or, of messages that Open took on trust, by Check and by every read that
-//     meets the damage, whichever comes first. What Open takes hardly depends on how
-//     many messages there are.
-//   - Start and end are stored facts, never derived from the records that happen
-//     to remain: earliest is the start when nothing is stored, latest never goes
-//     down within a generation, and a read below the start is refused before
-//     anything was reclaimed.
-//   - An advance of the start changes a number; removing what lies below it is
-//     Reclaim, one thing a call, never anything that a reader or a later append
-//     needs, and never before the start is durable.
-//   - What is exported is the last durable checkpoint, and imported it opens as the
-//     same state. What was purged or deleted, before that or since, cannot be read of
-//     an export; all else can.
-//   - A step that fails leaves state and facts as they were, and can be taken
-//     again.
+// Package enginetest checks the rules that every engine must follow:
+//   - Facts, Read, FirstAt and Bookmark show the state as of Applied, even if the disk holds
+//     later ops. Front is the highest op on disk, and a replica serves only once Applied has
+//     reached it.
+//   - Apply is idempotent by op number. After a restart the journal is replayed from the
+//     checkpoint, and data that is already on disk is verified or skipped.
+//   - Corruption of checkpointed data is reported by Open or, for old messages that Open does
+//     not read, by Check or the first read. The time that Open takes hardly depends on the
+//     number of messages.
+//   - Start and end are stored, never derived from the remaining records. The end never falls
+//     within a generation, and a read below the start is refused even before the data is
+//     removed.
+//   - A deletion only moves the start. Reclaim removes the files below it, one per call, and
+//     only after the new start is durable.
+//   - Export returns the last durable checkpoint, and importing it gives the same state. An
+//     export never returns messages that were purged or deleted, even after it was made.
+//   - A step that fails changes nothing and can be retried.
 package engine
 
 import (
@@ -49,19 +40,18 @@ import (
 	"purgelab/model/op"
 )
 
-// Bootstrap is the op that begins the log; nothing is materialized by it.
+// Bootstrap is the first op of every log. It has no effect on the state.
 const Bootstrap op.Number = 1
 
-// ErrNotSynced: a step of a purge synced a folder from which files were unlinked,
-// and the sync failed.
+// ErrNotSynced means that a purge step failed to fsync a directory after unlinking files in it.
 var ErrNotSynced = errors.New("files were unlinked, but the directory fsync failed")
 
-// Engine is one partition on one disk. It is not safe for concurrent use.
+// Engine stores the messages and bookmarks of one partition on one disk. It is not safe for
+// concurrent use.
 type Engine interface {
-	// Facts as of Applied.
+	// Facts returns the state as of the last applied op.
 	Facts() Facts
-	// Extra is what the caller gave to the checkpoint that Open found, or to the
-	// last durable one since.
+	// Extra returns the caller's data in the last durable checkpoint.
 	Extra() []byte
 	// Bookmark looks a bookmark up.
 	Bookmark(k op.Key) (op.Position, bool)
@@ -72,36 +62,35 @@ type Engine interface {
 	Read(from op.Offset, max int) ([]op.Record, error)
 	// FirstAt finds the first record with a timestamp of at least ts.
 	FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
-	// Apply materializes op n, which must be the one after Applied, without a
-	// sync. The effect was validated. After an error nothing has changed.
+	// Apply applies the validated effect of op n, which must follow Applied, without an fsync. An
+	// error leaves the state unchanged.
 	Apply(n op.Number, eff Effect) error
-	// Checkpoint begins to make the state as of now durable, with extra, which
-	// must not change. Ops may be applied between its steps, and are not part of
-	// it. A checkpoint that is under way is given up.
+	// Checkpoint begins to make the current state durable, together with extra, which the caller
+	// must not modify. Ops applied between its steps are not included. It cancels any checkpoint
+	// in progress.
 	Checkpoint(extra []byte) Task
-	// Purge begins generation g, empty. What n is depends on the layout. extra
-	// goes into the checkpoint of the new generation and must not change.
+	// Purge begins the empty generation g. n is the purge's op (tagged) or the floor (flat).
+	// extra is stored in the new generation's checkpoint and must not be modified.
 	Purge(n op.Number, g op.Generation, extra []byte) Task
-	// Reclaim removes one thing that no state needs. A crash at any point, and an
-	// unlink that comes back, change nothing visible.
+	// Reclaim removes one obsolete file or directory. Neither a crash during it nor a lost unlink
+	// has a visible effect.
 	Reclaim() (Reclaimed, error)
-	// Check reads some of the messages that Open took on trust and that were not
-	// checked since; more tells whether there are others.
+	// Check verifies some of the old messages that Open did not read; more reports whether any
+	// remain.
 	Check() (more bool, err error)
-	// Export is the last durable checkpoint, for a transfer. It is ErrNoPoint if there
-	// is none, or none that another replica could begin with, or one with messages that
-	// were deleted since.
+	// Export returns the last durable checkpoint, for a state transfer. It returns ErrNoPoint if
+	// there is no usable checkpoint, or if messages in it have since been deleted.
 	Export() (Export, error)
-	// Close lets all files go; it syncs nothing.
+	// Close closes all files without an fsync.
 	Close()
 }
 
-// Task is work of several durable steps. Other calls may come between them.
+// Task is a checkpoint, purge or import that takes several durable steps. Other engine calls may
+// occur between them.
 type Task interface {
-	// Step takes the next step. did names it if it is one that others can see.
-	// After an error everything is as before, and Step may be called again; if a
-	// sync has failed it will fail until the engine is opened anew, because a
-	// repeated sync may lie.
+	// Step performs the next step; did names it if it is traced. After an error nothing has
+	// changed and Step may be retried. After a failed fsync it fails until the engine is
+	// reopened, because a repeated fsync may falsely succeed.
 	Step() (done bool, did observe.Action, err error)
 }
 
@@ -109,16 +98,16 @@ type Task interface {
 type Reclaimed struct {
 	// More tells whether to call again.
 	More bool
-	// Folder: all that was left of Generation is gone with this call.
+	// Folder is true if this call removed the directory of Generation.
 	Folder     bool
 	Generation op.Generation
-	// Segment: a file of messages below the start is gone; of those that are left
-	// Lowest is the first.
+	// Segment is true if this call removed a segment file. Lowest is then where the first
+	// remaining one begins.
 	Segment bool
 	Lowest  op.Offset
 }
 
-// Options of an Open.
+// Options configures the opening of an engine.
 type Options struct {
 	FS       vfs.FS
 	Dir      string // of the partition
@@ -126,8 +115,8 @@ type Options struct {
 	// SegmentBytes is the size of a segment file, IndexEvery the distance of
 	// points in its index; 0 means the defaults of package segment.
 	SegmentBytes, IndexEvery int
-	// BookmarkSlack is how many dead frames a bookmark log may hold before it is
-	// rewritten; 0 means the default of package bookmark.
+	// BookmarkSlack is how many obsolete frames a bookmark log may hold before it is rewritten; 0
+	// means the default of package bookmark.
 	BookmarkSlack int
 	// RemoveLast removes the last segment file too, once all its messages are deleted.
 	RemoveLast bool
@@ -141,20 +130,20 @@ type Options struct {
 // Report says what an Open found and did.
 type Report struct {
 	Marker Marker // as found; state None without one
-	// Did are the steps that finished a purge before anything was loaded.
+	// Did lists the steps with which Open finished an interrupted purge.
 	Did       []observe.Action
 	Segments  segment.Report
 	Bookmarks bookmark.Report
 	Front     op.Number
 }
 
-// Marker is the durable fact of a purge.
+// Marker is the durable record of a purge's progress.
 type Marker = purge.Marker
 
 // BookmarkEntry is one bookmark and the op that set it.
 type BookmarkEntry = bookmark.Entry
 
-// Facts are what the engine knows of the partition as of Applied.
+// Facts summarize the state of the partition as of op Applied.
 type Facts struct {
 	Incarnation op.Incarnation
 	Generation  op.Generation
@@ -165,11 +154,11 @@ type Facts struct {
 	Front         op.Number // highest op that the disk gives evidence of
 	Start, End    op.Offset
 	LastTimestamp op.Timestamp // of the last message appended, in any generation
-	// Previous is the era before the boundary, as ops up to it have left it; only
-	// an engine whose boundary lies above Applied has one.
+	// Previous is the state of the generation before the purge. It is set only while Applied is
+	// below the boundary.
 	Previous Era
-	// Resetting is a generation whose reset was begun and may have destroyed
-	// messages, 0 if there is none: nothing may be served before it is purged.
+	// Resetting is the generation of an unfinished reset that may have removed messages, or 0.
+	// Nothing may be served until that purge is repeated.
 	Resetting op.Generation
 	Settled   op.Generation
 }
@@ -182,7 +171,7 @@ func (f *Facts) Check(from op.Offset) error {
 	return nil
 }
 
-// Take makes the facts those as of op n, whose effect is stored.
+// Take updates the facts for the effect of op n, after it has been stored.
 func (f *Facts) Take(n op.Number, eff Effect) {
 	switch eff.Kind {
 	case Append:
@@ -204,7 +193,7 @@ type Era struct {
 	Generation op.Generation
 	Start, End op.Offset
 	Boundary   op.Number
-	// Bookmarks by key; never changed in place.
+	// Bookmarks is sorted by key, and never modified in place.
 	Bookmarks []BookmarkEntry
 }
 
@@ -212,7 +201,7 @@ type Era struct {
 type EffectKind uint8
 
 const (
-	// None: the op only takes its number.
+	// None changes nothing but the applied op.
 	None EffectKind = iota
 	// Append stores Payloads at the end, with Timestamp.
 	Append
@@ -222,7 +211,7 @@ const (
 	Delete
 	// Advance moves the start up to Start.
 	Advance
-	// Settle notes that purge Settled came to nothing.
+	// Settle records that the purge intent Settled was resolved without a purge.
 	Settle
 )
 

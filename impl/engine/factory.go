@@ -13,7 +13,8 @@ type Factory interface {
 	Open(Options) (Engine, Report, error)
 	// Import writes a snapshot into a data directory.
 	Import(ImportOptions, *Point) Import
-	// Proved lists the bytes of a data directory whose corruption the engine must detect.
+	// Proved lists the byte ranges of a data directory that are known to be durable, so that the
+	// engine must detect corruption in them.
 	Proved(Options) ([]corrupt.Span, error)
 }
 

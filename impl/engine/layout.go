@@ -7,10 +7,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// LayoutError is the error of an Open that finds the record of a purge in another
-// layout. What such a record means here nobody can say, and without it nobody knows
-// what was purged: the log would be materialized from its beginning. So it is
-// refused, and nothing is changed.
+// LayoutError means that Open found a purge record written by the other engine. It cannot
+// interpret that record, and ignoring it would replay purged ops, so it refuses the directory and
+// changes nothing.
 type LayoutError struct {
 	File, Layout string
 }
@@ -19,8 +18,8 @@ func (e *LayoutError) Error() string {
 	return fmt.Sprintf("engine: %s belongs to the %s storage layout; the directory was written by another purge design", e.File, e.Layout)
 }
 
-// RefuseLayout is a *LayoutError if one of the files, which are those of a layout,
-// is there.
+// RefuseLayout returns a *LayoutError if any of the given files, which belong to another engine,
+// exists.
 func RefuseLayout(fs vfs.FS, layout string, files ...string) error {
 	for _, name := range files {
 		f, err := fs.Open(name)

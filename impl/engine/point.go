@@ -9,16 +9,15 @@ import (
 	"purgelab/model/op"
 )
 
-// ErrNoPoint: there is no durable state that could be exported now. It is worth
-// asking again after the next checkpoint.
+// ErrNoPoint means that there is no checkpoint to export now. Try again after the next one.
 var ErrNoPoint = errors.New("engine: no checkpoint is usable as a snapshot")
 
-// ErrGone: what was exported is purged, or deleted, since then.
+// ErrGone means that the exported messages have since been purged or deleted.
 var ErrGone = segment.ErrGone
 
-// Point is the state of a partition as of op Applied: what a durable checkpoint covers.
-// Points of two replicas that applied the same ops are the same, if they began their
-// files at the same messages.
+// Point describes a snapshot: the checkpointed state of a partition as of op Applied. Two
+// replicas that applied the same ops have equal points if their segment files begin at the same
+// offsets.
 type Point struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation
@@ -30,47 +29,46 @@ type Point struct {
 	Timestamp   op.Timestamp // of the last message ever appended
 	// Extra is what the caller gave to the checkpoint.
 	Extra []byte
-	// Bookmarks by key.
+	// Bookmarks is sorted by key.
 	Bookmarks []BookmarkEntry
 	// Pieces hold the messages from Start up to End.
 	Pieces []segment.Piece
-	// Previous is the era before a boundary above Applied: then there is nothing in
-	// this one yet.
+	// Previous is the state of the generation before the purge. It is set only while Applied is
+	// below the boundary, and the current generation is then empty.
 	Previous Era
 }
 
-// Export is a point, and what it names can be read.
+// Export gives read access to a snapshot.
 type Export interface {
 	Point() *Point
-	// Read returns whole batches of a piece from a byte on, as they travel: as many
-	// as fit max bytes, but at least one. It is ErrGone if they were purged since, or
-	// one of their messages was deleted: neither travels.
+	// Read returns whole batches of a piece from a byte offset, in transfer format: as many as
+	// fit in max bytes, but at least one. It returns ErrGone if any of their messages has since
+	// been purged or deleted.
 	Read(piece int, at int64, max int) ([]byte, error)
-	// Release lets the files go.
+	// Release closes the snapshot's files.
 	Release()
 }
 
-// Import writes the state of a point into a folder of its own, from which Open boots
-// once all of it is there.
+// Import writes a snapshot into a new data directory, which Open can use once it is complete.
 type Import interface {
-	// Begin makes the folder, and removes from it what another import left, but for
-	// messages: of them Messages keeps what it can use.
+	// Begin creates the directory and removes the leftovers of an earlier import, except
+	// messages, which Messages may reuse.
 	Begin() error
-	// Messages is where the pieces go.
+	// Messages returns the writer for the snapshot's pieces.
 	Messages() (*segment.Intake, error)
-	// Seal begins to write the rest, once the last piece is there. After its last
-	// step the folder, and its name, are durable.
+	// Seal writes the rest of the state after the last piece has arrived. After the task's last
+	// step, the directory and its name are durable.
 	Seal() Task
 }
 
-// ImportOptions say where a point goes.
+// ImportOptions say where a snapshot is imported.
 type ImportOptions struct {
 	Options // of the engine that will be opened; Dir is the folder
-	// Own are the facts of the state that the receiver has.
+	// Own is the receiver's current state.
 	Own Facts
 }
 
-// PointError says what of a point contradicts what.
+// PointError describes an inconsistency in a snapshot's description.
 type PointError struct {
 	What      string
 	Want, Got any
@@ -80,7 +78,7 @@ func (e *PointError) Error() string {
 	return fmt.Sprintf("engine: inconsistent snapshot: %s: expected %v, got %v", e.What, e.Want, e.Got)
 }
 
-// Check refuses a point that contradicts itself.
+// Check returns a *PointError if the point is inconsistent.
 func (p *Point) Check() error {
 	bad := func(what string, want, got any) error { return &PointError{what, want, got} }
 	switch {
@@ -160,7 +158,7 @@ func (p *Point) checkBookmarks() error {
 	return nil
 }
 
-// Clear removes all names of a folder that keep does not want, and makes that durable.
+// Clear removes every entry of a directory that keep rejects, and fsyncs the directory.
 func Clear(fs vfs.FS, label vfs.Label, dir string, keep func(name string) bool) error {
 	names, err := fs.List(dir)
 	if err != nil {

@@ -1,22 +1,21 @@
-// Package framed is what the log files of a replica have in common: a file begins
-// with a header that says whose it is, and goes on with frames, each of which can
-// be told from damage. What a frame holds is the business of its log.
+// Package framed implements the structure that all log files share: a header that identifies the
+// file's owner, followed by checksummed frames. Each log defines the contents of its frames.
 //
-// A header is sealed by a CRC-32C of all that comes before it:
+// A header ends with a CRC-32C of the bytes before it:
 //
 //	+0       magic   u32
 //	+4       ...
 //	+size-4  crc32c  u32
 //
-// A frame, little endian, says how long it is:
+// A frame, little endian:
 //
 //	+0   magic   u32
 //	+4   length  u32   of what follows the log's own fixed part
-//	+8   crc32c  u32   of the rest, begun with a sum that names the owner
+//	+8   crc32c  u32   of the rest, seeded with the owner's checksum
 //	+12  ...
 //
-// The sum that a checksum begins with keeps a frame of another owner, and one
-// that lies inside a payload, from passing for one of this file.
+// The seed keeps a frame of another replica's file, or one embedded in a payload, from being
+// taken for a frame of this file.
 package framed
 
 import (
@@ -29,13 +28,13 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Castagnoli is the polynomial of every checksum on a disk.
+// Castagnoli is the CRC-32C table that all checksums on disk use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Sum is the checksum that those of a file's frames begin with.
+// Sum returns the seed for the checksums of a file's frames.
 func Sum(owner []byte) uint32 { return crc32.Checksum(owner, Castagnoli) }
 
-// SealHeader ends a header that begins at b[at:] with its checksum.
+// SealHeader appends the checksum to the header that begins at b[at:].
 func SealHeader(b []byte, at int) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[at:], Castagnoli))
 }
@@ -59,8 +58,8 @@ func CheckHeader(file, what string, b []byte, size int, magic uint32) error {
 	return nil
 }
 
-// Seal fills in magic, length and checksum of frame f, whose fixed part is of
-// fixed bytes.
+// Seal fills in the magic, length and checksum of frame f. fixed is the size of the frame's fixed
+// part.
 func Seal(f []byte, fixed int, magic, sum uint32) {
 	binary.LittleEndian.PutUint32(f, magic)
 	binary.LittleEndian.PutUint32(f[4:], uint32(len(f)-fixed))
@@ -71,9 +70,8 @@ func checksum(f []byte, sum uint32) uint32 {
 	return crc32.Update(crc32.Update(sum, Castagnoli, f[:8]), Castagnoli, f[12:])
 }
 
-// Check returns the frame at the beginning of b, which goes on to the end of the
-// file; at is its place in file and what its kind, for the error, which is a
-// *corrupt.Error.
+// Check verifies and returns the first frame of b, which extends to the end of the file. An error
+// is a *corrupt.Error that names file, the offset at and the kind of frame, what.
 func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) ([]byte, error) {
 	if len(b) < fixed {
 		return nil, &corrupt.Error{File: file, Offset: at, What: what + " header size", Want: fixed, Got: len(b)}
@@ -93,8 +91,8 @@ func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) 
 	return b, nil
 }
 
-// Cut removes what lies above size, durably. Its calls carry label with one of
-// the endings .truncate and .sync.
+// Cut truncates a file to size and fsyncs it. The disk calls have label with the suffixes
+// .truncate and .sync.
 func Cut(h vfs.File, label vfs.Label, size int64) error {
 	if err := h.Truncate(label+".truncate", size); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 
 const magic = 0x31545354
 
-// TestDamageOneByte: no byte of a header or of a frame can change unseen.
+// A change to any byte of a header or a frame is detected.
 func TestDamageOneByte(t *testing.T) {
 	sum := Sum([]byte("mine"))
 	f := make([]byte, 20, 20+7)
@@ -46,7 +46,7 @@ func TestDamageOneByte(t *testing.T) {
 	require.EqualError(t, CheckHeader("x.log", "test", head[:5], len(head), magic), "corrupt: x.log at byte 0: test header size: want 10, got 5")
 }
 
-// TestCut: what was cut off does not come back with a power loss.
+// Truncated bytes do not return after a power loss.
 func TestCut(t *testing.T) {
 	d := crashfs.New()
 	h, err := d.FS().Create("t", "x.log")

@@ -9,9 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// BenchmarkAppend appends entries of 100 bytes, one at a time, with a sync after
-// every fourth, and compares with a bare copy of the same bytes into memory,
-// measured in the same run: x-copy is how many times dearer the journal is.
+// BenchmarkAppend appends 100-byte entries one at a time, with an fsync after every fourth. The
+// metric x-copy is its cost relative to copying the same bytes in memory.
 func BenchmarkAppend(b *testing.B) {
 	data := make([]byte, 100)
 	entries := make([]raftlog.Entry, 1)

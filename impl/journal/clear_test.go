@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A log that is cleared begins above its last op, or is as before, whatever crash comes in
-// between; its files go, and are never read again. What is appended then is there.
+// After a crash at any point of Clear, the log is either unchanged or empty above its last op.
+// Cleared files are removed without being read, and later appends survive.
 func TestClear(t *testing.T) {
 	for point := 1; ; point++ {
 		for _, power := range []bool{false, true} {

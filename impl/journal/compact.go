@@ -34,10 +34,11 @@ import (
 // If last is above op, all between the two was dropped by an entry that a later
 // file has. Without a frame before it the file need not be there yet.
 
-// startBytes is the size of the value.
+// startBytes is the size of an encoded start record.
 const startBytes = 60
 
-// start says what lies before a file.
+// start describes the state of the log just before a file. The start record holds it for the
+// first file that compaction has kept.
 type start struct {
 	number uint32
 	seq    uint64
@@ -47,10 +48,10 @@ type start struct {
 	state  raftlog.State
 }
 
-// firstStart is that of a journal from which nothing was dropped.
+// firstStart is the start of a journal that was never compacted.
 var firstStart = start{number: 1, op: Bootstrap, term: 1, last: Bootstrap, state: raftlog.State{Term: 1, Commit: Bootstrap}}
 
-// startFile is where the record of a journal is.
+// startFile returns the path of a journal's start record.
 func startFile(dir string) string { return dir + "/start" }
 
 func (s *start) encode() []byte {
@@ -61,7 +62,7 @@ func (s *start) encode() []byte {
 	return b
 }
 
-// readStart reads what lies before the log; found says that there is a record.
+// readStart reads the start record; found is false if there is none.
 func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, err error) {
 	b, answer, err := record.Read(fs, startFile(dir), id)
 	if answer != record.Value {
@@ -81,19 +82,19 @@ func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, 
 	return s, true, nil
 }
 
-// Begins is the op above which the journal in dir begins; nothing is opened.
+// Begins returns the last op that the journal in dir has dropped, without opening the journal.
 func Begins(fs vfs.FS, dir string, id record.Identity) (op.Number, error) {
 	s, _, err := readStart(fs, dir, id)
 	return s.op, err
 }
 
-// begun is a file and what lies before it.
+// begun is a journal file with the state of the log just before it.
 type begun struct {
 	start
 	bytes int64 // of the file, once it is full
 }
 
-// Bytes is how much of the disk the log takes.
+// Bytes returns the size of the log on disk.
 func (j *Journal) Bytes() int64 {
 	n := j.size
 	for i := range j.files {
@@ -102,8 +103,8 @@ func (j *Journal) Bytes() int64 {
 	return n
 }
 
-// Below returns the last op that must be dropped for the log to take at most that many bytes,
-// or to have only the file that is being written.
+// Below returns the op up to which the log must be compacted to fit in the given bytes. It never
+// goes beyond the start of the current file.
 func (j *Journal) Below(bytes int64) op.Number {
 	over := j.Bytes() - bytes
 	for i := range j.files {
@@ -128,10 +129,9 @@ func (j *Journal) BytesUpTo(n op.Number) int64 {
 // LastFileBytes returns how much of the file that is being written is in use.
 func (j *Journal) LastFileBytes() int64 { return max(0, j.size-fileHeader) }
 
-// Compact drops, of the ops up to n, those that older files hold whose other ops may
-// go, too; the file that is being written stays. dropped tells whether it did
-// anything. What it drops must be kept elsewhere, durably. After an error the log is
-// as before. The files are removed by Reclaim.
+// Compact drops the files that hold only ops up to n, except the current file, and reports
+// whether it dropped any. The caller must have made those ops durable elsewhere. An error leaves
+// the log unchanged. Reclaim removes the files.
 func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 	if j.failed != nil {
 		return false, j.failed
@@ -173,9 +173,9 @@ func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 	return true, nil
 }
 
-// Clear drops all ops, as Compact does some: what is left is a log that Begin made above
-// the last one. What it drops must be kept elsewhere, durably. After an error the log is
-// as before. Nothing of the files is read again, and Reclaim removes them.
+// Clear drops all ops, and leaves an empty log that continues after the last one. The caller must
+// have made those ops durable elsewhere. An error leaves the log unchanged. Reclaim removes the
+// files.
 func (j *Journal) Clear() error {
 	if j.failed != nil {
 		return j.failed
@@ -198,17 +198,16 @@ func (j *Journal) Clear() error {
 	return err
 }
 
-// lastBefore is the last op that lies in a file before this one. Where an op lies
-// never goes down along the log.
+// lastBefore returns the last op that is stored in a file with a lower number.
 func (j *Journal) lastBefore(number uint32) op.Number {
 	return j.base + op.Number(sort.Search(len(j.index), func(i int) bool { return j.index[i].file >= number }))
 }
 
-// Reclaimable tells whether there is anything for Reclaim.
+// Reclaimable reports whether Reclaim has a file to remove.
 func (j *Journal) Reclaimable() bool { return len(j.below) > 0 }
 
-// Reclaim removes one file that the log does not need any more; more tells whether
-// to call again. A crash at any point, and an unlink that comes back, change nothing.
+// Reclaim removes one compacted file; more reports whether to call it again. Neither a crash
+// during it nor a lost unlink has any effect.
 func (j *Journal) Reclaim() (more bool, err error) {
 	if len(j.below) == 0 {
 		return false, nil
@@ -221,9 +220,9 @@ func (j *Journal) Reclaim() (more bool, err error) {
 	return len(j.below) > 0, nil
 }
 
-// Begin makes a journal in dir, durably, that goes on above op n of a term, with a
-// state: what a replica has that got everything up to n in another way. There is none
-// in dir, or one that Begin made before and that nothing was appended to.
+// Begin durably creates an empty journal in dir that continues after op n of the given term, for
+// a replica that received the ops up to n as a snapshot. dir must hold no journal, or only an
+// unused one from an earlier Begin.
 func Begin(fs vfs.FS, dir string, id record.Identity, n op.Number, term uint64, state raftlog.State) error {
 	if err := durable.Mkdir(fs, "journal.begin", dir); err != nil {
 		return fmt.Errorf("journal: create after op %d: %w", n, err)

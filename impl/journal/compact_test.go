@@ -43,9 +43,8 @@ func reclaimAll(t require.TestingT, j *Journal) {
 	}
 }
 
-// Whatever op a journal is compacted up to, at most those go; the term of the op
-// before the first stays, and so does all of the rest, after a boot, too. Only whole
-// files go, so what is kept in vain is less than a file.
+// Compaction up to any op keeps all later ops and the term of the last dropped one, also after a
+// restart. It drops whole files, and keeps less than one file more than necessary.
 func TestCompact(t *testing.T) {
 	const last = 40
 	for to := op.Number(1); to <= last; to++ {
@@ -92,8 +91,8 @@ func TestCompact(t *testing.T) {
 	}
 }
 
-// A journal that is appended to and compacted by turns stays as large as what must
-// be kept, in memory, too.
+// With regular compaction, the journal's disk and memory use stay proportional to the ops that it
+// must keep.
 func TestCompactedIsBounded(t *testing.T) {
 	d := crashfs.New()
 	j, _ := open(t, d, 400)
@@ -110,8 +109,8 @@ func TestCompactedIsBounded(t *testing.T) {
 	require.Less(t, len(j.index), 30)
 }
 
-// A later file may begin with ops that follow some that an entry dropped since.
-// They are not there any more, and are not taken for missing.
+// A file may begin after ops that a later entry has overwritten. After compaction, Open does not
+// report those ops as missing.
 func TestCompactWhereOpsWereDropped(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		d := crashfs.New()
@@ -150,10 +149,9 @@ func TestCompactWhereOpsWereDropped(t *testing.T) {
 	}
 }
 
-// TestEveryCrashPointOfCompaction stops a journal that is appended to, compacted and
-// reclaimed at each call, then again at each call of the boot that follows. The log
-// begins where it did or where it was going to, holds what was synced above that, and
-// nothing piles up.
+// TestEveryCrashPointOfCompaction crashes at each disk call of appending, compacting and
+// reclaiming, and again at each call of the recovery. The log must begin at its old or its new
+// start, keep all fsynced ops above it, and leak no files.
 func TestEveryCrashPointOfCompaction(t *testing.T) {
 	total, _ := compactRun(t, 0, 0, false, 0)
 	require.Greater(t, total, 40)
@@ -248,8 +246,8 @@ func compactRun(t *testing.T, point, second int, power bool, draw uint64) (calls
 	return calls, bootCalls
 }
 
-// Every byte of the record of the start is proved, and so is the header of the file
-// that it names: where a journal begins is never guessed.
+// Open detects corruption of any byte of the start record, or of the header of the file that it
+// names.
 func TestDamageToTheStart(t *testing.T) {
 	d := crashfs.New()
 	j, _ := open(t, d, 300)
@@ -297,8 +295,8 @@ func TestDamageToTheStart(t *testing.T) {
 	require.ErrorContains(t, err, fmt.Sprintf("first journal file: want %d, got none", j.files[0].number))
 }
 
-// A journal that was begun above an op goes on from there, whatever crash comes
-// between, and beginning it twice is beginning it.
+// A journal that Begin created continues after its op, despite a crash at any point. Begin is
+// idempotent.
 func TestBegin(t *testing.T) {
 	state := raftlog.State{Term: 9, Vote: 3, Commit: 70}
 	for point := 1; ; point++ {
@@ -365,8 +363,8 @@ func TestOpenSyncsTheStartRecord(t *testing.T) {
 	}
 }
 
-// TestManyCompactedLives is TestManyLives with compactions between: what was promised
-// above the start is there, and so is the term before it.
+// TestManyCompactedLives is TestManyLives with compactions: fsynced ops above the start must
+// survive, and so must the term of the op before them.
 func TestManyCompactedLives(t *testing.T) {
 	compacted := 0
 	for seed := range uint64(300) {

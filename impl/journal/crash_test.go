@@ -13,9 +13,9 @@ import (
 	"purgelab/model/op"
 )
 
-// TestEveryCrashPoint runs a script of appends and syncs, stops it at each
-// call, loses power, and expects: everything that was synced, at most what was
-// appended, each Append whole or not at all, and a journal that goes on.
+// TestEveryCrashPoint cuts the power at each disk call of a script of appends and fsyncs. The
+// journal must keep everything that was fsynced, hold each Append entirely or not at all, and
+// remain usable.
 func TestEveryCrashPoint(t *testing.T) {
 	for _, o := range []Options{{FileBytes: 4000}, {FileBytes: 220}, {FileBytes: 4000, Room: true}, {FileBytes: 220, Room: true}} {
 		for _, power := range []bool{false, true} {
@@ -111,8 +111,8 @@ func crashRun(t *testing.T, o Options, point int, power bool, draw uint64) (call
 	return calls
 }
 
-// TestCrashDuringOpen stops the machine while it opens a journal whose end is in
-// the cache only, then loses power.
+// TestCrashDuringOpen crashes while Open recovers a journal whose tail is only in the page cache,
+// and then cuts the power.
 func TestCrashDuringOpen(t *testing.T) {
 	for point := range 12 {
 		for draw := range uint64(20) {
@@ -148,10 +148,9 @@ func TestCrashDuringOpen(t *testing.T) {
 	}
 }
 
-// TestManyLives runs drawn appends and syncs through many lives, each ended by a
-// process crash or a power loss at a drawn call, that of Open included. What
-// Synced promised in any life must be there in the next, with its term, unless a
-// later append has overwritten it.
+// TestManyLives runs random appends and fsyncs across many restarts, with a process crash or
+// power loss at a random disk call, even within Open. Every op that Synced covered must survive
+// with its term, unless a later append overwrote it.
 func TestManyLives(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {

@@ -22,8 +22,8 @@ const (
 	hasState = 1
 )
 
-// identitySum is where the checksum of each frame starts, so that a frame of
-// another replica, or one inside a payload, never passes for one of ours.
+// identitySum returns the seed of each frame's checksum. It keeps a frame of another replica, or
+// one embedded in a payload, from being accepted.
 func identitySum(id record.Identity) uint32 {
 	return framed.Sum(id.Append(nil))
 }
@@ -89,7 +89,7 @@ func appendFrame(b []byte, sum uint32, inc op.Incarnation, seq, synced uint64, s
 	return b
 }
 
-// frame is a decoded frame; data of entries are parts of the buffer read.
+// frame is a decoded frame. Its entries' data points into the read buffer.
 type frame struct {
 	seq, synced uint64
 	size        int64 // with its header
@@ -100,8 +100,8 @@ type frame struct {
 	count       int
 }
 
-// decodeFrame reads the frame at b[0:], which continues to the end of the
-// file. at is its place in file, for errors.
+// decodeFrame parses the first frame of b, which extends to the end of the file. file and at
+// locate the frame in errors.
 func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation) (frame, error) {
 	bad := func(off int64, what string, want, got any) (frame, error) {
 		return frame{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

@@ -66,7 +66,7 @@ func TestFileHeaderRoundTrip(t *testing.T) {
 	}
 }
 
-// TestGarbage: no input makes a decoder read beyond it, checksums right or wrong.
+// The decoders never read beyond their input, whether or not its checksums are valid.
 func TestGarbage(t *testing.T) {
 	f := fuzz.NewWithSeed(3).NilChance(0).NumElements(0, 120)
 	good := appendFrame(nil, 0, 1, 5, 4, &raftlog.State{Term: 1}, []raftlog.Entry{entry(2, 1), entry(3, 1)})
@@ -88,5 +88,5 @@ func TestGarbage(t *testing.T) {
 	}
 }
 
-// putSum makes the checksum of a frame right.
+// putSum recomputes the checksum of a frame.
 func putSum(f []byte) { framed.Seal(f, frameHeader, frameMagic, 0) }

@@ -2,7 +2,7 @@ package journal
 
 import "purgelab/impl/vfs"
 
-// handles is a disk that knows how many files are open.
+// handles wraps a file system and counts its open files.
 type handles struct {
 	vfs.FS
 	open int

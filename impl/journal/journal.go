@@ -1,18 +1,18 @@
-// Package journal is a replica's durable log of consensus: entries and the
-// state of its promises. It is the source of everything that the replica holds.
+// Package journal is a replica's write-ahead log: its Raft entries and hard state. All other
+// state of the replica derives from it.
 //
-// It keeps true:
-//   - What Append wrote and Sync returned for is there after any crash.
-//   - One Append is atomic: after a crash all of it is there or none of it, so
-//     a state never outlives, nor precedes, the entries written with it.
-//   - Damage to what is known to have been synced refuses to open. Damage above
-//     that is a torn tail: it is cut off, durably, and reported.
-//   - Nothing is overwritten in place: an entry at an op that was there before
-//     drops the old one and everything after it when the log is read.
+// Invariants:
+//   - Appends that Sync has confirmed survive any crash.
+//   - An Append is atomic, so the hard state and the entries written with it survive a crash
+//     together or not at all.
+//   - Open fails on corruption of data that is known to be fsynced. It treats later damage as a
+//     torn tail, which it truncates and reports.
+//   - Nothing is overwritten in place. An entry with an existing op number supersedes that entry
+//     and all later ones when the log is read.
 //
-// Files are <dir>/00000001.log and so on. A file is synced before the next one
-// is made, so everything in a file that has a successor is known to be synced. Where
-// a log begins that was compacted says the record <dir>/start; see compact.go.
+// The files are <dir>/00000001.log and so on. A file is fsynced before the next is created, so a
+// file with a successor is entirely durable. The record <dir>/start says where a compacted log
+// begins; see compact.go.
 //
 // A file, little endian:
 //
@@ -39,15 +39,14 @@
 //	     count       u32
 //	     count ×     term u64, type u8, length u32, data
 //
-// After the last frame of the last file there may be room for more: zeros.
+// The last file may be preallocated, with zeros after its last frame.
 //
-// A damaged frame s is corruption if any later intact frame says synced >= s,
-// or if its file has a successor; otherwise it is the torn tail. Open ends with
-// an empty frame whose synced number covers everything found, so that damage
-// done later to what an earlier boot wrote is told from a torn tail.
+// A bad frame s is corruption if a later intact frame has synced >= s, or if its file has a
+// successor; otherwise it is a torn tail. Open finishes by writing an empty frame whose synced
+// field covers all recovered frames, so later damage to them counts as corruption.
 //
-// The layout owes to hashicorp/raft-wal, the synced number to TigerBeetle's
-// rule that only an unacknowledged suffix may be repaired.
+// The layout follows hashicorp/raft-wal. The synced field follows TigerBeetle's rule that only an
+// unacknowledged suffix may be repaired.
 package journal
 
 import (
@@ -64,11 +63,11 @@ import (
 	"purgelab/model/op"
 )
 
-// ErrCorrupt matches every refusal because of damage.
+// ErrCorrupt matches every error that reports corruption.
 var ErrCorrupt = corrupt.ErrCorrupt
 
-// ErrFailed means that a sync failed before. The journal must be opened anew:
-// a repeated sync may lie.
+// ErrFailed means that an earlier fsync failed. The journal must be reopened, because a repeated
+// fsync may falsely succeed.
 var ErrFailed = errors.New("journal: unusable after a failed fsync")
 
 // Bootstrap is the op that begins the log; it has no entry.
@@ -77,10 +76,10 @@ const Bootstrap op.Number = 1
 // DefaultFileBytes is the size at which a file is full.
 const DefaultFileBytes = 4 << 20
 
-// keptBuffer is the size above which the buffer of an Append is not kept for the next.
+// keptBuffer is the largest encoding buffer that is reused by the next Append.
 const keptBuffer = 2 << 20
 
-// Options of Open.
+// Options configures Open.
 type Options struct {
 	FS       vfs.FS
 	Dir      string
@@ -88,14 +87,14 @@ type Options struct {
 	// FileBytes is the size at which a new file is begun; 0 means
 	// DefaultFileBytes. A single larger frame is still written whole.
 	FileBytes int
-	// Room makes a file FileBytes long when it is begun, so that a sync of a frame
-	// has no new length to record: on many file systems that is half of its time.
-	// The room is cut off when the next file is begun.
+	// Room preallocates each file to FileBytes, so that an fsync need not update the file's
+	// length, which on many file systems halves its time. The unused part is truncated when the
+	// next file begins.
 	Room    bool
 	Defects defect.Set
 }
 
-// ref is where an entry lies.
+// ref is the location of an entry on disk.
 type ref struct {
 	term uint64
 	at   uint32 // of its frame in the file
@@ -165,11 +164,10 @@ func (j *Journal) Term(n op.Number) (uint64, error) {
 	return j.index[n-j.base-1].term, nil
 }
 
-// Append writes a state, unless it is nil, and entries, in one write, and does
-// not sync. Entries are consecutive; the first is at most Last()+1, and drops
-// what was at its op and after it. After an error the journal is as before.
-// Data of the entries are kept for a while and must not change. When a file is
-// full Append syncs it and begins another.
+// Append writes the hard state, if not nil, and the entries in one frame, without an fsync. The
+// entries are consecutive, begin at or before Last()+1, and replace any existing ones from there
+// on. Their data is cached and must not be modified. An error leaves the journal unchanged. When
+// a file is full, Append fsyncs it and begins another.
 func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 	if j.failed != nil {
 		return j.failed
@@ -236,7 +234,7 @@ func (j *Journal) addFrame(at int64, f *frame) {
 	})
 }
 
-// add puts an entry into the index and drops what was at its op and after it.
+// add indexes the entry of op n, replacing any entries from n on.
 func (j *Journal) add(n op.Number, r ref) {
 	if n <= j.syncedOp {
 		j.syncedOp = n - 1
@@ -248,8 +246,8 @@ func (j *Journal) add(n op.Number, r ref) {
 	j.index = append(j.index, r)
 }
 
-// Sync makes everything appended durable. After an error the journal answers
-// ErrFailed until it is opened anew.
+// Sync fsyncs all appended frames. After an error the journal returns ErrFailed until it is
+// reopened.
 func (j *Journal) Sync() error {
 	if j.failed != nil {
 		return j.failed
@@ -260,16 +258,15 @@ func (j *Journal) Sync() error {
 	return j.sync("journal.sync")
 }
 
-// BeginSync gives a call that does what Sync does, for a caller that makes it
-// beside reads of the journal. EndSync takes its result in; nothing is appended
-// between the two.
+// BeginSync returns a function that performs the fsync, and may run concurrently with reads of
+// the journal. Pass its result to EndSync, and append nothing in between.
 func (j *Journal) BeginSync() func() error {
 	f := j.file
 	return func() error { return f.Sync("journal.sync") }
 }
 
-// EndSync takes the result of the call that BeginSync gave, and returns what Sync
-// would have.
+// EndSync records the result of the function that BeginSync returned, and returns what Sync
+// would.
 func (j *Journal) EndSync(err error) error { return j.noteSync(err) }
 
 func (j *Journal) sync(label vfs.Label) error {
@@ -346,7 +343,7 @@ func (j *Journal) roll() error {
 	return nil
 }
 
-// noteFile remembers that a file begins, and how long the one before it is.
+// noteFile records the start of a new file and the size of the previous one.
 func (j *Journal) noteFile(number uint32) {
 	if n := len(j.files); n > 0 {
 		j.files[n-1].bytes = j.size
@@ -354,7 +351,7 @@ func (j *Journal) noteFile(number uint32) {
 	j.files = append(j.files, begun{start: start{number: number, seq: j.seq, last: j.Last(), state: j.state}})
 }
 
-// Close lets the open files go. It syncs nothing.
+// Close closes the files without an fsync.
 func (j *Journal) Close() error {
 	var err error
 	if j.old != nil {

@@ -87,7 +87,7 @@ func TestAppendOverwriteReopen(t *testing.T) {
 	}
 }
 
-// sample is a journal of three synced frames and one that is not, in one file.
+// sample builds a journal of one file, with three fsynced frames and one unsynced.
 func sample(t *testing.T) (d *crashfs.Disk, file string, starts []int64) {
 	d = crashfs.New()
 	j, _ := open(t, d, 0)
@@ -112,9 +112,8 @@ func flip(t *testing.T, fs vfs.FS, file string, at int64) {
 	require.NoError(t, err)
 }
 
-// TestDamageOneByte damages each byte of the file in turn. Below the synced
-// number that the last frame carries the journal refuses; in the last frame,
-// which nothing proves synced, the tail is cut.
+// TestDamageOneByte corrupts each byte of the file in turn. Open must fail for frames that the
+// last frame proves fsynced, and must truncate if the last frame itself is damaged.
 func TestDamageOneByte(t *testing.T) {
 	_, _, starts := sample(t)
 	for at := int64(0); at < starts[4]; at++ {
@@ -137,8 +136,8 @@ func TestDamageOneByte(t *testing.T) {
 	}
 }
 
-// TestDamageAfterReopen: once opened, everything found is known to be synced,
-// so the same damage to the last frame is no longer taken for a torn tail.
+// Open marks all recovered frames as fsynced, so later damage to the last of them counts as
+// corruption and not as a torn tail.
 func TestDamageAfterReopen(t *testing.T) {
 	_, _, starts := sample(t)
 	for at := int64(0); at < starts[4]; at++ {
@@ -228,8 +227,8 @@ func TestForeign(t *testing.T) {
 	require.EqualError(t, err, "record: p0/journal/00000001.log belongs to another replica: expected 7/p0/r2/i2, found 7/p0/r2/i1")
 }
 
-// TestFailedWriteChangesNothing: half a frame is written, the disk is full, and
-// the next append, in a new file, is fine.
+// If the disk fills up halfway through a frame, the journal is unchanged, and the next append
+// succeeds in a new file.
 func TestFailedWriteChangesNothing(t *testing.T) {
 	d := crashfs.New()
 	fs := &full{FS: d.FS()}
@@ -250,7 +249,7 @@ func TestFailedWriteChangesNothing(t *testing.T) {
 	require.Greater(t, r.Files, 2)
 }
 
-// TestFailedSyncStops: a repeated sync may lie, so there is none.
+// A failed fsync is never retried, because the retry may falsely succeed.
 func TestFailedSyncStops(t *testing.T) {
 	d := crashfs.New()
 	fs := &full{FS: d.FS()}
@@ -266,7 +265,7 @@ func TestFailedSyncStops(t *testing.T) {
 	require.EqualValues(t, 1, j.Synced())
 }
 
-// full is a disk that can be full, or fail to sync.
+// full wraps a file system so that a test can fill the disk or fail an fsync.
 type full struct {
 	vfs.FS
 	full, syncFails bool
@@ -297,7 +296,7 @@ func (f fullFile) Sync(l vfs.Label) error {
 	return f.File.Sync(l)
 }
 
-// TestDamageUnderARunningJournal: what is read back is checked again.
+// Reads verify checksums, so corruption is detected while the journal is open.
 func TestDamageUnderARunningJournal(t *testing.T) {
 	d, file, starts := sample(t)
 	j, _ := open(t, d, 0)
@@ -350,8 +349,8 @@ journal.append.write write p0/journal/00000002.log at 40 bytes 72
 journal.sync sync p0/journal/00000002.log`, strings.Join(got, "\n"))
 }
 
-// TestRandomAgainstSlice compares with a slice that holds everything, with the
-// cache of recent entries much smaller than the log.
+// TestRandomAgainstSlice compares the journal with a plain slice under random operations, with an
+// entry cache much smaller than the log.
 func TestRandomAgainstSlice(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	f := fuzz.NewWithSeed(5).NilChance(0).NumElements(0, 700)

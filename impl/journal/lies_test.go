@@ -11,9 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A disk that says it wrote, and did not, or elsewhere, or wrong, is found out by
-// the next boot if a later frame speaks of what is missing; if it was the last
-// frame, what it held is gone without a word. See docs/recovery.md.
+// Open detects a lost, misdirected or altered write if a later frame proves it fsynced. If it was
+// the last frame, its contents are silently lost; see docs/recovery.md.
 func TestDiskThatLies(t *testing.T) {
 	const frames = 6
 	for _, rule := range []string{"drop-write", "misdirect by=4096", "misdirect by=-7", "bit-flip op=write at=70 bit=2", "bit-flip op=write at=3", "bit-flip op=write at=20 bit=7"} {
@@ -44,8 +43,8 @@ func TestDiskThatLies(t *testing.T) {
 	}
 }
 
-// A read that shows the last frame as it was before it was written cannot be told
-// from a torn write either: it is cut. A frame that a later one proves is missed.
+// A stale read of the last frame looks like a torn write and is truncated. A stale read of a
+// frame that a later one proves fsynced is reported as corruption.
 func TestStaleReadAtBoot(t *testing.T) {
 	for _, proved := range []bool{false, true} {
 		d := crashfs.New()
@@ -77,8 +76,8 @@ func TestStaleReadAtBoot(t *testing.T) {
 	}
 }
 
-// An entry that is read from the place of another one, which a misdirected write has
-// taken, is not given out, and the search for it ends.
+// If a misdirected write put another frame in an entry's place, the read fails instead of
+// returning the wrong entry or looping.
 func TestReadOfAnotherFrame(t *testing.T) {
 	d := crashfs.New()
 	set := faultfs.NewSet()

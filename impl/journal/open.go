@@ -20,7 +20,7 @@ type Report struct {
 	Files   int
 	Frames  uint64
 	Entries int
-	// Torn, if not nil, is why the tail was cut; its File and Offset say where.
+	// Torn, if not nil, is the reason why a torn tail was truncated, with its file and offset.
 	Torn *corrupt.Error
 	// Cut is how many bytes were cut.
 	Cut int64
@@ -33,8 +33,8 @@ func fileNumber(name string) (uint32, bool) {
 	return uint32(n), ok && err == nil && (len(digits) == 8 || len(digits) > 8 && digits[0] != '0')
 }
 
-// Open reads the journal in o.Dir, which it makes if need be, cuts a torn tail,
-// and makes all that is left durable.
+// Open recovers the journal in o.Dir, or creates it. It truncates a torn tail and fsyncs the
+// rest.
 func Open(o Options) (*Journal, Report, error) {
 	if o.FileBytes == 0 {
 		o.FileBytes = DefaultFileBytes
@@ -85,7 +85,7 @@ func Open(o Options) (*Journal, Report, error) {
 // maxIndexGuess bounds the entries of the index that open allocates before it has read them.
 const maxIndexGuess = 1 << 20
 
-// open reads the files of the log; what it opened before an error is still open then.
+// open reads the log's files. After an error the caller must close those that it opened.
 func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	for i, n := range numbers {
 		// That of the first file was durable before the log was made to begin there.
@@ -146,7 +146,7 @@ func zeros(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 // padded restores the zeros that readFile has left out.
 func padded(b []byte, size int64) []byte { return append(b, make([]byte, size-int64(len(b)))...) }
 
-// load reads one file; headed: its header is known to have been durable.
+// load reads one journal file. headed means that its header is known to be durable.
 func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 	name := j.name(number)
 	f, b, size, err := j.readFile(name, last && j.o.Room)
@@ -213,7 +213,7 @@ func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 	return nil
 }
 
-// follows checks that a file is this journal's, and comes next.
+// follows checks that a file belongs to this journal and continues the previous file.
 func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	if head.id != j.o.Identity {
 		return &record.ForeignError{File: name, Want: j.o.Identity, Got: head.id}
@@ -228,7 +228,7 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	return nil
 }
 
-// proof tells whether an intact frame from at on says that frame seq was synced.
+// proof reports whether an intact frame at or after offset at proves that frame seq was fsynced.
 func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 	for ; at+frameHeader <= int64(len(b)); at++ {
 		if b[at] != frameMagic&0xff {
@@ -242,7 +242,7 @@ func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 	return false
 }
 
-// replay takes one frame in.
+// replay applies one recovered frame to the index and the hard state.
 func (j *Journal) replay(name string, at int64, f *frame) error {
 	if f.count > 0 && (f.first < j.First() || f.first > j.Last()+1) {
 		return &corrupt.Error{File: name, Offset: at + 32, What: "first op of a journal frame", Want: fmt.Sprintf("%d to %d", j.First(), j.Last()+1), Got: f.first}
@@ -256,8 +256,8 @@ func (j *Journal) replay(name string, at int64, f *frame) error {
 	return nil
 }
 
-// settle makes what was found, and the cut of a torn tail, durable, and known to
-// be: the frame that says so is written after the sync that makes it true.
+// settle fsyncs the recovered frames and any truncation, and then writes an empty frame that
+// marks them as fsynced.
 func (j *Journal) settle() error {
 	if j.file == nil && j.base == Bootstrap {
 		return nil

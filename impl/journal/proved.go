@@ -10,11 +10,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Proved lists the record of where the journal in dir begins, and the entries,
-// without term and vote, whose loss can be told from a torn tail: their frame is in a file that has a
-// successor, or a later frame says that it was synced. Damage to any of these
-// bytes must be refused by Open, whatever else happens; damage above them cannot
-// be told from a write that a power loss tore.
+// Proved lists the byte ranges whose corruption Open must detect: the start record, and the
+// entries of frames that are known to be fsynced, because their file has a successor or a later
+// frame says so. It omits term and vote. Damage to later frames looks like a torn write.
 func Proved(fs vfs.FS, dir string, id record.Identity) ([]corrupt.Span, error) {
 	j := &Journal{o: Options{FS: fs, Dir: dir, Identity: id}, sum: identitySum(id)}
 	var out []corrupt.Span

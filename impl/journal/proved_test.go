@@ -9,10 +9,9 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// Damage to every proved byte is refused. Damage to the last frame, which nothing
-// proves, is taken for a torn write: what it held is gone without a word. That is
-// what docs/recovery.md says, and why term, vote and the newest entries rely on the
-// disk to keep what it has synced.
+// Open detects corruption of every byte that Proved lists. Damage to the last frame is taken for
+// a torn write and silently dropped, as docs/recovery.md says, so term, vote and the newest
+// entries rely on the disk to keep fsynced data.
 func TestDamageToWhatIsProved(t *testing.T) {
 	d := crashfs.New()
 	o := Options{FS: d.FS(), Dir: "p0/journal", Identity: me, FileBytes: 400}

@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Bounds of the cache of recent entries; half is dropped when one is passed.
+// Limits of the cache of recent entries. When one is exceeded, half of the cache is evicted.
 const (
 	cacheEntries = 2048
 	cacheBytes   = 1 << 20
@@ -111,7 +111,7 @@ func (j *Journal) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, erro
 	return out, nil
 }
 
-// same tells whether op n is stored in the frame that r names.
+// same reports whether op n is stored in the same frame as r.
 func (j *Journal) same(n op.Number, r ref) bool {
 	s := j.index[n-j.base-1]
 	return s.file == r.file && s.at == r.at
@@ -132,7 +132,7 @@ const (
 	largeFrame = 2 * chunkBytes
 )
 
-// from returns the bytes that the chunk has from a position on.
+// from returns the chunk's bytes from the given file offset on.
 func (c *chunk) from(file, at uint32) []byte {
 	if off := int64(at) - c.at; c.file == file && off >= 0 && off < int64(len(c.b)) {
 		return c.b[off:]

@@ -27,8 +27,8 @@ func filledDisk(t *testing.T) *crashfs.Disk {
 	return d
 }
 
-// Whatever call of an Open fails, it is the disk's own error, nothing is taken for
-// damage, and the next Open finds everything.
+// If any disk call of Open fails, Open returns that error and does not report corruption. The
+// next Open finds all data.
 func TestEveryCallOfAnOpenFails(t *testing.T) {
 	for _, call := range []string{"open", "read", "list", "mkdir", "syncdir", "sync", "write", "truncate"} {
 		failed := 0
@@ -69,7 +69,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 	}
 }
 
-// torn is a journal whose last frame was cut short.
+// torn returns a disk whose journal ends in a truncated frame.
 func torn(t *testing.T) *crashfs.Disk {
 	d := crashfs.New()
 	j, _ := open(t, d, 0)
@@ -78,7 +78,7 @@ func torn(t *testing.T) *crashfs.Disk {
 	return d
 }
 
-// A live read that fails says so, and the next one finds the entry.
+// A failed read of an entry returns an error, and a retry succeeds.
 func TestReadsOfEntriesFail(t *testing.T) {
 	for _, rule := range []string{"fail-before op=read", "fail-before op=open"} {
 		r, err := faultfs.Parse(rule)
@@ -95,7 +95,7 @@ func TestReadsOfEntriesFail(t *testing.T) {
 	}
 }
 
-// Frames and files that are intact, and not those that must be there.
+// Open rejects frames and files that have valid checksums but do not belong where they are.
 func TestIntactButWrong(t *testing.T) {
 	sum := identitySum(me)
 	frame := func(seq, synced uint64, first op.Number) []byte {
@@ -144,8 +144,7 @@ func TestIntactButWrong(t *testing.T) {
 	}
 }
 
-// A frame whose checksum is right and whose body has no legal shape is refused, and
-// nothing is read beyond it.
+// A frame with a valid checksum and a malformed body is rejected, without reading beyond it.
 func TestBodiesWithoutShape(t *testing.T) {
 	count := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	for want, body := range map[string][]byte{

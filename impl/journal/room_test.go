@@ -25,8 +25,8 @@ func length(t *testing.T, fs vfs.FS, name string) int64 {
 	return size
 }
 
-// TestRoom: the last file is as long as it will be, those before it as long as what
-// is in them; a journal that was left in order has no torn tail, and keeps its room.
+// With preallocation, the last file has its full size and earlier files are trimmed to their
+// contents. After a clean close, Open finds no torn tail and keeps the preallocated space.
 func TestRoom(t *testing.T) {
 	d := crashfs.New()
 	j, _ := roomy(t, d)
@@ -55,7 +55,7 @@ func TestRoom(t *testing.T) {
 	require.EqualValues(t, 12, j.Last())
 }
 
-// TestTornInRoom: what is left of a frame is cut off, and with it the room.
+// A torn frame in a preallocated file is truncated, together with the preallocated space.
 func TestTornInRoom(t *testing.T) {
 	d := crashfs.New()
 	j, _ := roomy(t, d)

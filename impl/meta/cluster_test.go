@@ -13,8 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// plane is a metadata plane in one loop: rounds of ticks, disk work and
-// deliveries. A link may be cut; nothing else is lost.
+// plane runs the replicas of a metadata plane in one loop, in rounds of ticks, disk work and
+// message delivery. Messages are lost only on links that the test cuts.
 type plane struct {
 	t       testing.TB
 	cfg     Config
@@ -57,7 +57,7 @@ func (p *plane) boot(id int) {
 	p.members[id-1] = m
 }
 
-// crash takes a machine down, boot brings it back.
+// crash stops a machine by a process crash or a power loss; boot restarts it.
 func (p *plane) crash(id int, power bool) {
 	p.members[id-1] = nil
 	if power {
@@ -116,7 +116,7 @@ func (p *plane) leader() int {
 	return best
 }
 
-// send gives a command to the leader once; the answer may never come.
+// send submits a command to the leader once, without waiting for an answer.
 func (p *plane) send(r *Request) uint64 {
 	for range 200 {
 		if p.leader() != 0 {
@@ -167,14 +167,14 @@ func (c *caller) next(r Request) Request {
 
 func (c *caller) do(r Request) Reply { return c.p.do(c.next(r)) }
 
-// one is the only result of a reply.
+// one requires a reply to have exactly one result, and returns it.
 func one(t testing.TB, r Reply) Result {
 	require.Equal(t, op.OK, r.Code)
 	require.Len(t, r.Results, 1)
 	return r.Results[0]
 }
 
-// agree brings everybody up and to the same state, and returns it.
+// agree restarts all replicas, waits until their states are equal, and returns that state.
 func (p *plane) agree() *State {
 	for id := range p.members {
 		p.cut[id] = false

@@ -14,9 +14,8 @@ import (
 type Kind uint8
 
 const (
-	// Register opens a session; its reply carries the number. It is the only
-	// command that needs none, and it cannot be repeated: a second one opens a
-	// second session.
+	// Register opens a session and returns its number. It needs no session itself, and is not
+	// idempotent: a retry opens another.
 	Register Kind = iota + 1
 	// CreatePartition creates a partition that does not exist. One that existed
 	// before under that number gets the next incarnation.
@@ -29,14 +28,13 @@ const (
 	PurgePartition
 	// PurgeTopic commits an intent for each partition of a topic, or Request.Sessions.
 	PurgeTopic
-	// ReportStanding tells how the member of a machine stands, and SealPartition
-	// ends an incarnation whose majority lost its memory. Machines send them; they
-	// need no session, since a repeat changes nothing.
+	// ReportStanding reports the condition of a machine's replica of a partition. SealPartition
+	// ends an incarnation in which a majority may have lost data. Machines send both, and they
+	// need no session because they are idempotent.
 	ReportStanding
 	SealPartition
-	// ForceIncarnation begins the next incarnation of a partition from what is
-	// known, without waiting for the members that have not answered. The partition
-	// loses what only they hold.
+	// ForceIncarnation starts a partition's next incarnation without waiting for missing reports.
+	// Writes that only the missing machines hold are lost.
 	ForceIncarnation
 	// CreateTopic creates a named topic with all its partitions, and DeleteTopic removes
 	// it; see topic.go.
@@ -47,7 +45,7 @@ const (
 	Barrier
 )
 
-// repeatable: the command needs no session.
+// repeatable reports whether the command is idempotent and so needs no session.
 func (k Kind) repeatable() bool { return k == ReportStanding || k == SealPartition }
 
 var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation", "create-topic", "delete-topic", "barrier"}
@@ -78,15 +76,15 @@ type Request struct {
 	// not executed again. A session has one command at a time.
 	Session  op.Session  `cbor:"4,keyasint,omitempty"`
 	Sequence op.Sequence `cbor:"5,keyasint,omitempty"`
-	// Incarnation that the caller believes in; 0: any.
+	// Incarnation is the incarnation that the command is addressed to; 0 means any.
 	Incarnation op.Incarnation `cbor:"6,keyasint,omitempty"`
-	// Expected goes with the intent of PurgePartition: the partition compares it
-	// when the purge takes effect.
+	// Expected makes a PurgePartition conditional. The partition checks it when the purge takes
+	// effect.
 	Expected *op.Position `cbor:"7,keyasint,omitempty"`
-	// Believed are the incarnations that the caller of PurgeTopic believes in;
-	// those of partitions that it does not name may be any.
+	// Believed lists the incarnations that a PurgeTopic is addressed to. An unlisted partition
+	// may be in any.
 	Believed []Belief `cbor:"8,keyasint,omitempty"`
-	// Standing is that of ReportStanding.
+	// Standing is the report of a ReportStanding.
 	Standing *Standing `cbor:"9,keyasint,omitempty"`
 	// Name is the topic of CreateTopic and DeleteTopic.
 	Name string `cbor:"10,keyasint,omitempty"`
@@ -101,13 +99,13 @@ type Request struct {
 	version2 bool
 }
 
-// Belief is the incarnation of a partition as a caller knows it.
+// Belief is the incarnation in which a caller expects a partition to be.
 type Belief struct {
 	Partition   op.Partition   `cbor:"1,keyasint"`
 	Incarnation op.Incarnation `cbor:"2,keyasint"`
 }
 
-// valid refuses what no state could make legal.
+// valid reports whether the request is well-formed, regardless of the state.
 func (r *Request) valid() bool {
 	switch r.Kind {
 	case Register, Barrier:
@@ -122,9 +120,9 @@ func (r *Request) valid() bool {
 	return false
 }
 
-// Reply is the answer to a command: OK, SessionExpired, StaleSequence,
-// BadRequest, one of the refusals that promise no effect (NotLeader,
-// Transient), or a refusal of a topic command (topic.go). What came of each partition is in Results.
+// Reply is the answer to a command. Its code is OK, SessionExpired, StaleSequence, BadRequest,
+// NotLeader, Transient or a refusal of a topic command (topic.go). Results has the outcome for
+// each partition.
 type Reply struct {
 	Code    op.Code    `cbor:"1,keyasint,omitempty"`
 	Session op.Session `cbor:"2,keyasint,omitempty"` // that Register opened
@@ -134,8 +132,8 @@ type Reply struct {
 // Result is what a command did to one partition.
 type Result struct {
 	Partition op.Partition `cbor:"1,keyasint"`
-	// Code is OK, UnknownPartition, StaleIncarnation, or PolicyViolation for what
-	// the plane does not allow: to create what exists or belongs to another topic.
+	// Code is OK, UnknownPartition, StaleIncarnation, or PolicyViolation, as for creating a
+	// partition that exists or belongs to another topic.
 	Code        op.Code        `cbor:"2,keyasint,omitempty"`
 	Incarnation op.Incarnation `cbor:"3,keyasint,omitempty"`
 	// Serial of the incarnation, Generation of the intent.
@@ -145,8 +143,8 @@ type Result struct {
 	Session op.Session `cbor:"6,keyasint,omitempty"`
 }
 
-// Serial numbers everything that was ever created, from 0, in the order of the
-// log: it names a partition in one incarnation.
+// Serial identifies one incarnation of one partition across the cluster. Serials are assigned
+// from 0 in log order.
 type Serial uint32
 
 // command is the data of a log entry.

@@ -13,9 +13,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// A disk that cannot be read stops the plane with the disk's own error, at a boot
-// too, and not with a panic: its machine is restarted, and boots when the disk can
-// be read.
+// A read error, even at startup, stops the replica with that error and not with a panic. The
+// replica starts again once the disk is readable.
 func TestUnreadableDisk(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	c := p.caller()
@@ -49,8 +48,8 @@ func TestUnreadableDisk(t *testing.T) {
 	require.Greater(t, failed, 1)
 }
 
-// The record of the member that a replica is: it cannot be written, and it is whole
-// and holds something else.
+// Startup fails if the member record cannot be written, or has a valid checksum but a malformed
+// value.
 func TestMemberRecord(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	cfg := p.cfg

@@ -27,15 +27,15 @@ import (
 // A partition that could have gone on loses nothing by being sealed: whoever shows
 // most of all has everything that was agreed on, as the winner of an election does.
 
-// Evidence is what a machine can show of the log of a partition in one incarnation:
-// everything up to op Last, whose term is Term. Without Intact it is nothing.
+// Evidence describes a machine's log of one partition incarnation: it ends at op Last of term
+// Term. If Intact is false, the machine has no usable log.
 type Evidence struct {
 	Intact bool      `cbor:"1,keyasint,omitempty"`
 	Term   uint64    `cbor:"2,keyasint,omitempty"`
 	Last   op.Number `cbor:"3,keyasint,omitempty"`
 }
 
-// above tells whether e shows more than o.
+// above reports whether log e is more up to date than o.
 func (e Evidence) above(o Evidence) bool {
 	if e.Intact != o.Intact {
 		return e.Intact
@@ -43,25 +43,25 @@ func (e Evidence) above(o Evidence) bool {
 	return e.Term > o.Term || e.Term == o.Term && e.Last > o.Last
 }
 
-// Standing is what a machine reports of its member of a partition.
+// Standing is a machine's report on its replica of a partition.
 type Standing struct {
 	Machine int  `cbor:"1,keyasint"`
 	Suspect bool `cbor:"2,keyasint,omitempty"`
-	// Sealed: it has stopped for good; only then Evidence is its last word.
+	// Sealed means that the replica has stopped for good, so that Evidence is final.
 	Sealed   bool     `cbor:"3,keyasint,omitempty"`
 	Evidence Evidence `cbor:"4,keyasint,omitempty"`
-	// Copied: Evidence is no memory of its own but a copy of what another one had, so
-	// it proves nothing about what a majority once held.
+	// Copied means that the log was copied from another replica, so it does not count towards a
+	// majority.
 	Copied bool `cbor:"5,keyasint,omitempty"`
-	// Of is the incarnation whose log Evidence is of, if it is an older one: of the one
-	// that ends this machine never had a base.
+	// Of is set if Evidence describes the log of an older incarnation, because this machine never
+	// received the base log of the current one.
 	Of op.Incarnation `cbor:"6,keyasint,omitempty"`
-	// Baseless: the log that the incarnation goes on from was here, and is not to be
-	// had any more.
+	// Baseless means that this machine held the current incarnation's base log and has lost it.
 	Baseless bool `cbor:"7,keyasint,omitempty"`
 }
 
-// above tells whether x shows more than y: a later incarnation, or more of the same.
+// above reports whether x has a better log than y: one of a later incarnation, or a more
+// up-to-date one of the same.
 func (x *Standing) above(y *Standing) bool {
 	a, b := x.Evidence, y.Evidence
 	if a.Intact && b.Intact && x.Of != y.Of {
@@ -73,7 +73,7 @@ func (x *Standing) above(y *Standing) bool {
 // vouches reports whether x is a machine's own log, with all that the machine acknowledged.
 func (x *Standing) vouches() bool { return x.Evidence.Intact && !x.Copied }
 
-// amendedBy reports whether x may replace the last word of its machine.
+// amendedBy reports whether x may replace the final report that its machine made earlier.
 func (p *Partition) amendedBy(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if i < 0 || !x.Sealed {
@@ -83,20 +83,19 @@ func (p *Partition) amendedBy(x *Standing) bool {
 	return last.Sealed && !last.vouches() && (x.vouches() || x.above(last))
 }
 
-// Source says what an incarnation goes on from: the log of the incarnation From, the one
-// before it that anybody lived in, that a machine held up to op Last of term Term.
-// Machine 0: nothing was left.
+// Source identifies the base log of an incarnation: Machine's log of incarnation From, up to op
+// Last of term Term. Machine 0 means that no log survived.
 type Source struct {
 	From    op.Incarnation
 	Machine int
 	Term    uint64
 	Last    op.Number
-	// Forced: an operator did not wait for all, or nothing that was synced could be
-	// relied on.
+	// Forced means that even fsynced ops may be lost: an operator did not wait for all reports,
+	// or too few logs survived.
 	Forced bool
 }
 
-// suspect tells whether a machine is.
+// suspect reports whether a machine has reported that it may have lost data.
 func (p *Partition) suspect(machine int) bool {
 	i := p.standing(machine)
 	return i >= 0 && p.Standings[i].Suspect
@@ -106,7 +105,7 @@ func (p *Partition) standing(machine int) int {
 	return slices.IndexFunc(p.Standings, func(s Standing) bool { return s.Machine == machine })
 }
 
-// heard tells whether the state shows what a machine reports.
+// heard reports whether the state already reflects a machine's report.
 func (p *Partition) heard(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if p.Sealed {
@@ -119,13 +118,13 @@ func (p *Partition) heard(x *Standing) bool {
 	return shown.Suspect == x.Suspect && shown.Baseless == x.Baseless
 }
 
-// baseless tells whether what the incarnation goes on from is not to be had any more.
+// baseless reports whether the base log of the current incarnation has been lost.
 func (p *Partition) baseless() bool {
 	return slices.ContainsFunc(p.Standings, func(s Standing) bool { return s.Baseless })
 }
 
-// MajoritySuspect tells whether so many machines lost their memory that the others
-// cannot go on.
+// MajoritySuspect reports whether so many machines may have lost data that the rest cannot form a
+// quorum.
 func (s *State) MajoritySuspect(p *Partition) bool {
 	n := 0
 	for _, m := range s.machines {
@@ -136,7 +135,7 @@ func (s *State) MajoritySuspect(p *Partition) bool {
 	return 2*n >= len(s.machines)
 }
 
-// report takes what a machine says of its member.
+// report records a machine's report on its replica of p.
 func (s *State) report(p *Partition, x Standing) {
 	if p.Sealed && !x.Sealed {
 		return // from before it heard of the seal
@@ -152,14 +151,14 @@ func (s *State) report(p *Partition, x Standing) {
 	s.begin(p, false)
 }
 
-// seal ends an incarnation; what was reported before does not count any more.
+// seal ends an incarnation and discards the reports made before.
 func (s *State) seal(p *Partition) {
 	if !p.Sealed {
 		p.Sealed, p.Standings = true, nil
 	}
 }
 
-// begin begins the next incarnation of a sealed partition, if enough is known.
+// begin starts the next incarnation of a sealed partition, if enough machines have reported.
 func (s *State) begin(p *Partition, forced bool) {
 	source, safe := s.Choose(p)
 	if !p.Sealed || !forced && !safe {
@@ -198,8 +197,8 @@ func (s *State) Choose(p *Partition) (source Source, safe bool) {
 	return Source{From: cmp.Or(best.Of, p.Incarnation), Machine: best.Machine, Term: best.Evidence.Term, Last: best.Evidence.Last}, enough && !few
 }
 
-// standing carries out what machines ask for. It names the incarnation that it is
-// about, and is about no other one.
+// standing executes a ReportStanding, SealPartition or ForceIncarnation. The command affects only
+// the incarnation that it names.
 func (s *State) standing(r *Request) Result {
 	p, refusal := s.existing(r)
 	if p == nil {

@@ -13,14 +13,14 @@ func shows(term uint64, last op.Number) Evidence {
 	return Evidence{Intact: true, Term: term, Last: last}
 }
 
-// stand tells the plane how the member of a machine stands in partition 0.
+// stand submits a machine's report on partition 0.
 func (p *plane) stand(machine int, i op.Incarnation, s Standing) {
 	p.members[machine-1].Stands(Local{Partition: 0, Incarnation: i, Standing: s})
 }
 
 func (p *plane) partition() *Partition { return p.agree().Partition(0) }
 
-// A minority that lost its memory is the partition's own affair.
+// A suspect minority does not seal the partition.
 func TestMinoritySuspect(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -35,8 +35,8 @@ func TestMinoritySuspect(t *testing.T) {
 	require.EqualValues(t, 1, p.partition().Incarnation)
 }
 
-// A majority ends the incarnation. The next one begins when all have said what
-// they hold, and from what is most.
+// A suspect majority seals the partition. The next incarnation begins once all machines have
+// reported, from the most up-to-date log.
 func TestNewIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -80,7 +80,7 @@ func TestNewIncarnation(t *testing.T) {
 	require.Empty(t, again.Intents)
 }
 
-// Disks that show nothing are no majority: only an operator may go on without them.
+// If a majority has no log, only an operator can start the next incarnation.
 func TestForceIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -108,8 +108,8 @@ func TestForceIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 2, Forced: true}, p.partition().Source, "one has, and has nothing")
 }
 
-// What an incarnation may begin from is a rule each: a defect that leaves it out lets another
-// one begin, or none.
+// Each defect that drops a rule for starting an incarnation changes whether, or from which log,
+// one starts.
 func TestBeginsWithDefects(t *testing.T) {
 	for _, c := range []struct {
 		on    defect.Set
@@ -139,7 +139,7 @@ func TestBeginsWithDefects(t *testing.T) {
 	}
 }
 
-// suspects makes all machines suspect in an incarnation.
+// suspects reports every machine as suspect in an incarnation.
 func (p *plane) suspects(i op.Incarnation) {
 	for id := 1; id <= 3; id++ {
 		p.stand(id, i, Standing{Suspect: true})
@@ -147,8 +147,8 @@ func (p *plane) suspects(i op.Incarnation) {
 	p.rounds(3 * sealTicks)
 }
 
-// A copy that a new member has got from another one is no memory of what a majority
-// held: it may be gone on from, but it does not count.
+// A log that a new member merely copied can be chosen as the base, but does not count towards the
+// majority.
 func TestCopyIsNoMemory(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -163,7 +163,7 @@ func TestCopyIsNoMemory(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 2, Term: 4, Last: 7, Forced: true}, p.partition().Source)
 }
 
-// One that is alone takes the same path.
+// A single replica starts a new incarnation in the same way as a group.
 func TestSingleIncarnation(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	p.rounds(100)
@@ -175,9 +175,9 @@ func TestSingleIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 1, Term: 3, Last: 9}, p.partition().Source)
 }
 
-// The machine that the incarnation goes on from has lost that log, and nobody has a
-// copy: it ends, too, and the next best log is chosen. Whoever had a copy of the base
-// goes before who shows what he had before it, whatever the terms: they began anew.
+// If the base log is lost before anyone has copied it, the partition is sealed again and the next
+// best log is chosen. A machine that had the base outranks one with only an older log, whatever
+// their terms, because terms restart in each incarnation.
 func TestBaselessIncarnation(t *testing.T) {
 	for name, tc := range map[string]struct {
 		last [3]Standing // words, by machine
@@ -219,7 +219,8 @@ func TestBaselessIncarnation(t *testing.T) {
 	}
 }
 
-// A copy came after all: nothing ends.
+// The partition is not sealed again if another machine turns out to have copied the lost base
+// log.
 func TestBaselessForAWhile(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -230,8 +231,8 @@ func TestBaselessForAWhile(t *testing.T) {
 	require.False(t, p.partition().Sealed)
 }
 
-// The machine that an incarnation goes on from is gone for good, and says nothing: an
-// operator ends it, and does not wait for that machine.
+// If the machine with the base log is gone for good and never reports, an operator can seal the
+// partition and force the next incarnation.
 func TestOperatorEndsIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -252,8 +253,8 @@ func TestOperatorEndsIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 2, Term: 3, Last: 8, Forced: true}, p.partition().Source)
 }
 
-// What a sealed member said that it holds is its last word: a report that comes again, or
-// of a disk that is another one since, changes nothing.
+// The report of a sealed replica is final. Repeating it, or reporting from a replaced disk,
+// changes nothing.
 func TestLastWordStands(t *testing.T) {
 	s, p := &State{machines: []int{1, 2, 3}}, &Partition{Incarnation: 1, Sealed: true}
 	s.report(p, Standing{Machine: 1, Sealed: true, Evidence: shows(3, 10)})

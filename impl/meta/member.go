@@ -14,17 +14,16 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// A replica of the plane whose disk is not the one that it had, or is damaged, may
-// have forgotten what it promised. It gives up its identity in the group and joins
-// it again under another one, with an empty log, as a replica of a partition does.
-// Which one it has is a record, which Format makes when the plane is created and
-// never later, so that a disk without it is known to be another one:
+// A metadata replica whose disk was replaced or is corrupt may have lost votes and acknowledged
+// entries. Like a partition's replica, it gives up its Raft ID and rejoins under a new one with
+// an empty log. The member record holds the current ID. Only Format creates that record, so a
+// disk without it is known to be a replacement:
 //
 //	<dir>/member        which member this is, and where its files are
 //	<dir>/journal/      files of the first one
 //	<dir>/m<id>/        files of a later one
 //
-// What comes next:
+// Rejoining works as follows:
 //
 //	joiner                     leader
 //	  ── Join, now and then ─────►  add it as a learner, which counts for nothing
@@ -33,21 +32,20 @@ import (
 //	                               becomes a voter, what this machine was before is
 //	                               removed
 //
-// A Join may come late, of a member that this replica gave up in the meantime, and take
-// the place of the one that it is now. Who was removed never belongs again: if it asks,
-// the leader sends its Join back, and it becomes yet another member.
+// A delayed Join of an abandoned ID may displace the machine's current ID. A removed ID is never
+// added again: the leader sends its Join back, and the replica takes yet another ID.
 //
-// Until then the state here is that of any moment in the past: see Joining. Its
-// machine must not take it for what exists.
+// Until the replica is a voter its state may be arbitrarily stale, so its machine must not
+// conclude from it which partitions exist; see Joining.
 type memberID = uint64
 
-// The low byte of a member's number is that of its machine; the first member of a
-// machine has the machine's number itself.
+// machineOf returns the machine of a member, which is the low byte of its ID. The ID of a
+// machine's first member is the machine's number.
 func machineOf(id memberID) int { return int(id & 0xff) }
 
 const ownHome = "." // of the first member: the directory itself
 
-// memberRecord is the value of the record member.
+// memberRecord is the contents of the file "member".
 type memberRecord struct {
 	_       struct{} `cbor:",toarray"`
 	ID      memberID
@@ -55,15 +53,15 @@ type memberRecord struct {
 	Joining bool   // it is no voter yet
 }
 
-// LostError means that the disk holds nothing of a replica that was there before.
+// LostError means that a replica's disk is empty, although the replica existed before.
 type LostError struct{ ID int }
 
 func (e *LostError) Error() string {
 	return fmt.Sprintf("suspect: the disk of replica %d has no member record; it was replaced or wiped", e.ID)
 }
 
-// Format makes the disk of a replica of a plane that is being created. It is called
-// once for each, before any of them is opened.
+// Format initializes a replica's disk when the metadata plane is created. Call it once for each
+// replica, before any is opened.
 func Format(cfg Config) error {
 	cfg.member = memberRecord{ID: memberID(cfg.ID), Home: ownHome}
 	if err := cfg.writeMember(); err != nil {
@@ -76,7 +74,7 @@ func (c *Config) identity() record.Identity {
 	return record.Identity{Cluster: c.Cluster, Partition: OwnPartition, Replica: uint32(c.ID), Incarnation: 1}
 }
 
-// home is where the files of the member are.
+// home returns the directory of the current member's files.
 func (c *Config) home() string {
 	if c.member.Home == ownHome {
 		return c.Dir
@@ -84,7 +82,7 @@ func (c *Config) home() string {
 	return c.Dir + "/" + c.member.Home
 }
 
-// findMember reads which member this is.
+// findMember reads the member record.
 func (c *Config) findMember() error {
 	c.member = memberRecord{ID: memberID(c.ID), Home: ownHome}
 	file := c.Dir + "/member"
@@ -114,9 +112,9 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// suspicious tells whether an error of a boot means that the memory of the member is
-// gone. A disk of another replica is refused instead, and one that cannot be read is
-// tried again.
+// suspicious reports whether a startup error means that the member has lost its data and must
+// rejoin. That excludes another replica's disk, which is refused, and I/O errors, which are
+// retried.
 func suspicious(err error) bool {
 	var (
 		foreign *record.ForeignError
@@ -130,7 +128,7 @@ func suspicious(err error) bool {
 	return errors.As(err, &lost) || errors.As(err, &removed) || errors.As(err, &suspect) || errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// renounce makes this replica another member, which has nothing and must join.
+// renounce gives this replica a new member ID and an empty log, with which it must rejoin.
 func (c *Config) renounce() error {
 	was := c.member.ID
 	for c.member.ID == was {
@@ -146,7 +144,7 @@ func (c *Config) renounce() error {
 	return c.writeMember()
 }
 
-// joined notes that this member is a voter, and lets the files of those before go.
+// joined records that this member has become a voter, and removes its predecessors' files.
 func (c *Config) joined() error {
 	c.member.Joining = false
 	if err := c.writeMember(); err != nil {
@@ -155,8 +153,8 @@ func (c *Config) joined() error {
 	return c.removeOthers()
 }
 
-// removeOthers removes what is not of the present member. A power loss may bring it
-// back, so a boot does it as well.
+// removeOthers removes the files of earlier members. Startup calls it too, because a power loss
+// may restore them.
 func (c *Config) removeOthers() error {
 	names, err := c.FS.List(c.Dir)
 	if err != nil {
@@ -174,15 +172,14 @@ func (c *Config) removeOthers() error {
 	return nil
 }
 
-// Joining tells whether this replica lost its memory and is no voter yet. Its state
-// then may be older than what it, or its machine, once knew.
+// Joining reports whether this replica lost its data and is not yet a voter again. Its state may
+// then be older than what its machine has already seen.
 func (m *Machine) Joining() bool { return m.cfg.member.Joining }
 
-// Suspect is why the replica is not the member that it was before this boot; nil if
-// it is.
+// Suspect returns the reason why this replica took a new member ID at startup, or nil.
 func (m *Machine) Suspect() error { return m.suspect }
 
-// join asks to be taken in. It is repeated: nobody may have led.
+// join asks to be added to the group. The request is repeated, because there may be no leader.
 func (m *Machine) join() {
 	if !m.Joining() {
 		return
@@ -199,7 +196,8 @@ func (m *Machine) join() {
 	}
 }
 
-// takeJoin takes a Join, or its own one that came back.
+// takeJoin handles another replica's Join, or this replica's own that the leader sent back as a
+// refusal.
 func (m *Machine) takeJoin(id memberID) error {
 	if machineOf(id) != m.cfg.ID {
 		m.admit(id)
@@ -223,8 +221,8 @@ func (m *Machine) takeJoin(id memberID) error {
 	return nil
 }
 
-// admit proposes the change that comes next for a replica that joins, unless another one
-// is under way.
+// admit proposes the next membership change for a joining replica, unless a change is in
+// progress.
 func (m *Machine) admit(id memberID) {
 	now, st := m.node.Members(), m.node.Status()
 	if !m.leading || st.OwnTermEntry == 0 || m.applied < st.OwnTermEntry {
@@ -256,7 +254,7 @@ func (m *Machine) admit(id memberID) {
 	_ = m.node.ProposeChange(c)
 }
 
-// changed takes in the changes of membership that are in force now.
+// changed handles the membership changes that have taken effect.
 func (m *Machine) changed(list []consensus.Changed) error {
 	for _, ch := range list {
 		if m.Joining() && ch.Members.Voter(m.cfg.member.ID) && !ch.Members.Joint() {
@@ -268,8 +266,8 @@ func (m *Machine) changed(list []consensus.Changed) error {
 	return nil
 }
 
-// Proved lists the bytes of the journal whose damage a boot must refuse. Of the
-// configuration who the replica is, its disk and its folder count.
+// Proved lists the byte ranges of the journal whose corruption Open must detect. It uses only the
+// identity, file system and directory of cfg.
 func Proved(cfg Config) ([]corrupt.Span, error) {
 	if err := cfg.findMember(); err != nil {
 		return nil, err

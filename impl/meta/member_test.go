@@ -26,7 +26,7 @@ func (p *plane) emptied(id int) {
 	p.disks[id-1] = d
 }
 
-// rot changes a byte of a replica's journal that the disk proves to have kept.
+// rot corrupts a journal byte that is known to be durable.
 func (p *plane) rot(id int, r *rand.Rand) {
 	cfg := p.cfg
 	cfg.ID, cfg.FS = id, p.disks[id-1].Clone().FS()
@@ -37,7 +37,7 @@ func (p *plane) rot(id int, r *rand.Rand) {
 	require.NoError(p.t, p.disks[id-1].Rot(s.File, s.From+r.Int64N(s.To-s.From), 1<<r.IntN(8)))
 }
 
-// joins lets time pass until nobody joins any more.
+// joins runs the plane until every replica has finished rejoining.
 func (p *plane) joins() {
 	for range 400 {
 		p.rounds(1)
@@ -52,9 +52,8 @@ func (p *plane) joins() {
 	require.Fail(p.t, "somebody still joins")
 }
 
-// A replica whose disk was replaced, or is damaged at a boot or under way, joins again
-// as another member, one after the other, until nobody is who he was; the quorum goes
-// on meanwhile, and no intent that was answered is lost.
+// Each replica in turn loses its disk, or finds corruption at startup or later, and rejoins under
+// a new ID. The plane stays available and loses no acknowledged intent.
 func TestLostMemory(t *testing.T) {
 	for name, lose := range map[string]func(p *plane, id int, r *rand.Rand){
 		"replaced": func(p *plane, id int, _ *rand.Rand) { p.emptied(id) },
@@ -102,8 +101,8 @@ func TestLostMemory(t *testing.T) {
 	}
 }
 
-// A Join of a member that its replica gave up comes late, and takes the place of the one
-// that it is now. That one is told, and becomes yet another member.
+// A delayed Join of an abandoned ID displaces the replica's current ID. The replica is notified,
+// and rejoins under yet another.
 func TestLateJoin(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	c := p.caller()
@@ -141,7 +140,8 @@ func TestLateJoin(t *testing.T) {
 	p.agree()
 }
 
-// Damage that is met under way stops the replica; it is opened with the reason.
+// Corruption found while running stops the replica, which rejoins when it is reopened with that
+// error.
 func TestDamageUnderWay(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	c := p.caller()
@@ -157,7 +157,8 @@ func TestDamageUnderWay(t *testing.T) {
 	require.True(t, m.Joining())
 }
 
-// A replica that is alone, or on the disk of another one, does not start, and says why.
+// A sole replica that lost its data, or a replica on another's disk, refuses to start and names
+// the cause.
 func TestRefusedDisks(t *testing.T) {
 	open := func(p *plane, id int) error {
 		cfg := p.cfg
@@ -188,9 +189,8 @@ func TestRefusedDisks(t *testing.T) {
 	require.ErrorAs(t, err, &foreign)
 }
 
-// One of three lost its disk, another one is away, and the third has not heard of the
-// intent that those two acknowledged: nothing can be decided until the one that holds
-// it is back. With the defect it is forgotten.
+// Two of three replicas acknowledged an intent; then one lost its disk and the other went down.
+// Nothing can commit until the latter returns. With the defect, the intent is lost.
 func TestForgettingPlane(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		p := newPlane(t, 3, 4)
@@ -219,8 +219,8 @@ func TestForgettingPlane(t *testing.T) {
 	}
 }
 
-// Every call of a boot that gives up an identity, and of the end of joining, may be the
-// last before a crash, and a disk may fail there.
+// A replica survives a crash or an I/O error at every disk call of taking a new ID and of
+// finishing its join.
 func TestCrashesWhileJoining(t *testing.T) {
 	crashes := 0
 	for power := range 2 {

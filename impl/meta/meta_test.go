@@ -127,7 +127,7 @@ func TestFollowersRefuse(t *testing.T) {
 	require.Equal(t, leader, out.Answers[0].Leader)
 }
 
-// Whatever crashes, what was answered is there, once, on every replica.
+// Despite crashes, every acknowledged command takes effect exactly once on every replica.
 func TestAcceptedSurvivesCrashes(t *testing.T) {
 	for seed := uint64(1); seed <= 60; seed++ {
 		p := newPlane(t, 3, seed)
@@ -221,8 +221,8 @@ func TestSameInputsSameBytes(t *testing.T) {
 	require.Equal(t, disksA, disksB)
 }
 
-// A boot shows everything that the disk knows to be committed, and damage of what
-// was synced is refused.
+// Open applies all ops that the journal records as committed, and detects corruption of fsynced
+// data.
 func TestBootReplaysTheJournal(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	c := p.caller()

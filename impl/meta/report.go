@@ -6,32 +6,31 @@ import (
 	"purgelab/model/op"
 )
 
-// A machine tells the plane how its members stand through its own replica of the
-// plane, which goes on sending what the state does not show to whoever leads. The
-// leader watches for partitions whose majority is suspect, or whose base is lost, and
-// seals one that has been so for a while: a member that joined again may just not have
-// been heard.
+// A machine reports on its partition replicas through its own metadata replica, which resends a
+// report to the leader until the state reflects it. The leader seals a partition whose majority
+// is suspect or whose base log is lost, but only after a delay, because the report of a replica
+// that has rejoined may be on its way.
 const (
 	reportTicks = 10 // between two reports of the same
 	sealTicks   = 40 // that a partition cannot go on before it is sealed
 )
 
-// Local is how the member of this machine stands in a partition.
+// Local is this machine's report on its replica of one partition.
 type Local struct {
 	Partition   op.Partition
 	Incarnation op.Incarnation
 	Standing    Standing
 }
 
-// dying counts the ticks during which a partition could not go on.
+// dying counts the ticks for which a partition has needed sealing.
 type dying struct {
 	of    op.Partition
 	in    op.Incarnation
 	ticks int
 }
 
-// Stands notes how a member of this machine stands; the machine is filled in. The
-// plane is told at the next tick.
+// Stands records the condition of one of this machine's partition replicas, to be reported at the
+// next tick. It fills in the machine number.
 func (m *Machine) Stands(l Local) {
 	l.Standing.Machine = m.cfg.ID
 	if i := slices.IndexFunc(m.local, func(x Local) bool { return x.Partition == l.Partition }); i >= 0 {
@@ -42,7 +41,7 @@ func (m *Machine) Stands(l Local) {
 	m.reportLater = 0
 }
 
-// tell sends what the state does not show, now and then.
+// tell periodically resends the reports that the state does not reflect yet.
 func (m *Machine) tell() {
 	if len(m.local) == 0 {
 		return
@@ -65,26 +64,26 @@ func (m *Machine) tell() {
 	}
 }
 
-// news tells whether a report is about the present and the state does not show it.
+// news reports whether a report concerns the current incarnation and is not yet in the state.
 func (m *Machine) news(r *Request) bool {
 	p := m.state.Partition(r.Partition)
 	return p != nil && !p.Deleted && p.Incarnation == r.Incarnation && !p.heard(r.Standing)
 }
 
-// heard takes the report of another machine.
+// heard handles a report from another machine.
 func (m *Machine) heard(r *Request) {
 	if m.leading && r.valid() && r.Kind == ReportStanding && m.news(r) {
 		m.ask(r)
 	}
 }
 
-// ask proposes what nobody waits for; what is lost is asked again.
+// ask proposes a command without waiting for its answer. If it is lost, a later tick repeats it.
 func (m *Machine) ask(r *Request) {
 	m.counter++
 	m.propose(*r)
 }
 
-// watch seals what cannot go on.
+// watch seals the partitions that cannot recover in their current incarnation.
 func (m *Machine) watch() {
 	if !m.leading {
 		m.dying = nil

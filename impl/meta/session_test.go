@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// When the table is full the session goes that executed nothing for longest, be it
-// young or old, on every replica alike, and after a boot as well.
+// A full session table evicts the least recently used session, on every replica alike and also
+// after a restart.
 func TestLeastRecentlyUsedSessionGoes(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	var all []*caller

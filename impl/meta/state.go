@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// State is what the log of the plane says. The same ops give the same state on
-// every replica.
+// State is the metadata plane's replicated state. The same ops give the same state on every
+// replica.
 type State struct {
 	topics   []TopicState // by number
 	sessions []session    // by number
@@ -44,15 +44,15 @@ type Partition struct {
 	Incarnation op.Incarnation
 	Serial      Serial
 	Deleted     bool
-	// First is the incarnation that was created; those after it go on from the one
-	// before, and Source says from what.
+	// First is the incarnation in which the partition was created. Each later one continues from
+	// a log of its predecessor, which Source identifies.
 	First  op.Incarnation
 	Source Source
 	// Forced is the last incarnation that ForceIncarnation ended, or 0. The logs of the
 	// incarnations up to it may hold writes that no later one has.
 	Forced op.Incarnation
-	// Sealed: the incarnation is to end. Standings are what machines reported of
-	// their members: if sealed, since then. The list is never modified in place.
+	// Sealed means that the incarnation is ending. Standings holds the machines' reports, and
+	// after a seal only those made since. The list is never modified in place.
 	Sealed    bool
 	Standings []Standing
 	// Intents are the purges since the partition was created, by generation. The
@@ -60,7 +60,7 @@ type Partition struct {
 	Intents []Intent
 }
 
-// Intent is a purge that was promised.
+// Intent is a purge that the metadata plane has committed.
 type Intent struct {
 	Generation op.Generation
 	// Previous is the generation of the intent before it in this incarnation, 0
@@ -96,7 +96,7 @@ func newState(initial []Placement, machines []int, limit, gapEvery int) State {
 // Topics are all topics, by number.
 func (s *State) Topics() []TopicState { return s.topics }
 
-// Each calls f with every partition that ever was, topic by topic, by number.
+// Each calls f for every partition, deleted ones included, in order of topic and number.
 func (s *State) Each(f func(*Partition)) {
 	for i := range s.topics {
 		for j := range s.topics[i].Partitions {
@@ -117,8 +117,7 @@ func (s *State) Partition(id op.Partition) *Partition {
 	return nil
 }
 
-// Outcome tells what a command of a session came to, as long as it is the last
-// one of it.
+// Outcome returns the reply to a command, if it is still the last one of its session.
 func (s *State) Outcome(id op.Session, n op.Sequence) (Reply, bool) {
 	if i, ok := s.session(id); ok && s.sessions[i].last == n {
 		return s.sessions[i].reply, true
@@ -162,8 +161,8 @@ func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	return reply, slices.ContainsFunc(reply.Results, func(r Result) bool { return r.Code == op.OK })
 }
 
-// register opens a session named by its op; when the table is full the one goes
-// that executed nothing for longest.
+// register opens a session, numbered by op n. A full table evicts its least recently used
+// session.
 func (s *State) register(n op.Number) {
 	if s.limit > 0 && len(s.sessions) >= s.limit {
 		oldest := 0

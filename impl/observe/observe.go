@@ -1,12 +1,11 @@
-// Package observe carries what a replica did to whoever watches: traces, the
-// named invariants, the report. Observers only read; they draw no randomness
-// and change nothing, so a run with and without them is the same run.
+// Package observe defines the events with which a replica reports its steps to traces, invariant
+// checkers and reports. Observers only read and use no randomness, so they do not affect a run.
 package observe
 
 import "purgelab/model/op"
 
-// Action names one step of a replica. The names are those of the specification's
-// actions; docs/traces.md holds the tables action, fields, code place.
+// Action names one step of a replica, as the specification does. docs/traces.md lists the actions
+// and their fields.
 type Action string
 
 // Event is one step of one replica. Unused fields are zero. All integers stay
@@ -16,8 +15,8 @@ type Event struct {
 	Replica   int          `json:"replica"`   // 1-based
 	Partition op.Partition `json:"partition"` // 0-based
 	Action    Action       `json:"action"`
-	// Incarnation of the replica if it goes on from another one, else 0. Ops are
-	// then counted along the line of all of them.
+	// Incarnation is set if the replica continues an earlier incarnation. Op numbers then keep
+	// counting across incarnations.
 	Incarnation op.Incarnation `json:"incarnation,omitempty"`
 
 	Op         op.Number     `json:"op,omitempty"`   // the op concerned
@@ -27,22 +26,21 @@ type Event struct {
 	Key        string        `json:"key,omitempty"`
 	Offset     op.Offset     `json:"offset"` // bookmark value, cutoff, or base offset
 	Count      int           `json:"count,omitempty"`
-	// Asks is which request a Commit is of, 0 if of none. Traces leave it out: to the
-	// specification a registration is an op like any other.
+	// Asks is the kind of request that a Commit carries, or 0. Traces omit it, because the
+	// specification does not distinguish a registration from other ops.
 	Asks op.Kind `json:"-"`
 
-	// Of what a boot found: the highest op that the disk gives evidence of, the
-	// last op of the journal, and a generation whose reset was begun and is not
-	// recorded. Last is also that of a journal written.
+	// In a Boot, Front is the highest op with data on disk, Last is the journal's last op, and
+	// Resetting is the generation of an unfinished reset. A journal write also sets Last.
 	Front     op.Number     `json:"front,omitempty"`
 	Last      op.Number     `json:"last,omitempty"`
 	Resetting op.Generation `json:"resetting,omitempty"`
 
-	// Boundary is that of a state that is offered or staged. A completed purge has it only if
-	// the engine recorded a boundary other than Op.
+	// Boundary is the purge boundary of an offered or staged snapshot. A completed purge has it
+	// only if the engine recorded a boundary other than Op.
 	Boundary op.Number `json:"boundary,omitempty"`
-	// Peer is the machine that a state which is staged comes from. Traces leave it out:
-	// to the specification it is as good as any other.
+	// Peer is the machine that sends a staged snapshot. Traces omit it, because the specification
+	// treats all senders alike.
 	Peer int `json:"-"`
 
 	// State of the replica after the step.

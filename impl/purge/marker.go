@@ -1,19 +1,18 @@
-// Package purge holds the one durable fact of a purge, and the folder of a
-// generation: what a replica must find after a crash to know which history is
-// the present one.
+// Package purge manages a purge's durable marker and the directory of each generation. After a
+// crash, the marker tells a replica which generation is current.
 //
 // A purge at op P that begins generation G takes three durable steps:
 //
 //	PurgeBegin     marker := begun(G, P)      the decision; P is committed, so it
 //	                                          will be finished whatever happens
-//	PurgeSwitch    folder gen-G, empty, with its checkpoint at P
-//	PurgeComplete  marker := complete(G, P)   the switch; only now may folders of
+//	PurgeSwitch    directory gen-G, empty, with its checkpoint at P
+//	PurgeComplete  marker := complete(G, P)   the switch; only now may directories of
 //	                                          other generations be removed
 //
-// A boot that finds begun opens the generation before, replays up to P and does
-// the steps again; one that finds complete opens gen-G, where no op up to P is
-// ever materialized. A purge is therefore one record write to whoever looks; the
-// removal of what it purged may fail, be late, or be undone by a power loss.
+// If startup finds begun, it opens the previous generation, replays up to P and repeats the
+// steps. If it finds complete, it opens gen-G, to which no op up to P is ever applied. A purge
+// therefore takes effect with one atomic write, and the removal of the old files may fail, be
+// late, or be undone by a power loss.
 //
 // The marker is a record (package record) of this value, little endian:
 //
@@ -42,11 +41,11 @@ import (
 type State uint8
 
 const (
-	// None: no purge was ever begun here.
+	// None means that this replica has never begun a purge.
 	None State = iota
-	// Begun: decided, to be finished.
+	// Begun means that the purge is decided but not finished.
 	Begun
-	// Complete: the generation is the present one.
+	// Complete means that the purge's generation is the current one.
 	Complete
 )
 
@@ -54,7 +53,7 @@ var stateNames = [...]string{"none", "begun", "complete"}
 
 func (s State) String() string { return stateNames[s] }
 
-// Marker is the durable fact.
+// Marker is the durable record of a replica's latest purge.
 type Marker struct {
 	State       State
 	Generation  op.Generation
@@ -79,12 +78,12 @@ func (m Marker) Encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(m.Boundary))
 }
 
-// File is where the marker of a partition in dir lies.
+// File returns the path of the marker in a partition's directory.
 func File(dir string) string { return dir + "/marker" }
 
-// Read returns the marker of the partition in dir; its state is None when there
-// is none. A marker of another replica or incarnation, a damaged one, and one
-// that cannot be read are errors: nobody guesses which history is the present.
+// Read returns the marker of the partition in dir, with the state None if there is none. A marker
+// that is unreadable, corrupt, or of another replica or incarnation is an error, because the
+// current generation is then unknown.
 func Read(fs vfs.FS, dir string, id record.Identity) (Marker, error) {
 	b, a, err := record.Read(fs, File(dir), id)
 	if a == record.Absent {
@@ -117,8 +116,8 @@ func Write(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Write(fs, label(m), File(dir), id, m.Encode())
 }
 
-// WriteLoose is Write without the sync of the directory: a power loss may bring
-// the marker before it back. It exists for the defect of that name.
+// WriteLoose is Write without the fsync of the directory, so a power loss may restore the
+// previous marker. Only a defect uses it.
 func WriteLoose(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Replace(fs, label(m), File(dir), id, m.Encode())
 }
@@ -130,12 +129,12 @@ func label(m Marker) vfs.Label {
 	return "purge.complete"
 }
 
-// Folder is where a generation of the partition in dir lies.
+// Folder returns the directory of generation g within a partition's directory.
 func Folder(dir string, g op.Generation) string {
 	return dir + "/gen-" + strconv.FormatUint(uint64(g), 10)
 }
 
-// Folders lists the generations that have a folder, in ascending order.
+// Folders lists the generations that have a directory, in ascending order.
 func Folders(fs vfs.FS, dir string) ([]op.Generation, error) {
 	names, err := fs.List(dir)
 	if err != nil {
@@ -158,8 +157,8 @@ func Folders(fs vfs.FS, dir string) ([]op.Generation, error) {
 	return out, nil
 }
 
-// MakeFolder makes the folder of generation g, durably empty: what an earlier
-// attempt left in it is removed first.
+// MakeFolder durably creates the empty directory of generation g, after removing any files of an
+// earlier attempt.
 func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
 	folder := Folder(dir, g)
 	if err := fs.Mkdir("purge.switch.mkdir", folder); err != nil {
@@ -183,8 +182,8 @@ func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
 	return nil
 }
 
-// RemoveSome removes one file of the folder of generation g, or the folder once
-// it is empty; gone tells the latter.
+// RemoveSome removes one file of generation g, or the directory once it is empty. gone reports
+// the latter.
 func RemoveSome(fs vfs.FS, dir string, g op.Generation) (gone bool, err error) {
 	folder := Folder(dir, g)
 	names, err := fs.List(folder)

@@ -73,8 +73,7 @@ func TestDamageOneByte(t *testing.T) {
 	}
 }
 
-// TestMakeFolderIsEmptyAfterPowerLoss: what an earlier attempt left in the
-// folder does not come back.
+// Files that MakeFolder removed from an earlier attempt do not return after a power loss.
 func TestMakeFolderIsEmptyAfterPowerLoss(t *testing.T) {
 	for seed := range uint64(40) {
 		d := crashfs.New()

@@ -12,8 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Whatever call fails, the error is the disk's, and the same call succeeds when it
-// is made again.
+// If any disk call fails, the function returns that error, and succeeds when it is called again.
 func TestEveryCallFails(t *testing.T) {
 	steps := map[string]func(vfs.FS) error{
 		"read":       func(fs vfs.FS) error { _, err := Read(fs, "p0", me); return err },
@@ -50,7 +49,7 @@ func TestEveryCallFails(t *testing.T) {
 	}
 }
 
-// A folder of a name that is none of ours is nobody's.
+// Directories whose names are not those of a generation are ignored.
 func TestFoldersOfOthers(t *testing.T) {
 	fs := crashfs.New().FS()
 	for _, dir := range []string{"p0", "p0/gen-3", "p0/gen-03", "p0/gen-x", "p0/journal"} {

@@ -1,5 +1,5 @@
-// Package raftlog holds the two shapes that consensus decides and a journal
-// stores, so that neither needs to know the other.
+// Package raftlog defines the Raft entry and hard state, so that packages consensus and journal
+// can share them without importing each other.
 package raftlog
 
 import "purgelab/model/op"
@@ -23,8 +23,8 @@ type Entry struct {
 	Data []byte
 }
 
-// State is what a replica must remember of its promises. Term and Vote must be
-// durable before a message that depends on them leaves; Commit is a hint.
+// State is Raft's hard state. Term and Vote must be durable before a message that depends on them
+// is sent. Commit may lag.
 type State struct {
 	Term   uint64
 	Vote   uint64

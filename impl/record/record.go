@@ -1,8 +1,7 @@
-// Package record keeps small durable facts: one value a file, replaced as a
-// whole. There is one writer and one reader for all of them, so the order of
-// durable steps and the answers to a damaged file are decided once.
+// Package record stores a small value in a file that is replaced atomically. Markers, checkpoints
+// and flags all use it, so they share one write protocol and one treatment of corruption.
 //
-// Write makes a new file beside the old one and moves it into place:
+// Write creates a new file beside the old one and renames it:
 //
 //	create path.tmp, write, sync, rename to path, sync the directory
 //
@@ -37,7 +36,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Identity says whose disk it is; files of another one are foreign.
+// Identity identifies the replica and incarnation that own a file.
 type Identity struct {
 	Cluster     uint64
 	Partition   op.Partition
@@ -120,13 +119,14 @@ func Encode(id Identity, value []byte) []byte {
 	return append(b, value...)
 }
 
-// Span is the bytes of a record of value at file: it is there whole or not at
-// all, so damage to any of them must be refused.
+// Span returns the byte range of a record that holds value. A record is written atomically, so
+// corruption of any of its bytes must be detected.
 func Span(file string, value []byte) corrupt.Span {
 	return corrupt.Span{File: file, To: int64(headerSize + len(value)), Of: corrupt.Record}
 }
 
-// ErrNotSynced: the new record is in place, and the sync of its directory failed.
+// ErrNotSynced means that the new record was renamed into place, but the fsync of its directory
+// failed.
 var ErrNotSynced = errors.New("the file was renamed into place, but the directory fsync failed")
 
 // Write replaces the record at path by value, durably. Its calls carry label
@@ -143,8 +143,8 @@ func Write(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) e
 	return nil
 }
 
-// Replace is Write without the last step: the new value is whole, but a power
-// loss may bring the old one back.
+// Replace is Write without the fsync of the directory. The new value is intact, but a power loss
+// may restore the old one.
 func Replace(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) error {
 	tmp := file + ".tmp"
 	h, err := fs.Open(tmp)
@@ -197,7 +197,7 @@ func Read(fs vfs.FS, file string, want Identity) ([]byte, Answer, error) {
 	return value, Value, nil
 }
 
-// Decode takes the bytes of a record apart; file is for the error.
+// Decode parses the bytes of a record. file is used only in errors.
 func Decode(file string, b []byte) (Identity, []byte, error) {
 	if len(b) < headerSize {
 		return Identity{}, nil, &corrupt.Error{File: file, What: "record header size", Want: headerSize, Got: len(b)}

@@ -83,9 +83,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestOldOrNewAtEveryCrashPoint stops a replacement at each call, before and
-// after it, loses power, and expects one whole value; the new one if Write
-// returned nil.
+// TestOldOrNewAtEveryCrashPoint cuts the power before and after each disk call of Write. The
+// record must hold the old or the new value intact, and the new one if Write succeeded.
 func TestOldOrNewAtEveryCrashPoint(t *testing.T) {
 	for seed := range uint64(30) {
 		for point := 0; point < 14; point++ {
@@ -140,9 +139,9 @@ func TestReplaceMayBeLost(t *testing.T) {
 	require.Equal(t, map[string]bool{"old": true, "new": true}, seen)
 }
 
-// Whatever call fails, the error is the disk's, the old value is there, and the next
-// write succeeds. A leftover that cannot be looked for is not written over: it may be
-// a file whose sync has failed.
+// If any disk call fails, Write returns that error, the old value remains, and the next Write
+// succeeds. A temporary file that cannot be checked is not reused, because its fsync may have
+// failed.
 func TestEveryCallFails(t *testing.T) {
 	for nth := 1; ; nth++ {
 		d := crashfs.New()

@@ -10,15 +10,15 @@ import (
 // checkBytes is how much one Check reads, if no batch is longer.
 const checkBytes = 64 << 10
 
-// checking is a file that is being checked, and what was read of it.
+// checking is the progress of verifying one segment file.
 type checking struct {
 	read *Reader
 	held bool // the file was open before
 	file
 }
 
-// Check reads a part of the files that Open did not read, in order, each once; more
-// tells whether anything is left.
+// Check verifies the next part of the files that Open did not read; more reports whether any
+// remain.
 func (l *Log) Check() (more bool, err error) {
 	if len(l.unread) == 0 || l.defectIgnoreChecksums() {
 		return false, nil
@@ -49,7 +49,8 @@ func (l *Log) Check() (more bool, err error) {
 	return len(l.unread) > 0, nil
 }
 
-// part reads on, as if the file was to travel. What is whole has an index then.
+// part verifies the next part of the file, and reports whether it reached the end. A fully
+// verified file gets its index.
 func (c *checking) part(f *file, every int) (whole bool, err error) {
 	b, err := c.read.read(f.piece().source(), c.size, checkBytes)
 	if err != nil {
@@ -77,7 +78,8 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 	return true, nil
 }
 
-// is checks what the file after f says of f against what was read.
+// is compares the end offset and checksum that were read with those that the next file's header
+// records.
 func (f *file) is(end op.Offset, sum uint32) error {
 	if end != f.end {
 		return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: f.end, Got: end}

@@ -18,7 +18,7 @@ const (
 	batchHeader = 40
 )
 
-// owner is what every checksum of a file begins with.
+// owner identifies the replica and generation of a file, and seeds its checksums.
 type owner struct {
 	id  record.Identity
 	gen op.Generation
@@ -30,8 +30,8 @@ func (o owner) sum() uint32 {
 
 func (o owner) String() string { return fmt.Sprintf("%v/g%d", o.id, o.gen) }
 
-// summary is what a file says of the one before it, which nothing is written to any
-// more. Its messages end where those of the file that says so begin.
+// summary is what a segment's header records about the previous segment, which is complete and
+// ends where this one begins.
 type summary struct {
 	base   op.Offset
 	number uint32       // one less than that of the file that says so
@@ -41,14 +41,14 @@ type summary struct {
 	ts     op.Timestamp // of the last batch
 }
 
-// A number of a file has so many bits, the size of one before it the others of 64.
+// A segment's number and the previous segment's size share 64 bits of the header.
 const (
 	numberBits = 24
 	numberMask = 1<<numberBits - 1
 	sizeBits   = 64 - numberBits
 )
 
-// next is the number of the file after the one that s is of.
+// next returns the number of the segment after the one that s describes.
 func (s *summary) next() uint32 {
 	if s.size == 0 {
 		return 0
@@ -70,8 +70,8 @@ func appendFileHeader(b []byte, o owner, base op.Offset, before summary) []byte 
 	return framed.SealHeader(b, at)
 }
 
-// decodeFileHeader checks the header of the file whose messages begin at base;
-// foreign tells damage from an intact header of another file.
+// decodeFileHeader verifies the header of the segment that begins at base. foreign is true if the
+// header is intact but belongs to another file.
 func decodeFileHeader(file string, b []byte, want owner, base op.Offset) (before summary, foreign bool, err error) {
 	if err := framed.CheckHeader(file, "segment", b, fileHeader, fileMagic); err != nil {
 		return before, false, err
@@ -97,7 +97,7 @@ func decodeFileHeader(file string, b []byte, want owner, base op.Offset) (before
 	return before, false, nil
 }
 
-// batch is the head of a batch; body is the encoded payloads, bytes all of it.
+// batch is a decoded batch header. body holds the encoded payloads, and bytes the whole batch.
 type batch struct {
 	op    op.Number
 	base  op.Offset
@@ -136,7 +136,7 @@ func decodeBatch(file string, at int64, b []byte, sum uint32) (batch, error) {
 	return parseBatch(file, at, b)
 }
 
-// parseBatch takes the batch that b is apart, whatever its checksum.
+// parseBatch parses the batch b without verifying its checksum.
 func parseBatch(file string, at int64, b []byte) (batch, error) {
 	bad := func(off int64, what string, want, got any) (batch, error) {
 		return batch{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

@@ -11,9 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Intake writes pieces that come from another replica into files of this one, in
-// order. A file is synced when its piece is whole; its name is the business of who
-// makes the folder durable. A crash leaves whole pieces and the beginning of one.
+// Intake writes the pieces of a received snapshot into segment files, in order. It fsyncs each
+// complete piece; the caller must fsync the directory. A crash leaves complete pieces and a
+// prefix of the next.
 type Intake struct {
 	o      Options
 	owner  owner
@@ -32,8 +32,8 @@ type Intake struct {
 	buf  []byte
 }
 
-// NewIntake writes into o.Dir, which is there, batches of ops above after. What it holds of the pieces already is
-// kept, as far as it is whole; files that are of no piece are removed.
+// NewIntake writes into the existing directory o.Dir, and accepts batches of ops above after. It
+// keeps the intact data of these pieces that is already there, and removes other files.
 func NewIntake(o Options, after op.Number, pieces []Piece) (*Intake, error) {
 	own := owner{o.Identity, o.Generation}
 	in := &Intake{o: o, owner: own, sum: own.sum(), pieces: pieces, last: batch{op: after}}
@@ -83,19 +83,19 @@ func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake 
 // Full reports whether the caller should wait before it fetches more.
 func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
 
-// Want is the next byte that is missing; false if nothing is.
+// Want returns the piece and byte offset that are needed next, or false if nothing is missing.
 func (in *Intake) Want() (piece int, at int64, more bool) {
 	return in.at, in.size, in.at < len(in.pieces)
 }
 
-// begin turns to a piece, of which nothing is there.
+// begin starts piece i from its first byte.
 func (in *Intake) begin(i int) {
 	in.at, in.ends = i, in.last
 	in.reset()
 }
 
-// Restart forgets what there is of the present piece: it may be what makes the rest of
-// it wrong. A sink cannot forget, so Take then returns ErrAbandoned.
+// Restart discards what was received of the current piece, which may be the reason why later
+// chunks do not fit. A sink cannot discard data, so Take then returns ErrAbandoned.
 func (in *Intake) Restart() {
 	if in.sink != nil && in.size > fileHeader {
 		in.failed = ErrAbandoned
@@ -111,7 +111,7 @@ func (in *Intake) reset() {
 	}
 }
 
-// before is what the file of the present piece says of the one before it.
+// before returns the summary of the previous piece, for the header of the current one.
 func (in *Intake) before() summary {
 	if in.at == 0 {
 		return summary{}
@@ -120,8 +120,8 @@ func (in *Intake) before() summary {
 	return summary{base: p.Base, number: uint32(in.at - 1), size: p.Size, sum: p.Sum, op: in.ends.op, ts: in.ends.ts}
 }
 
-// resume reads what the disk holds of the present piece. A file that is whole is
-// synced once more, since nobody knows whether it was.
+// resume reads what the disk holds of the current piece. It fsyncs a complete file again, because
+// the earlier attempt may not have.
 func (in *Intake) resume() (whole bool, err error) {
 	p := &in.pieces[in.at]
 	name := in.name()
@@ -161,9 +161,9 @@ func (in *Intake) resume() (whole bool, err error) {
 	return false, nil
 }
 
-// Take stores the batches of data, which begin at Want, as they travelled. If it
-// refuses, nothing is stored. A piece that turns out wrong when it is whole is
-// forgotten, and wanted again.
+// Take stores a chunk of batches that begins at Want. It stores nothing of a chunk that it
+// rejects. If the completed piece has the wrong checksum, the piece is discarded and requested
+// again.
 func (in *Intake) Take(data []byte) error {
 	if in.failed != nil {
 		return in.failed
@@ -215,8 +215,8 @@ func (in *Intake) Take(data []byte) error {
 	return nil
 }
 
-// write puts the buffer where the batches from a byte on lie, after the header if
-// there is no file yet.
+// write writes the buffer at byte offset from, and first creates the file with its header if
+// necessary.
 func (in *Intake) write(from int64) error {
 	if in.sink != nil {
 		return in.pass()
@@ -264,7 +264,7 @@ func (in *Intake) sync() error {
 	return nil
 }
 
-// fits checks that x may follow what was taken.
+// fits checks that batch x may follow the batches received so far.
 func (in *Intake) fits(x *batch) error {
 	p := &in.pieces[in.at]
 	bad := func(off int64, what string, want, got any) error {
@@ -287,7 +287,7 @@ func (in *Intake) fits(x *batch) error {
 	return nil
 }
 
-// take counts batch x, which is b.
+// take advances the current piece by batch x, whose encoding is b.
 func (in *Intake) take(x *batch, b []byte) {
 	in.size += x.size
 	in.got = addSum(in.got, b)
@@ -295,7 +295,7 @@ func (in *Intake) take(x *batch, b []byte) {
 	in.last = batch{op: x.op, ts: x.ts}
 }
 
-// Close lets the file go.
+// Close closes the current file.
 func (in *Intake) Close() {
 	if in.h != nil {
 		in.h.Close()

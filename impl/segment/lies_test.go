@@ -12,11 +12,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A disk that says it wrote, and did not, or elsewhere, or wrong: a reader is never
-// given another message than the one that was stored; a boot refuses if a checkpoint
-// says that the messages are durable, and otherwise cuts them off, so that replay
-// stores them again. All batches are of one size, so that a misdirected one may
-// stand exactly where another should.
+// After a lost, misdirected or altered write, a read never returns a wrong message. Recovery
+// fails if a checkpoint covers the damage, and otherwise truncates it for replay to restore. All
+// batches have the same size, so that a misdirected one can land exactly on another.
 func TestDiskThatLies(t *testing.T) {
 	const batches = 6
 	size := int(newBatch(t))
@@ -75,7 +73,7 @@ func TestDiskThatLies(t *testing.T) {
 	}
 }
 
-// newBatch is how long a batch of the test is.
+// newBatch returns the encoded size of the test's batches.
 func newBatch(t *testing.T) int64 {
 	d := newDisk(t)
 	l, _, err := Open(options(d.FS()))
@@ -84,7 +82,7 @@ func newBatch(t *testing.T) int64 {
 	return l.files[0].size - fileHeader
 }
 
-// reopened is the disk after a power loss that kept the names.
+// reopened returns the disk after a power loss that keeps all file names.
 func reopened(t *testing.T, d *crashfs.Disk) *crashfs.Disk {
 	c := d.Clone()
 	require.NoError(t, c.FS().SyncDir("t", "g"))
@@ -92,8 +90,7 @@ func reopened(t *testing.T, d *crashfs.Disk) *crashfs.Disk {
 	return c
 }
 
-// Reads that are wrong though the medium is right: nothing is answered, and the
-// next read is right.
+// A read that returns wrong bytes from an intact disk fails, and the next read succeeds.
 func TestReadsThatLie(t *testing.T) {
 	for _, rule := range []string{"bit-flip op=read at=3", "bit-flip op=read at=45 bit=7", "stale-read", "fail-before op=read"} {
 		r, err := faultfs.Parse(rule)

@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// header is what is read of a file before more of it.
+// header is an open segment file whose header has been read.
 type header struct {
 	f       *file
 	size    int64 // of the file on the disk
@@ -19,8 +19,8 @@ type header struct {
 	damage  error // corrupt
 }
 
-// header opens the file whose messages begin at base. An error is that of the disk, or an
-// unsupported format version.
+// header opens the segment that begins at base and reads its header. It fails only on an I/O
+// error or an unsupported format version.
 func (l *Log) header(base op.Offset) (*header, error) {
 	d := &header{f: &file{name: l.name(base), base: base, end: base, size: fileHeader}}
 	fail := func(err error) (*header, error) {
@@ -48,7 +48,7 @@ func (l *Log) header(base op.Offset) (*header, error) {
 
 func (d *header) close() { d.f.close() }
 
-// close lets the file go, if it is open.
+// close closes the file, if it is open.
 func (f *file) close() {
 	if f.h != nil {
 		f.h.Close()
@@ -65,7 +65,7 @@ func readFull(h vfs.File, n int64) ([]byte, error) {
 	return b, nil
 }
 
-// load takes in one file. torn is damage that nothing proves to have been durable.
+// load reads one segment file. torn describes damage beyond what is known to be durable.
 func (l *Log) load(head *header, next *op.Offset, r *Report) (torn *corrupt.Error, err error) {
 	f := head.f
 	if head.damage != nil {
@@ -114,7 +114,7 @@ func (l *Log) load(head *header, next *op.Offset, r *Report) (torn *corrupt.Erro
 	return torn, nil
 }
 
-// take counts batch x, with which b begins, as the next of f.
+// take adds batch x, whose encoding begins b, to the size, checksum and index of f.
 func (f *file) take(x *batch, b []byte, every int) {
 	f.note(f.end, x.ts, every)
 	f.sum = addSum(f.sum, b[:x.size])

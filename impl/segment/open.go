@@ -12,12 +12,12 @@ import (
 
 // Report says what Open found and did.
 type Report struct {
-	// Files are readable. Unread ones were taken on trust; Batches is what was read in
-	// the others.
+	// Files is the number of segment files. Unread counts those that Open skipped, and Batches
+	// the batches that it read in the others.
 	Files, Unread, Batches int
-	// Torn, if not nil, is why the log was cut above the checkpoint.
+	// Torn, if not nil, is the reason why a torn tail was truncated.
 	Torn *corrupt.Error
-	// Cut is how many bytes went, Removed how many files.
+	// Cut is the number of bytes truncated, and Removed the number of files removed.
 	Cut     int64
 	Removed int
 	// Lowest is the base of the first file that is left.
@@ -42,7 +42,7 @@ func Open(o Options) (*Log, Report, error) {
 	return l, r, nil
 }
 
-// open is Open; what it opened before an error is still open then.
+// open does the work of Open. After an error the caller must close the files that it opened.
 func (l *Log) open(r *Report) error {
 	o := &l.o
 	bases, err := l.list()

@@ -19,7 +19,7 @@ import (
 // anew where it arrives. Files and pieces have the same sizes and names, so pieces
 // of two replicas that hold the same messages are the same.
 
-// Piece is one file of messages, or the beginning of one.
+// Piece is the unit of a snapshot's messages: one segment file, or a prefix of one.
 type Piece struct {
 	_         struct{} `cbor:",toarray"`
 	Base, End op.Offset
@@ -30,14 +30,14 @@ type Piece struct {
 // FirstByte is where the batches of a piece begin.
 const FirstByte = fileHeader
 
-// Mark is how far a log had come at a checkpoint.
+// Mark is the end of the log at a checkpoint.
 type Mark struct {
 	known bool
 	last  Piece // zero if there was no file
 }
 
-// Mark of the log as it is now. It is not known while the disk holds batches that
-// replay has not come to.
+// Mark returns the current end of the log. It is unknown while the disk holds batches that replay
+// has not reached.
 func (l *Log) Mark() Mark {
 	m := Mark{known: len(l.ahead) == 0}
 	if k := len(l.files); k > 0 {
@@ -60,7 +60,7 @@ func addSum(sum uint32, b []byte) uint32 {
 
 var noSum [4]byte
 
-// Reader reads pieces of one generation from its folder, whatever log has it open.
+// Reader reads the pieces of one generation from its directory, independently of an open Log.
 type Reader struct {
 	o     Options
 	owner owner
@@ -69,7 +69,7 @@ type Reader struct {
 	h     vfs.File
 }
 
-// NewReader reads files in o.Dir; of o only what says whose they are counts.
+// NewReader reads the files in o.Dir. It uses only the file system, directory and owner in o.
 func NewReader(o Options) *Reader {
 	own := owner{o.Identity, o.Generation}
 	return &Reader{o: o, owner: own, sum: own.sum()}
@@ -78,10 +78,9 @@ func NewReader(o Options) *Reader {
 // ErrGone: what is to be read was deleted.
 var ErrGone = errors.New("segment: the messages were deleted")
 
-// Read returns whole batches of s from byte at on, as they travel: as many as fit
-// max bytes, but at least one. The bytes are the caller's. It is ErrGone if one of their
-// messages lies below start, which may have moved up since s was made; no file is needed
-// then.
+// Read returns whole batches of s from byte offset at, in transfer format: as many as fit in max
+// bytes, but at least one. The caller owns the result. Read returns ErrGone, without reading the
+// file, if one of the messages is below start, which may have advanced since s was made.
 func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, error) {
 	gone := func(o op.Offset) error {
 		return fmt.Errorf("%w: read of piece %d from offset %d: the start offset is %d", ErrGone, s.Base, o, start)
@@ -113,7 +112,7 @@ func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
 	return r.batches(s.rest+at-rest, s.rest+s.Size-rest, max)
 }
 
-// head makes the batch anew that the start lies in.
+// head re-encodes the batch that contains the start offset, without its deleted messages.
 func (r *Reader) head(s *Source) ([]byte, error) {
 	b, err := r.some(s.cut, s.rest, 0)
 	if err != nil {
@@ -129,8 +128,7 @@ func (r *Reader) head(s *Source) ([]byte, error) {
 	return x.from(s.Base), nil
 }
 
-// some are the bytes of a file from at on, up to end, as many as max but for the first
-// batch, of which all are there.
+// some reads up to max bytes of the file from [at, end), or more if the first batch is longer.
 func (r *Reader) some(at, end int64, max int) ([]byte, error) {
 	b, err := r.bytes(at, int(min(int64(max), end-at)))
 	if err == nil && len(b) < batchHeader {
@@ -143,7 +141,8 @@ func (r *Reader) some(at, end int64, max int) ([]byte, error) {
 	return b, err
 }
 
-// batches are those of a file from byte at on, up to end.
+// batches returns whole batches from the byte range [at, end) of the file, about max bytes of
+// them.
 func (r *Reader) batches(at, end int64, max int) ([]byte, error) {
 	b, err := r.some(at, end, max)
 	if err != nil {
@@ -196,7 +195,7 @@ func (r *Reader) bytes(at int64, n int) ([]byte, error) {
 	return b, nil
 }
 
-// Close lets the file go.
+// Close closes the current file.
 func (r *Reader) Close() {
 	if r.h != nil {
 		r.h.Close()
@@ -204,8 +203,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// travelling takes the first batch of b, which comes from another replica, apart.
-// file and at are where it will lie, for errors.
+// travelling parses the first batch of b, which is in transfer format. file and at locate it in
+// errors.
 func travelling(file string, at int64, b []byte) (batch, error) {
 	bad := func(off int64, what string, want, got any) (batch, error) {
 		return batch{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

@@ -5,9 +5,8 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Proved lists the bytes that the checkpoint of o shows to be durable and whose damage
-// Open refuses, or Check after it: the headers and batches below its end, of the file
-// that holds the start and of those after it.
+// Proved lists the byte ranges whose corruption Open or Check must detect: the headers and
+// batches that the checkpoint in o covers, from the file with the start offset on.
 func Proved(o Options) ([]corrupt.Span, error) {
 	if o.Start == o.End {
 		return nil, nil

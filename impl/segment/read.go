@@ -107,14 +107,14 @@ func (l *Log) BatchAt(o op.Offset) (base, end op.Offset, ok bool) {
 	return base, end, ok && err == nil
 }
 
-// before is where a scan for an offset begins; the file holds it.
+// before returns the index point at which to start scanning for an offset in this file.
 func (f *file) before(o op.Offset) point {
 	i := sort.Search(len(f.index), func(i int) bool { return f.index[i].offset > o })
 	return f.index[i-1]
 }
 
-// beforeTime is where a scan for a timestamp begins: at the last point whose batch
-// is older, since points may leave out batches of equal time.
+// beforeTime returns the index point at which to start scanning for a timestamp. That is the last
+// point with an older batch, because the sparse index may skip batches of equal time.
 func (f *file) beforeTime(ts op.Timestamp) point {
 	i := sort.Search(len(f.index), func(i int) bool { return f.index[i].ts >= ts })
 	return f.index[max(i-1, 0)]

@@ -13,8 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Whatever call of an Open fails, it is the disk's own error, nothing is taken for
-// damage, and the next Open finds everything.
+// If any disk call of Open fails, Open returns that error and does not report corruption. The
+// next Open finds all data.
 func TestEveryCallOfAnOpenFails(t *testing.T) {
 	for _, call := range []string{"open", "read", "list", "truncate", "sync", "remove", "syncdir"} {
 		failed := 0
@@ -46,7 +46,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 	}
 }
 
-// After a sync that failed nothing is trusted any more.
+// After a failed fsync, the log refuses further work.
 func TestNothingAfterAFailedSync(t *testing.T) {
 	d := newDisk(t)
 	r := faultfs.New(faultfs.FailBefore)
@@ -61,7 +61,7 @@ func TestNothingAfterAFailedSync(t *testing.T) {
 	require.ErrorIs(t, l.Append(3, 1, 1, payloads(3, 1)), ErrFailed)
 }
 
-// An append that no log may ask for is refused and changes nothing.
+// An append that does not continue the log is rejected and changes nothing.
 func TestAppendsThatDoNotFit(t *testing.T) {
 	l, _, err := Open(options(newDisk(t).FS()))
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestAppendsThatDoNotFit(t *testing.T) {
 	require.NoError(t, l.Append(3, 2, 5, payloads(3, 1)))
 }
 
-// Batches and files that are intact, and not those that must be there.
+// Open rejects batches and files that have valid checksums but do not belong where they are.
 func TestIntactButWrong(t *testing.T) {
 	own := owner{me, 3}
 	file := func(base op.Offset, batches ...[]byte) []byte {
@@ -119,8 +119,7 @@ func TestIntactButWrong(t *testing.T) {
 	}
 }
 
-// A batch whose checksum is right and whose payloads have no legal shape is refused,
-// and nothing is read beyond it.
+// A batch with a valid checksum and malformed payloads is rejected, without reading beyond it.
 func TestPayloadsWithoutShape(t *testing.T) {
 	for want, body := range map[string][]byte{
 		"size of a payload length field: want 4, got 2": {1, 0},
@@ -136,8 +135,8 @@ func TestPayloadsWithoutShape(t *testing.T) {
 	}
 }
 
-// A file that cannot be made stores nothing, one that cannot be removed is removed
-// another time, and no read answers with fewer records than it was asked for.
+// A failed file creation stores nothing, a failed removal is retried later, and a failed read
+// never returns a partial result.
 func TestFilesThatFail(t *testing.T) {
 	d := newDisk(t)
 	set := faultfs.NewSet()

@@ -1,26 +1,21 @@
-// Package segment stores the messages of one generation: a log of batches, cut
-// into files that are named for the offset of their first message.
+// Package segment stores the messages of one generation as a log of batches, in segment files
+// that are named after their first offset.
 //
-// It keeps true:
-//   - Batches are dense: each begins at the offset where the one before ended,
-//     with a higher op number and no lower timestamp.
-//   - Append is idempotent by op number: a batch that the disk already holds,
-//     found when the log was opened, is compared and not written again.
-//   - Nothing is durable before Sync and the sync of the directory, which a
-//     checkpoint does. What the checkpoint says is durable, up to its end, must
-//     be there whole. Above that the journal is the source, so what is torn there
-//     is cut off and reported.
-//   - Open reads the files that a checkpoint does not cover, and the last one. The
-//     others it takes on trust, and opens only the first of them: its number shows
-//     whether one between is missing.
-//   - No message is answered that was not checked: the first use of such a file reads
-//     what the header of the next one says of it, as it was when it was whole, and the
-//     first read of a message in it all of it. Check goes through all of them, a part a
-//     call. What is damaged is refused by Open, Check or the read, whichever meets it
-//     first.
-//   - Reads come from disk, checked, through a sparse index: one point every
-//     IndexEvery bytes, of the files that were read, and at most fullPoints for a full
-//     file. Nothing else of the log is in memory, and only a few files are open.
+// Invariants:
+//   - Each batch begins where the previous one ended, with a higher op number and no lower
+//     timestamp.
+//   - Append is idempotent by op number. A batch that Open found on disk is compared, not
+//     written again.
+//   - Nothing is durable until a checkpoint has fsynced the files and their directory.
+//     Everything up to the checkpoint's end must be intact. A torn tail above it is truncated
+//     and reported; the journal restores it.
+//   - Open reads the last file and those that no checkpoint covers. Of the older files it opens
+//     only the first, whose number shows whether any is missing.
+//   - No unverified message is returned. The first read from an older file verifies all of it
+//     against the summary in the next file's header. Check verifies all older files, a part per
+//     call.
+//   - Reads go to disk through a sparse index, with a point every IndexEvery bytes and at most
+//     fullPoints for a full file. Nothing else is kept in memory, and only a few files are open.
 //
 // A file seg-<base offset>.log, little endian:
 //
@@ -50,12 +45,12 @@
 //	+32  timestamp   i64   of all
 //	+40  count ×     length u32, payload
 //
-// A file speaks of the one before, and not of itself, so that it takes no write and
-// no sync of its own to close one, and no crash can come between.
+// A header describes the previous file and not its own, so closing a file takes no extra write or
+// fsync that a crash could interrupt.
 //
-// A start that moved up leaves batches below it in place; files wholly below it
-// are reclaimed. To another replica nothing travels that lies below it. The layout is Kafka's in spirit: base offset in the name,
-// batches, sparse index; the index is rebuilt, not stored.
+// Advancing the start leaves deleted batches in place until their whole file can be reclaimed.
+// They are never sent to another replica. The layout resembles Kafka's, but the index is rebuilt
+// and not stored.
 package segment
 
 import (
@@ -77,10 +72,10 @@ const (
 	DefaultIndexEvery   = 1024
 )
 
-// ErrFailed means that a step failed in a way that leaves the file unknown.
+// ErrFailed means that an I/O error left the file in an unknown state; the log must be reopened.
 var ErrFailed = fmt.Errorf("segment: unusable after an I/O error: %w", vfs.ErrUnsure)
 
-// Options of Open.
+// Options configures Open.
 type Options struct {
 	FS         vfs.FS
 	Dir        string
@@ -90,8 +85,8 @@ type Options struct {
 	// distance of points in the index; 0 means the defaults.
 	SegmentBytes, IndexEvery int
 
-	// What the checkpoint says: messages from Start to End-1 are durable here,
-	// and End is where the first op above Applied stores.
+	// Start, End and Applied come from the checkpoint. The messages in [Start, End) are durable,
+	// and the first append after op Applied begins at End.
 	Start, End op.Offset
 	Applied    op.Number
 	Timestamp  op.Timestamp // of the last message below End
@@ -100,8 +95,8 @@ type Options struct {
 	Defects    defect.Set
 }
 
-// point says that a batch beginning at offset lies at byte at; sum is the checksum of
-// the batches before it, as they travel.
+// point is an index entry: the batch with this offset begins at byte at. sum is the checksum of
+// the earlier batches in transfer format.
 type point struct {
 	offset op.Offset
 	ts     op.Timestamp
@@ -159,10 +154,10 @@ type Log struct {
 // above the checkpoint.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
-// NewNames tells whether the directory must be synced; Named says it was.
+// NewNames reports whether a file was created since the directory was last fsynced.
 func (l *Log) NewNames() bool { return l.newName }
 
-// Named notes that the directory was synced.
+// Named records that the directory was fsynced.
 func (l *Log) Named() { l.newName = false }
 
 // Append stores the batch of op n at base, which is the end of the log as of
@@ -225,7 +220,7 @@ func (l *Log) begin(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.
 	return nil
 }
 
-// stored takes note of a batch of count messages at the end of f.
+// stored updates f and its index after a batch of count messages was appended.
 func (l *Log) stored(f *file, n op.Number, ts op.Timestamp, count int, b []byte) {
 	f.note(f.end, ts, l.o.IndexEvery)
 	f.size += int64(len(b))
@@ -240,7 +235,7 @@ func (f *file) summary() summary {
 	return summary{base: f.base, number: f.number, size: f.size, sum: f.sum, op: f.op, ts: f.ts}
 }
 
-// note adds a point for the batch that begins at the end of f, if it is due.
+// note adds an index point for the batch that begins at the end of f, if one is due.
 func (f *file) note(offset op.Offset, ts op.Timestamp, every int) {
 	if k := len(f.index); k == 0 || f.size-f.index[k-1].at >= int64(every) {
 		f.index = append(f.index, point{offset: offset, ts: ts, at: f.size, sum: f.sum})
@@ -263,8 +258,8 @@ func (l *Log) match(n op.Number) error {
 	return nil
 }
 
-// Passed checks, once op n is applied, that the disk holds no batch of an op up
-// to n which the log has not: they would never be compared.
+// Passed is called after op n is applied. It fails if the disk has a batch for an op up to n that
+// replay did not produce.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].op <= n {
 		a := l.ahead[0]
@@ -356,7 +351,7 @@ func (l *Log) BytesBelow(o op.Offset) int64 {
 	return bytes
 }
 
-// Close lets the files go; it syncs nothing.
+// Close closes the files without an fsync.
 func (l *Log) Close() {
 	for _, f := range l.files {
 		f.close()

@@ -35,8 +35,8 @@ func payloads(n op.Number, count int) (ps []op.Payload) {
 	return ps
 }
 
-// sample holds ops 2 to 9 of three messages each. Up to op 5, offset 12, it is
-// durable and known to be.
+// sample builds a log of ops 2 to 9, with three messages each and a checkpoint at op 5 (offset
+// 12).
 func sample(t require.TestingT) (*crashfs.Disk, Options) {
 	d := newDisk(t)
 	o := options(d.FS())
@@ -82,7 +82,7 @@ func again(t require.TestingT, l *Log, n op.Number) {
 	}
 }
 
-// checked is Open, and Check of all that it did not read.
+// checked opens a log and verifies all files that Open skipped.
 func checked(o Options) (*Log, Report, error) {
 	l, r, err := Open(o)
 	for more := err == nil; more; {
@@ -93,9 +93,8 @@ func checked(o Options) (*Log, Report, error) {
 	return l, r, err
 }
 
-// TestDamageOneByte damages each byte of each file. Below the end that the
-// checkpoint names Open refuses, or Check; above it the log is cut, and replay from
-// the journal makes it whole.
+// TestDamageOneByte corrupts each byte of each file in turn. Below the checkpoint's end, Open or
+// Check must fail. Above it, the log is truncated and replay restores it.
 func TestDamageOneByte(t *testing.T) {
 	d, o := sample(t)
 	names, err := d.FS().List("g")
@@ -152,7 +151,7 @@ func TestDamageOneByte(t *testing.T) {
 	require.Positive(t, cut)
 }
 
-// TestCutAtEveryByte is the same for files that lost their end, or are missing.
+// TestCutAtEveryByte is TestDamageOneByte for files that are truncated or missing.
 func TestCutAtEveryByte(t *testing.T) {
 	d, _ := sample(t)
 	names, err := d.FS().List("g")
@@ -188,7 +187,7 @@ func TestForeign(t *testing.T) {
 	require.EqualError(t, err, "corrupt: g/seg-00000000000000000000.log at byte 4: segment owner: want 7/p0/r2/i1/g4, got 7/p0/r2/i1/g3")
 }
 
-// TestReplayIsCompared: what the disk holds of an op must be what the op does.
+// Replay fails if a batch on disk differs from what its op appends.
 func TestReplayIsCompared(t *testing.T) {
 	_, o := sample(t)
 	l, _, err := Open(o)
@@ -311,7 +310,7 @@ func TestBatchRoundTrip(t *testing.T) {
 	}
 }
 
-// TestGarbage: no input makes a decoder read beyond it.
+// The decoders never read beyond their input.
 func TestGarbage(t *testing.T) {
 	f := fuzz.NewWithSeed(2).NilChance(0).NumElements(0, 200)
 	good := appendBatch(nil, 0, 2, 0, 1, payloads(2, 4))
@@ -357,7 +356,7 @@ func TestFailedAppendChangesNothing(t *testing.T) {
 	}
 }
 
-// failing writes half of what it should, and says so.
+// failing wraps a file system so that a write stores half of its bytes and returns an error.
 type failing struct {
 	vfs.FS
 	fail func(vfs.Label) bool

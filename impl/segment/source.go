@@ -20,7 +20,7 @@ import (
 // what comes after the start need not be read for it: of a file that was read since the
 // boot no more than what lies between two points of the index.
 
-// Source is a piece, and where it lies in a file.
+// Source is a snapshot piece with its location in a segment file.
 type Source struct {
 	Piece
 	file op.Offset // base of the file
@@ -29,10 +29,10 @@ type Source struct {
 	rest int64     // where in the file the batches lie that travel as they are
 }
 
-// source of a piece that is the file, or its beginning.
+// source returns the location of a piece that is a whole file or a prefix of one.
 func (p Piece) source() Source { return Source{Piece: p, file: p.Base, rest: fileHeader} }
 
-// Travelling are the pieces of sources.
+// Travelling returns the pieces of the given sources, without their locations.
 func Travelling(sources []Source) (out []Piece) {
 	for i := range sources {
 		out = append(out, sources[i].Piece)
@@ -40,8 +40,8 @@ func Travelling(sources []Source) (out []Piece) {
 	return out
 }
 
-// Pieces are those that hold the messages from start up to a mark; false if that is
-// not known.
+// Pieces returns the pieces that hold the messages from start up to a mark, or false if the mark
+// is unknown.
 func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	if !m.known || start >= m.last.End {
 		return nil, m.known, nil
@@ -71,7 +71,7 @@ func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	panic(fmt.Sprintf("segment: the last file of the checkpoint, with base offset %d, is missing", m.last.Base))
 }
 
-// above makes p, which is f or its beginning, begin at start.
+// above trims piece p, which is file f or a prefix of it, so that it begins at offset start.
 func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	if err := l.indexed(f); err != nil {
 		return Source{}, err
@@ -98,21 +98,21 @@ func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	return s, err
 }
 
-// from is what is left of a batch from an offset in it on, as it travels.
+// from returns the batch without the messages below start, in transfer format.
 func (b *batch) from(start op.Offset) []byte {
 	x := appendBatch(nil, 0, b.op, start, b.ts, b.payloads(start))
 	copy(x[8:], noSum[:])
 	return x
 }
 
-// Sent is a message on its way.
+// Sent is a message within a snapshot chunk.
 type Sent struct {
 	Op      op.Number // that stored it
 	Offset  op.Offset
 	Payload op.Payload
 }
 
-// Messages are those of a chunk, for whoever watches what travels.
+// Messages decodes the messages of a snapshot chunk, for checkers that inspect transfers.
 func Messages(chunk []byte) (out []Sent, err error) {
 	for at := int64(0); at < int64(len(chunk)); {
 		b, err := travelling("chunk", at, chunk[at:])
@@ -127,11 +127,12 @@ func Messages(chunk []byte) (out []Sent, err error) {
 	return out, nil
 }
 
-// joined is the checksum of bytes a, and n bytes b after them, from theirs. A CRC is
-// linear: see crc32_combine of zlib.
+// joined returns the CRC of a concatenation, given the CRCs a and b of its parts and the length n
+// of the second, like zlib's crc32_combine.
 func joined(a, b uint32, n int64) uint32 { return times(power(n), a) ^ b }
 
-// suffix is the checksum of the last n bytes, from that of those before and of all.
+// suffix returns the CRC of the last n bytes, given the CRCs of the bytes before them and of the
+// whole.
 func suffix(before, all uint32, n int64) uint32 { return times(power(n), before) ^ all }
 
 // times multiplies two polynomials over GF(2), modulo that of CRC-32C. The highest bit
@@ -150,7 +151,7 @@ func times(a, b uint32) (p uint32) {
 	return p
 }
 
-// power is x to the power of 8 n: what n bytes more do to a checksum.
+// power returns x^(8n) modulo the CRC polynomial: the factor that shifts a CRC by n bytes.
 func power(n int64) uint32 {
 	p, x := uint32(1)<<31, uint32(1)<<23
 	for ; n > 0; n >>= 1 {

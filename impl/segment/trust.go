@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// trust takes the files of bases in that end below the checkpoint, and gives those that
-// are left: what comes after them, and the last of them, where the checkpoint ends. The
-// files that are there must be all that were: their numbers have no gap.
+// trust registers, without reading them, the files that end below the checkpoint, and checks that
+// their numbers have no gap. It returns the files that Open must still read, from the one in
+// which the checkpoint ends.
 func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) {
 	k := 0
 	for k+1 < len(bases) && bases[k+1] < l.needed {
@@ -44,9 +44,8 @@ func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) 
 	return bases[k:], nil
 }
 
-// learn asks the disk for what is to be known of a file before its messages are: how long
-// it is, and what the file after it says of it, which was written when it was whole. Where
-// they disagree the file itself is read.
+// learn finds the size of a file that Open skipped, and its summary in the next file's header. If
+// the two disagree, it reads the file itself.
 func (l *Log) learn(f *file) error {
 	if !f.trusted {
 		return nil
@@ -95,8 +94,7 @@ func (l *Log) hold(f *file) (err error) {
 	return nil
 }
 
-// indexed gives a file that Open did not read its index. It is read whole for that,
-// once.
+// indexed builds the index of a file that Open skipped, by reading it in full once.
 func (l *Log) indexed(f *file) error {
 	err := l.learn(f)
 	if err != nil || len(f.index) > 0 {
@@ -109,8 +107,8 @@ func (l *Log) indexed(f *file) error {
 	return err
 }
 
-// whole reads a file that is not written to any more, and checks that it is what the
-// one after it says.
+// whole reads a complete segment file and verifies it against the summary in the next file's
+// header.
 func (l *Log) whole(f *file) (*file, error) {
 	if err := l.hold(f); err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// counting is a disk that knows how many bytes were read from it, how many files were
-// opened or made, and how many of those are open.
+// counting wraps a file system and counts the bytes read, the files opened or created, and the
+// files still open.
 type counting struct {
 	vfs.FS
 	read, opened, open int
@@ -66,7 +66,7 @@ func long(t *testing.T, n op.Number) Options {
 	return o
 }
 
-// TestOpenReadsTheTail: Open opens and reads the same, however much a checkpoint covers.
+// The amount that Open reads does not depend on how much the checkpoint covers.
 func TestOpenReadsTheTail(t *testing.T) {
 	tail := &counting{}
 	for _, n := range []op.Number{302, 3002, 30002} {
@@ -97,7 +97,7 @@ func TestOpenReadsTheTail(t *testing.T) {
 	}
 }
 
-// TestCheckLeavesNothingOpen: a check of many files holds one at a time.
+// Check keeps only one file open at a time.
 func TestCheckLeavesNothingOpen(t *testing.T) {
 	o := long(t, 3002)
 	l, r, err := Open(o)
@@ -115,8 +115,8 @@ func TestCheckLeavesNothingOpen(t *testing.T) {
 	require.NoError(t, err, "it is opened again")
 }
 
-// TestHeaderTakenOnTrust: a byte of the header of a file that Open does not read is
-// damaged. No message of it is answered, nor of the file before, of which it speaks.
+// If the header of a file that Open skips is corrupt, reads fail for that file and for the
+// previous one, whose summary it holds.
 func TestHeaderTakenOnTrust(t *testing.T) {
 	for at := range int64(fileHeader) {
 		o := long(t, 302)
@@ -134,7 +134,7 @@ func TestHeaderTakenOnTrust(t *testing.T) {
 	}
 }
 
-// TestMissingFile: a file that a checkpoint covers is gone, whichever.
+// The loss of any file that the checkpoint covers is detected.
 func TestMissingFile(t *testing.T) {
 	o := long(t, 302)
 	l, r, err := Open(o)
@@ -147,7 +147,7 @@ func TestMissingFile(t *testing.T) {
 	}
 }
 
-// TestNumbersBeginAnew: the number of a file is counted modulo what there is room for.
+// Segment numbers wrap around when they exceed their field in the header.
 func TestNumbersBeginAnew(t *testing.T) {
 	before := summary{base: 7, number: numberMask, size: 1<<sizeBits - 1, sum: 1, op: 2, ts: 3}
 	got, _, err := decodeFileHeader("f", appendFileHeader(nil, owner{me, 3}, 9, before), owner{me, 3}, 9)
@@ -156,8 +156,8 @@ func TestNumbersBeginAnew(t *testing.T) {
 	require.Zero(t, got.next())
 }
 
-// TestDamageTakenOnTrust: a byte of a file that Open does not read is damaged. Whoever
-// reads the file next refuses it, and nobody else is hindered.
+// If a file that Open skips is corrupt, the next read of it fails, and reads of other files still
+// work.
 func TestDamageTakenOnTrust(t *testing.T) {
 	const file = "g/seg-00000000000000000000.log"
 	_, o := sample(t)
@@ -207,7 +207,7 @@ func TestDamageTakenOnTrust(t *testing.T) {
 	}
 }
 
-// TestCheckIsBounded: one call reads no more than a part of a long file.
+// One call of Check reads only a bounded part of a long file.
 func TestCheckIsBounded(t *testing.T) {
 	d := newDisk(t)
 	o := options(d.FS())
@@ -248,7 +248,7 @@ func TestCheckIsBounded(t *testing.T) {
 	require.Greater(t, calls, 9)
 }
 
-// TestFileThatSaysWrong: what a file says of the one before it is intact, and not so.
+// A header with a valid checksum but a wrong summary of the previous file is detected.
 func TestFileThatSaysWrong(t *testing.T) {
 	for name, c := range map[string]struct {
 		say    func(*summary)
@@ -297,8 +297,8 @@ func TestFileThatSaysWrong(t *testing.T) {
 	}
 }
 
-// TestTrustOverManyBoots: a log that is written to, checkpointed and opened anew over
-// and over holds what was written, and Open goes on to read little.
+// Across many rounds of appending, checkpointing and reopening, the log keeps its messages and
+// Open keeps reading little.
 func TestTrustOverManyBoots(t *testing.T) {
 	d := newDisk(t)
 	o := options(d.FS())

@@ -20,10 +20,9 @@ import (
 
 var size = flag.Int("transfer-mib", 64, "size of the state that BenchmarkTransfer moves, in MiB")
 
-// BenchmarkTransfer moves a state from one folder of the machine to another, beside a
-// plain copy of the same files, each synced, and their folder, in files of the usual size
-// and in small ones: of-copy is 1 if it is as fast. It demands no more memory than 64 MiB
-// over what was in use before.
+// BenchmarkTransfer transfers a snapshot between two local directories, with normal and with
+// small segments. The metric of-copy is its speed relative to copying and fsyncing the same
+// files. It fails if the heap grows by more than 64 MiB.
 func BenchmarkTransfer(b *testing.B) {
 	for _, kib := range []int{segment.DefaultSegmentBytes >> 10, 128} {
 		b.Run(fmt.Sprintf("KiB=%d", kib), func(b *testing.B) { moveAll(b, kib<<10) })
@@ -107,7 +106,7 @@ func moveAll(b *testing.B, segmentBytes int) {
 	require.LessOrEqual(b, most, uint64(64<<20))
 }
 
-// inUse is the memory of the heap; after a collection if asked.
+// inUse returns the heap size, after a garbage collection if collect is set.
 func inUse(collect bool) uint64 {
 	if collect {
 		runtime.GC()
@@ -117,7 +116,7 @@ func inUse(collect bool) uint64 {
 	return m.HeapInuse + m.StackInuse
 }
 
-// copyFiles copies the files of a folder into a new one, and syncs all of it.
+// copyFiles copies the files of a directory into a new one, and fsyncs them and the directory.
 func copyFiles(b *testing.B, fs vfs.FS, from, to string) {
 	require.NoError(b, fs.Mkdir("bench", to))
 	names, err := fs.List(from)

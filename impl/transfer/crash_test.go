@@ -26,7 +26,7 @@ import (
 
 type kind string
 
-// The kinds: as of package faultfs, or a crash before or after the call.
+// The kinds of fault: an action of package faultfs, or a crash before or after the call.
 const (
 	failBefore    kind = "fail-before"
 	failAfter     kind = "fail-after"
@@ -61,7 +61,7 @@ type machine struct {
 	news     bool // a boot found the new state
 }
 
-// before is what a receiver has.
+// before names the state that a receiver has before the transfer.
 type before string
 
 const (
@@ -96,8 +96,8 @@ func newMachine(t require.TestingT, l layout, b before, s *Sender, m *Manifest, 
 	return x
 }
 
-// life boots, judges what it finds, and goes on to the end of the install, if that
-// is still to be made.
+// life starts the receiver, checks that it has the old or the new state, and completes the
+// install if necessary.
 func (x *machine) life(t require.TestingT) error {
 	fs := x.set.Wrap(x.disk.FS())
 	id := on(fs, other, dir, 0).Identity
@@ -164,13 +164,13 @@ type point struct {
 
 func (p point) String() string { return fmt.Sprintf("%s at call %d: %s", p.kind, p.call+1, p.at) }
 
-// repeats tells whether a point leaves a disk as another one does: after a call, before the
-// next.
+// repeats reports whether a fault point is redundant, because a crash after one call leaves the
+// same disk as a crash before the next.
 func (p point) repeats(calls []crashfs.Call) bool {
 	return (p.kind == processAfter || p.kind == powerAfter) && p.call+1 < len(calls)
 }
 
-// points are all faults at calls.
+// points lists every fault at every one of the given disk calls.
 func points(calls []crashfs.Call) (out []point) {
 	for i, c := range calls {
 		for _, k := range kinds {
@@ -189,8 +189,8 @@ func points(calls []crashfs.Call) (out []point) {
 	return out
 }
 
-// broken lives with one fault. The machine stops at it, and is started again: after a
-// failed sync without what its cache held.
+// broken runs the receiver until it meets one fault, and prepares its restart. After a failed
+// fsync the page cache is dropped.
 func (x *machine) broken(t require.TestingT, p point, image crashfs.Image, r *rand.Rand) (images []crashfs.Image) {
 	if p.kind.crash() {
 		left, action := p.call+1, crashfs.CrashBefore
@@ -226,7 +226,7 @@ func (x *machine) broken(t require.TestingT, p point, image crashfs.Image, r *ra
 	return images
 }
 
-// rest lives to the end, loses power without warning, and looks what is left.
+// rest completes the install, cuts the power, and checks the state that survives.
 func (x *machine) rest(t require.TestingT) {
 	require.NoError(t, x.life(t))
 	x.disk.PowerLossAs(nil)
@@ -237,7 +237,7 @@ func (x *machine) rest(t require.TestingT) {
 	require.Len(t, names, 2, "the record and one home are left: %v", names)
 }
 
-// matrix counts its cases.
+// matrix runs and counts the cases of the crash-point test.
 type matrix struct {
 	stride         int // if not 0, only one in so many first faults of each kind is tried
 	calls          int
@@ -254,7 +254,7 @@ type matrix struct {
 	result         string
 }
 
-// red runs one case; a failed demand is its reason.
+// red runs one case and records its first failed assertion, if any.
 func (m *matrix) red(name string, run func(t require.TestingT)) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -269,7 +269,7 @@ func (m *matrix) red(name string, run func(t require.TestingT)) {
 
 type failed string
 
-// thrower makes a failed demand a panic that red catches.
+// thrower turns a failed assertion into a panic, which red recovers.
 type thrower struct{}
 
 func (thrower) Errorf(format string, args ...any) { panic(failed(fmt.Sprintf(format, args...))) }

@@ -10,8 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestNotDurableBeforeTheRecord: an install whose record may be durable before what
-// it names is neither old nor new after a loss of power.
+// With a defect that commits an install before its files are durable, a power loss leaves neither
+// the old nor the new state.
 func TestNotDurableBeforeTheRecord(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, d := range []defect.Set{defect.InstallBeforeSync, defect.StagedRenameWithoutSync} {
@@ -22,7 +22,7 @@ func TestNotDurableBeforeTheRecord(t *testing.T) {
 	})
 }
 
-// moved is a whole transfer to an empty replica, opened.
+// moved transfers a whole snapshot to an empty replica and opens the result.
 func moved(t *testing.T, l layout, from engine.Engine, o SenderOptions, own Own, defects defect.Set) (engine.Engine, error) {
 	s, m := offered(t, from, o)
 	d := newDisk(t)
@@ -53,8 +53,8 @@ func TestSessionsNotTransferred(t *testing.T) {
 	})
 }
 
-// TestOldGenerationBookmarksTransferred: the folder of the generation before is still
-// there when the offer is made.
+// With the defect, bookmarks of a purged generation whose directory still exists are sent in the
+// snapshot.
 func TestOldGenerationBookmarksTransferred(t *testing.T) {
 	l := layouts[0]
 	for _, d := range []defect.Set{0, defect.OldGenerationBookmarksTransferred} {
@@ -67,7 +67,7 @@ func TestOldGenerationBookmarksTransferred(t *testing.T) {
 	}
 }
 
-// TestOlderOfferAccepted: a receiver that has committed more than was offered.
+// With the defect, a receiver accepts a snapshot below its own commit index.
 func TestOlderOfferAccepted(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, d := range []defect.Set{0, defect.OlderOfferAccepted} {
@@ -83,8 +83,8 @@ func TestOlderOfferAccepted(t *testing.T) {
 	})
 }
 
-// TestOlderGenerationInstalled: a receiver that has purged more than was offered, where
-// replicas need not agree.
+// With the defect, a reset-record receiver accepts a snapshot of a generation that it has already
+// purged.
 func TestOlderGenerationInstalled(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, d := range []defect.Set{0, defect.OlderGenerationInstalled} {

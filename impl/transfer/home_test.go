@@ -24,18 +24,18 @@ func (h home) path() string {
 	return dir + "/" + string(h)
 }
 
-// present reads which home counts.
+// present reads which data directory is current.
 func present(fs vfs.FS, id record.Identity) (home, error) {
 	b, _, err := record.Read(fs, presentFile, id)
 	return home(b), err
 }
 
-// commit makes a home the present one: the instant of an install.
+// commit makes a data directory the current one, which commits the install.
 func commit(fs vfs.FS, id record.Identity, h home) error {
 	return record.Write(fs, "transfer.commit", presentFile, id, []byte(h))
 }
 
-// latest is the home with the highest number, the first one without any.
+// latest returns the highest number of an existing data directory.
 func latest(fs vfs.FS) (n uint64, err error) {
 	names, err := fs.List(dir)
 	for _, name := range names {
@@ -48,8 +48,8 @@ func latest(fs vfs.FS) (n uint64, err error) {
 
 func isHome(name string) bool { return name[0] == 'h' && name[len(name)-1] == '/' }
 
-// stagingFor is the home that an offer goes into: one in which it was begun, or a new
-// one.
+// stagingFor returns the data directory for an offer: the one in which it was partly staged, or a
+// new one.
 func stagingFor(fs vfs.FS, id record.Identity, m *Manifest) (home, error) {
 	n, err := latest(fs)
 	if err != nil {
@@ -63,7 +63,7 @@ func stagingFor(fs vfs.FS, id record.Identity, m *Manifest) (home, error) {
 	return home(fmt.Sprintf("h%d", n+1)), nil
 }
 
-// reclaim removes one thing that is not of the present home.
+// reclaim removes one file or directory that does not belong to the current data directory.
 func reclaim(fs vfs.FS, now home) (bool, error) {
 	names, err := fs.List(dir)
 	if err != nil {

@@ -13,18 +13,18 @@ import (
 	"purgelab/impl/vfs/durable"
 )
 
-// PullOptions say where a state goes.
+// PullOptions configure the receiving side of a transfer.
 type PullOptions struct {
-	// Engine are the options of the engine to be; its Dir is the new home.
+	// Engine holds the options of the new engine; its Dir is the new data directory.
 	Engine engine.Options
-	// Import is that of the engine.
+	// Import creates the engine's importer.
 	Import func(engine.ImportOptions, *engine.Point) engine.Import
 	// Window is how many chunks are asked for at a time; 0 means DefaultWindow.
 	Window int
 }
 
-// Pull is a state on its way into a home. Between two calls it holds no more than
-// the manifest; a call holds a chunk.
+// Pull downloads a snapshot into a new data directory. It keeps only the manifest in memory, and
+// one chunk during a call.
 type Pull struct {
 	o      PullOptions
 	m      *Manifest
@@ -38,12 +38,12 @@ type Pull struct {
 	failed error // of the disk; nothing more is done
 }
 
-// offerFile holds the manifest that is pulled into a home.
+// offerFile returns the path of the staged manifest in a data directory.
 func offerFile(home string) string { return home + "/offer" }
 
-// Begin stages a manifest in a home, which need not be there, and goes on with what
-// the home holds of its messages. A manifest that contradicts itself, or that is not
-// above what the receiver has, is a *Refusal, and changes nothing.
+// Begin stages a manifest in a data directory, which it creates if necessary, and resumes from
+// the messages that are already there. A manifest that is inconsistent, or not newer than the
+// receiver's state, gives a *Refusal and changes nothing.
 func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	if o.Window == 0 {
 		o.Window = DefaultWindow
@@ -76,10 +76,10 @@ func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	return p, nil
 }
 
-// Manifest is what is pulled.
+// Manifest returns the manifest of the snapshot being downloaded.
 func (p *Pull) Manifest() *Manifest { return p.m }
 
-// Left is how many bytes are missing, or the most that can be said.
+// Left returns the number of bytes still missing, capped if the sum overflows.
 func (p *Pull) Left() int64 {
 	piece, at, more := p.in.Want()
 	if !more {
@@ -95,8 +95,9 @@ func (p *Pull) Left() int64 {
 	return left
 }
 
-// Ask is what to ask for now; nil while chunks are to come, unless again is set: they
-// did not. It is also nil while the engine's store is behind. It can be put to any replica whose offer is the same.
+// Ask returns the next request for chunks. It returns nil while the engine's store is behind, or
+// while requested chunks are outstanding, unless again is set to repeat the request. Any replica
+// with the same offer can serve it.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
 	if !more || p.coming > 0 && !again || p.in.Full() {
@@ -106,10 +107,10 @@ func (p *Pull) Ask(again bool) *Request {
 	return &Request{Offer: p.id, Piece: piece, At: at, Chunks: p.o.Window}
 }
 
-// Take stores a chunk. One that is not the next is passed over; one of another offer,
-// or that is not what it says, is a *Refusal and changes nothing, but that a piece
-// which turns out wrong when it is whole is pulled again. Any other error is the
-// disk's, and ends the pull: this home must be given up, or the machine restarted.
+// Take stores a chunk, and ignores one that is out of order. A chunk that is invalid or of
+// another offer gives a *Refusal; if it completes a piece with a wrong checksum, that piece is
+// requested again. Any other error is a disk error and ends the download: the caller must abandon
+// the directory or restart.
 func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	if p.failed != nil {
 		return false, p.failed
@@ -135,12 +136,12 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	return true, nil
 }
 
-// ErrMissing: messages are not all there.
+// ErrMissing means that Step was called before all messages had arrived.
 var ErrMissing = errors.New("transfer: the snapshot is incomplete")
 
-// Step takes the next step of writing the rest, once no message is missing. After the
-// last one the home can be opened, and its record written. An error ends the pull, as
-// one of Take does, unless it is engine.ErrPending.
+// Step performs the next step of writing the remaining state, once all messages have arrived.
+// After the last step the install can be committed. Any error but engine.ErrPending ends the
+// download.
 func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	switch {
 	case p.failed != nil:
@@ -162,7 +163,7 @@ func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	return true, "StageState", nil
 }
 
-// Close lets the files go. What is stored stays, for another Begin.
+// Close closes the files. The stored data stays, so that another Begin can resume.
 func (p *Pull) Close() {
 	p.in.Close()
 	if imp, ok := p.imp.(interface{ Close() }); ok {
@@ -170,8 +171,8 @@ func (p *Pull) Close() {
 	}
 }
 
-// Staged is what a pull into a home was of; nil if the home is of none, or nothing can
-// be made of what it says, since nothing depends on it.
+// Staged returns the manifest that was staged in a data directory. It returns nil if there is
+// none or it is unusable, because it is only a hint for resuming.
 func Staged(fs vfs.FS, home string, id record.Identity) (*Manifest, error) {
 	b, answer, err := record.Read(fs, offerFile(home), id)
 	if answer != record.Value {

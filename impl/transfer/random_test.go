@@ -14,7 +14,7 @@ import (
 	"purgelab/model/op"
 )
 
-// drawn is a history of drawn ops, each of which is legal where it stands.
+// drawn generates a random history of valid ops.
 func drawn(t *rapid.T) history {
 	var h history
 	var g op.Generation
@@ -68,9 +68,8 @@ func goOn(t require.TestingT, e engine.Engine, h history, last op.Number) {
 	}
 }
 
-// TestRandomTransfers moves the state as of a drawn op of a drawn history, by chunks
-// of a drawn size, to a receiver that is at another one, interrupts that, and lets
-// both go on.
+// TestRandomTransfers transfers a snapshot of a random history, in chunks of random size, to a
+// receiver at a random op. It interrupts the transfer, and then lets both replicas continue.
 func TestRandomTransfers(t *testing.T) {
 	for _, l := range layouts {
 		t.Run(l.name, func(t *testing.T) {
@@ -131,8 +130,8 @@ func TestRandomTransfers(t *testing.T) {
 	}
 }
 
-// TestBytesOfChunks: whatever the batches in a chunk look like, they are taken or
-// refused, and with the right ones the state is whole in the end.
+// A chunk with arbitrary contents is either accepted or refused, and the transfer still completes
+// with the correct chunks.
 func TestBytesOfChunks(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		e := source(t, l, 0)
@@ -174,7 +173,7 @@ func TestBytesOfChunks(t *testing.T) {
 	})
 }
 
-// TestStagedIsAHint: of a manifest that is damaged, or not ours, nothing is made.
+// A staged manifest that is corrupt, or belongs to another replica, is ignored.
 func TestStagedIsAHint(t *testing.T) {
 	l := layouts[0]
 	_, m := offered(t, source(t, l, 0), SenderOptions{})

@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// ReclaimOne removes a file, or of a folder, whose name ends in a slash, the first
-// thing in it, or the folder when it is empty.
+// ReclaimOne removes a file. If path ends in a slash, it removes the directory's first entry, or
+// the directory itself once it is empty.
 func ReclaimOne(fs vfs.FS, path string) error {
 	plain, folder := strings.CutSuffix(path, "/")
 	if folder {

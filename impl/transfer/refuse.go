@@ -11,10 +11,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Reason is why something was refused; reports count by it.
+// Reason is the code of a refusal, by which reports count refusals.
 type Reason string
 
-// The reasons. The first three are a sender's, the fourth may be.
+// The reasons for a refusal. Only a sender gives the first three, and either side the fourth.
 const (
 	Suspect    Reason = "suspect"
 	Recovering Reason = "recovering"
@@ -35,7 +35,7 @@ const (
 // Reasons lists all of them.
 var Reasons = []Reason{Suspect, Recovering, Behind, TooLarge, OlderIncarnation, OtherIncarnation, NotAbove, Rewinds, Contradiction, AnotherOffer, WrongChecksum, WrongChunk}
 
-// Again tells the refusals of a single message: what was meant is worth asking for again.
+// Again reports whether only one message was refused, so that it should be requested again.
 func (r Reason) Again() bool { return r == AnotherOffer || r == WrongChecksum || r == WrongChunk }
 
 // Refusal says why a snapshot is not sent or not accepted. Want and Got are the two values
@@ -53,7 +53,7 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("transfer: refused, %s: %s: expected %v, got %v", r.Reason, r.What, r.Want, r.Got)
 }
 
-// Refused tells whether err is a refusal, and why. Other errors are of a disk.
+// Refused returns the reason if err is a refusal. Any other error is a disk error.
 func Refused(err error) (Reason, bool) {
 	var r *Refusal
 	if errors.As(err, &r) {
@@ -62,15 +62,15 @@ func Refused(err error) (Reason, bool) {
 	return "", false
 }
 
-// Standing is what a replica must be to make an offer.
+// Standing is the state of a replica that decides whether it may offer a snapshot.
 type Standing struct {
 	Suspect bool // it cannot prove that it holds all that it acknowledged
 	Serving bool // it has finished its recovery
-	// Must is the highest op that it knows to be committed: it must have applied that.
+	// Must is the highest op known to be committed, which Applied must have reached.
 	Applied, Must op.Number
 }
 
-// Check refuses to make an offer.
+// Check returns a refusal if the replica may not offer a snapshot.
 func (s Standing) Check() error {
 	switch {
 	case s.Suspect:
@@ -83,21 +83,21 @@ func (s Standing) Check() error {
 	return nil
 }
 
-// Own is what a receiver has.
+// Own is the receiver's state, with which an offer is compared.
 type Own struct {
 	Incarnation op.Incarnation
 	Committed   op.Number
 	// Facts of its state; those of op 1 if it has none.
 	Facts engine.Facts
-	// Agrees: two replicas that applied the same ops have the same state, so that an
-	// offer which would take messages back contradicts what is known. Where they may
-	// have purged at different ops, only the generation must not fall.
+	// Agrees is true if replicas that applied the same ops have the same state, so that an offer
+	// may not lower the start or end. Otherwise replicas may have purged at different ops, and
+	// only the generation must not fall.
 	Agrees  bool
 	Defects defect.Set
 }
 
-// Fresh refuses a manifest that is not above what a receiver has committed, or that
-// would take something back. It is asked before a pull, and again before its commit.
+// Fresh refuses a manifest that is not above the receiver's commit index, or that would move its
+// state backwards. It is called before the download and again before the commit.
 func (o *Own) Fresh(m *Manifest) error {
 	p, f := &m.Point, &o.Facts
 	switch {
@@ -123,8 +123,8 @@ func (o *Own) Fresh(m *Manifest) error {
 	return nil
 }
 
-// CheckOffer refuses an offer whose manifest contradicts itself, or is another one than
-// was sent: of most of what a manifest says there is nothing that it could contradict.
+// CheckOffer refuses an offer whose manifest is inconsistent or does not match its ID. The ID
+// catches changes in transit that no consistency check could.
 func (m *Message) CheckOffer() error {
 	if err := m.Offer.Check(); err != nil {
 		return err
@@ -135,10 +135,9 @@ func (m *Message) CheckOffer() error {
 	return nil
 }
 
-// A manifest is one message, which is not cut into chunks, so there is a bound to it:
-// MaxManifest bytes, of which pieceBytes are counted for each piece, that is, for each
-// file of messages, bookmarkBytes for each bookmark, and what the caller keeps. A
-// gibibyte in files of 16 KiB is half of it.
+// A manifest is sent as one message, so it is limited to MaxManifest bytes. Each piece counts as
+// pieceBytes, each bookmark as bookmarkBytes, and the caller's data at its size. One GiB in 16
+// KiB segments uses half of the limit.
 const (
 	MaxManifest = 4 << 20
 
@@ -146,7 +145,7 @@ const (
 	bookmarkBytes = 64
 )
 
-// bytes that are counted for a manifest.
+// bytes returns the size of the manifest that counts against MaxManifest.
 func (m *Manifest) bytes() int {
 	p := &m.Point
 	return pieceBytes*len(p.Pieces) + bookmarkBytes*(len(p.Bookmarks)+len(p.Previous.Bookmarks)) + len(p.Extra)
@@ -178,8 +177,8 @@ func (c *Chunk) check(offer uint64) error {
 	return nil
 }
 
-// refusedChunk makes what a store says of the bytes of a chunk a refusal; an error of
-// a disk stays what it is.
+// refusedChunk converts an error about a chunk's contents into a refusal, and returns a disk
+// error unchanged.
 func refusedChunk(err error) error {
 	if errors.Is(err, segment.ErrAbandoned) {
 		return &Refusal{Reason: Contradiction, What: err.Error()}

@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// sound is a manifest with two pieces and two bookmarks, of generation 3.
+// sound returns a valid manifest of generation 3, with two pieces and two bookmarks.
 func sound() *Manifest {
 	return &Manifest{Term: 4, Point: engine.Point{
 		Incarnation: 2, Generation: 3, Settled: 3, Boundary: 17, Applied: 30, Start: 5, End: 12, Timestamp: 90,
@@ -28,8 +28,8 @@ func sound() *Manifest {
 	}}
 }
 
-// TestContradictions: each change makes the sound manifest contradict itself, and the
-// refusal names the two values.
+// Each edit makes a valid manifest inconsistent, and the refusal names the two conflicting
+// values.
 func TestContradictions(t *testing.T) {
 	require.NoError(t, sound().Check())
 	for want, change := range map[string]func(*engine.Point){
@@ -84,7 +84,7 @@ func TestContradictions(t *testing.T) {
 	require.EqualError(t, m.Check(), "transfer: refused, contradiction: term of op 30: expected at least 1, got 0")
 }
 
-// TestFresh: what a receiver has decides what it takes.
+// Whether an offer is accepted depends on the receiver's state.
 func TestFresh(t *testing.T) {
 	facts := engine.Facts{Generation: 3, Boundary: 17, Applied: 25, Start: 5, End: 12}
 	for _, c := range []struct {
@@ -114,7 +114,7 @@ func TestFresh(t *testing.T) {
 	}
 }
 
-// TestStanding: who must make no offer, and who may.
+// Only a replica that is healthy and has applied all committed ops may offer a snapshot.
 func TestStanding(t *testing.T) {
 	for _, c := range []struct {
 		standing Standing
@@ -133,7 +133,7 @@ func TestStanding(t *testing.T) {
 	require.ErrorIs(t, err, engine.ErrNoPoint, "a replica that holds nothing")
 }
 
-// TestLeftOfTooMuch: sizes that nobody can add up are not taken for nothing missing.
+// Piece sizes whose sum overflows do not make Left report that nothing is missing.
 func TestLeftOfTooMuch(t *testing.T) {
 	m := sound()
 	m.Point.Pieces[0].Size, m.Point.Pieces[1].Size = 1<<62, 1<<62
@@ -146,7 +146,7 @@ func TestLeftOfTooMuch(t *testing.T) {
 	require.ErrorIs(t, err, ErrMissing)
 }
 
-// pulling is a pull of which some chunks have come, with the next one.
+// pulling returns a download that has received some chunks, and the next chunk.
 func pulling(t *testing.T, l layout, limit int) (*crashfs.Disk, *Sender, *Pull, *Chunk) {
 	s, m := offered(t, source(t, l, 0), SenderOptions{ChunkBytes: 150})
 	d := newDisk(t)
@@ -161,7 +161,7 @@ func pulling(t *testing.T, l layout, limit int) (*crashfs.Disk, *Sender, *Pull, 
 	return d, s, p, c.Chunk
 }
 
-// TestChunks: what is wrong with a chunk is refused, and the right one still counts.
+// An invalid chunk is refused, and the correct one is still accepted afterwards.
 func TestChunks(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for name, c := range map[string]struct {
@@ -221,8 +221,8 @@ func TestChunks(t *testing.T) {
 	})
 }
 
-// TestPieceThatTurnsOutWrong: a payload was changed, and the chunk sealed again. That
-// shows when the piece is whole, which is then pulled again.
+// A changed payload in a chunk with a valid checksum is detected when its piece is complete, and
+// the piece is downloaded again.
 func TestPieceThatTurnsOutWrong(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		_, s, p, c := pulling(t, l, 3)
@@ -245,8 +245,8 @@ func TestPieceThatTurnsOutWrong(t *testing.T) {
 	})
 }
 
-// TestChunkThatMakesTheRestWrong: an op was raised, and the chunk sealed again. It
-// fits, and what comes after it does not: so the piece is pulled again.
+// A chunk with a raised op number and a valid checksum is accepted, but the next one no longer
+// fits, so the piece is downloaded again.
 func TestChunkThatMakesTheRestWrong(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		_, s, p, c := pulling(t, l, 2)
@@ -271,8 +271,8 @@ func TestChunkThatMakesTheRestWrong(t *testing.T) {
 	})
 }
 
-// TestManifests: whatever bytes come as a manifest, there is a refusal or a pull, and
-// never a panic; equal manifests have equal bytes.
+// Arbitrary bytes as a manifest give a refusal or a download, never a panic. Equal manifests have
+// equal encodings.
 func TestManifests(t *testing.T) {
 	encoded := sound().Encode()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -316,8 +316,8 @@ func TestManifests(t *testing.T) {
 	require.Equal(t, sound(), m)
 }
 
-// TestTooLarge: up to the bound a manifest takes no more bytes than are counted for it, of
-// the largest numbers; above it it is refused, at both ends, with the two numbers.
+// A manifest within the limit never encodes to more than its estimated size. Both sender and
+// receiver refuse a larger one, and name its size and the limit.
 func TestTooLarge(t *testing.T) {
 	full := func(pieces, bookmarks, extra int) *Manifest {
 		m := sound()

@@ -17,28 +17,28 @@ const (
 	DefaultWindow     = 8
 )
 
-// SenderOptions say how much leaves at once.
+// SenderOptions limit the size and rate of the chunks that are sent.
 type SenderOptions struct {
 	// ChunkBytes is about how large a chunk is; one batch may be larger. 0 means
 	// DefaultChunkBytes.
 	ChunkBytes int
-	// Budget is how many bytes leave in a tick, to all receivers together, so that
-	// the traffic of consensus goes on; the last chunk may go beyond. 0: no bound.
+	// Budget limits the bytes sent per tick to all receivers, to leave room for Raft's traffic.
+	// The last chunk may exceed it. 0 means no limit.
 	Budget int
-	// IdleTicks is how long an offer is held for a receiver that asks for nothing.
-	// 0: until it is dropped.
+	// IdleTicks is how long an offer lasts without a request from its receiver. 0 means until it
+	// is dropped.
 	IdleTicks int
 	Defects   defect.Set
 }
 
-// Sender holds the offers that a replica has made, one a receiver.
+// Sender holds the snapshots that a replica has offered, at most one per receiver.
 type Sender struct {
 	o      SenderOptions
 	offers []*offer
 	left   int // of the budget of this tick
 }
 
-// offer is a checkpoint that is held for one receiver.
+// offer is a checkpoint that is pinned for one receiver.
 type offer struct {
 	to      uint64
 	id      uint64
@@ -53,7 +53,7 @@ type offer struct {
 
 func (x *offer) ready() bool { return x.chunks > 0 && !x.waiting }
 
-// NewSender has made no offer.
+// NewSender returns a Sender without offers.
 func NewSender(o SenderOptions) *Sender {
 	if o.ChunkBytes == 0 {
 		o.ChunkBytes = DefaultChunkBytes
@@ -61,10 +61,9 @@ func NewSender(o SenderOptions) *Sender {
 	return &Sender{o: o, left: o.Budget}
 }
 
-// Offer makes an offer of the last durable checkpoint of e, in the place of one that
-// the receiver had. term gives the term of an op of the log. Whether this replica may
-// make one is its caller's to ask, see Standing. It is engine.ErrNoPoint if there is no
-// checkpoint to offer.
+// Offer offers the last durable checkpoint of e, replacing any earlier offer to that receiver.
+// term returns the term of an op. The caller must first check Standing. Offer returns
+// engine.ErrNoPoint if there is no checkpoint.
 func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64, error)) (*Manifest, error) {
 	held, err := e.Export()
 	if err != nil {
@@ -96,8 +95,8 @@ func (s *Sender) Manifest(to uint64) *Manifest {
 	return nil
 }
 
-// Lowest is the op of the lowest checkpoint that is held, false if none is: the log
-// above it must stay, so that the receiver can go on from there.
+// Lowest returns the op of the oldest offered checkpoint, or false if there is none. The journal
+// must keep the ops above it, so that the receiver can catch up after the install.
 func (s *Sender) Lowest() (n op.Number, any bool) {
 	for i, x := range s.offers {
 		if i == 0 || x.m.Point.Applied < n {
@@ -116,8 +115,8 @@ func (s *Sender) find(to uint64) *offer {
 	return nil
 }
 
-// Request notes what a receiver asks for. If it means an offer that is not held, the
-// answer says so, and is to be sent.
+// Request records a receiver's request for chunks. If its offer no longer exists, Request returns
+// a message that says so, which the caller sends.
 func (s *Sender) Request(from uint64, q *Request) *Message {
 	x := s.find(from)
 	if x == nil || x.id != q.Offer {
@@ -142,9 +141,9 @@ func (s *Sender) Wake() {
 	}
 }
 
-// Next is a chunk to be sent, while there is one within the budget, or that an offer
-// was purged. What cannot be read ends its offer; a receiver learns that when it asks
-// again. The error is the disk's, and tells corruption.
+// Next returns the next message to send within the budget: a chunk, or a notice that an offer was
+// purged. A read failure ends the offer, which the receiver learns at its next request. The
+// returned error is a disk error or corruption.
 func (s *Sender) Next() (to uint64, m *Message, err error) {
 	for i, x := range s.offers {
 		if !x.ready() || !s.Work() {
@@ -178,8 +177,8 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 	return 0, nil, nil
 }
 
-// Tick gives the budget of the next tick, and drops the offers whose receivers have
-// asked for nothing for too long; it returns those receivers.
+// Tick renews the budget, drops the offers that have been idle for too long, and returns their
+// receivers.
 func (s *Sender) Tick() (dropped []uint64) {
 	s.left = s.o.Budget
 	for _, x := range slices.Clone(s.offers) {

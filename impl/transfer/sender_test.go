@@ -14,14 +14,14 @@ import (
 	"purgelab/model/op"
 )
 
-// begin is a pull into a home of an empty replica.
+// begin starts a download on an empty replica.
 func begin(t *testing.T, l layout, fs vfs.FS, m *Manifest) *Pull {
 	p, err := Begin(PullOptions{Engine: on(fs, other, dir+"/h1", 0), Import: l.imp}, m, Own{Incarnation: 1})
 	require.NoError(t, err)
 	return p
 }
 
-// openHome opens the home that a pull was installed in.
+// openHome opens the engine in the directory into which a snapshot was installed.
 func openHome(t *testing.T, l layout, fs vfs.FS, p *Pull) engine.Engine {
 	require.NoError(t, install(p, fs, "h1"))
 	e, err := l.open(on(fs, other, dir+"/h1", 0))
@@ -29,7 +29,7 @@ func openHome(t *testing.T, l layout, fs vfs.FS, p *Pull) engine.Engine {
 	return e
 }
 
-// TestBudget: in a tick no more leaves than the budget and the chunk that ends it.
+// A sender exceeds its budget per tick by at most one chunk.
 func TestBudget(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		e := source(t, l, 0)
@@ -60,7 +60,7 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// TestIdle: a receiver that asks for nothing loses its offer, and the files go.
+// An offer without requests expires, and its files are released.
 func TestIdle(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		s, m := offered(t, source(t, l, 0), SenderOptions{IdleTicks: 3})
@@ -81,7 +81,7 @@ func TestIdle(t *testing.T) {
 	})
 }
 
-// TestRequests that nobody of ours makes are passed over.
+// The sender ignores malformed requests.
 func TestRequests(t *testing.T) {
 	s, m := offered(t, source(t, layouts[0], 0), SenderOptions{})
 	for _, q := range []Request{{Piece: -1, Chunks: 1}, {Piece: 99, Chunks: 1}, {At: -1, Chunks: 1}, {At: 1 << 40, Chunks: 1}, {At: segment.FirstByte}} {
@@ -130,8 +130,8 @@ func TestBadNetwork(t *testing.T) {
 	})
 }
 
-// TestPurgeEndsTheOffer: nothing that is purged travels. The receiver is told, and begins
-// anew with the next offer; of the old era nothing is left in its home.
+// A purge at the sender ends the offer, so no purged message is sent. The receiver is notified,
+// starts over with the next offer, and keeps nothing of the old generation.
 func TestPurgeEndsTheOffer(t *testing.T) { each(t, purgeEndsTheOffer) }
 
 func purgeEndsTheOffer(t *testing.T, l layout) {
@@ -171,8 +171,8 @@ func purgeEndsTheOffer(t *testing.T, l layout) {
 	}
 }
 
-// TestFloorAboveTheState: a floor of a replica whose ops up to it are still to come goes
-// along, with the era before, and the receiver executes them as the sender does.
+// If the sender has not applied up to its floor, the snapshot includes the floor and the previous
+// generation's state, and the receiver executes the remaining ops as the sender does.
 func TestFloorAboveTheState(t *testing.T) {
 	l := layouts[1]
 	e := source(t, l, 0)
@@ -196,9 +196,8 @@ func TestFloorAboveTheState(t *testing.T) {
 	require.EqualValues(t, 2, got.Facts().End)
 }
 
-// TestDeletionAtTheSender: of an offer no chunk leaves that holds a message which was
-// deleted since, and everything else does. What the receiver has of it is of use for the
-// next offer, which there is after the next checkpoint.
+// After a deletion at the sender, only chunks without deleted messages are sent. The receiver
+// reuses what it has for the offer that follows the next checkpoint.
 func TestDeletionAtTheSender(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, c := range []struct {
@@ -241,7 +240,7 @@ func TestDeletionAtTheSender(t *testing.T) {
 	})
 }
 
-// TestReceiverGoesOn: what the receiver has committed meanwhile decides at the end.
+// An install is refused at the end if the receiver has meanwhile committed past the snapshot.
 func TestReceiverGoesOn(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for last, want := range map[op.Number]Reason{newerOp - 1: "", newerOp: NotAbove} {
@@ -264,8 +263,8 @@ func TestReceiverGoesOn(t *testing.T) {
 	})
 }
 
-// TestAnotherPeer: an interrupted pull goes on with a peer that has the same, or more:
-// of files that are the same no byte is pulled twice.
+// An interrupted download resumes from another replica with the same or a later state, without
+// fetching identical files again.
 func TestAnotherPeer(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		s, m := offered(t, source(t, l, 0), SenderOptions{ChunkBytes: 150})

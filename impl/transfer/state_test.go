@@ -18,7 +18,7 @@ import (
 	"purgelab/model/op"
 )
 
-// layout is one kind of engine.
+// layout describes one of the two engines under test.
 type layout struct {
 	name string
 	open func(engine.Options) (engine.Engine, error)
@@ -51,7 +51,7 @@ const (
 	other = 2
 )
 
-// on are options of an engine of a replica.
+// on returns the engine options for a replica and directory.
 func on(fs vfs.FS, replica uint32, at string, defects defect.Set) engine.Options {
 	return engine.Options{
 		FS: fs, Dir: at, Identity: record.Identity{Cluster: 7, Replica: replica, Incarnation: 1},
@@ -62,7 +62,7 @@ func on(fs vfs.FS, replica uint32, at string, defects defect.Set) engine.Options
 // history is ops from 2 on: an effect, or a purge.
 type history []any
 
-// lives has two purges, bookmarks of each generation, and a start above 0.
+// lives returns a history with two purges, bookmarks in each generation, and a start above 0.
 func lives() history {
 	var h history
 	n := 0
@@ -127,7 +127,7 @@ func applied(t require.TestingT, l layout, o engine.Options, h history, last op.
 	return e
 }
 
-// newDisk has the folder of a partition.
+// newDisk returns a disk with an empty partition directory.
 func newDisk(t require.TestingT) *crashfs.Disk {
 	d := crashfs.New()
 	require.NoError(t, d.FS().Mkdir("test", dir))
@@ -140,7 +140,7 @@ func source(t require.TestingT, l layout, defects defect.Set) engine.Engine {
 	return applied(t, l, on(newDisk(t).FS(), first, dir, defects), lives(), newerOp)
 }
 
-// shown is everything that an engine shows.
+// shown formats the whole visible state of an engine.
 func shown(t require.TestingT, e engine.Engine) string {
 	f := e.Facts()
 	var b strings.Builder
@@ -159,7 +159,7 @@ func shown(t require.TestingT, e engine.Engine) string {
 
 func termOf(op.Number) (uint64, error) { return 4, nil }
 
-// offered is an offer of e by a sender of its own.
+// offered creates a sender and offers the checkpoint of e.
 func offered(t require.TestingT, e engine.Engine, o SenderOptions) (*Sender, *Manifest) {
 	s := NewSender(o)
 	m, err := s.Offer(other, e, termOf)
@@ -169,8 +169,8 @@ func offered(t require.TestingT, e engine.Engine, o SenderOptions) (*Sender, *Ma
 
 var errDropped = errors.New("the offer was dropped")
 
-// move brings chunks until nothing is missing, or limit have come; false if the pull
-// is not whole.
+// move transfers chunks until none is missing or limit is reached, and reports whether the
+// download is complete.
 func move(s *Sender, p *Pull, limit int) (bool, error) {
 	for {
 		q := p.Ask(true)

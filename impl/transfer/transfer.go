@@ -1,7 +1,6 @@
-// Package transfer moves the state of a partition to a replica that is behind, or
-// has nothing, and whose log can no longer be replayed from another one. What is
-// moved is a durable checkpoint (package engine). No log travels, and nothing that is
-// purged or deleted when a chunk leaves: an offer of that ends.
+// Package transfer sends a snapshot to a replica that needs ops which the others have compacted
+// away. The snapshot is a durable checkpoint (package engine), without any log. An offer ends as
+// soon as a chunk would contain purged or deleted messages.
 //
 //	sender                                     receiver
 //	Export, held          ──── Manifest ────►  refuse, or stage it      StageManifest
@@ -9,32 +8,29 @@
 //	at most so many bytes ──── Chunk ───────►  check, store             StageChunk
 //	a tick                                     piece whole: sync        SyncPiece
 //	                                           bookmarks, checkpoint,
-//	                                           marker, their folders    StageState
-//	                                           the record of the home   CommitInstall
+//	                                           marker, directories      StageState
+//	                                           the member record        CommitInstall
 //	Release               ◄── (the caller's)   what is old goes         ReclaimOld
 //
-// Both ends are value machines: no goroutine, no clock; ticks and messages are handed
-// in. A message may be lost, repeated or late: a chunk counts only if it is the next
-// one of the offer that is being pulled.
+// Sender and receiver are deterministic state machines, driven by ticks and messages. Messages
+// may be lost, repeated or delayed: the receiver accepts only the next chunk of the current
+// offer.
 //
-// # Homes
+// # Data directories
 //
-// The files of a replica lie in a home, a folder that a record of the replica names.
-// An install makes another one beside it, and then writes that record anew:
+// A replica's member record names its data directory (called home in this package). An install
+// builds another directory beside it, and then replaces that record:
 //
 //	<home>/           what an engine keeps, and a log that begins after the state
 //	<home>/offer      the manifest that is, or was, pulled into it
 //
-// So whoever looks sees exactly the old state up to the write of that record, and
-// exactly the new one after it. A boot opens what the record names. Another home is
-// either a pull that was interrupted, which goes on with what it has, from any
-// replica whose manifest names the same pieces, or it is rubbish and is removed. The
-// record is the replica's, since it is where its log begins, too.
+// The replica therefore has exactly the old state before that write, and exactly the new one
+// after it. Any other data directory that startup finds is removed, unless it holds an
+// interrupted download, which can resume from any replica that offers the same pieces.
 //
-// A receiver goes on as a member with its old state until the record is written. What
-// it applies meanwhile, a purge among it, is forgotten with the old home: an offer is
-// refused, also at the very end, unless its op is above all that the receiver has
-// committed, so the new state holds the effect of all that.
+// Until the record is written, the receiver keeps applying ops to its old state, which the
+// install discards. That is safe because the offer is checked again at the end, and refused
+// unless it is above the receiver's commit index.
 package transfer
 
 import (
@@ -50,7 +46,7 @@ import (
 	"purgelab/impl/internal/codec"
 )
 
-// Manifest is an offer: all of the state but its messages.
+// Manifest describes an offered snapshot. It holds all of the state except the messages.
 type Manifest struct {
 	_ struct{} `cbor:",toarray"`
 	// Term of op Point.Applied.
@@ -58,8 +54,8 @@ type Manifest struct {
 	Point engine.Point
 }
 
-// Request asks for chunks: the first one from a byte of a piece on, and those that
-// follow it, across pieces.
+// Request asks for consecutive chunks, starting at a byte offset of a piece and continuing into
+// later pieces.
 type Request struct {
 	Offer  uint64
 	Piece  int
@@ -67,7 +63,7 @@ type Request struct {
 	Chunks int
 }
 
-// Chunk is whole batches of one piece, as they travel.
+// Chunk holds whole batches of one piece, in transfer format.
 type Chunk struct {
 	Offer uint64
 	Piece int
@@ -79,8 +75,8 @@ type Chunk struct {
 // Drop says that an offer is not served any more.
 type Drop struct{ Offer uint64 }
 
-// Message is one of the four. ID goes with an offer: that of its manifest, as the sender
-// computed it.
+// Message holds one of an offer, a request, a chunk or a drop. With an offer, ID is the
+// manifest's ID as the sender computed it.
 type Message struct {
 	Offer   *Manifest
 	ID      uint64
@@ -89,7 +85,7 @@ type Message struct {
 	Drop    *Drop
 }
 
-// Encode gives the bytes of a manifest: the same for the same state, whoever has it.
+// Encode returns the manifest's encoding, which is the same on every replica with the same state.
 func (m *Manifest) Encode() []byte { return codec.Encode(m) }
 
 // DecodeManifest reads what Encode gave; from is for the error, which is a
@@ -104,13 +100,13 @@ func DecodeManifest(from string, b []byte) (*Manifest, error) {
 	return m, nil
 }
 
-// ID names the offer of a manifest. Equal manifests have equal names.
+// ID returns a hash that identifies the offer. Equal manifests have equal IDs.
 func (m *Manifest) ID() uint64 {
 	sum := sha256.Sum256(m.Encode())
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
-// Bytes is how much is to be moved, but for the manifest itself.
+// Bytes returns the total size of the snapshot's pieces.
 func (m *Manifest) Bytes() (n int64) {
 	for i := range m.Point.Pieces {
 		n += m.Point.Pieces[i].Size

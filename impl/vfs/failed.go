@@ -5,18 +5,17 @@ import (
 	"io/fs"
 )
 
-// ErrFailed is what the errors of a disk that did not do what it was asked match,
-// so that they can be told from what it did do and found to be wrong.
+// ErrFailed matches the errors of disk calls that failed, as opposed to calls that succeeded and
+// returned corrupt data.
 var ErrFailed = errors.New("vfs: disk I/O error")
 
-// ErrUnsure marks an error after which nobody knows what is durable: a failed
-// sync may have dropped what it should have written, and another one may succeed
-// all the same. Nothing may be trusted until it was read again from the disk
-// itself, not from a cache.
+// ErrUnsure marks an error after which durability is unknown. A failed fsync may drop the dirty
+// data, and a second one may still succeed, so nothing can be trusted until it has been read from
+// the disk itself and not from a cache.
 var ErrUnsure = errors.New("vfs: durability is unknown")
 
-// Failed tells whether err is a failure of the disk: not a crash of the machine,
-// not a file that is absent or there, and not damage that was read.
+// Failed reports whether err is an I/O error, and not a simulated crash, a missing or existing
+// file, or corruption.
 func Failed(err error) bool {
 	if errors.Is(err, ErrCrashed) || errors.Is(err, ErrNotExist) || errors.Is(err, ErrExist) {
 		return false

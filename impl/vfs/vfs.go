@@ -1,13 +1,10 @@
-// Package vfs is the one seam between a replica and its disk. Every call that
-// changes the disk carries a label first, the name of the step that makes it
-// (for example "purge.marker.rename"), so that a fault can be aimed at one line
-// of an algorithm and a golden file can show the order of durable steps.
+// Package vfs is the interface between a replica and its disk. Every call that changes the disk
+// takes a label, which names the step that makes it, such as "purge.marker.rename". Tests use
+// labels to inject a fault at one step, and to record the order of durable steps.
 //
-// What is durable: bytes of a file after its Sync returned nil; a name in a
-// directory (created, renamed, linked or removed) after SyncDir of that
-// directory returned nil. Nothing else is, whatever a later read shows. A
-// failed Sync says nothing about what is durable, and a second Sync of the same
-// file proves nothing either: its dirty data may be gone.
+// A file's data is durable only after its Sync succeeds. A create, rename, link or removal is
+// durable only after SyncDir of its directory succeeds. After a failed Sync, even a successful
+// second one proves nothing, because the dirty data may have been dropped.
 package vfs
 
 import (

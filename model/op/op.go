@@ -1,12 +1,10 @@
-// Package op is the vocabulary that the sequential model, the replica, the
-// judges and the command line share: the names and shapes of client
-// operations and of their results, and nothing that decides a result. It is a
-// leaf: it imports no other package of this project, so that the model and
-// the implementation can share words without sharing code.
+// Package op defines the client operations and their replies. It contains no logic that decides a
+// reply and imports nothing from the project, so the model and the implementation can share these
+// types without sharing code.
 //
-// One partition is a replicated message log with its bookmarks. Messages have
-// dense offsets that start at 0 in each generation; a generation begins with a
-// purge. A position names a message for ever: incarnation, generation, offset.
+// A partition is a replicated message log with its bookmarks (consumer offsets). A purge starts a
+// new generation, in which offsets are consecutive from 0. A position (incarnation, generation
+// and offset) identifies a message permanently.
 package op
 
 import (
@@ -14,10 +12,9 @@ import (
 	"strconv"
 )
 
-// Number spaces. They are separate types because mixing them is the bug that
-// this project looks for.
+// Each kind of number has its own type, so that the compiler rejects a mix-up.
 type (
-	// Incarnation identifies one sequence of op numbers; the first is 1.
+	// Incarnation counts the lives of a partition's log, from 1. Op numbers restart in each.
 	Incarnation uint32
 	// Generation is the number of the latest purge in a partition's history;
 	// 0 before the first purge. Numbers may be skipped.
@@ -43,7 +40,7 @@ type (
 	Payload string
 )
 
-// Position is the full name of a message.
+// Position identifies a message by incarnation, generation and offset.
 type Position struct {
 	Incarnation Incarnation `json:"i" cbor:"1,keyasint"`
 	Generation  Generation  `json:"g" cbor:"2,keyasint"`
@@ -65,8 +62,8 @@ func ParsePosition(s string) (Position, error) {
 	return p, nil
 }
 
-// ConsumerKind tells the two kinds of bookmark owners apart; the same rules
-// hold for both.
+// ConsumerKind says whether a bookmark belongs to a consumer or a group. The same rules hold for
+// both.
 type ConsumerKind uint8
 
 const (
@@ -122,9 +119,8 @@ const (
 	DeleteRecords
 	// Purge drops every message and every bookmark and begins a generation.
 	Purge
-	// NewIncarnation is asked by no client: a majority of the replicas lost their
-	// memory, and the partition goes on under new op numbers from what the log of
-	// one of them holds.
+	// NewIncarnation is not a client request. It records that a majority of replicas lost data,
+	// and that the partition continues from one replica's log with new op numbers.
 	NewIncarnation
 )
 
@@ -147,8 +143,8 @@ func ParseKind(s string) (Kind, error) {
 	return 0, fmt.Errorf("operation %q: expected one of %v", s, kindNames[1:])
 }
 
-// Mutates tells whether the request is an op of the log. A poll with
-// auto-commit is one; every other read is not.
+// Mutates reports whether the request is written to the replicated log. The only such read is a
+// poll with auto-commit.
 func (r *Request) Mutates() bool {
 	switch r.Kind {
 	case Poll:
@@ -239,20 +235,18 @@ func ParseWhich(s string) (Which, error) {
 	return 0, fmt.Errorf("offset kind %q: expected one of %v", s, whichNames)
 }
 
-// Losses is a set of what a new incarnation may lack, though it took effect in
-// the one before.
+// Losses is a set of the kinds of ops that a new incarnation may have lost.
 type Losses uint8
 
 const (
-	// LosesMessages: ops whose durability is that of messages, which is
-	// replicated: register, append, delete-records. A purge takes bookmarks too: it
-	// may be lacking if both are replicated.
+	// LosesMessages means that register, append and delete-records may be lost, because the
+	// messages policy is replicated. A purge may be lost only together with LosesBookmarks.
 	LosesMessages Losses = 1 << iota
-	// LosesBookmarks: ops whose durability is that of bookmarks, which is
-	// replicated: store, delete, poll with auto-commit.
+	// LosesBookmarks means that bookmark stores, deletes and auto-commits may be lost, because
+	// the bookmarks policy is replicated.
 	LosesBookmarks
-	// LosesSynced: anything. Disks are gone or damaged, or an operator did not
-	// wait for all members to answer.
+	// LosesSynced means that even fsynced ops may be lost: disks were lost or corrupt, or an
+	// operator forced the new incarnation.
 	LosesSynced
 )
 
@@ -324,10 +318,10 @@ type Request struct {
 	// the partition equals it; else the answer is Mismatch.
 	Expected *Position `cbor:"16,keyasint,omitempty"`
 
-	// Incarnation of the partition that the client believes in; 0: it names none.
-	// In another one the request has no effect.
+	// Incarnation is the incarnation that the request is addressed to; 0 means any. In another
+	// incarnation the request has no effect.
 	Incarnation Incarnation `cbor:"17,keyasint,omitempty"`
-	// MayLose is what a NewIncarnation may lack.
+	// MayLose lists what a NewIncarnation may have lost.
 	MayLose Losses `cbor:"18,keyasint,omitempty"`
 
 	// The remaining fields serve the server's protocols. Histories do not record them, and
@@ -373,7 +367,7 @@ const (
 	NotFound
 	// StaleGeneration: a position of another generation of this incarnation.
 	StaleGeneration
-	// StaleIncarnation: a position of an incarnation that does not reach here.
+	// StaleIncarnation: the request or its position belongs to another incarnation.
 	StaleIncarnation
 	// Mismatch: the expected position is not the partition's.
 	Mismatch
@@ -394,8 +388,8 @@ const (
 	NotReady
 	// StorageError: the replica's disk failed before the request had effect.
 	StorageError
-	// BadRequest: the request is malformed, so it has no effect: an append
-	// without payloads, a poll of at most 0 records, half of an identity.
+	// BadRequest: the request is malformed and has no effect, such as an append without payloads,
+	// a poll for 0 records, or a session without a sequence.
 	BadRequest
 )
 
@@ -434,12 +428,13 @@ type Record struct {
 type Reply struct {
 	Code Code `cbor:"1,keyasint,omitempty"`
 
-	// Position is: of Append, the first record's; of Poll, the first record's
-	// or, when there is none, where the next would be; of GetBookmark, the
-	// bookmark, if Found; of ListOffsets, the offset, if Found; of
-	// DeleteRecords, the new start (the low watermark; Offset -1 on an error);
-	// of Purge, (incarnation, new generation, 0). With Start and End: the current
-	// incarnation and generation, Offset -1.
+	// Position depends on the request:
+	//   - Append, Poll: the first record, or where it would be if the poll is empty
+	//   - GetBookmark, ListOffsets: the result, if Found
+	//   - DeleteRecords: the new start (the low watermark), or Offset -1 on an error
+	//   - Purge: the incarnation, the new generation and offset 0
+	//
+	// A reply with Start and End has the current incarnation and generation, and Offset -1.
 	Position Position `cbor:"2,keyasint,omitempty"`
 	// Found is false when GetBookmark or ListOffsets by timestamp found none.
 	Found bool `cbor:"3,keyasint,omitempty"`
@@ -450,15 +445,14 @@ type Reply struct {
 	// Gone.
 	Records []Record `cbor:"5,keyasint,omitempty"`
 	Count   uint32   `cbor:"6,keyasint,omitempty"`
-	// Start and End come with OffsetOutOfRange, InvalidOffset, StaleGeneration,
-	// StaleIncarnation and Mismatch: the current era's; and with NewIncarnation.
-	// Start also comes with an Append that has a Batch.
+	// Start and End are the current bounds of the log. They are set for OffsetOutOfRange,
+	// InvalidOffset, StaleGeneration, StaleIncarnation, Mismatch and NewIncarnation. Start is
+	// also set for an Append that has a Batch.
 	Start Offset `cbor:"7,keyasint,omitempty"`
 	End   Offset `cbor:"8,keyasint,omitempty"`
 	// Session is what Register opened.
 	Session Session `cbor:"9,keyasint,omitempty"`
-	// Agreed comes with NewIncarnation: where the partition ended as of the last
-	// op of the old incarnation that the new one knows to have been committed. At
-	// and above it no position of the old one lives on.
+	// Agreed is set for NewIncarnation. It is the end of the log as of the last op known to be
+	// committed in the old incarnation. Old positions at or above it are stale.
 	Agreed Position `cbor:"10,keyasint,omitempty"`
 }

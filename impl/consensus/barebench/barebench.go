@@ -1,8 +1,7 @@
-// Package barebench is the yardstick for speed: a group of bare raft.RawNodes
-// over raft's own MemoryStorage in one loop, with no disk, no network, no
-// encoding and no faults. Whatever this project adds to consensus is measured
-// beside it in the same process, since absolute figures say more about the
-// machine than about the code. It reads no clock; the caller does.
+// Package barebench is the baseline of benchmarks: raft.RawNodes on raft's MemoryStorage in one
+// loop, without disk, network, encoding or faults. Benchmarks run it in the same process and
+// report a ratio, which depends less on the machine than absolute figures do. The caller measures
+// the time.
 package barebench
 
 import (

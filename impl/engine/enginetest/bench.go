@@ -1,6 +1,5 @@
-// Package enginetest is the contract of package engine as tests: what a deletion
-// of records, its reclaim, a purge and a boot promise, whatever lies below. Each
-// engine runs all of them on a disk in memory that loses power.
+// Package enginetest holds the tests that every storage engine must pass. They cover deletion,
+// reclamation, purges and restarts, on an in-memory disk that can lose power.
 //
 //	bench.go     an engine with its disk and a journal of what was applied
 //	delete.go    deletions of records
@@ -23,13 +22,13 @@ import (
 	"purgelab/model/op"
 )
 
-// Open opens an engine to be judged.
+// Open opens the engine under test.
 type Open func(engine.Options) (engine.Engine, engine.Report, error)
 
-// dir is where the partition lies.
+// dir is the partition's data directory.
 const dir = "p0"
 
-// bench is an engine on a disk, with the journal that a replica would have.
+// bench is the test fixture: an engine, its disk, and the journal that a replica would keep.
 type bench struct {
 	*testing.T
 	open    Open
@@ -50,7 +49,7 @@ func newBench(t *testing.T, open Open) *bench {
 	return b
 }
 
-// options are small, so that a few batches fill a segment.
+// options returns small file sizes, so that a few batches fill a segment.
 func (b *bench) options() engine.Options {
 	return engine.Options{
 		FS: b.disk.FS(), Dir: dir, Identity: b.id,
@@ -71,7 +70,7 @@ func (b *bench) boot() {
 	require.GreaterOrEqual(b, e.Facts().Applied, e.Facts().Front)
 }
 
-// crash loses the process, or the power too, and boots.
+// crash simulates a process crash or a power loss, and reopens the engine.
 func (b *bench) crash(power bool) {
 	if power {
 		b.disk.PowerLoss(b.power)
@@ -86,7 +85,7 @@ func (b *bench) apply(eff engine.Effect) {
 	require.NoError(b, b.e.Apply(b.highest(), eff))
 }
 
-// append stores one batch of n messages, each of its own.
+// append stores a batch of n messages with unique payloads.
 func (b *bench) append(n int) {
 	eff := engine.Effect{Kind: engine.Append, Timestamp: op.Timestamp(100 + b.highest())}
 	for range n {
@@ -96,7 +95,7 @@ func (b *bench) append(n int) {
 	b.apply(eff)
 }
 
-// cut advances the start as a validated deletion does.
+// cut applies a deletion of records, which moves the start offset.
 func (b *bench) cut(to op.Offset) {
 	start, err := engine.Cut(b.e.Facts(), to)
 	require.NoError(b, err)
@@ -125,7 +124,7 @@ func (b *bench) finish(t engine.Task) {
 
 func (b *bench) checkpoint() { b.finish(b.e.Checkpoint(nil)) }
 
-// reclaim goes on until nothing is left, and returns how many calls it took.
+// reclaim calls Reclaim until nothing is left to remove, and returns the number of calls.
 func (b *bench) reclaim() int {
 	for calls := 1; ; calls++ {
 		require.Less(b, calls, 1000, "reclaim ends")
@@ -137,8 +136,7 @@ func (b *bench) reclaim() int {
 	}
 }
 
-// purge begins a generation at the next op, as replicas of both kinds do: that
-// op has no effect of its own.
+// purge starts a new generation at the next op, in a way that works for both engines.
 func (b *bench) purge(g op.Generation) {
 	n := b.highest() + 1
 	b.journal = append(b.journal, engine.Effect{})
@@ -148,8 +146,8 @@ func (b *bench) purge(g op.Generation) {
 	}
 }
 
-// holds checks start, end, and that exactly the messages between them are read:
-// message i of the generation is the first'th ever made plus i.
+// holds checks the start and end offsets, and that exactly the messages between them are
+// readable. The message at offset i must have the payload numbered first+i.
 func (b *bench) holds(start, end op.Offset, first int) {
 	b.Helper()
 	f := b.e.Facts()
@@ -176,7 +174,7 @@ func (b *bench) holds(start, end op.Offset, first int) {
 // files counts the segment files on the disk.
 func (b *bench) files() int { return len(b.segments()) }
 
-// segment is the file that begins with an offset.
+// segment returns the path of the segment file that begins at an offset.
 func (b *bench) segment(base op.Offset) string {
 	for _, name := range b.segments() {
 		if strings.HasSuffix(name, fmt.Sprintf("seg-%020d.log", base)) {

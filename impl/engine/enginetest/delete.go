@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Run judges an engine by the whole contract.
+// Run runs all conformance tests against an engine.
 func Run(t *testing.T, open Open) {
 	for _, c := range []struct {
 		name string

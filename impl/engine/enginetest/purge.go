@@ -42,8 +42,8 @@ func purgeBeginsEmpty(b *bench) {
 	require.Len(b, b.e.Bookmarks(), 1)
 }
 
-// purgeCrashes takes the power at every disk call of a purge and of the reclaim
-// after it. What a boot finds is all of the old generation or all of the new.
+// purgeCrashes cuts the power at every disk call of a purge and of the reclamation after it. The
+// engine must reopen with exactly the old or the new generation.
 func purgeCrashes(b *bench) {
 	for call := 1; ; call++ {
 		x := newBench(b.T, b.open)

@@ -13,10 +13,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Import is the other half of an engine's export.
+// Import creates the importer of the engine under test.
 type Import func(engine.ImportOptions, *engine.Point) engine.Import
 
-// RunTransfer judges exports and imports of an engine.
+// RunTransfer tests an engine's snapshot export and import.
 func RunTransfer(t *testing.T, open Open, imp Import) {
 	for _, c := range []struct {
 		name string
@@ -38,7 +38,7 @@ func RunTransfer(t *testing.T, open Open, imp Import) {
 	}
 }
 
-// history fills a bench with everything that a transfer has to carry.
+// history fills a fixture with every kind of state that a snapshot must carry.
 func (b *bench) history() {
 	for i := range 6 {
 		b.append(1 + i%3)
@@ -56,7 +56,7 @@ func (b *bench) history() {
 	b.cut(8)
 }
 
-// export holds the state of now, with extra.
+// export checkpoints the current state with extra, and exports it.
 func (b *bench) export(extra string) engine.Export {
 	b.finish(b.e.Checkpoint([]byte(extra)))
 	x, err := b.e.Export()
@@ -65,7 +65,7 @@ func (b *bench) export(extra string) engine.Export {
 	return x
 }
 
-// receiver is a bench of another replica, which holds nothing.
+// receiver returns an empty fixture for the replica that receives the snapshot.
 func (b *bench) receiver() *bench {
 	r := newBench(b.T, b.open)
 	r.id = record.Identity{Cluster: 7, Replica: 5, Incarnation: 1}
@@ -77,7 +77,8 @@ func (b *bench) importOptions() engine.ImportOptions {
 	return engine.ImportOptions{Options: b.options()}
 }
 
-// fill moves at most limit chunks of about size bytes; false if some are left.
+// fill copies at most limit chunks of about size bytes into the import, and returns false if more
+// remain.
 func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	in, err := m.Messages()
 	require.NoError(b, err)
@@ -94,7 +95,7 @@ func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	return false
 }
 
-// take imports all of an export and opens it. The journal is that of from.
+// take imports a whole snapshot and opens it, with the journal of from.
 func (b *bench) take(imp Import, x engine.Export, from *bench) {
 	m := imp(b.importOptions(), x.Point())
 	require.NoError(b, m.Begin())
@@ -104,14 +105,14 @@ func (b *bench) take(imp Import, x engine.Export, from *bench) {
 	b.reopen()
 }
 
-// reopen opens what is on the disk, without the journal.
+// reopen opens the engine on the existing disk without replaying the journal.
 func (b *bench) reopen() {
 	e, _, err := b.open(b.options())
 	require.NoError(b, err)
 	b.e = e
 }
 
-// same demands that two engines show the same.
+// same requires two engines to have the same visible state.
 func (b *bench) same(want *bench) {
 	b.Helper()
 	f, w := b.e.Facts(), want.e.Facts()
@@ -208,7 +209,7 @@ func exportStays(b *bench, imp Import) {
 	r.same(quiet)
 }
 
-// payloads are all those of the chunks of an export.
+// payloads returns all payloads in the chunks of an export.
 func (b *bench) payloads(x engine.Export) (out []op.Payload) {
 	for i, p := range x.Point().Pieces {
 		for at := int64(segment.FirstByte); at < p.Size; {
@@ -225,7 +226,7 @@ func (b *bench) payloads(x engine.Export) (out []op.Payload) {
 	return out
 }
 
-// exportCut: wherever the start lies, every chunk is searched for what lies below it.
+// exportCut checks, for every start offset, that no exported chunk contains a deleted message.
 func exportCut(b *bench, imp Import) {
 	for i := range 30 {
 		b.append(1 + i%4)
@@ -250,9 +251,8 @@ func exportCut(b *bench, imp Import) {
 	}
 }
 
-// exportDeleted: what is deleted after an export was made cannot be read of it any more,
-// be its file there or not; what is left can. Nothing new is exported before the next
-// checkpoint.
+// exportDeleted checks that messages deleted after an export can no longer be read from it, even
+// if their file remains, while the others can. A new export needs a new checkpoint.
 func exportDeleted(b *bench, _ Import) {
 	for range 30 {
 		b.append(3)
@@ -277,7 +277,8 @@ func exportDeleted(b *bench, _ Import) {
 	require.Empty(b, b.export("").Point().Pieces)
 }
 
-// exportPurged: the new generation has a file of the same name, other messages in it.
+// exportPurged checks that an export fails after a purge, although the new generation has a
+// segment file of the same name.
 func exportPurged(b *bench, imp Import) {
 	for range 4 {
 		b.append(3)
@@ -347,7 +348,7 @@ func importResumes(b *bench, imp Import) {
 	}
 }
 
-// importReplaces: what another import left, in whatever state, does no harm.
+// importReplaces checks that an import succeeds whatever an earlier import left in the directory.
 func importReplaces(b *bench, imp Import) {
 	other := newBench(b.T, b.open)
 	for range 30 {

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// trusted fills a bench, checkpoints it and boots: most of its files are taken on trust.
-// It returns the first of them.
+// trusted fills a fixture, checkpoints it and reopens it, so that Open skips most segment files.
+// It returns the first skipped file.
 func (b *bench) trusted() string {
 	b.append(2)
 	b.purge(1)
@@ -23,7 +23,7 @@ func (b *bench) trusted() string {
 	return file
 }
 
-// bootTakesOnTrust: a boot does not read all messages, and they are all there.
+// bootTakesOnTrust checks that Open does not read all messages, and that all are still readable.
 func bootTakesOnTrust(b *bench) {
 	b.trusted()
 	require.Greater(b, b.check(), 3, "a part a call")
@@ -37,7 +37,7 @@ func bootTakesOnTrust(b *bench) {
 	b.holds(10, 40, 2)
 }
 
-// check goes on until nothing is left, and returns how many calls it took.
+// check calls Check until all messages are verified, and returns the number of calls.
 func (b *bench) check() int {
 	for calls := 1; ; calls++ {
 		more, err := b.e.Check()
@@ -48,8 +48,8 @@ func (b *bench) check() int {
 	}
 }
 
-// trustedAndDamaged: damage of what a boot took on trust is neither answered nor
-// exported, and Check finds it.
+// trustedAndDamaged corrupts a segment that Open skipped. Reads and exports must not return the
+// corrupt data, and Check must find it.
 func trustedAndDamaged(b *bench) {
 	const batches = 3 * segment.FirstByte // of the file, more or less
 	for _, at := range []int64{segment.FirstByte, segment.FirstByte + 45, batches} {

@@ -17,14 +17,13 @@ import (
 	"purgelab/model/op"
 )
 
-// A bookmark file is written in place and smaller than a sector, so a power loss
-// leaves one write whole or not at all. A write that the disk breaks off may leave
-// the beginning of the new bytes and the end of the old: so a file is two copies of
-// the same, and the first one that is whole counts. One is whole whatever happens to
-// the other, and what is older than the last write is replayed from the journal.
+// A bookmark file is overwritten in place. It is smaller than a sector, so a power loss keeps all
+// of a write or none. A failed write can still be partial, so the file holds two identical
+// copies, and the first intact one counts. If that is the older one, journal replay restores the
+// change.
 //
-// A copy holds up to three versions, oldest first: as of the durable checkpoint, as
-// of the one under way, and the newest. Little endian:
+// Each copy has up to three versions, oldest first: as of the durable checkpoint, as of the
+// checkpoint in progress, and the newest. Little endian:
 //
 //	+0    magic     u32   "PLK2"
 //	+4    identity  20
@@ -33,9 +32,8 @@ import (
 //	+32   3 × { op u64, flags u32 (1: set, 0: removed), incarnation u32,
 //	            generation u32, zero u32, offset i64 }
 //
-// Incarnation and generation are zero unless bookmarks are tagged. A file that is
-// shorter than two copies and has none, or is all zeros, was made and never written
-// as a whole, or never synced: there is no bookmark.
+// Incarnation and generation are zero unless bookmarks are tagged. A short file without an intact
+// copy, or one of all zeros, was never fully written or fsynced, and holds no bookmark.
 const (
 	markMagic   = 0x324b4c50
 	markHeader  = 32
@@ -47,14 +45,14 @@ const (
 
 var errFailed = fmt.Errorf("flat: unusable after a failed fsync: %w", vfs.ErrUnsure)
 
-// version is a bookmark as some op left it.
+// version is the value of a bookmark after one op.
 type version struct {
 	op  op.Number
 	set bool
 	at  op.Position
 }
 
-// mark is a bookmark: now is as of Applied, disk what its file holds.
+// mark is one bookmark: now is its value as of Applied, and disk holds the versions in its file.
 type mark struct {
 	key   op.Key
 	now   version
@@ -63,7 +61,7 @@ type mark struct {
 	dirty bool
 }
 
-// marks are all bookmarks, by key.
+// marks holds all bookmarks, sorted by key.
 type marks struct {
 	list     []*mark
 	newNames [2]bool // by kind: a name may not be durable
@@ -95,7 +93,7 @@ func (m *marks) find(k op.Key) *mark {
 	return nil
 }
 
-// lastOp is the newest op that a file speaks of.
+// lastOp returns the highest op recorded in any bookmark file.
 func (m *marks) lastOp() op.Number {
 	var n op.Number
 	for _, x := range m.list {
@@ -106,7 +104,8 @@ func (m *marks) lastOp() op.Number {
 	return n
 }
 
-// write sets or removes a bookmark by v.op. A file that is ahead stays as it is.
+// write sets or removes a bookmark as of v.op. It leaves a file that already has a later op
+// unchanged.
 func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) error {
 	i, ok := m.search(k)
 	x := &mark{key: k}
@@ -149,7 +148,7 @@ func latest(list []version, n op.Number) version {
 	return out
 }
 
-// sync makes all files durable; one that fails once fails for good.
+// sync fsyncs all bookmark files. After one failure it always fails.
 func (m *marks) sync() error {
 	if m.failed != nil {
 		return m.failed
@@ -178,7 +177,7 @@ func (m *marks) count(n op.Number) uint32 {
 	return out
 }
 
-// reclaim removes one file that says no more than that a bookmark was removed.
+// reclaim deletes one file that holds only a tombstone.
 func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 	for i, x := range m.list {
 		if v := x.disk[len(x.disk)-1]; v.set || v.op > applied || x.dirty {
@@ -194,7 +193,7 @@ func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 	return false, nil
 }
 
-// forget lets all bookmarks go, without touching the disk.
+// forget drops all bookmarks from memory, without touching the disk.
 func (m *marks) forget() {
 	m.close()
 	*m = marks{}
@@ -208,7 +207,8 @@ func (m *marks) close() {
 	}
 }
 
-// load reads all files. At least want bookmarks must be there as of op applied.
+// load reads all bookmark files, and fails if they hold fewer than want bookmarks as of op
+// applied.
 func (m *marks) load(o *Options, f *engine.Facts, applied op.Number, want uint32) error {
 	m.newNames = [2]bool{true, true}
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {
@@ -266,7 +266,7 @@ func encodeMark(o *Options, list []version) []byte {
 	return b
 }
 
-// readMark reads a file; without versions there is no bookmark.
+// readMark reads one bookmark file. A result without versions means that there is no bookmark.
 func readMark(o *Options, k op.Key, f *engine.Facts) (vfs.File, []version, error) {
 	name := o.bookmarkFile(k)
 	h, err := o.FS.Open(name)

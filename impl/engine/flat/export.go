@@ -8,7 +8,7 @@ import (
 	"purgelab/impl/segment"
 )
 
-// export is a checkpoint. A purge removes its files, and then it is gone.
+// export is an exported checkpoint. It becomes invalid when a purge removes its files.
 type export struct {
 	e      *Engine
 	wiped  int // how often messages were removed before
@@ -17,10 +17,9 @@ type export struct {
 	files  *segment.Reader
 }
 
-// Export implements engine.Engine. While a purge is under way there is nothing that
-// another replica could begin with. If ops up to the floor are still to come, the era
-// before goes along, since they are executed in it. A bookmark that outlived its era, or
-// lies at or above the end, stays behind.
+// Export implements engine.Engine. It fails while a purge is in progress. If ops up to the floor
+// are not yet applied, the snapshot includes the previous generation's state, against which they
+// execute. It omits bookmarks of an older generation and those at or above the end.
 func (e *Engine) Export() (engine.Export, error) {
 	cp, f := &e.cp, &e.facts
 	pieces, known, err := e.segs.Pieces(cp.start, e.mark)

@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// fence marks failed syncs: nobody knows what is durable after one, so the caller
-// must stop, and boot on a disk whose cache is gone.
+// fence wraps a file system and marks the errors of failed fsyncs. After one, nothing is known to
+// be durable, so the caller must stop until the machine has rebooted.
 type fence struct{ vfs.FS }
 
 func (o *Options) fenced() *Options {

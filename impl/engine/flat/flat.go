@@ -1,6 +1,6 @@
-// Package flat is the engine (package engine) of a broker that keeps one folder of
-// segments and one file per bookmark, and empties them to purge. Its boundary is
-// a floor: ops at or below it are never materialized again.
+// Package flat is the storage engine of the reset-record design. It keeps one directory of
+// segments and one file per bookmark, and a purge deletes them. Ops at or below the purge's
+// boundary, called the floor, are never applied again.
 //
 //	<dir>/checkpoint                facts as of an applied op
 //	<dir>/segments/seg-<base>.log   messages (package segment)
@@ -19,15 +19,13 @@
 //	SyncBookmarks    one folder a step
 //	PurgeComplete    purge.gen := G
 //
-// Between ResetRecord and PurgeComplete the cleanup is pending: messages may be
-// appended, bookmarks may not be set. A purge of the generation that purge.reset
-// names does not reset messages again and keeps the floor: only its cleanup is
-// done. One of a higher generation resets again. Open finishes a pending cleanup
-// before it loads any bookmark.
+// Between ResetRecord and PurgeComplete the cleanup is pending: messages may be appended, but
+// bookmarks may not be set. Repeating the purge of the generation in purge.reset keeps messages
+// and floor, and only finishes the cleanup. A higher generation resets again. Open finishes a
+// pending cleanup before it loads any bookmark.
 //
-// Nothing here says to which generation a segment or a bookmark belongs, unless
-// bookmarks are tagged: then one of another generation is passed over. So
-// whatever an unlink leaves behind, or a power loss brings back, counts.
+// Segments do not record their generation, and bookmarks do so only if they are tagged. A file
+// that survives its unlink, or returns after a power loss, is therefore taken for current data.
 package flat
 
 import (
@@ -44,17 +42,17 @@ import (
 	"purgelab/model/op"
 )
 
-// Options are those of every engine, and variants.
+// Options adds the variants of this engine to engine.Options.
 type Options struct {
 	engine.Options
-	// Tagged bookmarks say of which generation they are.
+	// Tagged makes bookmark files record their generation.
 	Tagged bool
-	// RetrySync lets a step of a purge be taken again after a failed sync; without
-	// it the engine must be opened anew, as it must after one of a checkpoint.
+	// RetrySync allows a purge step to be retried after a failed fsync. Otherwise the engine must
+	// be reopened, as it always must after a checkpoint's fsync fails.
 	RetrySync bool
 }
 
-// Engine is not safe for concurrent use.
+// Engine implements engine.Engine. It is not safe for concurrent use.
 type Engine struct {
 	o     Options
 	facts engine.Facts
@@ -74,8 +72,8 @@ var _ engine.Engine = (*Engine)(nil)
 
 func (o *Options) segments() string { return o.Dir + "/segments" }
 
-// Open boots the engine of a partition. What is damaged or contradicts itself is
-// refused with a typed error.
+// Open recovers the engine of a partition from disk. Corrupt or inconsistent data gives a typed
+// error.
 func Open(o Options) (*Engine, engine.Report, error) {
 	var r engine.Report
 	fail := func(err error) (*Engine, engine.Report, error) { return nil, r, fmt.Errorf("flat: open: %w", err) }
@@ -159,7 +157,7 @@ func (o *Options) segmentOptions(cp checkpoint) segment.Options {
 	}
 }
 
-// pending: messages are reset, bookmarks are not cleaned up.
+// pending reports whether a purge has reset the messages but not yet removed the bookmarks.
 func (e *Engine) pending() {
 	f := &e.facts
 	f.Pending = &engine.Marker{State: purge.Begun, Generation: f.Generation, Before: f.Settled, Incarnation: f.Incarnation, Boundary: f.Boundary}
@@ -208,8 +206,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// Apply implements engine.Engine. The effect of an op at or below the floor only
-// moves the bounds of the era before.
+// Apply implements engine.Engine. An op at or below the floor changes only the saved state of the
+// previous generation.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
@@ -256,7 +254,7 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// setOld changes a bookmark of the era before the floor; nil removes it.
+// setOld changes a bookmark of the previous generation; nil removes it.
 func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []engine.BookmarkEntry {
 	kept := make([]engine.BookmarkEntry, 0, len(list)+1)
 	for _, x := range list {
@@ -275,8 +273,8 @@ func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []en
 	return kept
 }
 
-// versionsNeeded are the ops as of which a boot may want a bookmark: that of the
-// durable checkpoint, and that of the one under way.
+// versionsNeeded returns the ops whose bookmark values a restart may need: those of the durable
+// checkpoint and of the one in progress.
 func (e *Engine) versionsNeeded() [2]op.Number {
 	if e.task != nil {
 		return [2]op.Number{e.cp.applied, e.task.cp.applied}
@@ -284,8 +282,8 @@ func (e *Engine) versionsNeeded() [2]op.Number {
 	return [2]op.Number{e.cp.applied, e.cp.applied}
 }
 
-// Reclaim implements engine.Engine: a segment below the checkpointed start, or
-// the file of a bookmark whose removal is checkpointed.
+// Reclaim implements engine.Engine. It removes a segment below the checkpointed start, or the
+// file of a bookmark whose deletion is checkpointed.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	if !e.unclaimed || e.facts.Pending != nil {
 		return engine.Reclaimed{}, nil
@@ -312,13 +310,13 @@ func (e *Engine) Close() {
 	e.marks.close()
 }
 
-// resetAlready tells whether the messages of generation g are reset: then a purge
-// of it must not touch them again.
+// resetAlready reports whether the messages were already reset for generation g, so that a
+// repeated purge must keep them.
 func (e *Engine) resetAlready(g op.Generation) bool {
 	return e.facts.Generation == g && !e.defectResetAgain()
 }
 
-// unlinkOne removes one file of a folder; false when it is empty.
+// unlinkOne removes one file from a directory, and returns false if the directory is empty.
 func (e *Engine) unlinkOne(label vfs.Label, dir string) (bool, error) {
 	names, err := e.o.FS.List(dir)
 	if err != nil || len(names) == 0 {

@@ -27,7 +27,7 @@ func mustOpen(t *testing.T, o Options) *Engine {
 	return e
 }
 
-// filled holds a message and a bookmark of each kind, checkpointed.
+// filled returns an engine with a checkpointed message, consumer bookmark and group bookmark.
 func filled(t *testing.T) (*crashfs.Disk, *Engine) {
 	d := crashfs.New()
 	e := mustOpen(t, options(d))
@@ -46,7 +46,7 @@ func finish(t *testing.T, w engine.Task) {
 	}
 }
 
-// The order of the durable steps is the design; the disk sees exactly this.
+// A purge makes exactly the disk calls of the design, in order.
 func TestOrderOfSteps(t *testing.T) {
 	d, e := filled(t)
 	d.LogCalls(true)
@@ -78,7 +78,7 @@ func TestOrderOfSteps(t *testing.T) {
 	}, "\n"), strings.Join(did, "\n"))
 }
 
-// A bookmark that an unlink left behind counts, unless bookmarks are tagged.
+// A bookmark file that survives a purge is loaded again, unless bookmarks are tagged.
 func TestLeftOverBookmark(t *testing.T) {
 	for _, tagged := range []bool{false, true} {
 		d := crashfs.New()
@@ -96,7 +96,7 @@ func TestLeftOverBookmark(t *testing.T) {
 	}
 }
 
-// spoilMark flips one bit of a byte of a bookmark, in the copies given.
+// spoilMark flips one bit in the given copies within a bookmark file.
 func spoilMark(t *testing.T, d *crashfs.Disk, at int64, copies ...int64) {
 	h, err := d.FS().Open("p0/bookmarks/group/2")
 	require.NoError(t, err)
@@ -109,8 +109,8 @@ func spoilMark(t *testing.T, d *crashfs.Disk, at int64, copies ...int64) {
 	}
 }
 
-// One flipped byte of a bookmark does no harm; in both copies it is refused if a
-// checkpoint covers the bookmark, and so is a file that is missing.
+// A bookmark survives corruption of one copy. If a checkpoint covers it, Open fails when both
+// copies are corrupt or the file is missing.
 func TestDamagedBookmark(t *testing.T) {
 	for at := range int64(markBytes) {
 		for copy := range int64(2) {
@@ -129,8 +129,8 @@ func TestDamagedBookmark(t *testing.T) {
 	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 }
 
-// A write that the disk breaks off, at any byte, and a crash: what was there
-// before is there, or the new bookmark.
+// After a bookmark write that is torn at any byte, and a crash, Open finds the old or the new
+// bookmark.
 func TestBrokenOffBookmark(t *testing.T) {
 	for _, first := range []bool{true, false} {
 		for bytes := range 2*markBytes + 1 {
@@ -159,7 +159,7 @@ func TestBrokenOffBookmark(t *testing.T) {
 	}
 }
 
-// A completion above the reset cannot be.
+// Open rejects a purge.gen record whose generation is above that of purge.reset.
 func TestCompletionAboveReset(t *testing.T) {
 	d, _ := filled(t)
 	o := options(d)
@@ -168,8 +168,8 @@ func TestCompletionAboveReset(t *testing.T) {
 	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 }
 
-// TestProved: damage to every byte that Proved lists is refused, whatever a power
-// loss takes of what was not synced. Bookmarks are not among them.
+// Corruption of any byte that Proved lists is detected, whichever unsynced writes a power loss
+// drops. Proved lists no bookmarks.
 func TestProved(t *testing.T) {
 	d, e := filled(t)
 	finish(t, e.Purge(9, 1, nil))

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// imported is a point on its way into a folder.
+// imported is a snapshot import in progress.
 type imported struct {
 	o     Options
 	own   engine.Facts
@@ -22,7 +22,7 @@ type imported struct {
 	steps []func(*imported) error
 }
 
-// Importer writes a point into a folder:
+// Importer writes a snapshot into a data directory, in this order:
 //
 //	messages, each file synced   package segment
 //	bookmarks, one file a step   synced
@@ -30,9 +30,8 @@ type imported struct {
 //	checkpoint                   a record
 //	purge.reset, purge.gen       records, if there was a purge
 //
-// The floor is the one that came with the state: what the replica that it is of does
-// not execute is not executed here. The floor that the receiver had is not kept: its ops
-// are not the ones that this state is made of.
+// The sender's floor replaces the receiver's, because the snapshot was built from the sender's
+// ops.
 func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Import {
 	return func(o engine.ImportOptions, p *engine.Point) engine.Import {
 		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{

@@ -6,9 +6,8 @@ import (
 	"purgelab/impl/segment"
 )
 
-// Proved lists the bytes whose damage Open must refuse, or Check: the records, which are
-// there whole or not at all, and the messages that the checkpoint covers. A
-// bookmark has two copies, so damage of one byte does no harm to it.
+// Proved lists the byte ranges whose corruption Open or Check must detect: the records and the
+// checkpointed messages. It omits bookmarks, which have two copies.
 func Proved(o Options) ([]corrupt.Span, error) {
 	cp, err := readCheckpoint(&o)
 	if err != nil {

@@ -64,7 +64,8 @@ func (o *Options) checkpointFile() string { return o.Dir + "/checkpoint" }
 func (o *Options) resetFile() string      { return o.Dir + "/purge.reset" }
 func (o *Options) genFile() string        { return o.Dir + "/purge.gen" }
 
-// read returns nil if there is no record, and refuses one shorter than size.
+// read returns a record's value, or nil if it does not exist. A value shorter than size is an
+// error.
 func (o *Options) read(file string, size int) ([]byte, error) {
 	b, a, err := record.Read(o.FS, file, o.Identity)
 	if a == record.Damaged && o.defectIgnoreCorruptRecord() {
@@ -182,8 +183,8 @@ func (o *Options) write(label vfs.Label, file string, value []byte) error {
 	return record.Write(o.FS, label, file, o.Identity, value)
 }
 
-// DropFloor makes the floor that purge.reset holds, if there is one, that of no op.
-// The engine must not be open.
+// DropFloor resets the floor in purge.reset to 0, if that record exists. The engine must not be
+// open.
 func DropFloor(o Options) error {
 	r, err := readReset(&o)
 	if err != nil || r.floor == 0 {
@@ -193,7 +194,7 @@ func DropFloor(o Options) error {
 	return writeReset(&o, r)
 }
 
-// PurgedTo is the generation that purge.reset holds, 0 without one.
+// PurgedTo returns the generation in purge.reset, or 0 if that record does not exist.
 func PurgedTo(o Options) (op.Generation, error) {
 	r, err := readReset(&o)
 	return r.generation, err

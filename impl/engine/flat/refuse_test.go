@@ -15,8 +15,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Whatever call of an Open fails, it is the disk's own error, nothing is taken for
-// damage, and the next Open finds everything.
+// If any disk call of Open fails, Open returns that error and does not report corruption. The
+// next Open finds all data.
 func TestEveryCallOfAnOpenFails(t *testing.T) {
 	for _, call := range []string{"open", "read", "list", "syncdir"} {
 		failed := 0
@@ -50,7 +50,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 	}
 }
 
-// Records and bookmarks that are intact, and not those that must be there.
+// Open rejects records and bookmark files that have valid checksums but the wrong contents.
 func TestIntactButWrong(t *testing.T) {
 	put := func(o *Options, file string, b []byte) {
 		f, err := o.FS.Create("t", file)
@@ -100,7 +100,7 @@ func TestIntactButWrong(t *testing.T) {
 	}
 }
 
-// What cannot be a name of ours among the bookmarks is passed over.
+// Open ignores files with unexpected names in the bookmark directories.
 func TestFilesOfOthers(t *testing.T) {
 	d, e := filled(t)
 	e.Close()
@@ -113,7 +113,7 @@ func TestFilesOfOthers(t *testing.T) {
 	require.Panics(t, func() { _ = e.Apply(9, engine.Effect{}) }, "an op left out")
 }
 
-// A checkpoint whose call fails says of which op it is, and the next one ends.
+// A checkpoint that fails names its op in the error, and the next checkpoint succeeds.
 func TestCheckpointThatFails(t *testing.T) {
 	d, e := filled(t)
 	e.Close()

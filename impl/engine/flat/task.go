@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// save is a checkpoint under way.
+// save is a checkpoint in progress.
 type save struct {
 	e        *Engine
 	o        *Options // fenced
@@ -68,7 +68,7 @@ func (t *save) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names syncs the folders that have new names, one a step.
+// names fsyncs one directory in which files were created, per call.
 func (t *save) names() (bool, error) {
 	e := t.e
 	if e.segs.NewNames() {
@@ -100,7 +100,7 @@ func (t *save) record() (bool, error) {
 	return true, nil
 }
 
-// wipe is a purge under way.
+// wipe is a purge in progress.
 type wipe struct {
 	e     *Engine
 	steps []func(*wipe) (bool, observe.Action, error)
@@ -110,9 +110,8 @@ type wipe struct {
 	kind  op.ConsumerKind // whose folder is synced next
 }
 
-// Purge implements engine.Engine. n is the floor: no op at or below it counts in
-// generation g, however far the replica has come. A generation that is reset
-// already keeps the floor that it has.
+// Purge implements engine.Engine. n is the floor: ops at or below it have no effect in generation
+// g, even if they are not yet applied. Repeating the purge of a generation keeps its first floor.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()
@@ -173,7 +172,7 @@ func (t *wipe) syncSegments() (bool, observe.Action, error) {
 	return true, "SyncSegments", nil
 }
 
-// record is the point of no return: the era changes with it.
+// record writes purge.reset, which commits the purge and switches to the new generation.
 func (t *wipe) record() (bool, observe.Action, error) {
 	e, f := t.e, &t.e.facts
 	t.defectAdvanceEarly()

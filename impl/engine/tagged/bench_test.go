@@ -16,7 +16,7 @@ func benchOpen(b *testing.B, d *crashfs.Disk) *Engine {
 	return e
 }
 
-// effect is op n of a workload of appends, stores and advances.
+// effect returns op n of a workload of appends, bookmark stores and deletions.
 func effect(e *Engine, n op.Number) Effect {
 	f := e.Facts()
 	switch n % 8 {
@@ -52,8 +52,8 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkRecovery opens an engine and replays every op that it holds above its
-// checkpoint; one iteration is one op. All of the ops are on the disk, or none.
+// BenchmarkRecovery measures opening an engine and replaying the ops above its checkpoint, per
+// op. The effects of either all ops or none are already on disk.
 func BenchmarkRecovery(b *testing.B) {
 	const ops = 10_000
 	for _, kept := range []bool{true, false} {

@@ -69,7 +69,7 @@ func decodeCheckpoint(file string, b []byte) (checkpoint, error) {
 
 func checkpointFile(dir string, g op.Generation) string { return purge.Folder(dir, g) + "/checkpoint" }
 
-// writeCheckpoint makes c durable in its generation's folder.
+// writeCheckpoint durably writes c in its generation's directory.
 func writeCheckpoint(fs vfs.FS, label vfs.Label, dir string, id record.Identity, c *checkpoint) error {
 	return record.Write(fs, label, checkpointFile(dir, c.Generation), id, c.encode())
 }

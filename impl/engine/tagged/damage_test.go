@@ -15,8 +15,8 @@ import (
 	"purgelab/model/op"
 )
 
-// stopped is the disk of a replica in the middle of its history: a checkpoint in
-// generation 2, and later ops that only the journal keeps.
+// stopped returns the disk of a stopped replica: a checkpoint in generation 2, and later ops that
+// are durable only in the journal.
 func stopped(t *testing.T) *driver {
 	v := &driver{t: t, s: sample(), d: crashfs.New(), slack: 1}
 	require.NoError(t, v.open())
@@ -33,9 +33,8 @@ func stopped(t *testing.T) *driver {
 	return v
 }
 
-// TestDamageOneByte damages each byte of each file that a stopped replica left.
-// Either Open refuses, and names the file and two values, or what it shows is
-// right and replay completes it.
+// TestDamageOneByte corrupts each byte of each file in turn. Open must either report the file and
+// the mismatch, or recover a correct state that replay completes.
 func TestDamageOneByte(t *testing.T) {
 	var files []string
 	var walk func(fs *driver, dir string)
@@ -88,7 +87,7 @@ func TestDamageOneByte(t *testing.T) {
 	}
 }
 
-// TestContradictions: each file is intact, but together they lie.
+// Open rejects files that are each intact but contradict one another.
 func TestContradictions(t *testing.T) {
 	t.Run("no checkpoint", func(t *testing.T) {
 		v := stopped(t)
@@ -146,8 +145,8 @@ func TestReadOutsideOfTheRange(t *testing.T) {
 	require.Equal(t, []op.Record{{Payload: "c", Timestamp: 99}}, recs)
 }
 
-// TestOnTheRealFileSystem runs the script on a folder of the machine, opening it
-// anew now and then.
+// TestOnTheRealFileSystem runs the script in a real directory, and reopens the engine from time
+// to time.
 func TestOnTheRealFileSystem(t *testing.T) {
 	fs, err := osfs.New(t.TempDir())
 	require.NoError(t, err)
@@ -170,8 +169,8 @@ func TestOnTheRealFileSystem(t *testing.T) {
 	require.Equal(t, []op.Generation{5}, gens)
 }
 
-// TestProved: damage to every byte that Proved lists is refused, whatever a power
-// loss takes of what was not synced; and every kind is there.
+// Corruption of any byte that Proved lists is detected, whichever unsynced writes a power loss
+// drops. The list includes every kind of data.
 func TestProved(t *testing.T) {
 	lost := func() *driver {
 		v := stopped(t)
@@ -198,8 +197,8 @@ func TestProved(t *testing.T) {
 	require.ErrorIs(t, err, corrupt.ErrCorrupt, "nothing is proved by what is damaged")
 }
 
-// Whatever call of an Open fails, it is the disk's own error, nothing is taken for
-// damage, and the next Open finds everything.
+// If any disk call of Open fails, Open returns that error and does not report corruption. The
+// next Open finds all data.
 func TestEveryCallOfAnOpenFails(t *testing.T) {
 	for _, call := range []string{"open", "read", "list", "syncdir"} {
 		failed := 0
@@ -229,8 +228,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 	}
 }
 
-// A checkpoint that is intact and too short is refused, and so is one without the
-// marker's value.
+// Open rejects a checkpoint or a marker that has a valid checksum but a malformed value.
 func TestRecordsThatAreTooShort(t *testing.T) {
 	v := stopped(t)
 	require.NoError(t, record.Write(v.d.FS(), "t", "p0/gen-2/checkpoint", me, []byte("short")))
@@ -240,7 +238,7 @@ func TestRecordsThatAreTooShort(t *testing.T) {
 	require.ErrorContains(t, v.open(), "marker size: want 24, got 5")
 }
 
-// A step of a purge or a reclaim that cannot read its folder is taken again.
+// A purge or reclaim step that fails to list its directory can be retried.
 func TestFoldersThatCannotBeRead(t *testing.T) {
 	v := stopped(t)
 	r := faultfs.New(faultfs.FailBefore)

@@ -15,7 +15,8 @@ import (
 // Each defect of this package does what its name says, and without it the same
 // calls do not.
 
-// purged has two messages and a bookmark, then purge 3 at op 5.
+// purged returns an engine that stored two messages and a bookmark, and then purged to generation
+// 3 at op 5.
 func purged(t *testing.T, d *crashfs.Disk, defects defect.Set) *Engine {
 	e := reopen(t, d, defects)
 	require.NoError(t, e.Apply(2, Effect{Kind: Append, Payloads: []op.Payload{"old"}, Timestamp: 1}))
@@ -60,8 +61,8 @@ func TestLocalBoundaryHidesFreshMessages(t *testing.T) {
 	}
 }
 
-// TestCheckpointBeforeSyncNamesWhatIsLost: what the record says to be there must be there,
-// so the disk that a loss of power leaves is refused.
+// With the defect, a checkpoint covers messages that were not fsynced, so Open fails after a
+// power loss.
 func TestCheckpointBeforeSyncNamesWhatIsLost(t *testing.T) {
 	for _, defects := range []defect.Set{0, defect.CheckpointBeforeSync} {
 		d := crashfs.New()
@@ -99,8 +100,8 @@ func TestMarkerNoDirSyncTakesTheCompletionBack(t *testing.T) {
 	}
 }
 
-// TestCompleteEarlyNamesNoFolder: a crash before the folder is made leaves a marker that
-// names it, and no boot begins with that.
+// With the defect, a crash can leave a completed marker without its generation's directory, so
+// Open fails.
 func TestCompleteEarlyNamesNoFolder(t *testing.T) {
 	for _, defects := range []defect.Set{0, defect.CompleteEarly} {
 		d := crashfs.New()
@@ -131,8 +132,7 @@ func TestBookmarkGenerationIgnoredResurrects(t *testing.T) {
 	}
 }
 
-// TestFutureBookmarksAreThereTooSoon: a bookmark of an op that a boot has yet to replay
-// counts before that op.
+// With the defect, a bookmark is visible after a restart before replay has reached its op.
 func TestFutureBookmarksAreThereTooSoon(t *testing.T) {
 	for _, defects := range []defect.Set{0, defect.FutureBookmarks} {
 		d := crashfs.New()

@@ -1,5 +1,5 @@
-// Package tagged is the engine (package engine) that lays messages and bookmarks
-// out by generation.
+// Package tagged is the storage engine that keeps each generation's messages and bookmarks in a
+// separate directory.
 //
 //	<dir>/marker                      which generation is the present one
 //	<dir>/store                       only with a store, which replaces the segments (Factory)
@@ -7,16 +7,14 @@
 //	<dir>/gen-<G>/seg-<base>.log      messages (package segment)
 //	<dir>/gen-<G>/bookmarks-<n>.log   bookmarks (package bookmark)
 //
-// Beyond what every engine does it keeps true:
-//   - A checkpoint record is written only after everything that it covers is
-//     durable.
-//   - A purge at op n, the one after Applied, shows the old generation up to its
-//     last step and the new, empty one from then on; ops at or below its boundary
-//     are never materialized into the new one.
+// It adds two invariants to those of package engine:
+//   - A checkpoint record is written only after everything that it covers is durable.
+//   - A purge shows the old generation until its last step, and the new, empty one afterwards.
+//     Ops at or below its boundary are never applied to the new generation.
 //
-// Boot order: marker; checkpoint of the generation that it names; segments and
-// bookmarks; then the caller replays ops above Applied, finishes the purge that
-// Pending names when it comes to it, and serves at Front.
+// Open reads the marker, the checkpoint of the generation that it names, and then segments and
+// bookmarks. The caller replays the ops above Applied, finishes any Pending purge at its op, and
+// serves once it reaches Front.
 //
 // The checkpoint is a record (package record) of this value, little endian:
 //
@@ -43,7 +41,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Engine is not safe for concurrent use.
+// Engine implements engine.Engine. It is not safe for concurrent use.
 type Engine struct {
 	o         engine.Options
 	factory   Factory
@@ -67,7 +65,7 @@ type Engine struct {
 	mark mark // of cp
 }
 
-// Facts as of Applied.
+// Facts returns the state as of the last applied op.
 func (e *Engine) Facts() engine.Facts {
 	if e.defectStartFromRecords() {
 		return e.factsFromRecords()
@@ -79,8 +77,7 @@ func (e *Engine) Facts() engine.Facts {
 	return f
 }
 
-// Extra is what the caller gave to the checkpoint that Open found, or to the
-// last durable one since.
+// Extra returns the caller's data in the last durable checkpoint.
 func (e *Engine) Extra() []byte { return e.cp.Extra }
 
 // Bookmark looks a bookmark up.
@@ -162,9 +159,8 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// Reclaim removes a file or the folder of a generation that is not the present
-// one, a segment below the checkpointed start, or a bookmark log that was
-// rewritten.
+// Reclaim removes one obsolete item: a file or directory of another generation, a segment below
+// the checkpointed start, or a bookmark log that was rewritten.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	if !e.unclaimed || e.defectKeepLeftovers() {
 		return engine.Reclaimed{}, nil
@@ -204,10 +200,10 @@ func (e *Engine) Backlog() int64 {
 	return e.purgedBytes + e.msgs.segs.BytesBelow(e.facts.Start)
 }
 
-// Check reads some of the messages that Open took on trust.
+// Check verifies some of the old messages that Open did not read.
 func (e *Engine) Check() (more bool, err error) { return e.msgs.Check() }
 
-// Close lets all files go; it syncs nothing.
+// Close closes all files without an fsync.
 func (e *Engine) Close() {
 	e.msgs.Close()
 	e.marks.Close()

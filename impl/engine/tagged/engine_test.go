@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// sample is a short history with everything in it: two purges, bookmarks set,
-// moved back and deleted, starts that pass whole segments.
+// sample returns a short script with two purges, bookmarks that are set, rewound and deleted, and
+// deletions that pass whole segments.
 func sample() *script {
 	s := newScript()
 	s.append(3)
@@ -68,9 +68,8 @@ func TestScriptWithoutCrash(t *testing.T) {
 	}
 }
 
-// TestEveryCrashPoint stops the machine before and after each mutating call,
-// lets the process or the power fail, opens, compares, goes on to the end, and
-// compares again.
+// TestEveryCrashPoint injects a process crash or a power loss before and after each disk write.
+// It compares the engine with the model after recovery, and again at the end of the script.
 func TestEveryCrashPoint(t *testing.T) {
 	draws, intervals := uint64(3), []int{3, 7}
 	if testing.Short() {
@@ -104,8 +103,8 @@ func TestCrashDuringRecovery(t *testing.T) {
 	}
 }
 
-// crash says where a run stops: at point (2k-1: before call k; 2k: after it; 0:
-// never), by a power loss or not, and at point again of the next life.
+// crash describes where a run crashes. point is 2k-1 for before disk call k, 2k for after it, and
+// 0 for never. again is the point of a second crash after the restart.
 type crash struct {
 	every      int // ops between checkpoints
 	point      int
@@ -168,7 +167,7 @@ func crashRun(t *testing.T, c crash) (calls int) {
 	return first
 }
 
-// TestRandomScripts runs drawn scripts with drawn crashes.
+// TestRandomScripts runs random scripts with random crashes.
 func TestRandomScripts(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := &driver{t: rt, s: newScript(), d: crashfs.New(), checkpointEvery: rapid.IntRange(0, 9).Draw(rt, "every"), slack: rapid.IntRange(1, 4).Draw(rt, "slack")}
@@ -226,8 +225,8 @@ func TestRandomScripts(t *testing.T) {
 	})
 }
 
-// TestReclaimBetweenTheStepsOfACheckpoint: until the record is durable, the files
-// that the record before names stay, though others have taken their place.
+// Files that the last durable checkpoint names are not reclaimed until the next checkpoint is
+// durable, even if they have been replaced.
 func TestReclaimBetweenTheStepsOfACheckpoint(t *testing.T) {
 	for stop := range 40 {
 		s := newScript()

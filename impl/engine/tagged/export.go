@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// export is a checkpoint.
+// export is an exported checkpoint.
 type export struct {
 	e       *Engine
 	point   engine.Point

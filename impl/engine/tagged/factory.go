@@ -57,7 +57,7 @@ func (Factory) Proved(o engine.Options) ([]corrupt.Span, error) { return Proved(
 // Volatile reports whether the messages are lost when the process ends; see store.Volatile.
 func (f Factory) Volatile() bool { return store.Volatile(f.Store) }
 
-// remote is an engine over a store.
+// remote is an Engine whose messages are in a store.
 type remote struct{ *Engine }
 
 var _ engine.Remote = remote{}

@@ -15,7 +15,7 @@ import (
 	"purgelab/impl/vfs/durable"
 )
 
-// imported is a point on its way into a folder.
+// imported is a snapshot import in progress.
 type imported struct {
 	o  engine.ImportOptions
 	p  *engine.Point
@@ -27,7 +27,7 @@ type imported struct {
 	next func(*imported) (bool, error)
 }
 
-// Import writes point p into the folder o.Dir:
+// Import writes snapshot p into the directory o.Dir, in this order:
 //
 //	messages, each file synced     package segment
 //	bookmarks                      one table, synced
@@ -35,7 +35,7 @@ type imported struct {
 //	checkpoint                     a record
 //	marker                         a record, if there was a purge: complete
 //
-// Nobody opens the folder before the last step.
+// The directory must not be opened before the last step.
 func Import(o engine.ImportOptions, p *engine.Point) engine.Import { return newImport(Factory{}, o, p) }
 
 func newImport(f Factory, o engine.ImportOptions, p *engine.Point) engine.Import {
@@ -122,9 +122,9 @@ func (m *imported) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names syncs the folder before the record of the checkpoint does so once more: whatever a
-// crash leaves of a home, its checkpoint speaks of no file that is not there. No boot sees
-// that, since the home has no name yet, and the crash points of an install pass without it.
+// names fsyncs the generation's directory before the checkpoint is written, so that the
+// checkpoint never names a missing file. This is only a precaution: the data directory is not
+// used until the install commits.
 func (m *imported) names() (bool, error) {
 	if !m.defectSkipDirSyncs() {
 		if err := m.o.FS.SyncDir("transfer.names", m.folder()); err != nil {

@@ -22,7 +22,7 @@ type step struct {
 	purge op.Generation
 }
 
-// state is the naive model: everything visible, as plain values.
+// state is the test's reference model: the engine's visible state as plain values.
 type state struct {
 	gen        op.Generation
 	start, end op.Offset
@@ -73,7 +73,7 @@ func (s state) String() string {
 	return b.String()
 }
 
-// shown is the same for an engine, every record read from disk.
+// shown reads an engine's visible state, including every record, for comparison with the model.
 func shown(t require.TestingT, e *Engine) string {
 	f := e.Facts()
 	s := state{gen: f.Generation, start: f.Start, end: f.End, ts: f.LastTimestamp, settled: f.Settled, marks: map[op.Key]op.Offset{}}
@@ -90,7 +90,7 @@ func shown(t require.TestingT, e *Engine) string {
 	return s.String()
 }
 
-// byTime checks that FirstAt agrees with a search by eye.
+// byTime checks that FirstAt agrees with a linear search.
 func byTime(t require.TestingT, e *Engine) {
 	f := e.Facts()
 	recs, err := e.Read(f.Start, 1<<30)
@@ -149,7 +149,7 @@ func (s *script) purge(g op.Generation) {
 	s.add(step{purge: g})
 }
 
-// at is the state that must be shown when op n is applied.
+// at returns the expected state after op n.
 func (s *script) at(n op.Number) string {
 	for len(s.texts) < len(s.states) {
 		s.texts = append(s.texts, s.states[len(s.texts)].String())
@@ -157,7 +157,7 @@ func (s *script) at(n op.Number) string {
 	return s.texts[n-1]
 }
 
-// last op of the script.
+// last returns the last op of the script.
 func (s *script) last() op.Number { return op.Number(len(s.steps) + 1) }
 
 // driver runs a script on an engine as a replica would.
@@ -173,7 +173,7 @@ type driver struct {
 	slack           int
 	task            Work
 
-	// What the engine has promised, over all boots.
+	// The progress that the engine has made durable, which must survive restarts.
 	durable   op.Number // a checkpoint of this op ended
 	completed op.Generation
 	tried     op.Number // highest op given to Apply or Purge
@@ -250,7 +250,7 @@ func (v *driver) run(last op.Number) error {
 	return nil
 }
 
-// between does one step of whatever else there is to do.
+// between performs one step of background work: a checkpoint or a reclaim.
 func (v *driver) between() error {
 	if v.task != nil {
 		done, did, err := v.task.Step()

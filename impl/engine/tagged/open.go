@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Open boots the engine of a partition; see the package comment for the order.
-// What is damaged or contradicts itself is refused with a typed error.
+// Open recovers the engine of a partition from disk, in the order that the package comment gives.
+// Corrupt or inconsistent data gives a typed error.
 func Open(o engine.Options) (*Engine, engine.Report, error) { return Factory{}.open(o) }
 
 func (f Factory) open(o engine.Options) (*Engine, engine.Report, error) {
@@ -69,8 +69,8 @@ func (f Factory) open(o engine.Options) (*Engine, engine.Report, error) {
 	return e, r, nil
 }
 
-// bootCheckpoint reads the checkpoint of the present generation and makes sure
-// that it stays. Only generation 0 may be without one, from its beginning.
+// bootCheckpoint reads the current generation's checkpoint and makes sure that it is durable.
+// Only generation 0 may lack one.
 func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, error) {
 	o := e.o
 	folder := purge.Folder(o.Dir, g)
@@ -130,7 +130,7 @@ func bookmarkOptions(o engine.Options, cp *checkpoint) bookmark.Options {
 	}
 }
 
-// use makes the facts those of a checkpoint.
+// use sets the engine's facts from a checkpoint.
 func (e *Engine) use(cp *checkpoint) {
 	e.cp = *cp
 	f := &e.facts

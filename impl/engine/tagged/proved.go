@@ -11,9 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Proved lists the bytes of the present generation whose damage Open must refuse, or Check:
-// the marker and the checkpoint, which are there whole or not at all, and what the
-// checkpoint covers.
+// Proved lists the byte ranges of the current generation whose corruption Open or Check must
+// detect: the marker, the checkpoint and everything that it covers.
 func Proved(o engine.Options) ([]corrupt.Span, error) {
 	m, err := purge.Read(o.FS, o.Dir, o.Identity)
 	if err != nil {

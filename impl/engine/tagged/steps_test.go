@@ -14,10 +14,9 @@ import (
 	"purgelab/model/op"
 )
 
-// TestSteps shows the exact order of durable steps. The files of testdata hold
-// commands and what comes out: every mutating call with its label, path and
-// size, grouped by the step of the task that makes it. Run with -rewrite to
-// write them anew, and read the difference.
+// TestSteps checks the exact order of durable steps. Each file in testdata has commands and the
+// disk writes that they cause, with label, path and size. The flag -rewrite updates the expected
+// output. The commands are:
 //
 //	open                          opens, or opens again after a crash
 //	append count=2 ts=5           and store, delete, advance: apply the next op

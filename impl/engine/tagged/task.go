@@ -9,7 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Task is work of several durable steps. Other calls may come between them.
+// Task is a checkpoint or purge that takes several durable steps. Other engine calls may occur
+// between them.
 type Task struct {
 	e    *Engine
 	next func(*Task) (done bool, did observe.Action, err error)
@@ -20,15 +21,14 @@ type Task struct {
 	marker   engine.Marker // of a purge
 }
 
-// Step takes the next step. did names it if it is one that others can see. After
-// an error everything is as before, and Step may be called again; if a sync has
-// failed it will fail until the engine is opened anew, because a repeated sync
-// may lie.
+// Step performs the next step; did names it if it is traced. After an error nothing has changed
+// and Step may be retried. After a failed fsync it fails until the engine is reopened, because a
+// repeated fsync may falsely succeed.
 func (t *Task) Step() (done bool, did observe.Action, err error) { return t.next(t) }
 
-// Checkpoint begins to make the state as of now durable, with extra, which must
-// not change. Ops may be applied between its steps, and are not part of it. A
-// checkpoint that is under way is given up.
+// Checkpoint begins to make the current state durable, together with extra, which the caller must
+// not modify. Ops applied between its steps are not included. It cancels any checkpoint in
+// progress.
 func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	f := &e.facts
 	t := &Task{e: e, next: (*Task).syncSegments}
@@ -42,7 +42,7 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	return t
 }
 
-// given up: another checkpoint was begun, or the generation has changed.
+// abandoned reports whether the task was superseded by another checkpoint or by a purge.
 func (t *Task) abandoned() bool { return t.e.task != t }
 
 func (t *Task) syncSegments() (bool, observe.Action, error) {
@@ -152,7 +152,8 @@ func (t *Task) begin() (bool, observe.Action, error) {
 	return false, "PurgeBegin", nil
 }
 
-// change is PurgeSwitch: the new folder, empty but for its checkpoint.
+// change performs the step PurgeSwitch: it creates the new generation's directory with an empty
+// checkpoint.
 func (t *Task) change() (bool, observe.Action, error) {
 	e := t.e
 	if err := purge.MakeFolder(e.o.FS, e.o.Dir, t.cp.Generation); err != nil {

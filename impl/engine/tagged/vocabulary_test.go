@@ -2,7 +2,7 @@ package tagged
 
 import "purgelab/impl/engine"
 
-// The words of package engine, for tests that are full of them.
+// Aliases for the names of package engine that the tests use most.
 type (
 	Facts         = engine.Facts
 	Effect        = engine.Effect

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// BenchmarkWriteSync is the journal's pattern: four small appends and a sync.
-// One iteration is one write.
+// BenchmarkWriteSync measures the journal's pattern of four small appends and an fsync, per
+// write.
 func BenchmarkWriteSync(b *testing.B) {
 	d := New()
 	p := make([]byte, 200)
@@ -34,7 +34,8 @@ func BenchmarkWriteSync(b *testing.B) {
 	}
 }
 
-// BenchmarkRecordPattern is create, write, sync, rename, sync directory.
+// BenchmarkRecordPattern measures the pattern of an atomic file replacement: create, write,
+// fsync, rename and directory fsync.
 func BenchmarkRecordPattern(b *testing.B) {
 	fs := New().FS()
 	p := make([]byte, 100)

@@ -193,8 +193,8 @@ func compare(t require.TestingT, fs vfs.FS, at string, n *naiveNode) {
 	}
 }
 
-// TestAgainstNaive checks that a Disk does what the naive model does, crashes
-// with the same draws included.
+// TestAgainstNaive checks that a Disk behaves like the naive model, including in power losses
+// with the same random choices.
 func TestAgainstNaive(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := &world{t: rt, d: New(), m: newNaive()}
@@ -226,9 +226,8 @@ func TestAgainstNaive(t *testing.T) {
 	})
 }
 
-// TestPowerLossKeepsOnlyWhatWasWritten checks, without knowing how draws are
-// made, that each sector after a power loss is one that some subset of the
-// unsynced writes explains, and that both extremes and torn middles occur.
+// TestPowerLossKeepsOnlyWhatWasWritten checks that after a power loss each sector matches some
+// subset of the unsynced writes. Keeping all, none and part of them must each occur.
 func TestPowerLossKeepsOnlyWhatWasWritten(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(400) {
@@ -320,7 +319,8 @@ func TestHook(t *testing.T) {
 	}
 }
 
-// TestSameSeedSameDisk guards against a draw over a map.
+// TestSameSeedSameDisk checks that a power loss depends only on the seed, and not on map
+// iteration order.
 func TestSameSeedSameDisk(t *testing.T) {
 	build := func() uint64 {
 		d := New()

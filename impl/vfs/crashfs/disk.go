@@ -1,26 +1,19 @@
-// Package crashfs is a disk in memory that can lose power. It keeps apart what
-// a running program sees (the cache) and what a crash may leave, both for the
-// bytes of files and for the names in directories, and it is deterministic:
-// the same calls and the same random source give the same disk, byte for byte.
+// Package crashfs is an in-memory disk that can lose power. For both file data and directory
+// entries, it tracks what the page cache shows separately from what is durable ("stable"). The
+// same calls and random source always give the same disk.
 //
 // # Fault model
 //
-//   - ProcessCrash: the program dies, the operating system lives on. Every byte
-//     and every name in the cache stays, and stays as unsynced as it was.
-//   - PowerLoss, files: of the writes since the last Sync of a file any drawn
-//     subset survives, in pieces of one 512-byte sector, so a later sector may
-//     survive without an earlier one. The length is metadata: an extension or
-//     a truncation survives or not by a draw of its own, and a range whose
-//     bytes were lost but whose length survived reads as zeros.
-//   - PowerLoss, names: of the operations on names since the last SyncDir of a
-//     directory any drawn subset survives. A rename is atomic: the old or the
-//     new name. A file whose name was never synced may vanish although its
-//     bytes were synced; an unlink that was not synced may come back; a rename
-//     between two directories is one draw until one of the two is synced.
+//   - ProcessCrash: the page cache survives, and unsynced changes stay unsynced.
+//   - PowerLoss, file data: a random subset of the 512-byte sectors written since the last Sync
+//     survives, in any order. A change of length survives independently, and a range that kept
+//     its length but lost its data reads as zeros.
+//   - PowerLoss, names: a random subset of the directory operations since the last SyncDir
+//     survives, applied in their original order. A new file may vanish although its data was
+//     synced, and an unlinked one may return. A rename is atomic, even between two directories.
 //
-// Surviving operations are applied in the order in which they were made. After
-// either crash everything left is stable, and every FS and File handed out
-// before it answers vfs.ErrCrashed for ever.
+// After a power loss, everything that remains is stable. After either crash, every FS and File
+// obtained before it returns vfs.ErrCrashed.
 //
 // # Representation
 //
@@ -29,14 +22,11 @@
 //	directory  [ cur: sorted names  ][ stable: names at SyncDir   ]
 //	           [ pending: operations on names since SyncDir       ]
 //
-// The undo list holds only bytes that were overwritten, so an append costs one
-// small entry, Sync empties a list and copies nothing, and a disk takes little
-// more memory than its files. A power loss walks the list backwards, recovers
-// the stable image and every write on the way, and then applies what the draw
-// keeps.
+// The undo list holds only overwritten bytes, so an append costs one small entry, Sync copies
+// nothing, and a disk takes little more memory than its files. A power loss undoes the list and
+// then redoes the changes that survive.
 //
-// This follows the buffered-against-stable model of pebble's strict in-memory
-// file system, without its draws over maps.
+// The model follows pebble's strict in-memory file system, but is deterministic.
 package crashfs
 
 import (
@@ -56,12 +46,12 @@ const (
 	Continue Action = iota
 	// CrashBefore stops the machine before the call has an effect.
 	CrashBefore
-	// CrashAfter stops the machine after the call had its effect, unsynced as
-	// that may be; the caller sees ErrCrashed all the same.
+	// CrashAfter stops the machine after the call has taken effect. The caller still gets
+	// ErrCrashed.
 	CrashAfter
 )
 
-// Disk is one disk. It outlives the programs that use it.
+// Disk is a simulated disk. Its contents persist across crashes of the programs that use it.
 type Disk struct {
 	root    *node
 	nextID  uint64
@@ -109,8 +99,7 @@ func (d *Disk) node(dir bool) *node {
 	return &node{id: d.nextID, dir: dir}
 }
 
-// FS is the disk as a program started now sees it. Handles of earlier boots
-// are not affected.
+// FS returns the file system for a process that starts now. It stops working at the next crash.
 func (d *Disk) FS() vfs.FS { return &files{d: d, boot: d.boot} }
 
 // Arm makes hook decide about each mutating call from now on; nil disarms. The
@@ -130,14 +119,15 @@ func (d *Disk) LogCalls(on bool) { d.logging, d.calls = on, nil }
 // Calls returns the mutating calls made since LogCalls(true).
 func (d *Disk) Calls() []Call { return d.calls }
 
-// ProcessCrash ends the program: its handles are dead, the cache stays.
+// ProcessCrash simulates the end of the process: its handles stop working, but the page cache
+// survives.
 func (d *Disk) ProcessCrash() {
 	d.boot++
 	d.crashed = false
 }
 
-// before is asked by every mutating call; after must be returned by it when
-// before succeeded.
+// before is called at the start of every mutating call, and consults the crash hook. If it
+// succeeds, the call must perform its change and return the result of after.
 func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 	if d.crashed || boot != d.boot {
 		return nil, d.fail(c, vfs.ErrCrashed)

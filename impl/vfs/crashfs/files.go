@@ -246,7 +246,7 @@ func (f *file) check(op string) error {
 	return nil
 }
 
-// mutate is before for an open file.
+// mutate calls Disk.before for a mutating call on an open file.
 func (f *file) mutate(c Call) (func() error, error) {
 	if err := f.check(c.Op); err != nil {
 		return nil, err
@@ -324,7 +324,7 @@ func (f *file) Size() (int64, error) {
 	return int64(len(f.n.data)), nil
 }
 
-// Close implements vfs.File. A dead handle closes without complaint.
+// Close implements vfs.File. It succeeds even after a crash.
 func (f *file) Close() error {
 	f.closed = true
 	return nil

@@ -16,7 +16,8 @@ import "purgelab/impl/vfs"
 // The rest of the file model is as before, so a process that starts anew on the
 // same cache reads, after Forget, what the disk does not have.
 
-// fate is what is already decided about one change.
+// fate says whether an unsynced change is already bound to survive, or to be lost, at the next
+// power loss.
 type fate uint8
 
 const (
@@ -25,7 +26,8 @@ const (
 	kept                  // stable, but kept in the list because an earlier one is lost
 )
 
-// or gives the decision about a change, asking draw if it is open.
+// or returns a function that decides whether a change survives: by its fate if it has one, and
+// otherwise by draw.
 func (f fate) or(draw func(i int) bool) func(i int) bool {
 	switch f {
 	case lost:
@@ -36,8 +38,8 @@ func (f fate) or(draw func(i int) bool) func(i int) bool {
 	return draw
 }
 
-// syncRest is sync of a file or a directory that has lost changes: those stay in
-// the list.
+// syncRest syncs a file or directory on which an earlier fsync failed. The changes that were lost
+// then stay unsynced.
 func (n *node) syncRest() {
 	for i := range n.pending {
 		if n.pending[i].fate == undecided {
@@ -54,7 +56,7 @@ func (n *node) syncRest() {
 // Forgetter is a vfs.File whose unsynced changes can be made to be lost.
 type Forgetter interface {
 	vfs.File
-	// Forget loses them at the next power loss, Evict at once.
+	// Forget makes the next power loss drop the unsynced changes. Evict drops them at once.
 	Forget() error
 	Evict() error
 }
@@ -84,8 +86,8 @@ func (f *file) Evict() error {
 	return nil
 }
 
-// ForgetNames loses the changes of names in a directory since its last SyncDir at
-// the next power loss. A rename from or to another directory is not lost.
+// ForgetNames makes the next power loss drop a directory's unsynced changes, even if it is synced
+// meanwhile. Renames between directories are exempt.
 func (f *files) ForgetNames(path string) error {
 	n := f.d.find(path)
 	if f.dead() || n == nil || !n.dir {

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// Image is one way in which a power loss can end: a decision for each thing that
-// is not stable, in the order in which PowerLoss draws them.
+// Image is one possible outcome of a power loss: whether each unsynced change survives, in the
+// order in which PowerLoss decides them.
 type Image []bool
 
-// Decisions is how many things are not stable: each of them survives a power
-// loss or not, so 2 to the power of it is how many ways there are.
+// Decisions returns the number n of unsynced changes. Each survives a power loss or not, so there
+// are 2^n outcomes.
 func (d *Disk) Decisions() int {
 	total := 0
 	both := map[*decision]bool{}
@@ -35,7 +35,7 @@ func (d *Disk) Decisions() int {
 	return total
 }
 
-// pieces is how many decisions a power loss takes about a change.
+// pieces returns the number of parts of a change that can survive a power loss independently.
 func (u *undo) pieces() int {
 	if u.trunc {
 		return 1
@@ -47,8 +47,7 @@ func (u *undo) pieces() int {
 	return k
 }
 
-// PowerLossAs is PowerLoss with every decision given. Decisions that are missing
-// are lost.
+// PowerLossAs is PowerLoss with a given outcome. Changes beyond the end of m are lost.
 func (d *Disk) PowerLossAs(m Image) {
 	d.boot++
 	d.crashed = false
@@ -66,10 +65,9 @@ func (d *Disk) PowerLossAs(m Image) {
 	}
 }
 
-// Images lists the ways in which a power loss now can end, up to limit, without
-// those that leave the same disk as one before: all of them, in ascending order
-// of their decisions, if there are at most limit ways; otherwise nothing kept,
-// everything kept, and drawn ones. all tells which.
+// Images lists the distinct outcomes of a power loss now. If there are at most limit, it returns
+// them all and all is true. Otherwise it returns the outcomes that keep nothing and everything,
+// and random ones.
 func (d *Disk) Images(limit int, r *rand.Rand) (list []Image, all bool) {
 	n := d.Decisions()
 	all = n < 31 && 1<<n <= limit
@@ -106,8 +104,7 @@ func (d *Disk) Images(limit int, r *rand.Rand) (list []Image, all bool) {
 	return list, all
 }
 
-// Clone is a disk of its own in the same state. Files that are open on d are not
-// open on the clone; a hook and the log of calls are left behind.
+// Clone returns an independent copy of the disk, without its open files, hook and call log.
 func (d *Disk) Clone() *Disk {
 	c := &Disk{nextID: d.nextID, boot: d.boot + 1, crashed: d.crashed}
 	all := d.reachable()

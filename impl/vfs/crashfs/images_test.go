@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What a power loss can leave of a few changes, counted by hand.
+// Images lists the expected number of outcomes for a few simple sets of changes.
 func TestImagesCounted(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	write := func(d *Disk, path string, n int, off int64) {
@@ -68,8 +68,8 @@ func TestImagesCounted(t *testing.T) {
 	require.LessOrEqual(t, len(list), 64)
 }
 
-// Every drawn power loss is one of the images that are listed, and a clone ends
-// as its original does.
+// Every random power loss has an outcome that Images lists, and a clone gives the same outcome as
+// its original.
 func TestDrawnImagesAreListed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{t: t, d: New(), m: newNaive()}
@@ -97,8 +97,8 @@ func TestDrawnImagesAreListed(t *testing.T) {
 	})
 }
 
-// A sync that lost its data is followed by syncs that succeed and prove nothing
-// about it; what is written later is durable as usual.
+// Data that a failed fsync dropped is not made durable by later successful fsyncs, but later
+// writes are.
 func TestForgottenChangesNeverBecomeStable(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for _, evict := range []bool{false, true} {
@@ -143,7 +143,7 @@ func TestForgottenChangesNeverBecomeStable(t *testing.T) {
 	}
 }
 
-// What rots stays rotten, but for what is written over it later.
+// Corruption by Rot persists until the byte is overwritten.
 func TestRot(t *testing.T) {
 	d := New()
 	f, err := d.FS().Create("t", "a")
@@ -166,7 +166,7 @@ func TestRot(t *testing.T) {
 	require.Equal(t, "`bcd", string(readAll(t, f)), "the bit of the stable byte was changed twice")
 }
 
-// What a write that went astray leaves is there, whatever survives.
+// Bytes written by Put survive any power loss.
 func TestPut(t *testing.T) {
 	d := New()
 	f, err := d.FS().Create("t", "a")

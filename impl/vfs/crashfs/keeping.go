@@ -1,26 +1,25 @@
 package crashfs
 
-// Change is one change that is not stable: of names in a directory, or of a part of
-// the bytes or the length of a file.
+// Change is one unsynced change: to the names in a directory, or to part of a file's data or its
+// length.
 type Change struct {
 	// Path of the directory or file, as the cache shows it, or as it may be after a
 	// power loss if the cache does not show it.
 	Path string
-	// Nth change of the directory or file, from 0, of those that are not stable.
+	// Nth is the change's index among the unsynced changes of its file or directory.
 	Nth int
-	// Of names: From, if not empty, goes away; To, if not empty, appears or becomes
-	// another file.
+	// In a change of names, From is removed and To is created or replaced. Either may be empty.
 	From, To string
-	// Of bytes: where the write that they are a part of begins and ends. Of a
-	// truncation Offset is the new length, and End 0.
+	// In a write, Offset and End are the bounds of the whole write. In a truncation, Offset is
+	// the new length and End is 0.
 	Offset, End int64
 }
 
 // Names tells whether it is a change of names.
 func (c Change) Names() bool { return c.From != "" || c.To != "" }
 
-// PowerLossKeeping is PowerLoss in which keep decides about every change. Of a write
-// it is asked for each sector, and for the length.
+// PowerLossKeeping is PowerLoss, with keep deciding whether each change survives. For a write it
+// is called once per sector, and once for the length.
 func (d *Disk) PowerLossKeeping(keep func(Change) bool) {
 	d.boot++
 	d.crashed = false
@@ -47,7 +46,7 @@ func (d *Disk) PowerLossKeeping(keep func(Change) bool) {
 	}
 }
 
-// paths names every node that can be reached.
+// paths returns the path of every reachable file and directory.
 func (d *Disk) paths() map[*node]string {
 	out := map[*node]string{d.root: "."}
 	var walk func(n *node)

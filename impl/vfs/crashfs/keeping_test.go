@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whoever decides is told of each change what it is, and what it keeps is what is left.
+// PowerLossKeeping describes each unsynced change to its callback, and keeps exactly those that
+// the callback accepts.
 func TestPowerLossKeeping(t *testing.T) {
 	d := New()
 	fs := d.FS()

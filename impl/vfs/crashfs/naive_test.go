@@ -6,9 +6,8 @@ import (
 	"sort"
 )
 
-// naive is the same disk, obviously correct and slow: every file is a stable
-// image and the list of all changes since; what the cache shows is worked out
-// anew by making all of them, what a power loss leaves by making some.
+// naive is a slow but obviously correct model of Disk. Each file is its durable contents plus a
+// list of later changes. A read applies all of them, and a power loss some.
 type naive struct {
 	nodes []*naiveNode // in order of creation; 0 is the root
 }
@@ -108,7 +107,8 @@ func (n *naiveNode) sync() {
 	}
 }
 
-// powerLoss draws in the documented order and applies what is kept.
+// powerLoss makes the same random choices as Disk.PowerLoss, in its documented order, and applies
+// the changes that survive.
 func (m *naive) powerLoss(r *rand.Rand) {
 	seen := map[*naiveNode]bool{}
 	m.reach(m.nodes[0], seen)
@@ -193,7 +193,8 @@ func (n *naiveNode) loseBytes(r *rand.Rand) {
 	n.stable, n.ops = setLen(out, length), nil
 }
 
-// coins is the documented way of a draw.
+// coins returns the random choice of which operations survive, made as Disk.PowerLoss documents
+// it.
 func coins(r *rand.Rand, ops int) func(i int) bool {
 	switch mode := r.IntN(5); mode {
 	case 0, 1:

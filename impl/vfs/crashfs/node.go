@@ -40,8 +40,8 @@ type entry struct {
 	n    *node
 }
 
-// nameOp is one change of names in a directory. From, if not empty, goes away;
-// to, if not empty, becomes n.
+// nameOp is one change to the names in a directory: it removes from and points to at n. Either
+// name may be empty.
 type nameOp struct {
 	from, to string
 	n        *node
@@ -50,7 +50,7 @@ type nameOp struct {
 	fate fate
 }
 
-// decision is a draw that two operations share.
+// decision is the shared outcome of the two halves of a rename between directories.
 type decision struct{ made, keep bool }
 
 // write changes the cache and remembers how to take that back.

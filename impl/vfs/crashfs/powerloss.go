@@ -10,11 +10,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// PowerLoss stops the machine and draws what survives; see the package comment.
-// It draws for files and directories in the order of their creation: first the
-// way (mode), then one decision per operation in the order of the operations,
-// of a write first one per sector in ascending order and then one for the
-// length if the write extended the file.
+// PowerLoss stops the machine and randomly chooses which unsynced changes survive; see the
+// package comment. It visits files and directories in creation order. For each it draws a mode,
+// and then one decision per operation, in order. A write takes one decision per sector, and then
+// one for the length if it extended the file.
 func (d *Disk) PowerLoss(r *rand.Rand) {
 	d.boot++
 	d.crashed = false
@@ -27,8 +26,8 @@ func (d *Disk) PowerLoss(r *rand.Rand) {
 	}
 }
 
-// draw decides which operations survive. Five ways, because independent coins
-// alone would almost never keep all or none of a long list.
+// draw decides which operations survive a power loss. It has five modes, because independent coin
+// flips would almost never keep all or none of a long list.
 type draw struct {
 	r     *rand.Rand
 	mode  int
@@ -66,15 +65,15 @@ func (d draw) keep(i int) bool {
 	return d.r.IntN(8) != 0
 }
 
-// loseBytes leaves of the changes since the last Sync what the draw keeps.
+// loseBytes drops a random subset of a file's unsynced changes.
 func (n *node) loseBytes(r *rand.Rand) {
 	if len(n.undo) > 0 {
 		n.keepBytes(newDraw(r, len(n.undo)).keep)
 	}
 }
 
-// keepBytes leaves of the changes since the last Sync what keep says, which is
-// asked about change i once for each piece of it.
+// keepBytes keeps the unsynced changes of a file for which draw returns true. It calls draw(i)
+// once for each part of change i.
 func (n *node) keepBytes(draw func(i int) bool) {
 	written := n.rewind()
 	length := int64(len(n.data))
@@ -117,14 +116,14 @@ func (n *node) rewind() [][]byte {
 	return written
 }
 
-// loseNames leaves of the changes since the last SyncDir what the draw keeps.
+// loseNames drops a random subset of a directory's unsynced changes.
 func (n *node) loseNames(r *rand.Rand) {
 	if len(n.pending) > 0 {
 		n.keepNames(newDraw(r, len(n.pending)).keep)
 	}
 }
 
-// keepNames leaves of the changes since the last SyncDir what draw says.
+// keepNames keeps the unsynced changes of a directory for which draw returns true.
 func (n *node) keepNames(draw func(i int) bool) {
 	names := slices.Clone(n.stable)
 	for i, op := range n.pending {

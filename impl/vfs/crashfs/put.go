@@ -2,10 +2,9 @@ package crashfs
 
 import "purgelab/impl/vfs"
 
-// Put writes bytes over others that are stable, on the medium: what a write that
-// went astray leaves, and, of the bytes that were there before, what a write
-// leaves that never came. As with Rot, the cache and whatever a power loss leaves
-// of these bytes show it. It is not a call of any program.
+// Put overwrites durable bytes directly on the medium, to simulate a misdirected or lost write.
+// The change shows in the cache and survives a power loss. It bypasses the crash hook and the
+// call log.
 func (d *Disk) Put(path string, off int64, p []byte) error {
 	n := d.find(path)
 	if n == nil || n.dir || off < 0 || off+int64(len(p)) > int64(len(n.data)) {

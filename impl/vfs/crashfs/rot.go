@@ -2,9 +2,9 @@ package crashfs
 
 import "purgelab/impl/vfs"
 
-// Rot changes bits of one byte that is stable, on the medium: the cache and
-// whatever a power loss leaves of this byte show it, unless a later write of it
-// is kept. It is not a call of any program.
+// Rot flips bits of one durable byte directly on the medium. The corruption shows in the cache
+// and survives a power loss, unless a later write replaces it. It bypasses the crash hook and the
+// call log.
 func (d *Disk) Rot(path string, off int64, mask byte) error {
 	n := d.find(path)
 	if n == nil || n.dir || off < 0 || off >= int64(len(n.data)) {
@@ -20,8 +20,8 @@ func (d *Disk) Rot(path string, off int64, mask byte) error {
 	return nil
 }
 
-// Tear cuts a file that is stable as a whole to a size, on the medium. It is not
-// a call of any program.
+// Tear truncates a fully synced file directly on the medium, bypassing the crash hook and the
+// call log.
 func (d *Disk) Tear(path string, size int64) error {
 	n := d.find(path)
 	if n == nil || n.dir || len(n.undo) > 0 || size < 0 || size > int64(len(n.data)) {

@@ -1,6 +1,5 @@
-// Package durable holds the steps about directories that several stores need: a
-// directory whose name will outlive a power loss, and a fence that tells when nobody
-// knows which names will.
+// Package durable creates directories that survive a power loss, and marks failed directory
+// fsyncs as fatal.
 package durable
 
 import (
@@ -10,9 +9,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Mkdir makes dir and every directory above it, and syncs the directory that
-// holds each, also when it was there: a name that is seen may be unsynced.
-// Labels are label+".mkdir" and label+".mkdir-sync".
+// Mkdir creates dir and its parents, and fsyncs the parent of each. It does so even if they
+// exist, because they may not be durable yet. The labels are label+".mkdir" and
+// label+".mkdir-sync".
 func Mkdir(fs vfs.FS, label vfs.Label, dir string) error {
 	if dir == "." {
 		return nil

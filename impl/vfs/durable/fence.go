@@ -6,10 +6,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Fence is fs with every failed sync of a directory marked as vfs.ErrUnsure: the
-// names that were to become durable may be lost although they can be seen, and with
-// them those of other files in that directory, so whoever goes on trusts what a later
-// sync does not cover.
+// Fence wraps fs so that a failed directory fsync returns vfs.ErrUnsure. After one, any name in
+// that directory may be lost although it is visible, and a later fsync does not repair that.
 func Fence(fs vfs.FS) vfs.FS { return fence{fs} }
 
 type fence struct{ vfs.FS }

@@ -7,13 +7,13 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// files is a vfs.FS with rules.
+// files is a vfs.FS that injects faults according to a set of rules.
 type files struct {
 	s     *Set
 	under vfs.FS
 }
 
-// broken runs a call that is not about bytes of a file.
+// broken runs a call other than a read or write, and makes it fail if a rule says so.
 func (s *Set) broken(op string, label vfs.Label, path string, call func() error) error {
 	e := s.due(op, label, path)
 	if e == nil {
@@ -117,7 +117,7 @@ func (f *files) ForgetNames(path string) error {
 	return ErrCannotForget
 }
 
-// file is an open file with rules.
+// file is an open file into whose calls faults are injected.
 type file struct {
 	s     *Set
 	under vfs.File
@@ -141,8 +141,8 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return f.stale(p, off, n, err)
 }
 
-// stale takes the last write back in what was read. The file keeps its length,
-// so what that write added reads as zeros.
+// stale edits the result of a read so that it does not show the last write. Bytes that the write
+// appended read as zeros.
 func (f *file) stale(p []byte, off int64, n int, err error) (int, error) {
 	c, ok := f.s.last[f.path]
 	if !ok {
@@ -196,7 +196,7 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	return 0, e
 }
 
-// write passes a write on and remembers what it replaced, if anybody may ask.
+// write forwards a write, and saves the overwritten bytes if a stale-read rule may need them.
 func (f *file) write(label vfs.Label, p []byte, off int64) (int, error) {
 	if f.s.remembers() {
 		c := change{off: off, n: len(p)}
@@ -215,8 +215,8 @@ func (f *file) write(label vfs.Label, p []byte, off int64) (int, error) {
 	return f.under.WriteAt(label, p, off)
 }
 
-// ErrCannotForget is joined to the error of a sync that should have lost its
-// data on a file system that cannot.
+// ErrCannotForget is added to an injected fsync error if the underlying file system cannot drop
+// unsynced data.
 var ErrCannotForget = errors.New("faultfs: the underlying file system cannot drop unsynced data")
 
 // Sync implements vfs.File.
@@ -240,7 +240,7 @@ func (f *file) Sync(label vfs.Label) error {
 	return e
 }
 
-// forgetter is a file below that can lose what was not synced.
+// forgetter is an underlying file that can drop its unsynced data.
 type forgetter interface {
 	Forget() error
 	Evict() error

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/vfs/osfs"
 )
 
-// A real file system cannot forget what was not synced: a rule that asks for it says
-// so, beside its own error. All other rules work there, too.
+// On a real file system, a rule that drops unsynced data adds ErrCannotForget to its error. All
+// other rules work as usual.
 func TestOnTheRealFileSystem(t *testing.T) {
 	under, err := osfs.New(t.TempDir())
 	require.NoError(t, err)

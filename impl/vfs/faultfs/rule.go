@@ -1,9 +1,8 @@
-// Package faultfs makes a file system fail on purpose. It wraps any vfs.FS, and
-// wrappers compose: what the outer one lets pass, the inner one may break.
+// Package faultfs injects faults into any vfs.FS. Its wrappers can be stacked.
 //
 // # Rules
 //
-// What breaks is said by rules, one a line, which print as they are read:
+// Each rule is one line of text:
 //
 //	fail-before op=sync label=purge.begin nth=2
 //	short-write label=journal path=p0/journal/*.log bytes=100
@@ -41,7 +40,7 @@
 //	stale-read   success; what is read is as before the last write of that file;
 //	             its length is not, so what that write added reads as zeros
 //
-// The first rule that is due decides; every rule counts every call that matches.
+// The first rule that is due applies, but every rule counts each call that it matches.
 package faultfs
 
 import (
@@ -99,11 +98,12 @@ type Rule struct {
 	Path   string // pattern; empty: all
 	Nth    int    // from 1
 	Times  int    // 0: for ever
-	// Arg is bytes of short-write, by of misdirect, at of bit-flip; Bit of the last.
+	// Arg is the parameter bytes of short-write, by of misdirect, or at of bit-flip. Bit is the
+	// bit that bit-flip changes.
 	Arg, Bit int
 }
 
-// argument is the name and the default of Rule.Arg.
+// argument returns the name and the default value of Rule.Arg for this action.
 func (a Action) argument() (name string, value int) {
 	switch a {
 	case ShortWrite:
@@ -116,10 +116,10 @@ func (a Action) argument() (name string, value int) {
 	return "", 0
 }
 
-// half as the argument of short-write: half of what was to be written.
+// half is the default argument of short-write, which writes half of the bytes.
 const half = -1
 
-// New is the rule of an action with the defaults of the rest.
+// New returns a rule with action a and default parameters.
 func New(a Action) Rule {
 	_, arg := a.argument()
 	return Rule{Action: a, Nth: 1, Times: 1, Arg: arg}

@@ -13,8 +13,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// TestScripts runs the files of testdata on a disk that can lose power.
-// After go test -run TestScripts -rewrite the diff is to be reviewed.
+// TestScripts runs the scripts in testdata on a disk that can lose power. The flag -rewrite
+// updates the expected output. The commands are:
 //
 //	disk               a new disk
 //	rules              the lines are the rules from now on; prints them
@@ -95,7 +95,7 @@ func (w *world) rules(also bool, text string) {
 	}
 }
 
-// file opens a file once a boot.
+// file returns an open file, which it opens once per boot.
 func (w *world) file(path string) (vfs.File, error) {
 	if f := w.files[path]; f != nil {
 		return f, nil
@@ -182,7 +182,7 @@ func (w *world) call(a []string) (string, error) {
 	return "", nil
 }
 
-// Every rule reads as it prints.
+// Parsing a printed rule gives the same rule.
 func TestRulesReadAsTheyPrint(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := New(rapid.SampledFrom(Actions).Draw(t, "action"))
@@ -203,7 +203,7 @@ func TestRulesReadAsTheyPrint(t *testing.T) {
 	})
 }
 
-// Errors say that they are injected, and which call broke by which rule.
+// An injected error matches ErrInjected, and names the failed call and the rule.
 func TestErrors(t *testing.T) {
 	s := NewSet(New(NoSpace))
 	var seen []string

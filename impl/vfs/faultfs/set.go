@@ -22,17 +22,16 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("faultfs: %s %s (%s): %v by %s", e.Op, e.Path, e.Label, ErrInjected, e.Rule)
 }
 
-// Is makes it ErrInjected, a failure of the disk, and vfs.ErrNoSpace if that is
-// what it says.
+// Is matches ErrInjected, vfs.ErrFailed and, for a no-space rule, vfs.ErrNoSpace.
 func (e *Error) Is(target error) bool {
 	return target == ErrInjected || target == vfs.ErrFailed || target == vfs.ErrNoSpace && e.Rule.Action == NoSpace
 }
 
-// Set is rules with what they have counted. It outlives the file systems that it
-// wraps, as a disk outlives the programs that use it.
+// Set holds fault rules and their call counts. It persists across the restarts of the file
+// systems that it wraps.
 type Set struct {
 	rules []counted
-	// Hit, if not nil, is called for each call that breaks, before it does.
+	// Hit, if not nil, is called before each injected fault.
 	Hit  func(*Error)
 	hits int
 	last map[string]change // per path, kept only while a stale-read is there
@@ -89,10 +88,10 @@ func (s *Set) Rules() []Rule {
 // Hits is how many calls broke.
 func (s *Set) Hits() int { return s.hits }
 
-// Wrap is under, as the rules make it.
+// Wrap returns a file system that injects the set's faults into under.
 func (s *Set) Wrap(under vfs.FS) vfs.FS { return &files{s, under} }
 
-// due asks all rules about a call; nil lets it pass.
+// due counts a call against all rules, and returns the fault to inject, or nil.
 func (s *Set) due(op string, label vfs.Label, path string) *Error {
 	var hit *Error
 	for i := range s.rules {

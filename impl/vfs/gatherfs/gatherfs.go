@@ -1,13 +1,10 @@
-// Package gatherfs gathers what is appended to some files and writes it in larger
-// pieces. On a real machine an append to one file waits for the sync of another
-// one, because both change the same metadata; a store that syncs its files only
-// now and then, and has a journal for what they lack, need not.
+// Package gatherfs buffers appends to selected files and writes them in larger pieces. On a real
+// file system, an append can block on another file's fsync, because both update shared metadata.
+// Files that are rarely fsynced, and that a journal backs, can avoid that wait.
 //
-// Bytes that are gathered are in this process alone. So beyond what package vfs
-// says of a loss of power, the crash of a process takes what was not synced, too.
-// Sync, Close, a read by another handle and anything but an append write them
-// first. When that fails, bytes are missing for which a write has returned: then
-// every call on the file fails with vfs.ErrUnsure from there on.
+// The buffer is in the process, so a process crash loses it. Sync, Close, a read through another
+// handle and any call but an append flush it first. If a flush fails, writes that had succeeded
+// are lost, and every later call on the file returns vfs.ErrUnsure.
 package gatherfs
 
 import (
@@ -25,8 +22,8 @@ type gathering struct {
 	open  map[string][]*file
 }
 
-// New gathers up to limit bytes for each open file that which names. Of the handles
-// of one file that are open at a time one writes.
+// New buffers up to limit bytes for each open file whose path which accepts. Only one handle of a
+// file may write at a time.
 func New(fs vfs.FS, limit int, which func(path string) bool) vfs.FS {
 	return &gathering{fs, limit, which, map[string][]*file{}}
 }
@@ -65,7 +62,7 @@ func (g *gathering) add(path string, h vfs.File, size int64) vfs.File {
 	return f
 }
 
-// file is an open file and what was appended to it.
+// file is an open file with its buffer of appended bytes.
 type file struct {
 	vfs.File
 	g      *gathering
@@ -94,7 +91,7 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// flush writes what was gathered.
+// flush writes the buffer to the file.
 func (f *file) flush(label vfs.Label) error {
 	if f.failed != nil || len(f.buf) == 0 {
 		return f.failed

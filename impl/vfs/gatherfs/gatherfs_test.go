@@ -16,8 +16,7 @@ import (
 
 func gathered(path string) bool { return strings.HasPrefix(path, "seg-") }
 
-// TestLikeAPlainFile: whatever is called, and in whatever order, a file reads as
-// one that writes at once.
+// After any sequence of calls, a buffered file reads the same as an unbuffered one.
 func TestLikeAPlainFile(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fs := New(crashfs.New().FS(), 24, gathered)
@@ -93,7 +92,7 @@ func TestSyncedIsDurable(t *testing.T) {
 	require.Equal(t, "synced", string(b[:n]))
 }
 
-// full is a disk that has no room from some call on.
+// full wraps a file system so that its disk becomes full.
 type full struct{ vfs.FS }
 
 type fullFile struct{ vfs.File }
@@ -105,8 +104,7 @@ func (f full) Create(l vfs.Label, path string) (vfs.File, error) {
 
 func (fullFile) WriteAt(vfs.Label, []byte, int64) (int, error) { return 0, vfs.ErrNoSpace }
 
-// TestFailedLate: a write that had returned and comes to nothing is never passed
-// over: nobody knows what is there.
+// If flushing an earlier, successful write fails, later calls report vfs.ErrUnsure.
 func TestFailedLate(t *testing.T) {
 	for name, call := range map[string]func(vfs.File) error{
 		"sync":     func(f vfs.File) error { return f.Sync("t") },
@@ -129,7 +127,7 @@ func TestFailedLate(t *testing.T) {
 	}
 }
 
-// TestOthersAreLeftAlone: a file that is not named writes at once.
+// Files that the filter does not select are not buffered.
 func TestOthersAreLeftAlone(t *testing.T) {
 	d := crashfs.New()
 	f, err := New(d.FS(), 1000, gathered).Create("t", "journal")

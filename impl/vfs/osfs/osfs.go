@@ -1,6 +1,5 @@
-// Package osfs is the real file system behind vfs.FS. It adds nothing: labels
-// are ignored, paths are taken below one root folder, and what is durable is
-// what the operating system makes of fdatasync, of fsync where that is missing.
+// Package osfs implements vfs.FS on the real file system, below one root directory. It ignores
+// labels, and syncs with fdatasync, or with fsync where that is missing.
 package osfs
 
 import (
@@ -18,7 +17,7 @@ import (
 
 type osFS struct{ root string }
 
-// New returns the file system below root, which must be a folder.
+// New returns the file system below the directory root.
 func New(root string) (vfs.FS, error) {
 	st, err := os.Stat(root)
 	if err != nil {

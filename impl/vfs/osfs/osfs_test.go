@@ -10,8 +10,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// What crashfs and the real file system have in common is compared in package
-// crashfs; here is what only the real one has.
+// This test covers the handling of the root directory. Package crashfs tests the behaviour that
+// both file systems share.
 func TestRoot(t *testing.T) {
 	root := t.TempDir()
 	_, err := New(filepath.Join(root, "absent"))

@@ -6,8 +6,7 @@ import (
 	"syscall"
 )
 
-// syncData makes durable what a file holds and how long it is. The times of a file
-// are not synced with it, as fsync would: nobody reads them.
+// syncData makes a file's data and length durable with fdatasync, which skips its timestamps.
 func syncData(h *os.File) error {
 	c, err := h.SyscallConn()
 	if err != nil {
