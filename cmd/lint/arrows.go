@@ -130,7 +130,7 @@ func checkArrows(m *module, p *listed) []finding {
 	return out
 }
 
-// unique merges lists, sorted.
+// unique merges lists into one sorted list without duplicates.
 func unique(lists ...[]string) []string {
 	seen := map[string]bool{}
 	for _, l := range lists {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// deterministic are the packages in which the same inputs must give the same
-// outputs, byte for byte; shell are the exceptions within them.
+// deterministic lists the packages in which the same inputs must give the same bytes. shell lists
+// the exceptions within them.
 var (
 	deterministic = []string{"impl/...", "model/...", "linearizability/workload", "linearizability/faults", "linearizability/invariant", "linearizability/judge", "traces/replay", "cmd/purgelabd/internal/group"}
 	shell         = []string{"impl/vfs/osfs", "impl/node/..."}
@@ -25,14 +25,15 @@ var bannedTime = map[string]bool{
 	"AfterFunc": true, "Tick": true, "NewTimer": true, "NewTicker": true,
 }
 
-// fromSeed are the functions of math/rand/v2 that draw nothing by themselves.
+// fromSeed lists the functions of math/rand/v2 that are allowed, because they use no global
+// source.
 var fromSeed = map[string]bool{"New": true, "NewPCG": true, "NewChaCha8": true, "NewZipf": true}
 
-// unordered is the comment that allows one range over a map, with the reason
-// why its order shows nowhere.
+// unordered is the directive that allows one range over a map. It must give the reason why the
+// order does not matter.
 const unordered = "//purgelab:unordered "
 
-// checkPackage applies the rules on the inside of one package.
+// checkPackage applies the rules about the contents of one package.
 func checkPackage(m *module, p *listed) ([]finding, error) {
 	files, err := m.parse(p, p.GoFiles)
 	if err != nil || len(files) == 0 {
@@ -62,7 +63,7 @@ func checkPackage(m *module, p *listed) ([]finding, error) {
 	return out, nil
 }
 
-// allowedLines are the lines that a comment excuses: its own and the next.
+// allowedLines returns the lines that a directive exempts: its own and the next.
 func (m *module) allowedLines(f *ast.File) map[int]bool {
 	lines := map[int]bool{}
 	for _, group := range f.Comments {
@@ -119,7 +120,7 @@ func (w *walker) visit(n ast.Node) bool {
 	return true
 }
 
-// use looks at one name that refers to something of another package.
+// use checks a reference to a name of another package against the banned ones.
 func (w *walker) use(id *ast.Ident) {
 	fn, ok := w.info.Uses[id].(*types.Func)
 	if !ok || fn.Pkg() == nil {
@@ -138,8 +139,8 @@ func (w *walker) use(id *ast.Ident) {
 	}
 }
 
-// call lets slices.Sorted(maps.Keys(m)) pass: of such a call only the other
-// arguments are looked into.
+// call allows slices.Sorted(maps.Keys(m)), by inspecting only the other arguments of a sorting
+// call.
 func (w *walker) call(c *ast.CallExpr) bool {
 	if !w.sorts(c) {
 		return true
@@ -172,8 +173,8 @@ func (w *walker) sorts(c *ast.CallExpr) bool {
 	return false
 }
 
-// block looks for ranges over maps among statements. One that only collects
-// into a slice that a later statement of the same block sorts is in order.
+// block reports ranges over maps in a list of statements. It allows one that only fills a slice
+// which the same block later sorts.
 func (w *walker) block(list []ast.Stmt) {
 	for i, s := range list {
 		if l, ok := s.(*ast.LabeledStmt); ok {

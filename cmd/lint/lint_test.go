@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRules lints the little modules in testdata. Each holds its go.mod, the
-// files that break one rule next to files that keep it, and a file named want
-// with the findings, which is empty only for clean.txtar.
+// TestRules lints the small modules in testdata. Each has a go.mod, files that break or follow a
+// rule, and the expected findings in the file want.
 func TestRules(t *testing.T) {
 	samples, err := filepath.Glob("testdata/*.txtar")
 	require.NoError(t, err)
@@ -55,7 +54,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// rewrite puts what lint says into the sample; the diff is then reviewed.
+// rewrite replaces the expected findings of a sample with the actual ones.
 func rewrite(t *testing.T, sample string, a *txtar.Archive, got string) {
 	for i := range a.Files {
 		if a.Files[i].Name == "want" {

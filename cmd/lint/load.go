@@ -86,8 +86,8 @@ func load(root string) (*module, error) {
 	return m, nil
 }
 
-// rel is the path of a package within its module: impl/journal. Packages of
-// other modules keep their whole path.
+// rel returns a package's path within the module, such as impl/journal. Packages of other modules
+// keep their full path.
 func (m *module) rel(importPath string) string {
 	if importPath == m.path {
 		return "."
@@ -95,7 +95,8 @@ func (m *module) rel(importPath string) string {
 	return strings.TrimPrefix(importPath, m.path+"/")
 }
 
-// parse reads files of a package; with tests they may be of two packages.
+// parse parses the named files of a package, which may include those of its external test
+// package.
 func (m *module) parse(p *listed, names []string) ([]*ast.File, error) {
 	var files []*ast.File
 	for _, name := range names {
@@ -121,7 +122,7 @@ func (m *module) check(p *listed, files []*ast.File) (*types.Info, error) {
 	return info, nil
 }
 
-// at makes a finding of a position.
+// at returns a finding at a source position.
 func (m *module) at(pos token.Pos, rule, format string, args ...any) finding {
 	where := m.fset.Position(pos)
 	name, err := filepath.Rel(m.root, where.Filename)

@@ -27,9 +27,8 @@ const specEmbed = "spec/embed.go"
 // longest is the number of lines above which a Go file is to be divided.
 const longest = 500
 
-// named are texts that no file may hold: a place on somebody's machine, or
-// the host of a package registry, which is the reader's to choose. The
-// patterns are put together from pieces, since this file is held to them too.
+// named lists the patterns that no file may contain: a path on someone's machine, or the host of
+// a package registry. They are assembled from pieces, because this file is checked too.
 var named = []struct {
 	rule string
 	re   *regexp.Regexp
@@ -90,7 +89,7 @@ func listFiles(root string) ([]string, error) {
 	return out, err
 }
 
-// checkTree applies the rules on files as such.
+// checkTree applies the rules about file names, lengths, links and forbidden text.
 func checkTree(root string, files []string) ([]finding, error) {
 	var out []finding
 	strange := map[string]bool{}

@@ -23,8 +23,8 @@ func someOf(what string) cobra.PositionalArgs {
 	}
 }
 
-// group makes a command that does nothing but hold others: alone it shows its
-// help, and what it does not know it refuses.
+// group makes cmd a parent of subcommands. By itself it prints its help, and it rejects an
+// unknown subcommand.
 func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 	var names, examples []string
 	for _, c := range of {
@@ -44,7 +44,7 @@ func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// checkFlags refuses numbers and times below zero, which mean nothing anywhere.
+// checkFlags rejects negative numbers and durations in any flag.
 func checkFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if t := f.Value.Type(); err == nil && (t == "int" || t == "duration") && strings.HasPrefix(f.Value.String(), "-") {

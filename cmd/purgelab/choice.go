@@ -28,7 +28,7 @@ func newChoice(value string, legal ...string) *choice {
 
 func (c *choice) String() string { return c.value }
 
-// Type is what help shows in place of a value.
+// Type returns the placeholder for the flag's value in the help text.
 func (c *choice) Type() string { return "name" }
 
 func (c *choice) Set(s string) error {
@@ -63,8 +63,8 @@ func completeList(cmd *cobra.Command, flag string, legal []string) {
 	}
 }
 
-// flagError words the refusal of a flag's value: the flag, the value, and what
-// would be legal.
+// flagError formats the error for an invalid flag value, with the flag, the value and what is
+// allowed.
 func flagError(err error) error {
 	var bad *pflag.InvalidValueError
 	if !errors.As(err, &bad) {

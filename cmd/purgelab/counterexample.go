@@ -19,24 +19,25 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// roundTrip is a counterexample on its way from the specification to the implementation
-// and back.
+// roundTrip is the result of replaying a TLC counterexample on the implementation and validating
+// the resulting trace.
 type roundTrip struct {
 	File     string `json:"file"`
 	Model    string `json:"model"`
 	Property string `json:"property"` // violated in the model
 	Actions  int    `json:"actions"`
-	// Defect that the implementation has under the same name; Follows is how many of the
-	// actions lead it, with the defect, from state to state of the counterexample.
+	// Defect is the implementation's defect of the same name. Follows is the number of actions
+	// for which the defective implementation matches the counterexample's states.
 	Defect  string   `json:"defect,omitempty"`
 	Follows int      `json:"follows"`
 	Red     []string `json:"red,omitempty"`  // violated by the implementation with it
 	Calm    []string `json:"calm,omitempty"` // and without it
-	// Trace is the verdict on what the implementation did without it, Defective on what
-	// it did with it.
+	// Trace is TLC's verdict on the trace without the defect, and Defective that on the trace
+	// with it.
 	Trace     tlc.Verdict `json:"trace"`
 	Defective tlc.Verdict `json:"defective"`
-	// Reasons say where the two and the counterexample part, and why a trace is rejected.
+	// Reasons say where the implementation diverges from the counterexample, and why a trace was
+	// rejected.
 	Reasons []string `json:"reasons,omitempty"`
 }
 

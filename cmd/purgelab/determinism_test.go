@@ -9,10 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTwoBuildsOneRun: the same seed gives the same bytes of history, trace and
-// plan of faults, in processes of two builds, one of which is optimized and one
-// not. It finds what no comparison within one process can: an order that comes
-// from a hash seed, or a number that depends on how code was compiled.
+// TestTwoBuildsOneRun checks that an optimized and an unoptimized build give the same history,
+// trace and fault plan for one seed. Unlike a test within one process, it catches a dependence on
+// hash seeds or on the compiler.
 func TestTwoBuildsOneRun(t *testing.T) {
 	dir := t.TempDir()
 	build := func(name string, flags ...string) string {

@@ -88,11 +88,11 @@ var (
 	spaces = regexp.MustCompile(` +`)
 )
 
-// byTLC is how a result names the TLC that it comes from.
+// byTLC matches the TLC version in a command's output.
 var byTLC = regexp.MustCompile(`TLC \S+ of \d+ \w+ \d+ \(.*\)`)
 
-// masked is a line without what may differ: numbers, the faults that took
-// effect, in which words a property was found violated, and whose TLC it was.
+// masked removes the parts of a line that may vary: numbers, the list of faults, the details of a
+// violation and the TLC version.
 func masked(l string) string {
 	if strings.HasPrefix(l, "faults ") {
 		return "faults"
@@ -107,7 +107,7 @@ func masked(l string) string {
 
 const anyLines = "…"
 
-// agree tells whether what was printed is what a document shows.
+// agree reports whether a command's output matches what the document shows.
 func agree(shown, printed []string) bool {
 	for i, s := range shown {
 		if s == anyLines {
@@ -125,8 +125,7 @@ func agree(shown, printed []string) bool {
 	return len(shown) == len(printed)
 }
 
-// shorten gives what was printed the … that a document had: as many lines
-// before and after it.
+// shorten abbreviates new output like the old: it keeps as many lines before and after the "…".
 func shorten(shown, printed []string) []string {
 	for i, s := range shown {
 		if s == anyLines {

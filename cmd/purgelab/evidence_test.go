@@ -41,7 +41,7 @@ func readEvidence(page string) (out []evidence) {
 	return out
 }
 
-// red runs the command and tells whether the property is violated.
+// red runs the command and reports whether it violates the property.
 func (e evidence) red(t *testing.T) bool {
 	var out bytes.Buffer
 	execute(context.Background(), append(strings.Fields(e.command), "--json"), &out, io.Discard)

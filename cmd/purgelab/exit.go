@@ -29,7 +29,7 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// usageError is an exitError for what the user has to change.
+// usageError returns an exitError for bad usage or input.
 func usageError(format string, args ...any) error {
 	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
@@ -47,8 +47,8 @@ func exitWith(code int) error {
 	return &exitError{code: code}
 }
 
-// worse is the graver of two codes: bad input, then violated, then undecided,
-// then pass.
+// worse returns the more severe of two exit codes: bad input, then violated, then undecided, then
+// pass.
 func worse(a, b int) int {
 	rank := func(code int) int {
 		switch code {
@@ -67,8 +67,8 @@ func worse(a, b int) int {
 	return a
 }
 
-// codeOf is the exit code of what a command returned. An error without a code
-// is trouble with the machine, such as a full disk: no verdict was reached.
+// codeOf returns the exit code for a command's error. An error without a code, such as a full
+// disk, means undecided.
 func codeOf(err error) int {
 	if err == nil {
 		return exitPass

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// cmdExits is the script command `exits CODE PROGRAM ARG…`: it runs a program
-// and demands an exit code, since `exec` and `! exec` tell only pass and fail
-// apart. What the program printed is there for stdout, stderr and cmp.
+// cmdExits implements the script command `exits CODE PROGRAM ARG…`, which requires a specific
+// exit code; `exec` only tells zero from non-zero. The output remains available to stdout, stderr
+// and cmp.
 func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE PROGRAM ARG...")

@@ -12,9 +12,8 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// logger writes to standard error at the level of --log-level. Logs explain a
-// run to a person; no check reads them. Lines bear no clock of this machine,
-// since what they tell has a time of its own.
+// logger returns a logger to standard error at the level of --log-level. It omits wall-clock
+// times, because the logged events have simulated ones.
 func logger(cmd *cobra.Command) hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{
 		Name:        "purgelab",
@@ -24,8 +23,8 @@ func logger(cmd *cobra.Command) hclog.Logger {
 	})
 }
 
-// logRun tells a run in the order of simulated time: what does not hold at
-// level info, what clients did at debug, and every step of a replica at trace.
+// logRun logs a run in order of simulated time: violations at level info, client operations at
+// debug, and every replica step at trace.
 func logRun(log hclog.Logger, r *run.Result) {
 	type entry struct {
 		at  int64

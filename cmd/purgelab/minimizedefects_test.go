@@ -67,8 +67,8 @@ func TestSmallRuns(t *testing.T) {
 	require.Len(t, folders, len(rows), "one folder a command")
 }
 
-// strike counts the faults of a plan; a network that is bad all the time is one, and no
-// file is none.
+// strike counts the faults in a plan file. A permanently lossy network counts as one, and a
+// missing file as none.
 func strike(t *testing.T, file string) int {
 	text, err := os.ReadFile(file)
 	if os.IsNotExist(err) {
@@ -84,8 +84,7 @@ func strike(t *testing.T, file string) int {
 	return n
 }
 
-// TestTableKeepsSmallRuns: the command that makes rows of the table keeps what their runs
-// are made of beside it.
+// minimize --defects saves the inputs of each minimized run beside the table.
 func TestTableKeepsSmallRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var out bytes.Buffer
@@ -100,8 +99,8 @@ func TestTableKeepsSmallRuns(t *testing.T) {
 	}
 }
 
-// TestInterruptedTable: rows that were made stay, what was tried for the next one, too,
-// and the same command goes on to the table that it would have made at once.
+// An interrupted minimize --defects keeps its finished rows and its progress on the next.
+// Repeating the command gives the same table as an uninterrupted one.
 func TestInterruptedTable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the table four times; TestRowOfADefect and TestInterruptLosesNothing cover resuming")

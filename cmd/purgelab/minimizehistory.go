@@ -18,7 +18,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// history makes a recorded history small.
+// history minimizes a recorded history.
 func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	if f.scenario != "" {
 		return usageError("--scenario %s: requires a run directory, but %s is a history", f.scenario, name)
@@ -88,8 +88,8 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-// again judges what was written, so that its lines are named, and it is known to be wrong
-// without the rest.
+// again checks the minimized file that was written, to confirm that it still fails and to get its
+// line numbers.
 func again(ctx context.Context, c *contract.Contract, name string) (check.Result, error) {
 	h, err := contract.Load(foreign.Purgelab, name)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// interruptible is a context that ends when somebody asks whether it has, and it is time.
+// interruptible is a context that cancels itself after its Err method has been called a set
+// number of times.
 type interruptible struct {
 	context.Context
 	stop context.CancelFunc
@@ -26,7 +27,7 @@ func interruptWhen(now func() bool) *interruptible {
 	return &interruptible{Context: ctx, stop: stop, now: now}
 }
 
-// interruptAfter is one that ends when it was asked n times.
+// interruptAfter returns a context that is cancelled after n calls of Err.
 func interruptAfter(n int) *interruptible {
 	return interruptWhen(func() bool { n--; return n == 0 })
 }
@@ -55,8 +56,8 @@ func malformedPurge() []byte {
 	return b.Bytes()
 }
 
-// TestInterruptedHistory: whenever an interrupt comes, what is left so far is kept, or
-// nothing, and the same command goes on to what it would have become without.
+// Wherever an interrupt stops the minimization of a history, repeating the command gives the same
+// result as an uninterrupted one.
 func TestInterruptedHistory(t *testing.T) {
 	dir := t.TempDir()
 	whole := filepath.Join(dir, "whole.jsonl")
@@ -107,7 +108,7 @@ func TestInterruptedHistory(t *testing.T) {
 	require.Positive(t, larger)
 }
 
-// TestOtherWorkDoesNotGoOn: what was tried by one contract says nothing of another one.
+// Progress that was saved under one contract is not reused under another.
 func TestOtherWorkDoesNotGoOn(t *testing.T) {
 	dir := t.TempDir()
 	whole := filepath.Join(dir, "whole.jsonl")

@@ -39,13 +39,12 @@ func (t *table) write(w io.Writer) error {
 	return err
 }
 
-// bar is a progress bar that is there only if w is a terminal.
+// bar is a progress bar that is drawn only on a terminal.
 type bar struct{ b *progressbar.ProgressBar }
 
 func newBar(w io.Writer, total int, what string) *bar { return newBarOf(w, total, what, "") }
 
-// newBarOf is one that also shows how many units are done in a second. A total of -1 is
-// not known.
+// newBarOf returns a progress bar that also shows units per second. A total of -1 means unknown.
 func newBarOf(w io.Writer, total int, what, unit string) *bar {
 	if escaping, ok := w.(*escapingWriter); ok {
 		w = escaping.raw // the bar redraws itself with control characters
@@ -82,14 +81,14 @@ func (b *bar) set(n int) {
 	}
 }
 
-// say changes what stands before the bar.
+// say changes the bar's label.
 func (b *bar) say(what string) {
 	if b.b != nil {
 		b.b.Describe(what)
 	}
 }
 
-// of moves the bar to n steps of a total that was not known before.
+// of sets the bar to n steps of a new total.
 func (b *bar) of(n, total int) {
 	if b.b != nil {
 		b.b.ChangeMax(total)

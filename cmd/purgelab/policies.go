@@ -144,7 +144,7 @@ func printTicks(w io.Writer, rested, served int64) {
 		plural(int(rested), "tick"), run.RestTicks, served, run.ServeTicks)
 }
 
-// policiesJSON prints each run that did not pass, each sweep, then the sum.
+// policiesJSON prints as JSON each run that did not pass, each sweep, and then the totals.
 func policiesJSON(w io.Writer, all []run.PolicySweep) error {
 	type line struct {
 		Sweep   string          `json:"sweep"`

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// each calls f with every command that does something of this program's own.
+// each calls f for every runnable command that this program defines.
 func each(cmd *cobra.Command, f func(*cobra.Command)) {
 	if cmd.Name() == "completion" || cmd.Name() == "help" {
 		return
@@ -22,8 +22,7 @@ func each(cmd *cobra.Command, f func(*cobra.Command)) {
 	}
 }
 
-// TestEveryCommandHasAnExample that names the command and uses flags which it
-// has.
+// Every command has an example that names it and uses only flags that exist.
 func TestEveryCommandHasAnExample(t *testing.T) {
 	root := newRootCmd()
 	completion, _, err := root.Find([]string{"completion"})
@@ -46,7 +45,7 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 	})
 }
 
-// TestContract: the names that scripts rely on.
+// TestContract pins the command and flag names that users' scripts rely on.
 func TestContract(t *testing.T) {
 	run := []string{"seed", "replicas", "partitions", "design", "messages", "bookmarks", "positions", "clients", "ops", "faults", "defect", "out"}
 	want := map[string][]string{

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestInterruptedRunIsShort: what all properties have in common is said once.
+// If many properties are undecided for the same reason, the output gives that reason once.
 func TestInterruptedRunIsShort(t *testing.T) {
 	r := run.Record{Verdict: verdict.Undecided}
 	require.NoError(t, r.Settings.Complete())

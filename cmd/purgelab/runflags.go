@@ -29,7 +29,7 @@ type runFlags struct {
 	checker                 *choice
 }
 
-// add gives a command the flags, all but --seed.
+// add registers all flags of a run except --seed.
 func (f *runFlags) add(cmd *cobra.Command) {
 	f.replicas = newChoice("3", "1", "3", "5")
 	f.design = newChoice("ordered", "ordered", "reset-record", "advance")
@@ -74,7 +74,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }
 
-// addSeed gives a command the flag --seed.
+// addSeed registers the flag --seed.
 func (f *runFlags) addSeed(cmd *cobra.Command) {
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "seed of the run (default: random, and printed)")
 }
@@ -164,7 +164,7 @@ func leaveOpen(s *run.Settings, given func(flag string) bool) {
 	s.Vary, s.Fixed = true, strings.Join(fixed, ",")
 }
 
-// randomSeed is short enough to be read aloud.
+// randomSeed returns a random seed with few digits, so that it is easy to retype.
 func randomSeed() uint64 {
 	var b [8]byte
 	if _, err := rand.Read(b[:]); err != nil {

@@ -20,8 +20,8 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestScripts runs the scripts that show each command from the outside. They
-// run in a folder of their own; $ROOT is the root of the project.
+// TestScripts runs the end-to-end scripts of each command. Each runs in its own directory, and
+// $ROOT is the root of the project.
 func TestScripts(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)

@@ -15,8 +15,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Runs that look alike are told once, with the one to look at; a long list of the others
-// is cut.
+// A sweep prints similar failures as one group with a representative seed, and shortens a long
+// list of other seeds.
 func TestGroupsAreTold(t *testing.T) {
 	var reds []run.Red
 	for seed := uint64(1); seed <= 30; seed++ {
@@ -50,8 +50,8 @@ func TestGroupsAreTold(t *testing.T) {
 	require.Less(t, strings.Index(text, "AckDurable"), strings.Index(text, "OffsetUnique"), "the shortest first")
 }
 
-// TestInterruptedSweep: runs that were made stay, and the same command comes to what it
-// would have come to without an interrupt; a violation that was seen is not undecided.
+// An interrupted sweep keeps its finished runs, and repeating the command gives the same result
+// as an uninterrupted one. If it has seen a violation, it fails and is not undecided.
 func TestInterruptedSweep(t *testing.T) {
 	t.Chdir(t.TempDir())
 	sweep := func(ctx context.Context, args ...string) (code int, out, log string) {
@@ -82,7 +82,8 @@ func TestInterruptedSweep(t *testing.T) {
 	require.Contains(t, out, "verdict pass: 100 pass, 0 fail, 0 undecided, 0 not run\n")
 }
 
-// interruptOnceThere is a context that ends soon after a file is there.
+// interruptOnceThere returns a context that is cancelled soon after a file matching pattern
+// appears.
 func interruptOnceThere(t *testing.T, pattern string) context.Context {
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {

@@ -25,8 +25,7 @@ func (w *interruptAt) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestTraceGenerateInterrupted: what was written stays, and the program says how
-// much that is.
+// An interrupted trace generate keeps the traces that it has written, and reports their number.
 func TestTraceGenerateInterrupted(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	out, dir := &interruptAt{n: 2, stop: stop}, t.TempDir()
@@ -41,7 +40,7 @@ func TestTraceGenerateInterrupted(t *testing.T) {
 	require.Equal(t, "trace-4.ndjson", files[1].Name())
 }
 
-// stopSoon is a context that ends once it was asked n times whether it has.
+// stopSoon is a context that is cancelled after n calls of Err.
 type stopSoon struct {
 	context.Context
 	n int
@@ -54,8 +53,7 @@ func (c *stopSoon) Err() error {
 	return nil
 }
 
-// TestScenariosInterrupted: those that were played are told, and the program says how
-// many that is.
+// An interrupted scenario command prints the results so far, and their number.
 func TestScenariosInterrupted(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

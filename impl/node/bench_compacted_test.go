@@ -27,16 +27,15 @@ const (
 	tail         = 300 // ops that a boot has to replay
 )
 
-// BenchmarkRecoveryCompacted opens a replica whose journal was compacted, after one
-// number of messages and after ten times as many, by turns, with the same ops behind the
-// checkpoint. few-ms and many-ms are the medians of the boots, until everything that is
-// known to be committed is materialized; few-cpu-ms and many-cpu-ms what they took of all
-// cores, which other work on the machine changes less, and ratio is what is between these.
-// Each boot finds the files in the cache. few-files and many-files are how many files a boot
-// opens, few-KB and many-KB what it reads of them: these do not depend on what else the
-// machine does. few-MB and many-MB are what the open replica
-// holds in memory then. checked-ms is when the messages that the boot of many took on
-// trust are checked.
+// BenchmarkRecoveryCompacted measures the startup of a replica with a compacted journal. It
+// alternates between a small log (few) and one with ten times as many messages (many), with the
+// same ops after the checkpoint and a warm page cache. It reports, for each:
+//   - ms: the median time until all committed ops are applied
+//   - cpu-ms: the CPU time, which depends less on load; ratio compares the two logs
+//   - files, KB: the files opened and the bytes read
+//   - MB: the heap of the open replica
+//
+// checked-ms is the time until the large log's old segments are verified.
 func BenchmarkRecoveryCompacted(b *testing.B) {
 	few, many := newCompacted(b, *compactedMessages/10), newCompacted(b, *compactedMessages)
 	for b.Loop() {
@@ -62,7 +61,7 @@ func BenchmarkRecoveryCompacted(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// compacted is a replica with messages, which is down.
+// compacted is a stopped replica with a compacted journal, and its measurements.
 type compacted struct {
 	o         Options
 	end       op.Offset
@@ -99,7 +98,7 @@ func (f countedFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// newCompacted fills a replica with n messages and some ops behind its last checkpoint.
+// newCompacted fills a replica with n messages, and some further ops after its last checkpoint.
 func newCompacted(b *testing.B, n int) *compacted {
 	o := benchOptions(b)
 	o.Replica.SegmentBytes, o.Replica.JournalBytes = 0, 64<<10
@@ -125,7 +124,7 @@ func newCompacted(b *testing.B, n int) *compacted {
 	return c
 }
 
-// boot opens the replica, and ends it.
+// boot measures one startup of the replica, and stops it again.
 func (c *compacted) boot(b *testing.B) {
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -152,13 +151,13 @@ func (c *compacted) boot(b *testing.B) {
 	p.Kill(1)
 }
 
-// ms is the median.
+// ms returns the median duration in milliseconds.
 func ms(took []time.Duration) float64 {
 	slices.Sort(took)
 	return float64(took[len(took)/2].Microseconds()) / 1000
 }
 
-// checked opens the replica and waits until it has nothing left to do.
+// checked opens the replica and returns the milliseconds until it has verified all old segments.
 func (c *compacted) checked(b *testing.B) float64 {
 	begun := time.Now()
 	p, err := OpenPartition(c.o, 1)

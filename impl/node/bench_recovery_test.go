@@ -19,11 +19,11 @@ import (
 	"purgelab/model/op"
 )
 
-// BenchmarkRecovery opens a replica whose whole log has to be replayed, since no
-// checkpoint was ever made. One message is one op; µs/message, from the beginning
-// until all that is known to be committed is materialized, should not grow with
-// their number; cpu-µs/message is the same without the waiting. ms-to-answer has the election in it, which the timers decide.
-// heap-MB is what the open replica holds, alloc-MB what it took to open it.
+// BenchmarkRecovery measures the startup of a replica that has no checkpoint and must replay its
+// whole log, at one message per op. µs/message, the time until all committed ops are applied,
+// should not grow with the log; cpu-µs/message excludes waiting. ms-to-answer includes the
+// election timeout. heap-MB is the heap of the open replica, and alloc-MB what opening it
+// allocated.
 func BenchmarkRecovery(b *testing.B) {
 	for _, n := range []int{10_000, 100_000, 1_000_000} {
 		b.Run(fmt.Sprintf("messages=%d", n), func(b *testing.B) {
@@ -102,15 +102,14 @@ func appendUpTo(b *testing.B, p *Partition, n int) {
 	}
 }
 
-// cpuTime is what this process has used of all cores.
+// cpuTime returns the CPU time that this process has used.
 func cpuTime(b *testing.B) time.Duration {
 	var r syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &r))
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// syncAll makes all files below root durable, so that the next one who syncs
-// does not pay for what was left out.
+// syncAll fsyncs all files below root, so that a later measurement does not pay for their writes.
 func syncAll(b *testing.B, root string) {
 	require.NoError(b, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
@@ -124,7 +123,7 @@ func syncAll(b *testing.B, root string) {
 	}))
 }
 
-// unsyncedFS leaves out the syncs: to fill a disk faster, never to keep anything.
+// unsyncedFS skips fsyncs, so that a benchmark can fill a disk faster.
 type unsyncedFS struct{ vfs.FS }
 
 type unsyncedFile struct{ vfs.File }

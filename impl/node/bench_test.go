@@ -24,7 +24,7 @@ const (
 	benchTurn    = 400 // appends
 )
 
-// benchOptions are those of one replica as a broker would run it.
+// benchOptions returns the options with which a server would run a single replica.
 func benchOptions(b *testing.B) Options {
 	o := options(b)
 	o.Tick = DefaultTick
@@ -32,13 +32,10 @@ func benchOptions(b *testing.B) Options {
 	return o
 }
 
-// BenchmarkAppend is what a client waits for: 16 of them append one message at a
-// time to one replica. Beside it, in turns and in the same run, stands a bare
-// loop that writes the bytes that the journal wrote, in the same batches, with
-// as many calls of fdatasync. of-bare is how much of its speed is left: the median
-// of many short turns, since whatever else the machine does falls on some of them.
-// The journal makes its files long before it fills them, see journal.Options; the
-// bare loop appends, and of-bare-room is what is left of one that has such room, too.
+// BenchmarkAppend measures 16 clients that each append one message at a time to one replica. It
+// alternates with a bare loop that makes the journal's writes and fdatasync calls. The metric
+// of-bare is the median ratio of their speeds over many short turns, which evens out other load.
+// of-bare-room is the ratio to a bare loop whose file is preallocated like the journal's.
 func BenchmarkAppend(b *testing.B) {
 	for _, d := range []replica.Durability{replica.Persisted, replica.Replicated} {
 		b.Run(d.String(), func(b *testing.B) {
@@ -108,10 +105,10 @@ func appendMany(b *testing.B, p *Partition, n int) time.Duration {
 	return time.Since(begun)
 }
 
-// syncCall stands in a journalLog for a sync; other entries are lengths of writes.
+// syncCall marks an fsync in a journalLog. The other entries are the lengths of writes.
 const syncCall = -1
 
-// journalLog is what was done to the files of the journal, in order.
+// journalLog records the writes and fsyncs of the journal's files, in order.
 type journalLog struct {
 	mu    sync.Mutex
 	calls []int
@@ -160,7 +157,8 @@ func (w watchedFile) Sync(l vfs.Label) error {
 	return w.File.Sync(l)
 }
 
-// bare is a file that is only ever appended to, or filled if it has room.
+// bare is the benchmark's baseline: a plain file, optionally preallocated, that is written
+// sequentially.
 type bare struct {
 	f   *os.File
 	off int64

@@ -215,9 +215,8 @@ func fill(c *replica.Config) {
 // the default tick.
 const tickBudget = 4 << 20
 
-// stored tells the files of messages and bookmarks, which are appended to without a
-// sync: the journal has what they lack. It is the one file that must be written at
-// once.
+// stored reports whether a path is a segment or a bookmark log. Appends to those may be buffered,
+// because the journal can restore them.
 func stored(path string) bool {
 	name := filepath.Base(path)
 	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
@@ -233,7 +232,8 @@ func (n *Node) View() (replica.View, error) {
 	return v, nil
 }
 
-// look reads the machine; false if it has stopped.
+// look calls f with the replica between two of its steps, and returns false if the node has
+// stopped.
 func (n *Node) look(f func(*replica.Replica)) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -246,7 +246,7 @@ func (n *Node) look(f func(*replica.Replica)) bool {
 // Done is closed when the node has stopped, by itself or because it was told to.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
-// why is the reason of a node that has stopped.
+// why returns the reason why the node stopped.
 func (n *Node) why() error {
 	if n.err != nil {
 		return fmt.Errorf("%w: %w", ErrStopped, n.err)
@@ -261,8 +261,7 @@ func (n *Node) Close() error {
 	return n.err
 }
 
-// Kill stops the node as the end of its process would: nothing is synced or
-// finished any more.
+// Kill stops the node like a process crash, without fsyncing or finishing anything.
 func (n *Node) Kill() { n.stop(false) }
 
 func (n *Node) stop(clean bool) {

@@ -69,8 +69,8 @@ func poll(t *testing.T, p *Partition, max uint32) []string {
 	return out
 }
 
-// TestContract: what clients see of one replica and of three, across restarts of
-// every kind.
+// TestContract checks the replies that clients get from one and from three replicas, across every
+// kind of restart.
 func TestContract(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
 		for _, clean := range []bool{true, false} {
@@ -116,8 +116,8 @@ func TestContract(t *testing.T) {
 	}
 }
 
-// TestClients: many at once, while replicas are killed and restarted; every
-// append that was answered is there once, at its offset.
+// With concurrent clients, and replicas being killed and restarted, every acknowledged append is
+// stored once, at its reported offset.
 func TestClients(t *testing.T) {
 	o := options(t)
 	p := partition(t, o, 3)
@@ -162,9 +162,8 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// TestPowerLoss: under a policy that syncs nothing a replica that was not stopped
-// before its machine lost power comes back as another member, and one that was
-// stopped as itself.
+// Under the replicated policy, a replica rejoins as a new member after a power loss, but keeps
+// its identity if it was stopped cleanly before.
 func TestPowerLoss(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		o := options(t)
@@ -193,7 +192,7 @@ func TestPowerLoss(t *testing.T) {
 	}
 }
 
-// joins waits until a replica has all messages up to end, and a vote.
+// joins waits until a replica is a voter and has all messages up to end.
 func joins(t *testing.T, n *Node, end op.Offset) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -205,9 +204,8 @@ func joins(t *testing.T, n *Node, end op.Offset) {
 	}, 20*time.Second, 5*time.Millisecond, "it has all messages, and a vote")
 }
 
-// TestEmptyDisk: a replica whose disk is gone knows it by itself, whether its process
-// was restarted or all of them. One of three joins again as another member; one that is
-// alone does not begin anew.
+// A replica detects that its disk was emptied, whether it restarts alone or with all others. One
+// of three rejoins as a new member; a sole replica refuses to start.
 func TestEmptyDisk(t *testing.T) {
 	for _, all := range []bool{false, true} {
 		o := options(t)
@@ -240,8 +238,8 @@ func TestEmptyDisk(t *testing.T) {
 	require.ErrorAs(t, err, &lost)
 }
 
-// TestStopped: what was not answered has an unknown outcome, and a folder has
-// one replica at a time.
+// Requests in progress when a node stops have an unknown outcome. Only one replica at a time can
+// open a directory.
 func TestStopped(t *testing.T) {
 	o := options(t)
 	o.Replica.ID, o.Replica.Members = 1, []int{1, 2, 3} // nobody to agree with
@@ -264,7 +262,7 @@ func TestStopped(t *testing.T) {
 	require.ErrorIs(t, err, ErrStopped)
 }
 
-// TestDefaults: who sets nothing gets a broker that works.
+// A node works with the default options.
 func TestDefaults(t *testing.T) {
 	p := partition(t, Options{Root: t.TempDir() + "/p0"}, 1)
 	r := ask(t, p, &op.Request{Kind: op.Register})
@@ -289,7 +287,7 @@ func TestForeign(t *testing.T) {
 	require.Equal(t, []string{"mine"}, poll(t, partition(t, o, 1), 9))
 }
 
-// brokenSync fails the syncs of the journal once it is told to.
+// brokenSync makes the journal's fsyncs fail once it is switched on.
 type brokenSync struct {
 	vfs.FS
 	broken *atomic.Bool
@@ -312,7 +310,7 @@ func (b brokenFile) Sync(l vfs.Label) error {
 	return b.File.Sync(l)
 }
 
-// TestDiskError: a disk whose sync fails stops the node, and nobody is answered.
+// A failed fsync stops the node, and the pending requests are not acknowledged.
 func TestDiskError(t *testing.T) {
 	o := options(t)
 	o.Replica.ID, o.Replica.Members = 1, []int{1}

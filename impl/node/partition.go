@@ -15,10 +15,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Partition is all replicas of a partition in this process, numbered from 1, each
-// in the folder replica-<number> below Root. The file created there says that the disks of
-// all of them were formatted. Its methods are safe for concurrent
-// use, but a replica must not be started twice at once.
+// Partition runs all replicas of a partition in this process. They are numbered from 1, each with
+// the directory replica-<number> below Root. The file "created" there records that all were
+// formatted. The methods are safe for concurrent use, but two calls must not start the same
+// replica at once.
 type Partition struct {
 	o     Options
 	links Links
@@ -27,9 +27,8 @@ type Partition struct {
 	guess int     // who leads, as far as anybody said
 }
 
-// OpenPartition boots a number of replicas, which it creates if Root does not say that
-// they were. o says what all of them have in common: its Root is the folder of all, ID and
-// Members are filled in.
+// OpenPartition starts the given number of replicas, and first formats them if Root is new. o
+// holds their common options; ID and Members are filled in.
 func OpenPartition(o Options, replicas int) (*Partition, error) {
 	p := &Partition{o: o, nodes: make([]*Node, replicas), guess: 1}
 	p.o.Replica.Members = host.Members(replicas)
@@ -130,12 +129,11 @@ func (p *Partition) Close() error {
 	return err
 }
 
-// askAgain is the pause after an answer that means that nobody leads yet.
+// askAgain is the pause before a retry while there is no leader.
 const askAgain = 5 * time.Millisecond
 
-// Do asks the leader, and looks for one as long as replicas say that the request
-// had no effect because they do not lead. An error says nothing about whether it
-// took effect.
+// Do sends a request to the leader, and retries while replicas answer that they do not lead.
+// After an error the outcome is unknown.
 func (p *Partition) Do(ctx context.Context, req *op.Request) (op.Reply, error) {
 	for {
 		p.mu.Lock()

@@ -11,9 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestTransfer: a replica that was down while the others dropped what it needs gets
-// their state in chunks, on real files, and goes on from there, also after it was
-// killed.
+// A replica that missed compacted ops catches up by state transfer on real files, and keeps the
+// result after it is killed.
 func TestTransfer(t *testing.T) {
 	o := options(t)
 	o.Replica.Compact = replica.Compaction{Ops: 20}

@@ -9,9 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// What the log of a new incarnation ends with, and nobody knew to be committed, is there,
-// but the positions that it had in the one before are refused: in that one another message
-// may have been acknowledged there.
+// A new incarnation keeps the uncommitted tail of its base log, but rejects old positions within
+// that tail, because the previous incarnation may have acknowledged other messages there.
 func TestPositionsBeyondWhatWasAgreed(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()

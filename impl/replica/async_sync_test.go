@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// beside drives a cluster whose syncs are made beside other steps: between the
-// moment at which one is asked for and its end anything may happen.
+// beside drives a cluster with asynchronous fsyncs: any other step may occur between the request
+// for an fsync and its completion.
 type beside struct {
 	*cluster
 	rand  *rand.Rand
@@ -71,7 +71,7 @@ func (b *beside) restart(id int, power bool) error {
 	return b.boot(id)
 }
 
-// step does one thing at random; machines crash if they may.
+// step performs one random action, which may be a crash if crashes is set.
 func (b *beside) step(crashes bool) {
 	id := 1 + b.rand.IntN(len(b.replicas))
 	switch k := b.rand.IntN(100); {
@@ -97,7 +97,7 @@ func (b *beside) step(crashes bool) {
 	}
 }
 
-// rest lets the cluster come to rest, with a leader.
+// rest runs the cluster until it is idle and has a leader.
 func (b *beside) rest() {
 	for range 100_000 {
 		busy := false
@@ -129,8 +129,7 @@ func (b *beside) rest() {
 
 var errLost = errors.New("an acknowledged message is not there")
 
-// check loses the power of all machines at once and compares what was acknowledged
-// with what is there.
+// check cuts the power on all machines, and verifies that every acknowledged append survived.
 func (b *beside) check() error {
 	for id := range b.replicas {
 		if err := b.restart(id+1, true); err != nil {
@@ -149,8 +148,8 @@ func (b *beside) check() error {
 	return nil
 }
 
-// TestSyncBesideKeepsWhatWasAcknowledged: whatever happens during syncs, and
-// whenever power is lost.
+// With asynchronous fsyncs, acknowledged appends survive any interleaving and a power loss at any
+// time.
 func TestSyncBesideKeepsWhatWasAcknowledged(t *testing.T) {
 	acked := 0
 	for seed := range uint64(60) {
@@ -165,7 +164,7 @@ func TestSyncBesideKeepsWhatWasAcknowledged(t *testing.T) {
 	require.Greater(t, acked, 3000)
 }
 
-// TestSyncBesideNotMade: a driver that only says so is found out by the same check.
+// The same check catches a driver that reports an fsync as done without performing it.
 func TestSyncBesideNotMade(t *testing.T) {
 	found := 0
 	for seed := range uint64(20) {

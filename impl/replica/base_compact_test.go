@@ -12,8 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// logBytes is how much of the disk of a machine the logs in the directory of the
-// partition take, that of the base among them.
+// logBytes returns the size of a machine's base log, and that of all its logs for the partition.
 func (c *cluster) logBytes(id int) (base, all int64) {
 	fs := c.disks[id-1].FS()
 	var walk func(string)
@@ -39,9 +38,8 @@ func (c *cluster) logBytes(id int) (base, all int64) {
 	return base, all
 }
 
-// The log of a base is there until a checkpoint holds what it leads to, and no boot reads
-// anything of it then. So logs take as much in the tenth incarnation as in the second. Who
-// is new then takes a state.
+// The base log is removed once a checkpoint covers it, so disk use does not grow with the number
+// of incarnations. A new member then catches up by snapshot.
 func TestBaseIsCompacted(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		c := newClusterOf(t, n, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
@@ -82,8 +80,8 @@ func TestBaseIsCompacted(t *testing.T) {
 	}
 }
 
-// A crash of either kind at every disk call between a checkpoint and the removal of the
-// last file of the base: nothing is lost, and nothing stays.
+// A crash or power loss at any disk call between a checkpoint and the removal of the base log
+// loses no data and leaks no file.
 func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 	seen := map[vfs.Label]int{}
 	for _, power := range []bool{false, true} {
@@ -125,9 +123,8 @@ func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 	require.GreaterOrEqual(t, seen["journal.reclaim"], 2)
 }
 
-// TestKeptLogKeepsItsBase: a machine that lost its memory keeps the log of the member
-// before until it has joined, and the base that this goes on from, whatever checkpoints
-// it makes meanwhile: it is sealed and shows what that member had.
+// Until a suspect has rejoined, it keeps its previous member's log and that log's base, despite
+// later checkpoints. If it is sealed meanwhile, it reports that log.
 func TestKeptLogKeepsItsBase(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

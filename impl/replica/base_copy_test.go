@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// begin does what the metadata plane does: everybody is sealed and says what it
-// holds, and the next incarnation goes on from what is most. It tells from whom.
+// begin acts as the metadata plane: it seals all replicas, and starts the next incarnation from
+// the most up-to-date log. It returns that log's machine.
 func (c *cluster) begin() int {
 	from := max(1, c.cfg.Incarnation)
 	past := []Past{{from, c.cfg.Dir}}
@@ -50,7 +50,7 @@ func (c *cluster) begin() int {
 	return who
 }
 
-// powerLoss takes the power from everybody at once.
+// powerLoss cuts the power on all machines at once.
 func (c *cluster) powerLoss() {
 	for id := range c.disks {
 		c.crash(id+1, true)
@@ -69,8 +69,8 @@ func (c *cluster) records() []string {
 	return out
 }
 
-// A power loss of all, and the partition goes on from a prefix, under the next
-// incarnation; again and again.
+// After each of several total power losses, the partition continues from a prefix of its log, in
+// the next incarnation.
 func TestNewIncarnationGoesOn(t *testing.T) {
 	for _, p := range policies[1:] {
 		for _, n := range []int{1, 3, 5} {
@@ -118,8 +118,8 @@ func TestNewIncarnationGoesOn(t *testing.T) {
 	}
 }
 
-// Positions of older incarnations are good for what was agreed on in the generation
-// that is still there, and for nothing else, ever.
+// A position of an older incarnation stays valid only if it was known to be committed and its
+// generation is still current.
 func TestPositionsOfOlderIncarnations(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()
@@ -162,8 +162,8 @@ func TestPositionsOfOlderIncarnations(t *testing.T) {
 	require.Equal(t, "stale-incarnation i3:g5:-1", at(2, 0, 0))
 }
 
-// A crash of either kind at every disk call of a copy, on the machine that has the
-// log and on another one.
+// Copying a base log survives a crash or power loss at every disk call, both on the machine that
+// has the log and on another.
 func TestCrashAtEveryCallOfACopy(t *testing.T) {
 	for _, victim := range []int{1, 2} {
 		for _, power := range []bool{false, true} {
@@ -210,7 +210,7 @@ func TestCrashAtEveryCallOfACopy(t *testing.T) {
 	}
 }
 
-// Whoever is sealed stays so over a restart, and does nothing any more.
+// A sealed replica stays sealed after a restart, and processes nothing.
 func TestSealed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

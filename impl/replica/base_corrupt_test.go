@@ -10,8 +10,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// A copy of the base that is damaged before it is whole is begun anew, on the machine
-// that has the chosen log and on another one, whatever crash comes amid that.
+// If a partial copy of the base log is corrupt, the copy starts over, even with crashes in
+// between. That holds on the machine that has the log and on another.
 func TestRottenPartOfABase(t *testing.T) {
 	for _, chosen := range []bool{false, true} {
 		for _, power := range []bool{false, true} {

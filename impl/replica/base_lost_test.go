@@ -13,8 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// replace gives a machine an empty disk on which somebody made the folder of its
-// partition.
+// replace gives a machine a new disk with an empty partition directory.
 func (c *cluster) replace(id int) {
 	c.crash(id, true)
 	c.disks[id-1] = crashfs.New()
@@ -22,7 +21,7 @@ func (c *cluster) replace(id int) {
 	require.NoError(c.t, c.disks[id-1].FS().SyncDir("test", "."))
 }
 
-// retire removes what a machine has of the incarnations before.
+// retire removes a machine's directories of earlier incarnations.
 func (c *cluster) retire(id int) {
 	for _, p := range c.cfg.Base.Past {
 		require.NoError(c.t, datadir.RemoveAll(c.disks[id-1].FS(), p.Dir))
@@ -30,9 +29,9 @@ func (c *cluster) retire(id int) {
 	require.NoError(c.t, c.disks[id-1].FS().SyncDir("test", "."))
 }
 
-// The disk of the machine that has the chosen log is lost, or its log is damaged, before
-// anybody has a copy. That machine says so, the incarnation ends in which nobody lived,
-// and the next one goes on from the next best log, whole: again, until one is left.
+// If the chosen base log is lost or corrupt before anyone has copied it, its machine reports
+// that, and the next incarnation starts from the next best log. The test repeats this until one
+// log is left.
 func TestLostBase(t *testing.T) {
 	for name, lose := range map[string]func(c *cluster, id int){
 		"disk replaced": (*cluster).replace,
@@ -109,7 +108,7 @@ func TestLostBase(t *testing.T) {
 	}
 }
 
-// began counts how often an incarnation was said to have begun.
+// began counts the NewIncarnation events of incarnation i.
 func (c *cluster) began(i op.Incarnation) (n int) {
 	for _, e := range c.events {
 		if e.Action == "NewIncarnation" && op.Incarnation(e.Count) == i {
@@ -119,9 +118,8 @@ func (c *cluster) began(i op.Incarnation) (n int) {
 	return n
 }
 
-// Somebody has a copy: the machine that lost the chosen log gets that, and never says
-// that there is none. If all have to say what they hold just then, the copy is what
-// shows most.
+// If another machine has copied the base log, the machine that lost it fetches that copy and does
+// not report it as lost. If the partition is sealed meanwhile, the copy is the best log.
 func TestLostBaseThatWasCopied(t *testing.T) {
 	for _, ends := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
@@ -167,8 +165,8 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 	}
 }
 
-// A copy of a base that is not whole is no replica of its incarnation, though there is a
-// journal beside it already: what the machine had before is what it shows.
+// A machine with an incomplete copy of the base reports its log of the previous incarnation, even
+// if it has already created the new journal.
 func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

@@ -12,14 +12,14 @@ import (
 	"purgelab/model/op"
 )
 
-// copied: all replicas have a base.
+// copied reports whether all replicas have copied the base.
 func (c *cluster) copied() bool {
 	return !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r == nil || r.View().Copying })
 }
 
-// A new incarnation goes on from a log that was compacted: from a state and what comes
-// after it, on every machine; again and again. Sessions, bookmarks and positions that
-// were agreed on are good for it.
+// A new incarnation can start from a compacted log, which every machine copies as a snapshot and
+// the ops after it. Sessions, bookmarks and committed positions stay valid across several such
+// incarnations.
 func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 	for _, p := range policies[1:] {
 		for _, n := range []int{1, 3, 5} {
@@ -82,8 +82,8 @@ func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c.reach("a base everywhere", c.copied)
 }
 
-// A crash of either kind at every disk call of a machine that copies such a base, the
-// one that has it or another one, and of a suspect whose base begins with a state.
+// Copying a compacted base survives a crash or power loss at every disk call: on the machine that
+// has it, on another, and on a suspect.
 func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	cases := 0
 	for _, power := range []bool{false, true} {
@@ -130,9 +130,8 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	t.Logf("%d cases", cases)
 }
 
-// TestIncarnationWithoutAnOpOfItsOwnIsTold: the log that an incarnation goes on from
-// holds an op of the one before that was not committed there, so nobody told that this
-// one had begun. Whoever goes on from a state that ends where it began tells it.
+// If an incarnation never committed an op of its own, no NewIncarnation event was emitted for it.
+// A replica that starts from a snapshot at the end of that incarnation's base must emit it.
 func TestIncarnationWithoutAnOpOfItsOwnIsTold(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

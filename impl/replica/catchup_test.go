@@ -11,11 +11,11 @@ import (
 	"purgelab/model/op"
 )
 
-// busy lets ticks pass in each of which so many messages are appended, and a message
-// between replicas takes a sixth of a tick.
+// busy runs the cluster for some ticks with rate appends per tick, and a message delay of a sixth
+// of a tick.
 func (c *cluster) busy(ticks, rate int) { c.slowly(ticks, rate, 0, 1) }
 
-// slowly is busy, and the disk of one machine does one piece of work in so many ticks.
+// slowly is like busy, but the machine slow does only one piece of disk work per every ticks.
 func (c *cluster) slowly(ticks, rate, slow, every int) {
 	for range ticks {
 		c.now++
@@ -47,8 +47,8 @@ func (c *cluster) lags(id int) op.Number {
 	return c.replicas[c.leader()-1].committed - c.replicas[id-1].applied
 }
 
-// outdated is a cluster some members of which were down for so long that the log has
-// nothing for them any more, and are up again.
+// outdated returns a cluster in which some members have just restarted, after missing ops that
+// the others have compacted.
 func outdated(t *testing.T, members, down int) (c *cluster, ids []int) {
 	c = newClusterOf(t, members, moving)
 	c.elect()
@@ -64,9 +64,8 @@ func outdated(t *testing.T, members, down int) (c *cluster, ids []int) {
 	return c, ids
 }
 
-// Who has installed a checkpoint catches up while messages are appended all the time,
-// though the log keeps nothing below its last checkpoint, and that goes on meanwhile.
-// Then the log is short again.
+// A replica that has installed a snapshot catches up under constant appends, although the leader
+// compacts at every checkpoint. The leader's log then becomes short again.
 func TestCatchesUpUnderLoad(t *testing.T) {
 	loads := []struct{ members, down, rate int }{{3, 1, 1}, {3, 1, 2}, {3, 1, 4}, {5, 2, 2}}
 	if testing.Short() {
@@ -98,8 +97,8 @@ func TestCatchesUpUnderLoad(t *testing.T) {
 	}
 }
 
-// Those that have installed a checkpoint and go down then, one after the other, hold the
-// log, but not for ever; when they are up again, they catch up.
+// Replicas that install a snapshot and then go down delay the leader's compaction only for a
+// limited time. They catch up when they return.
 func TestCatchingUpIsGivenUp(t *testing.T) {
 	c, ids := outdated(t, 5, 2)
 	lead := c.replicas[c.leader()-1]
@@ -126,9 +125,8 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 	}
 }
 
-// Whoever has installed a checkpoint and is up, but slow, is waited for as long as it comes
-// closer. One that is slower than the log grows falls back, or comes no closer than it
-// was, and is given up; what it lacks when it is faster again it gets by another transfer.
+// After an install, the leader delays compaction for a slow replica as long as that replica is
+// gaining on it. One that falls further behind needs another transfer.
 func TestSlowOneCatchesUp(t *testing.T) {
 	for _, x := range []struct {
 		rate, every, least, most int // of appends in a tick; ticks of a piece of work; ticks that it is waited for

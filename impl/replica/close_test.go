@@ -48,7 +48,7 @@ func (f *handle) Close() error {
 	return f.File.Close()
 }
 
-// A replica that has a base, and sends its state, lets all files go.
+// Close closes all files of a replica that has a base log and is sending a snapshot.
 func TestCloseLetsAllFilesGo(t *testing.T) {
 	c := newClusterOf(t, 1, moving)
 	c.elect()
@@ -81,8 +81,8 @@ func TestCloseLetsAllFilesGo(t *testing.T) {
 	}
 }
 
-// Who has copied a base, of a log or of a state, its own or another one's, has nothing
-// open but what a boot opens; and nothing is open after a copy that was not ended.
+// Copying a base, whether a log or a snapshot, local or remote, leaks no open file. Neither does
+// an interrupted copy.
 func TestCopyLetsAllFilesGo(t *testing.T) {
 	for _, moves := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) {

@@ -18,8 +18,7 @@ import (
 	"purgelab/model/op"
 )
 
-// cluster is replicas in one loop with nothing lost between them: what is under
-// test is one replica's steps, not the network.
+// cluster runs replicas in one loop over a lossless network, to test the steps of a replica.
 type cluster struct {
 	t        testing.TB
 	cfg      Config
@@ -102,7 +101,7 @@ func (c *cluster) crash(id int, power bool) {
 	}
 }
 
-// step gives one input; a crashed disk takes the replica down.
+// step passes one input to a replica, and takes the replica down if its disk crashes.
 func (c *cluster) step(id int, in Input) (work bool) {
 	r := c.replicas[id-1]
 	if r == nil {
@@ -152,9 +151,8 @@ func (c *cluster) settle() {
 	c.t.Fatal("the cluster does not come to rest")
 }
 
-// turn lets a tick pass, and goes on until nothing is left to do, or until stop is so,
-// which is asked before everything that is done. A message that lost is true of does not
-// arrive.
+// turn advances one tick and runs until the cluster is idle, or stop returns true. It drops the
+// messages for which lost returns true.
 func (c *cluster) turn(stop func() bool, lost func(m *Message) bool) {
 	c.now += 10
 	for id := range c.replicas {
@@ -222,7 +220,7 @@ func (c *cluster) ask(req *op.Request) uint64 {
 	return c.token
 }
 
-// do waits for the answer.
+// do sends a request to the leader and waits for the reply.
 func (c *cluster) do(req *op.Request) op.Reply {
 	token := c.ask(req)
 	c.settle()

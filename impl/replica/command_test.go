@@ -10,8 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestCommandsComeBack: a leader that takes a command from memory executes what the
-// others decode, in every field.
+// A command that the leader executes from memory equals, in every field, the one that followers
+// decode from the log.
 func TestCommandsComeBack(t *testing.T) {
 	f := fuzz.NewWithSeed(1).NilChance(0.3).NumElements(1, 4)
 	for range 2000 {
@@ -30,8 +30,8 @@ func TestOnlyAResumedBatchIsOfVersion2(t *testing.T) {
 	}
 }
 
-// TestProposalsAreForgotten: of what a leader proposed, nothing is kept once it is
-// committed, be it found in memory or read back.
+// A leader frees its copy of a proposal once the op is committed, whether it was applied from
+// memory or read back from the journal.
 func TestProposalsAreForgotten(t *testing.T) {
 	r := &proposer{origin: 7}
 	var data [][]byte

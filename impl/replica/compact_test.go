@@ -13,7 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// compacting is a configuration of which journals stay short.
+// compacting configures frequent compaction, so that journals stay short.
 func compacting(cfg *Config) {
 	cfg.CheckpointOps, cfg.JournalBytes = 6, 600
 	cfg.Compact = Compaction{Ops: 10, Keep: 2}
@@ -32,8 +32,8 @@ func (c *cluster) journalFiles(id int) int {
 	return n
 }
 
-// Journals are compacted up to what a checkpoint covers, under every design that can
-// do so, and everything is there after a boot: messages, bookmarks, sessions, purges.
+// In every design, the journal is compacted up to the checkpoint, and messages, bookmarks,
+// sessions and purges survive a restart.
 func TestJournalsAreCompacted(t *testing.T) {
 	for _, design := range []Design{Ordered, Advance} {
 		for _, power := range []bool{false, true} {
@@ -77,7 +77,7 @@ func TestJournalsAreCompacted(t *testing.T) {
 	}
 }
 
-// By bytes, too; and what is to be kept stays.
+// Compaction can also be triggered by size, and keeps the configured number of ops.
 func TestCompactionPolicy(t *testing.T) {
 	for _, x := range []struct {
 		policy   Compaction
@@ -121,8 +121,8 @@ func TestCompactionFails(t *testing.T) {
 	}
 }
 
-// A crash of either kind at every disk call of a life with compactions: the replica
-// boots, has everything, and leaves nothing behind.
+// After a crash or power loss at any disk call of a run with compactions, the replica restarts
+// with all its data and leaks no file.
 func TestCrashAtEveryCallOfCompaction(t *testing.T) {
 	cases := 0
 	for _, power := range []bool{false, true} {

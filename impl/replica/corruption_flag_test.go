@@ -11,9 +11,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Messages that a boot takes on trust are damaged, or are read wrongly when they are
-// checked. The replica stops, and the next boot reads them all: it is suspect, or refuses
-// if it is alone, or goes on if the disk is as it should be.
+// If verification finds corruption in old segments, the replica stops, and the next startup scans
+// them all. It then becomes suspect, refuses to start if it is the only replica, or continues if
+// only the read was faulty.
 func TestDamageOfWhatABootTakesOnTrust(t *testing.T) {
 	const file, note = "p0/gen-0/seg-00000000000000000000.log", "p0/doubt"
 	for _, n := range []int{1, 3} {

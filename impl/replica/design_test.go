@@ -18,7 +18,7 @@ func TestParseDesign(t *testing.T) {
 	require.ErrorContains(t, err, "must be one of ordered, reset-record, advance")
 }
 
-// In the design advance a purge is numbered, repeatable, and moves the start.
+// In the design advance, a purge moves the start offset, and its session deduplicates retries.
 func TestAdvance(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.cfg.Design = Advance

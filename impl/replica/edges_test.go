@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Leaders' clocks differ: a later leader's may lie behind.
+// Timestamps never decrease, even if a new leader's clock is behind.
 func TestTimestampsNeverFall(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()
@@ -21,7 +21,7 @@ func TestTimestampsNeverFall(t *testing.T) {
 	require.EqualValues(t, 5000, c.append("c").Timestamp, "nor across a purge")
 }
 
-// The session whose last execution is the oldest goes.
+// A full session table evicts the session that has gone longest without executing a request.
 func TestSessionTableEvictsTheLeastRecentlyUsed(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()
@@ -40,8 +40,8 @@ func TestSessionTableEvictsTheLeastRecentlyUsed(t *testing.T) {
 	}
 }
 
-// A disk that shows the effect of an op which its journal does not hold has
-// forgotten what it acknowledged: it must not vote or serve.
+// If the engine holds the effect of an op that the journal lacks, the journal has lost
+// acknowledged data, and the replica must not vote or serve.
 func TestForgottenJournalIsRefused(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()
@@ -122,8 +122,7 @@ func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	require.EqualValues(t, 1, c.replicas[old-1].eng.Facts().Generation)
 }
 
-// A round of reads whose answer never comes is asked again, with a context of
-// its own.
+// If a leader's ReadIndex request gets no answer, it is repeated with a new context.
 func TestLostReadsAreAskedAgain(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

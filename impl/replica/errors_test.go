@@ -14,7 +14,7 @@ import (
 	"purgelab/model/op"
 )
 
-// breaks restarts replica id with rules on its disk.
+// breaks restarts replica id with the given disk fault rules.
 func (c *cluster) breaks(id int, rules ...string) *faultfs.Set {
 	s := c.rules(id, rules...)
 	c.crash(id, false)
@@ -23,7 +23,7 @@ func (c *cluster) breaks(id int, rules ...string) *faultfs.Set {
 	return s
 }
 
-// rules makes rules those of the disk of replica id from its next boot on.
+// rules sets the disk fault rules of replica id, from its next start on.
 func (c *cluster) rules(id int, rules ...string) *faultfs.Set {
 	s := faultfs.NewSet()
 	for _, text := range rules {
@@ -56,10 +56,8 @@ func (c *cluster) tick() {
 	c.settle()
 }
 
-// A step of a purge that fails, whichever call of it and however, leaves what is
-// applied below the purge while consensus goes on, and is taken again until it
-// succeeds; then nothing old is there, and all that is fresh, also after a power
-// loss.
+// If any disk call of a purge fails, the step is retried while consensus continues, and no later
+// op is applied meanwhile. Afterwards only the new messages exist, also after a power loss.
 func TestFailedPurgeStepIsTakenAgain(t *testing.T) {
 	for _, action := range []string{"fail-before", "fail-after", "sync-forget", "sync-evict", "no-space", "short-write"} {
 		nth := 1
@@ -112,9 +110,8 @@ func TestFailedPurgeStepIsTakenAgain(t *testing.T) {
 	}
 }
 
-// A failed sync of a directory, whichever and whatever came of the names, stops the
-// replica: it is not tried again and believed. When the machine is back all that was
-// acknowledged is there, and nothing that was purged.
+// A failed directory fsync stops the replica and is not retried. After a reboot, all acknowledged
+// data is present and no purged data has returned.
 func TestFailedSyncOfADirectoryStops(t *testing.T) {
 	for _, action := range []string{"fail-before", "fail-after", "names-forget"} {
 		seen := map[string]bool{}
@@ -212,8 +209,8 @@ func checkpointed(c *cluster) (n op.Number) {
 	return n
 }
 
-// A failed write of an op, whose session must not take the second try for a
-// repeat of the first.
+// If writing an op's effect fails, the retry must not be mistaken for a duplicate request of its
+// session.
 func TestFailedWriteOfAnOpIsTakenAgain(t *testing.T) {
 	for _, rule := range []string{"no-space label=segment times=2", "short-write label=segment bytes=50", "fail-after op=create label=segment", "fail-before label=bookmark times=2", "short-write label=bookmark bytes=50"} {
 		c := newCluster(t, 1, 0)
@@ -235,8 +232,7 @@ func TestFailedWriteOfAnOpIsTakenAgain(t *testing.T) {
 	}
 }
 
-// What leaves open what is durable stops the replica. After a restart of the
-// machine all that was acknowledged is there.
+// A failed fsync stops the replica. After a reboot, all acknowledged data is present.
 func TestFailedSyncStopsTheReplica(t *testing.T) {
 	for _, rule := range []string{
 		"sync-forget label=journal", "sync-evict label=journal", "fail-before label=journal op=write", "no-space label=journal",
@@ -270,8 +266,8 @@ func TestFailedSyncStopsTheReplica(t *testing.T) {
 	}
 }
 
-// Why the machine and not the process must be restarted after a failed sync: what
-// a cache still shows is read, acknowledged, and gone after a power loss.
+// This test shows why a failed fsync needs a reboot: a restarted process reads the lost data from
+// the page cache and acknowledges it, and a power loss then removes it.
 func TestRestartOfTheProcessAfterAFailedSyncLies(t *testing.T) {
 	for _, machine := range []bool{true, false} {
 		c := newCluster(t, 1, 0)
@@ -301,8 +297,8 @@ func TestRestartOfTheProcessAfterAFailedSyncLies(t *testing.T) {
 	}
 }
 
-// A leader whose purge fails for ever lets another one lead, which finishes it;
-// the first one follows, and catches up once its disk works.
+// A leader whose purge keeps failing gives up leadership. Its successor finishes the purge, and
+// it catches up once its disk works.
 func TestStuckLeaderLetsAnotherLead(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -358,8 +354,8 @@ func TestStuckLeaderLetsAnotherLead(t *testing.T) {
 	require.False(t, c.replicas[bad-1].stuck())
 }
 
-// A read that fails changes nothing: the client may ask again. One that finds
-// damage stops the replica for good.
+// An I/O error in a read changes nothing, and the client may retry. A read that finds corruption
+// stops the replica.
 func TestFailedReads(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()

@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// moving is a configuration of which whoever is down for a while needs a transfer, in
-// several chunks.
+// moving configures the cluster so that a replica that was down for a while needs a state
+// transfer of several chunks.
 func moving(cfg *Config) {
 	compacting(cfg)
 	cfg.Compact.Keep, cfg.SegmentBytes = 0, 400
@@ -32,7 +32,7 @@ func (c *cluster) count(id int, a observe.Action, kind string) (n int) {
 	return n
 }
 
-// whole: every replica is up, a voter, and has everything.
+// whole reports whether every replica is up, a voter, and caught up.
 func (c *cluster) whole() bool {
 	for _, r := range c.replicas {
 		if r == nil {
@@ -42,7 +42,7 @@ func (c *cluster) whole() bool {
 	return c.rejoined()
 }
 
-// same demands that all replicas show the same.
+// same requires all replicas to have the same visible state.
 func (c *cluster) same() {
 	var want string
 	for id, r := range c.replicas {
@@ -57,7 +57,8 @@ func (c *cluster) same() {
 	}
 }
 
-// history makes n more messages, with a bookmark, and a purge before the last few.
+// history appends n messages and stores a bookmark, with an optional purge before the last few
+// messages.
 func (c *cluster) history(n int, purge op.Generation) {
 	for k := range n {
 		if purge > 0 && k == n-4 {
@@ -71,8 +72,8 @@ func (c *cluster) history(n int, purge op.Generation) {
 	}
 }
 
-// A follower that was down while the others dropped what it needs gets a checkpoint
-// instead, and goes on from there: the same messages, bookmarks, sessions, members.
+// A follower that missed compacted ops catches up by snapshot, and ends with the same messages,
+// bookmarks, sessions and membership.
 func TestCatchesUpByTransfer(t *testing.T) {
 	for _, design := range []Design{Ordered, Advance} {
 		for _, purge := range []op.Generation{0, 7} {
@@ -124,7 +125,8 @@ func TestCatchesUpByTransfer(t *testing.T) {
 	}
 }
 
-// A leader may need whom it offers its state to, to commit anything in its term.
+// A leader can send a snapshot even if it needs the receiver in order to commit anything in its
+// term.
 func TestLeaderNeedsWhoFetches(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -142,8 +144,7 @@ func TestLeaderNeedsWhoFetches(t *testing.T) {
 	require.Equal(t, 1, c.count(behind, "CommitInstall", ""))
 }
 
-// An empty disk, and a member that lost its memory, get a checkpoint: the log that
-// would bring them up to date is not there any more.
+// After compaction, a member that lost its disk or its unsynced data rejoins by snapshot.
 func TestRejoinsByTransfer(t *testing.T) {
 	for _, p := range policies {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = p; moving(cfg) })
@@ -166,8 +167,8 @@ func TestRejoinsByTransfer(t *testing.T) {
 	}
 }
 
-// crashesAt lets the disk of a replica that is down crash at the nth call from now on.
-// The label of that call is there once it was made.
+// crashesAt makes a stopped replica's disk crash at the nth call from now. The result points to
+// that call's label once it has occurred.
 func (c *cluster) crashesAt(id, nth int) *vfs.Label {
 	hit := new(vfs.Label)
 	c.disks[id-1].Arm(func(l vfs.Label, _ string) crashfs.Action {
@@ -180,7 +181,7 @@ func (c *cluster) crashesAt(id, nth int) *vfs.Label {
 	return hit
 }
 
-// pulls lets so much time pass that a transfer is under way.
+// pulls runs the cluster long enough for a transfer to be in progress.
 func (c *cluster) pulls() {
 	for range 12 {
 		c.now += 10
@@ -191,9 +192,8 @@ func (c *cluster) pulls() {
 	}
 }
 
-// A crash of either kind at every disk call of a replica that catches up by a
-// transfer, with a purge committed while it does: it has the old state or the new one,
-// goes on with what it has got, and nothing is left over.
+// A receiver suffers a crash or power loss at every disk call of a transfer, while a purge
+// commits. It must have the old or the new state, resume the transfer, and leak no file.
 func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 	cases, resumed, installed := 0, 0, 0
 	for _, power := range []bool{false, true} {

@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// In the place of the disk of a machine there is one that another replica has used: it is
-// refused, with the record of its member or without, and nothing on it is changed.
+// A replica refuses a disk that belongs to another replica, with or without its member record,
+// and changes nothing on it.
 func TestLostAndForeign(t *testing.T) {
 	for _, p := range policies {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = p })
@@ -33,8 +33,8 @@ func TestLostAndForeign(t *testing.T) {
 	}
 }
 
-// A disk that another design has purged on is refused, whichever of the two it is:
-// its records are no boundary here, and without one what was purged would come back.
+// A replica refuses a disk on which the other engine has purged. It cannot use that purge's
+// records, and ignoring them would bring purged data back.
 func TestAnotherDesign(t *testing.T) {
 	for _, d := range []struct {
 		was, is Design

@@ -9,7 +9,7 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// offerOf gives a replica a manifest of the leader, and the refusals that this brings.
+// offerOf delivers a manifest from the leader to a replica, and returns the resulting refusals.
 func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 	before := len(c.events)
 	c.replicas[id-1].offered(uint64(lead))
@@ -17,9 +17,8 @@ func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 	return c.refusals(id, before)
 }
 
-// TestRefusesWhatItsLogHolds: an offer of an op that the log has, committed or not, is
-// refused, since what was acknowledged above it would be dropped; an op of another term
-// is not the one that the log has.
+// A replica refuses a snapshot whose op is already in its log, even uncommitted, because the
+// install would discard later acknowledged entries. The same op in another term does not count.
 func TestRefusesWhatItsLogHolds(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -43,7 +42,7 @@ func TestRefusesWhatItsLogHolds(t *testing.T) {
 	require.NotNil(t, r.fetch.pull)
 }
 
-// endOfPull notes everything, and tells when all that a replica fetches is durable.
+// endOfPull records events, and calls ended when a replica has durably staged a whole snapshot.
 type endOfPull struct {
 	*cluster
 	ended func()
@@ -56,8 +55,8 @@ func (s endOfPull) Observe(e observe.Event) {
 	}
 }
 
-// TestRefusesAtTheVeryEnd: a replica that came by what it fetches in another way, when
-// all of it was stored, does not install it.
+// A replica that has caught up from the log by the time a snapshot is fully staged does not
+// install it.
 func TestRefusesAtTheVeryEnd(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A partition that was created again has nothing to do with its namesake: not
-// its positions, not its clients' requests, not its replicas' messages.
+// A re-created partition rejects the positions, client requests and replica messages of its
+// predecessor.
 func TestNamesakeHasNoEffect(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.cfg.Incarnation = 2

@@ -46,7 +46,7 @@ func (s strike) String() string {
 
 var strikes = []strike{{}, {after: true}, {power: true}, {after: true, power: true}}
 
-// behind is a cluster, all of it down, of which one member needs a transfer.
+// behind is a stopped cluster in which one member needs a state transfer.
 type behind struct {
 	*cluster
 	id    int
@@ -57,8 +57,8 @@ type behind struct {
 	suspects int // boots of a member that had lost its memory
 }
 
-// shows is what a replica shows, but for a floor of its own, and for the members where
-// they change because one of them lost its memory.
+// shows formats a replica's visible state. It omits a floor that the replica chose itself, and
+// the membership if a rejoin changes it.
 func (c *cluster) shows(r *Replica) string {
 	f := r.eng.Facts()
 	records, err := r.eng.Read(f.Start, 1<<20)
@@ -121,7 +121,7 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 	return b
 }
 
-// life of the member that is behind, on copies of the disks.
+// life is one execution of the lagging member, on copies of the cluster's disks.
 type life struct {
 	*cluster
 	of    *behind
@@ -148,8 +148,8 @@ func (b *behind) life() *life {
 	return &life{cluster: c, of: b}
 }
 
-// lives boots and goes on until all is there and nothing is left over, or until it is
-// struck; it tells whether it was, and at which call.
+// lives starts the member and runs until it has caught up and cleaned up, or until the planned
+// crash. It reports whether the crash occurred, and at which call.
 func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	id := l.of.id
 	disk := l.disks[id-1]
@@ -187,7 +187,7 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	return at, true
 }
 
-// judge demands the old state or the new one of a member that was just opened.
+// judge requires a member that has just started to have exactly the old or the new state.
 func (l *life) judge(name string) {
 	r := l.replicas[l.of.id-1]
 	require.Contains(l.t, l.of.shown[min(r.applied, l.of.last)], l.shows(r), "%s: as of op %d", name, r.applied)
@@ -211,9 +211,9 @@ func (l *life) judge(name string) {
 	require.False(l.t, l.news, "%s: the old state is back after the new one was seen", name)
 }
 
-// judgeOther demands that a member that lost power joins as another one, until it belongs,
-// and serves nothing; and that what is kept of the member that it was first is of one of its
-// two homes, and of the new one if the install was told of.
+// judgeOther checks a member that lost power: it must rejoin under a new ID and not serve until
+// then. It must keep its old or its new data directory, and the new one if the install was
+// reported.
 func (l *life) judgeOther(name string, r *Replica) {
 	if l.lost {
 		require.True(l.t, r.View().Joining, name)
@@ -236,7 +236,8 @@ func (l *life) judgeOther(name string, r *Replica) {
 	l.lost, l.other = false, true
 }
 
-// rest lives to the end, loses power with all that was not synced, and looks what is left.
+// rest runs to the end, cuts the power so that all unsynced writes are lost, and checks what
+// survives.
 func (l *life) rest(name string) {
 	l.lives(name, nil)
 	l.replicas[l.of.id-1] = nil
@@ -323,7 +324,7 @@ func TestInstallCrashPoints(t *testing.T) {
 	}
 }
 
-// step of a transfer that a disk call is of.
+// step returns the transfer step to which a disk call's label belongs.
 func step(l vfs.Label) string {
 	parts := strings.SplitN(string(l), ".", 3)
 	return strings.Join(parts[:min(2, len(parts))], ".")

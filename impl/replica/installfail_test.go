@@ -8,9 +8,9 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// An install whose record cannot be written, or is there although the disk says that
-// it failed: the replica stops, and its next boot goes on with the home that counts.
-// Nothing that it needs was removed.
+// If the write that commits an install reports an error, whether or not it took effect, the
+// replica stops. It restarts from the directory that the member record names, which is still
+// complete.
 func TestInstallFails(t *testing.T) {
 	for rule, stops := range map[string]bool{
 		"fail-before op=create label=replica.member":             true,
@@ -51,8 +51,8 @@ func TestInstallFails(t *testing.T) {
 	}
 }
 
-// A state of a term that the receiver has not heard of: its new home knows that term,
-// in which it has not voted.
+// After installing a snapshot from a term that it has not seen, a replica has that term and no
+// vote in it.
 func TestInstallOfATermNotHeardOf(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -98,7 +98,7 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	c.same()
 }
 
-// A receiver that lets go an offer it had once does not end the one that it has.
+// A delayed drop of an earlier offer does not end the receiver's current one.
 func TestLateDrop(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

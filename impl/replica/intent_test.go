@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// tell gives all replicas the intents of a metadata plane.
+// tell delivers purge intents to all replicas, as the metadata plane would.
 func (c *cluster) tell(intents ...Intent) {
 	for _, id := range c.cfg.Members {
 		c.step(id, Input{Intents: intents})
@@ -29,8 +29,8 @@ func (c *cluster) purges() []op.Generation {
 
 func wrong() *op.Position { return &op.Position{Incarnation: 1, Generation: 9, Offset: 9} }
 
-// A conditional intent that is known before a lower unconditional one waits for
-// it: found wrong, it would settle both.
+// A conditional intent waits for a lower unconditional one that arrives later. Otherwise its
+// mismatch would settle both.
 func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	for _, plane := range []bool{true, false} {
 		c := newCluster(t, 1, 0)
@@ -57,7 +57,8 @@ func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	}
 }
 
-// The same when a leader learns of the lower one from the plane alone.
+// A conditional intent also waits if the leader learns of the lower one only from the metadata
+// plane.
 func TestConditionalIntentWaitsForTheOneBefore(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -89,7 +90,8 @@ func TestHighestUnconditionalIntentSettlesAll(t *testing.T) {
 	require.Equal(t, []op.Generation{4}, c.purges(), "nothing is proposed for what is settled")
 }
 
-// One purge at a time, however often intents are told and clients ask.
+// Only one purge is in progress at a time, however often intents and client requests are
+// repeated.
 func TestOnePurgeIsOutstanding(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -106,8 +108,8 @@ func TestOnePurgeIsOutstanding(t *testing.T) {
 	require.Equal(t, []op.Generation{1, 2, 3, 4, 5, 6}, c.purges())
 }
 
-// Leaders come and go between any two steps: the intent is settled all the same,
-// and no leader proposes it twice.
+// An intent is settled despite a leader change between any two steps, and no leader proposes it
+// twice.
 func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
 	for cut := 0; cut < 12; cut++ {
 		c := newCluster(t, 3, 0)
@@ -149,8 +151,8 @@ func proposals(events []observe.Event) int {
 	return len(seen)
 }
 
-// Held or not, what comes while a purge is outstanding is executed after it, in
-// order; held, it is not in the log before the purge is complete.
+// Requests that arrive during a purge execute after it, in order. With Hold they do not even
+// enter the log until the purge is complete.
 func TestHoldOfAdmission(t *testing.T) {
 	for _, hold := range []bool{true, false} {
 		c := newCluster(t, 1, 0)
@@ -187,7 +189,7 @@ func TestHoldOfAdmission(t *testing.T) {
 	}
 }
 
-// What is held when the lead is lost was never proposed, and is told so.
+// When a leader steps down, it tells the clients of held requests that they had no effect.
 func TestHeldRequestsAreRefusedWhenTheLeadIsLost(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.cfg.Hold = true

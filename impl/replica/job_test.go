@@ -8,9 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A boot replays ops whose effect the disk shows already. The file of a bookmark that was
-// stored twice holds the newer version only, so a checkpoint as of the older one would
-// count a bookmark that no boot finds again.
+// During replay, a bookmark's file may already hold only a later value. No checkpoint may be
+// taken at the earlier op, because it would count a bookmark that the next startup cannot find.
 func TestNoCheckpointOfAVersionThatIsGone(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Design = ResetRecord })
 	c.elect()

@@ -18,7 +18,7 @@ import (
 
 var allReplicated = Policy{Messages: Replicated, Bookmarks: Replicated}
 
-// until ticks until a condition holds.
+// reach advances ticks until ok returns true.
 func (c *cluster) reach(what string, ok func() bool) {
 	for range 3000 {
 		if c.settle(); ok() {
@@ -32,7 +32,7 @@ func (c *cluster) reach(what string, ok func() bool) {
 	c.t.Fatalf("not reached: %s", what)
 }
 
-// rejoined: nobody joins any more, and every replica has everything.
+// rejoined reports whether all replicas have finished joining and have caught up.
 func (c *cluster) rejoined() bool {
 	lead := c.leader()
 	if lead == 0 {
@@ -55,9 +55,9 @@ func voters(r *Replica) []int {
 	return out
 }
 
-// A member that lost power under a policy that does not sync all comes back as
-// another one, gets everything, and the one before is a member no more. It may
-// happen to each of them in turn, and to one again before it is a voter.
+// Under the replicated policy, a member that loses power rejoins under a new ID, catches up, and
+// replaces its old ID. This works for each member in turn, and for one that loses power again
+// while it joins.
 func TestPowerLossRejoins(t *testing.T) {
 	for _, p := range policies[1:] {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy, cfg.CheckpointOps = p, 8 })
@@ -102,7 +102,7 @@ func TestPowerLossRejoins(t *testing.T) {
 	}
 }
 
-// A crash of either kind at every disk call of a rejoin.
+// A rejoin survives a crash or power loss at every disk call.
 func TestCrashAtEveryCallOfARejoin(t *testing.T) {
 	for _, power := range []bool{false, true} {
 		for nth := 1; ; nth++ {
@@ -139,7 +139,7 @@ func TestCrashAtEveryCallOfARejoin(t *testing.T) {
 	}
 }
 
-// Whoever was stopped before the power went is not suspect.
+// A replica that was stopped cleanly before a power loss is not suspect.
 func TestCleanStop(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -207,9 +207,8 @@ func TestEvidence(t *testing.T) {
 	require.True(t, Evidence{Intact: true, Term: 2, Last: 5}.Above(Evidence{Intact: true, Term: 1, Last: 9}))
 }
 
-// A Join of a member that its machine gave up comes late, and takes the place of the one
-// that it is now, while that is no voter yet. Who was removed is never taken in again,
-// since nobody would listen to it: its machine becomes yet another member.
+// A delayed Join of an abandoned ID can displace the machine's current ID before that is a voter.
+// A removed ID is never added again, so the machine rejoins under yet another.
 func TestLateJoin(t *testing.T) {
 	for _, stale := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })

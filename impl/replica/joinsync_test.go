@@ -6,9 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestJoinBackDuringSync: a member hears that it was removed while its journal is
-// being synced. It becomes another one only when it hears that again, after the sync:
-// the one under way is not taken for a sync of what comes next.
+// If a member learns of its removal during a journal fsync, it takes a new ID only when it hears
+// so again afterwards. The running fsync must not count as one of the new member's journal.
 func TestJoinBackDuringSync(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

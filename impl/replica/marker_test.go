@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// unmatched is a cluster of which one replica is down, whose disk says that a purge was
-// begun at an op of the log that is another one; and that op.
+// unmatched returns a cluster with a stopped replica whose purge marker names an op that is not
+// that purge in the log, and that op.
 func unmatched(t *testing.T, n int, change func(*Config), g op.Generation) (c *cluster, id int, at op.Number) {
 	c = newClusterOf(t, n, change)
 	c.elect()
@@ -31,9 +31,8 @@ func unmatched(t *testing.T, n int, change func(*Config), g op.Generation) (c *c
 	return c, id, m.Boundary
 }
 
-// A replica of ordered whose marker does not match the log cannot use its own state: it
-// is suspect, takes what it lacks under another id, from a log or by a transfer, and has
-// the boundary of the others then.
+// In the design ordered, a replica whose purge marker contradicts its log is suspect. It rejoins
+// by log or by snapshot, and ends with the same boundary as the others.
 func TestUnmatchedBoundary(t *testing.T) {
 	for _, compacted := range []bool{false, true} {
 		for _, g := range []op.Generation{3, 4} {
@@ -59,7 +58,7 @@ func TestUnmatchedBoundary(t *testing.T) {
 	}
 }
 
-// One that is alone has nobody to take a state from, and refuses.
+// A sole replica whose purge marker contradicts its log refuses to start.
 func TestUnmatchedBoundaryAlone(t *testing.T) {
 	c, _, at := unmatched(t, 1, func(*Config) {}, 3)
 	err := c.boot(1)

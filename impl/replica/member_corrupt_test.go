@@ -8,7 +8,8 @@ import (
 	"purgelab/impl/replica/internal/datadir"
 )
 
-// movesHome lets a member have its files in a home of that kind, once it is whole.
+// movesHome has a way to move a member into each kind of data directory: "m" by a rejoin, "h" by
+// a state transfer.
 var movesHome = map[string]func(c *cluster, id int){
 	"m": func(c *cluster, id int) {
 		c.crash(id, true)
@@ -21,7 +22,7 @@ var movesHome = map[string]func(c *cluster, id int){
 	},
 }
 
-// moved is a cluster of which one member lives in a home of that kind.
+// moved returns a cluster in which one member has the named kind of data directory.
 func moved(t *testing.T, name string) (c *cluster, id int) {
 	c = newClusterOf(t, 3, func(cfg *Config) {
 		if cfg.Policy = allReplicated; name == "h" {
@@ -36,8 +37,8 @@ func moved(t *testing.T, name string) (c *cluster, id int) {
 	return c, id
 }
 
-// The record that names the home of a member is damaged when all lose power. The log is
-// found nevertheless, wherever it is, and kept: the next incarnation goes on from it.
+// If the member record is corrupt after a total power loss, the log is still found in whichever
+// data directory holds it, and the next incarnation can start from it.
 func TestRottenMemberRecord(t *testing.T) {
 	for name := range movesHome {
 		t.Run(name, func(t *testing.T) {
@@ -68,9 +69,8 @@ func TestRottenMemberRecord(t *testing.T) {
 	}
 }
 
-// It is damaged when the member is sealed already. What is in its home is shown, though
-// nobody knows any more whose memory it is, and the next incarnation goes on from it if
-// that is most.
+// If the member record of a sealed replica is corrupt, the replica still reports the log in its
+// data directory, and the next incarnation starts from that log if it is the best.
 func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	for name := range movesHome {
 		t.Run(name, func(t *testing.T) {
@@ -100,11 +100,10 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	}
 }
 
-// emptyCopy is how a new member stands that has got nothing, when it is sealed.
+// emptyCopy is the report of a sealed new member that has received nothing yet.
 var emptyCopy = Standing{Suspect: true, Sealed: true, Copied: true, Evidence: Evidence{Intact: true, Term: 1, Last: 1}}
 
-// A suspect that is sealed shows what was kept of the member before, if that is all
-// there still.
+// A sealed suspect reports its previous member's log, if that log is still complete.
 func TestSealedShowsWhatIsThere(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -130,7 +129,7 @@ func TestSealedShowsWhatIsThere(t *testing.T) {
 	require.Equal(t, emptyCopy, c.replicas[0].Standing())
 }
 
-// Where all is synced before it is acknowledged a suspect shows nothing, sealed or not.
+// If both policies are persisted, a suspect reports no log, whether or not it is sealed.
 func TestSealedShowsNoDoubtfulLog(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = Policy{} })
 	c.elect()

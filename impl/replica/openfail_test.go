@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// failingList is a disk of which the nth folder cannot be listed.
+// failingList is a file system whose nth directory listing fails.
 type failingList struct {
 	vfs.FS
 	left int
@@ -26,8 +26,8 @@ func (f *failingList) List(dir string) ([]string, error) {
 	return f.FS.List(dir)
 }
 
-// A boot that fails lets go what it had opened: at whatever listing of a folder it fails,
-// and when what it read makes it suspect.
+// Open closes all its files when it fails, at any directory listing or because the replica is
+// suspect.
 func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -71,8 +71,7 @@ func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	require.Empty(t, h.open)
 }
 
-// A boot of the machine that nobody knows proves nothing: whoever was not stopped is
-// suspect.
+// If the machine's boot ID is unknown, a replica that was not stopped cleanly is suspect.
 func TestUnknownBootProvesNothing(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -93,7 +92,7 @@ func TestUnknownBootProvesNothing(t *testing.T) {
 	}
 }
 
-// A checkpoint that names a membership which no group can have is damaged.
+// A checkpoint with an invalid membership counts as corrupt.
 func TestUnusableMembershipIsRefused(t *testing.T) {
 	cfg := Config{Members: []int{1, 2, 3}, Sessions: 4}
 	x, sessions, err := cfg.decodeExtra(nil)
@@ -110,7 +109,7 @@ func TestUnusableMembershipIsRefused(t *testing.T) {
 	require.ErrorIs(t, roundTrip(), corrupt.ErrCorrupt)
 }
 
-// Op numbers begin anew under the same incarnation: what it goes on from stays.
+// When op numbers restart within an incarnation, the incarnation's base log is kept.
 func TestSequenceKeepsTheBase(t *testing.T) {
 	c := newVolatile(t, 1, allReplicated, Variants{}, 0)
 	c.elect()

@@ -8,10 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A replica that is alone has voted for itself before it knows what it had
-// committed: its journal says so only for what came before the last frame. What it
-// acknowledged is committed again by the entry of its new term, and no read is
-// answered before that was materialized. (raft itself would answer at once.)
+// After a restart, a sole replica's stored commit index may be behind what it acknowledged. It
+// must answer no read until it has applied the first entry of its new term, although raft would
+// answer at once.
 func TestReadOfALoneLeaderWaitsForItsOwnTerm(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()
@@ -40,8 +39,8 @@ func TestReadOfALoneLeaderWaitsForItsOwnTerm(t *testing.T) {
 	require.EqualValues(t, 1, c.answers[99].Position.Offset)
 }
 
-// The contexts of reads are those of one boot, so that no answer to a read can be
-// taken for that of another one.
+// Read contexts differ between boots, so that an old answer cannot be taken for that of a new
+// read.
 func TestReadContextsAreOfOneBoot(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	seen := map[uint64]bool{}

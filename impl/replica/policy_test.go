@@ -71,7 +71,7 @@ func TestWhatIsSynced(t *testing.T) {
 	}
 }
 
-// One sync serves all that waits for it, and what need not wait goes along.
+// One fsync covers all pending ops, including replicated ones that do not need it.
 func TestOneSyncForMany(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()

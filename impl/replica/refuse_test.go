@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// refusals are those that a machine told of from an event on.
+// refusals returns the reasons of a machine's transfer refusals, from the given event on.
 func (c *cluster) refusals(id, from int) (out []string) {
 	for _, e := range c.events[from:] {
 		if e.Replica == id && e.Action == "RefuseTransfer" {
@@ -20,8 +20,8 @@ func (c *cluster) refusals(id, from int) (out []string) {
 	return out
 }
 
-// Who may offer nothing says so, whether it leads or not; one that stands well and does
-// not lead is silent.
+// A replica that may not offer a snapshot reports the reason, whether it leads or not. A healthy
+// follower reports nothing.
 func TestRefusesToOffer(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated; moving(cfg) })
 	c.elect()
@@ -50,8 +50,8 @@ func TestRefusesToOffer(t *testing.T) {
 	require.Equal(t, []string{"suspect"}, asks(id))
 }
 
-// An offer of another incarnation is refused in so many words, and one that was altered
-// on its way is refused and asked for again; neither has an effect.
+// An offer from another incarnation is refused with that reason. An offer that was altered in
+// transit is refused and requested again. Neither has any effect.
 func TestRefusesOffers(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

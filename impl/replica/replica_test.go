@@ -32,8 +32,8 @@ func TestPurgeDropsMessagesAndBookmarksTogether(t *testing.T) {
 	}
 }
 
-// The steps of a purge, and that nothing else of the replica's materializing
-// falls between them, while consensus goes on.
+// A purge takes its steps in order, and no other op is applied between them, while consensus
+// continues.
 func TestPurgeSteps(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()
@@ -49,8 +49,8 @@ func TestPurgeSteps(t *testing.T) {
 	require.Less(t, strings.Index(got, "PurgeComplete(4)"), strings.Index(got, "Materialize(5)"), got)
 }
 
-// A crash at every disk call of a purge, of either kind: after a restart the
-// purge is finished, the acknowledged fresh append is there, nothing old is.
+// After a crash or power loss at any disk call of a purge, the restarted replica finishes the
+// purge, keeps a later acknowledged append, and has no purged data.
 func TestCrashAtEveryCallOfAPurge(t *testing.T) {
 	for _, power := range []bool{false, true} {
 		for _, action := range []crashfs.Action{crashfs.CrashBefore, crashfs.CrashAfter} {
@@ -165,8 +165,8 @@ func TestReadsNeedTheLeader(t *testing.T) {
 	require.Equal(t, op.Offset(1), c.answers[token].Position.Offset, "a lost round is asked again")
 }
 
-// A purge between the phases of a poll: a plain poll is planned again, one with
-// auto-commit finds its range gone.
+// If a purge occurs between the two phases of a poll, a plain poll starts over, and an
+// auto-commit poll returns gone.
 func TestPurgeBetweenThePhasesOfAPoll(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()

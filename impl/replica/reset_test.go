@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// newReset is one replica of the design reset-record, with rules on its disk.
+// newReset returns a single reset-record replica with the given disk fault rules.
 func newReset(t *testing.T, d defect.Set, rules ...string) *cluster {
 	c := newCluster(t, 1, d)
 	c.cfg.Design = ResetRecord
@@ -55,8 +55,8 @@ func TestResetRecordTakesItsStepsInOrder(t *testing.T) {
 	}
 }
 
-// An op in the journal when the purge begins is executed in the era before, and
-// its client is told so.
+// An op that is in the journal when a purge begins executes in the previous generation, and its
+// reply says so.
 func TestResetRecordFiltersWhatItHasJournaled(t *testing.T) {
 	c := newReset(t, 0)
 	c.append("old")
@@ -75,8 +75,8 @@ func TestResetRecordFiltersWhatItHasJournaled(t *testing.T) {
 	require.Equal(t, "ok i1:g1:0 fresh", c.first())
 }
 
-// During a cleanup appends go on, changes of bookmarks wait, in order, and polls
-// with auto-commit are refused.
+// During a purge's cleanup, appends continue, bookmark changes are held in order, and auto-commit
+// polls are refused.
 func TestResetRecordHoldsBookmarks(t *testing.T) {
 	c := newReset(t, 0, "fail-before label=purge.bookmark.unlink times=2")
 	s := c.do(&op.Request{Kind: op.Register}).Session
@@ -103,8 +103,8 @@ func TestResetRecordHoldsBookmarks(t *testing.T) {
 	require.Equal(t, 3, strings.Count(c.actions(1), "Release"))
 }
 
-// The retry of a purge whose messages are reset leaves fresh messages alone; with
-// the defect it takes them.
+// A retried purge that has already reset the messages keeps those appended since. With the defect
+// it removes them.
 func TestResetRecordRetry(t *testing.T) {
 	for d, want := range []string{"ok i1:g1:0 X Y", "ok i1:g1:0"} {
 		c := newReset(t, defect.RetryResetsAgain*defect.Set(d), "fail-before label=purge.bookmark.unlink")
@@ -147,7 +147,7 @@ func (c *cluster) reboot(id int) error {
 	return c.boot(id)
 }
 
-// A damaged record refuses to serve, whichever of the three it is.
+// A replica refuses to start if any of its three records is corrupt.
 func TestResetRecordRefusesDamage(t *testing.T) {
 	for _, file := range []string{"purge.reset", "purge.gen", "checkpoint"} {
 		c := newReset(t, 0)
@@ -162,14 +162,14 @@ func TestResetRecordRefusesDamage(t *testing.T) {
 	}
 }
 
-// A purge that expects a position is not offered.
+// The design reset-record refuses a conditional purge.
 func TestResetRecordHasNoConditions(t *testing.T) {
 	c := newReset(t, 0)
 	reply := c.do(&op.Request{Kind: op.Purge, Intent: 1, Expected: &op.Position{Incarnation: 1}})
 	require.Equal(t, op.PolicyViolation, reply.Code)
 }
 
-// Three replicas that have come differently far choose different floors.
+// Three replicas whose journals have different lengths choose different floors.
 func TestResetRecordFloorsDiffer(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.cfg.Design = ResetRecord
@@ -198,9 +198,8 @@ func TestResetRecordFloorsDiffer(t *testing.T) {
 	require.EqualValues(t, 1, b.End, "the purged message is back")
 }
 
-// An op at or below the floor is answered from the bookmarks of the era before,
-// also if the power fails when the reset was begun, or recorded; and it takes
-// effect in that era once and for all, so each replay answers alike.
+// An op at or below the floor is answered from the previous generation's bookmarks, even after a
+// power loss during or after the reset. Every replay gives the same answer.
 func TestResetRecordAnswersFromTheOldBookmarks(t *testing.T) {
 	for _, at := range []string{"ResetFrontier", "ResetRecord", "Filtered", "never"} {
 		c := newReset(t, 0)

@@ -8,14 +8,14 @@ import (
 	"purgelab/model/op"
 )
 
-// purgeSyncs are the labels of all syncs of a purge, in their order.
+// purgeSyncs lists the labels of a purge's fsyncs, in order.
 var purgeSyncs = []string{
 	"purge.frontier.sync", "purge.frontier.dirsync", "purge.segment.dirsync", "purge.reset.sync", "purge.reset.dirsync",
 	"purge.bookmark.dirsync", "purge.gen.sync", "purge.gen.dirsync",
 }
 
-// After a failed sync of a purge the replica stops, and the boot after a loss of
-// the cache finishes the purge; the variant takes the step again and goes on.
+// A failed fsync in a purge stops the replica, which finishes the purge after a reboot. The
+// variant retry-sync retries the step instead.
 func TestResetRecordFailedSync(t *testing.T) {
 	for _, label := range purgeSyncs {
 		for _, retry := range []bool{false, true} {
@@ -44,9 +44,9 @@ func TestResetRecordFailedSync(t *testing.T) {
 	}
 }
 
-// What the variant costs: a sync of the folder of bookmarks that fails and loses
-// the removals is taken again, succeeds, and proves nothing. The power fails, and
-// the bookmark of the era before hides fresh messages.
+// With the variant retry-sync, a failed fsync of the bookmark directory succeeds on retry
+// although the unlinks were dropped. After a power loss, a purged bookmark makes its consumer
+// skip new messages.
 func TestResetRecordRetriedSyncLies(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		c := newReset(t, 0)
@@ -74,8 +74,8 @@ func TestResetRecordRetriedSyncLies(t *testing.T) {
 	}
 }
 
-// The completion cannot be recorded: nothing is served to bookmarks, appends go
-// on, and the purge is not acknowledged, however often it fails.
+// While the write that completes a purge keeps failing, appends continue, but bookmark requests
+// wait and the purge is not acknowledged.
 func TestResetRecordCompletionFails(t *testing.T) {
 	c := newReset(t, 0, "fail-before label=purge.gen.create times=3")
 	s := c.do(&op.Request{Kind: op.Register}).Session
@@ -99,8 +99,8 @@ func TestResetRecordCompletionFails(t *testing.T) {
 	require.Equal(t, "ok i1:g1:0 fresh fresh", c.first())
 }
 
-// A boot whose cleanup fails does not serve; the next one goes on where it was,
-// whichever step fails and however often.
+// If the cleanup fails during startup, the replica does not serve. The next startup resumes it,
+// whichever step failed and however often.
 func TestResetRecordRecoveryFailsAgain(t *testing.T) {
 	for _, rule := range []string{
 		"fail-before label=purge.bookmark.unlink", "fail-after label=purge.bookmark.unlink",

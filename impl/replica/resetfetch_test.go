@@ -11,7 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// newMoving is three replicas of the design reset-record that need transfers.
+// newMoving returns three reset-record replicas that compact often enough to need state
+// transfers.
 func newMoving(t *testing.T, p Policy, d defect.Set) *cluster {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Design, cfg.Policy, cfg.Defects = ResetRecord, p, d })
 	c.elect()
@@ -26,8 +27,7 @@ func (c *cluster) learn(g op.Generation) {
 	c.settle()
 }
 
-// alike demands that all replicas show the same but for the floor, which is each one's
-// own.
+// alike requires all replicas to have the same visible state, apart from their floors.
 func (c *cluster) alike() {
 	c.t.Helper()
 	var want string
@@ -43,8 +43,8 @@ func (c *cluster) alike() {
 	}
 }
 
-// A follower of the design reset-record that missed a purge, too, gets a checkpoint,
-// with the two records of the purge; it does not purge again when it learns of it.
+// A reset-record follower that missed a purge receives the purge's two records with the snapshot,
+// and does not purge again when it learns of the intent.
 func TestResetRecordCatchesUpByTransfer(t *testing.T) {
 	for _, p := range []Policy{{}, {Messages: Replicated, Bookmarks: Replicated}} {
 		c := newMoving(t, p, 0)
@@ -73,7 +73,8 @@ func TestResetRecordCatchesUpByTransfer(t *testing.T) {
 	}
 }
 
-// newResetBehind is a group of which a replica comes back that needs a state of the others.
+// newResetBehind returns a reset-record cluster with a restarted replica that needs a state
+// transfer.
 func newResetBehind(t *testing.T) (c *cluster, id int) {
 	c = newMoving(t, Policy{}, 0)
 	c.history(5, 0)
@@ -84,8 +85,8 @@ func newResetBehind(t *testing.T) (c *cluster, id int) {
 	return c, id
 }
 
-// A replica that has purged already takes no state of the generation before; when the
-// others have purged, too, it gets theirs.
+// A replica that has already purged refuses a snapshot of the previous generation. It accepts one
+// after the others have purged too.
 func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 	c, id := newResetBehind(t)
 	c.step(id, Input{Intents: []Intent{{Generation: 4}}})
@@ -108,8 +109,8 @@ func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 	c.alike()
 }
 
-// A floor that a replica took of its own ops, which were never committed, does not
-// outlive the install of a state that is made of others: it would hide fresh ones.
+// An install replaces the receiver's floor. That floor may count ops that never committed, and
+// would hide new ones.
 func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 	for _, d := range []defect.Set{0, defect.BoundaryNotRebased} {
 		c := newMoving(t, Policy{}, d)
@@ -145,8 +146,8 @@ func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 	}
 }
 
-// When a group that need not sync has lost all power, op numbers begin anew in the
-// home that a transfer made, and with them a floor.
+// After a total power loss under the replicated policy, op numbers and the floor restart, also in
+// a data directory that a transfer created.
 func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	c := newMoving(t, Policy{Messages: Replicated, Bookmarks: Replicated}, 0)
 	c.history(5, 0)
@@ -178,9 +179,8 @@ func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	require.EqualValues(t, 7, g)
 }
 
-// A crash of either kind at calls of a replica of reset-record that catches up by a
-// transfer, and learns of a purge while it does: it has the old state or the new one,
-// with the records of the purge that belong to it.
+// A reset-record receiver crashes or loses power during a transfer, while it learns of a purge.
+// It must have the old or the new state, each with its own purge records.
 func TestResetRecordCrashesInATransfer(t *testing.T) {
 	cases, installed := 0, 0
 	for _, power := range []bool{false, true} {
@@ -222,8 +222,8 @@ func TestResetRecordCrashesInATransfer(t *testing.T) {
 	require.Positive(t, installed)
 }
 
-// What is left of a pull goes when the replica has purged more, though it has not come to
-// the op of that: after a boot, and when it boots.
+// A partly staged snapshot of an older generation is removed once the replica has purged, whether
+// the purge comes before or after a restart.
 func TestResetRecordForgetsAnOlderGenerationStaged(t *testing.T) {
 	for _, boots := range []bool{false, true} {
 		c, id := newResetBehind(t)

@@ -12,7 +12,7 @@ import (
 // howStored are the ways in which a bookmark is set.
 var howStored = []string{"unacknowledged", "quorum", "auto-commit"}
 
-// setBookmark sets a bookmark in a way, and tells the answer.
+// setBookmark sets a bookmark in one of the ways in howStored, and returns the reply.
 func (c *cluster) setBookmark(how string, k op.Key, s op.Session, n op.Sequence, to op.Offset) op.Reply {
 	store := c.store(to)
 	store.Key = k
@@ -25,11 +25,10 @@ func (c *cluster) setBookmark(how string, k op.Key, s op.Session, n op.Sequence,
 	return c.do(store)
 }
 
-// Both kinds of bookmarks, under both policies for them, set in each way: before a
-// purge, during its cleanup and after it; then a crash of the process, or a loss of
-// power after which this policy promises something. No bookmark of the era before
-// is ever there, none of the new one is lost that was acknowledged, and what comes
-// during the cleanup is held or refused as this way is.
+// This test sets consumer and group bookmarks in every way and under both policies: before a
+// purge, during its cleanup and after it. Then it crashes the process, or cuts the power if the
+// policy is persisted. No purged bookmark may return, no acknowledged new one may be lost, and a
+// change during the cleanup must be held or refused.
 func TestResetRecordBookmarks(t *testing.T) {
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {
 		for _, bookmarks := range []Durability{Persisted, Replicated} {

@@ -161,7 +161,7 @@ type Job uint8
 const (
 	// NextJob lets the replica choose.
 	NextJob Job = iota
-	// Agree takes a stage of consensus.
+	// Agree performs the next disk step of consensus.
 	Agree
 	// ApplyOne applies the next committed op, or starts the purge that it asks for.
 	ApplyOne

@@ -11,9 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestSealWaitsForTheSync: a replica that is sealed while its journal is being synced
-// says what it holds when that sync is over, and not at all if it failed: to sync once
-// more would prove nothing.
+// A replica that is sealed during a journal fsync reports its log only after that fsync. If it
+// fails, the replica reports nothing, because a second fsync would prove nothing.
 func TestSealWaitsForTheSync(t *testing.T) {
 	lost := errors.New("lost")
 	for _, failure := range []error{nil, lost} {
@@ -46,8 +45,7 @@ func TestSealWaitsForTheSync(t *testing.T) {
 	}
 }
 
-// TestWhatASealShowsIsDurable: what a sealed replica said that it holds is there after
-// a loss of power that keeps nothing but what was synced.
+// The log that a sealed replica reported survives a power loss that drops all unsynced writes.
 func TestWhatASealShowsIsDurable(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -62,8 +60,7 @@ func TestWhatASealShowsIsDurable(t *testing.T) {
 	require.Equal(t, said, c.replicas[0].Standing())
 }
 
-// TestPromotedWhenCaughtUp: whoever joins again becomes a voter when it has what is
-// committed, and not before, however often it asks.
+// A rejoining member becomes a voter only once it has all committed ops, however often it asks.
 func TestPromotedWhenCaughtUp(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -87,8 +84,8 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 	require.True(t, now.Voter(member))
 }
 
-// TestRenounceKeepsTheBetterLog: a member that is renounced before it belonged leaves
-// what the one before it can show, unless it can show more itself.
+// A member that is abandoned before it has joined keeps its predecessor's log as evidence, unless
+// its own is more up to date.
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/corrupt"
 )
 
-// A replica that is alone, need not sync, and lost power goes on from what its disk
-// shows. If the state that its log goes on from is damaged it cannot, and says what is.
+// Under the replicated policy, a sole replica continues from its disk after a power loss. If the
+// snapshot on which its log builds is corrupt, it refuses to start and names the cause.
 func TestAloneWithADamagedState(t *testing.T) {
 	for _, damaged := range []string{"", "p0/gen-3/checkpoint", "p0/gen-3/seg-00000000000000000000.log"} {
 		c := newClusterOf(t, 1, func(cfg *Config) {

@@ -6,9 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An intent that cannot be settled now, because nobody else is there, or because it
-// waits for the one before it, keeps nobody busy: it is proposed once or not at all,
-// and time that passes is all that happens.
+// An intent that cannot be settled yet, for lack of a quorum or because it waits for an earlier
+// one, causes no busy loop and is proposed at most once.
 func TestReconcilerDoesNotSpin(t *testing.T) {
 	for name, c := range map[string]struct {
 		in       Intent

@@ -12,8 +12,8 @@ import (
 	"purgelab/impl/internal/codec"
 )
 
-// A folder that a transfer fills may have been a home: its journal, and the boot in
-// which that was used, are no part of what comes.
+// A transfer may reuse a former data directory. Its old journal and boot record must not affect
+// the installed state.
 func TestStagingThatWasAHome(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -48,8 +48,8 @@ func TestStagingThatWasAHome(t *testing.T) {
 	}
 }
 
-// A receiver that does not compact itself, and crashes in one pull after another, fills
-// one home, and what another one holds goes.
+// A receiver that does not compact, and crashes in several transfers in a row, keeps only one
+// staging directory.
 func TestHomesWithoutCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

@@ -11,8 +11,8 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// TestTooLargeIsTold: that a state is too large to be offered is a warning, once until it
-// is offered again. Other refusals pass.
+// A snapshot that is too large to offer causes one warning, until an offer succeeds again. Other
+// refusals cause none.
 func TestTooLargeIsTold(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

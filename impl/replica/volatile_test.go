@@ -13,8 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// newVolatile is a group of the design reset-record that acknowledges what is
-// written.
+// newVolatile returns a reset-record cluster whose policy acknowledges writes without an fsync.
 func newVolatile(t *testing.T, n int, p Policy, v Variants, d defect.Set) *cluster {
 	return newClusterOf(t, n, func(c *Config) {
 		c.Design, c.Policy, c.Variants, c.Defects, c.CheckpointOps = ResetRecord, p, v, d, 3
@@ -32,7 +31,7 @@ func (c *cluster) purgeAll(g op.Generation) {
 	}
 }
 
-// loseAll takes the power from all machines together.
+// loseAll cuts the power on all machines at once.
 func (c *cluster) loseAll() {
 	c.inbox = nil
 	for id := range c.replicas {
@@ -44,9 +43,9 @@ func (c *cluster) loseAll() {
 	c.elect()
 }
 
-// Power fails on all machines: op numbers begin anew, messages and bookmarks are
-// gone, and the purge is remembered. Fresh messages are there, unless the floor is
-// kept, which was measured in other op numbers.
+// After a total power loss, op numbers restart and messages and bookmarks are gone, but the purge
+// is remembered. New messages are visible, unless the variant keep-floor keeps the floor of the
+// old op numbers.
 func TestSequenceBeginsAnew(t *testing.T) {
 	for _, p := range policies[1:] {
 		for _, keep := range []string{"", "variant", "defect"} {
@@ -95,8 +94,8 @@ func TestSequenceBeginsAnew(t *testing.T) {
 	}
 }
 
-// A machine that loses power, or whose process dies, while it begins anew begins
-// anew again: of a journal of several files, too, a part of which is gone then.
+// If a replica crashes or loses power while it restarts its op numbers, the next startup repeats
+// that, even if some of its journal files are already gone.
 func TestCrashAtEveryCallOfANewSequence(t *testing.T) {
 	for _, compact := range []Compaction{{}, {Ops: 3}} {
 		for _, power := range []bool{false, true} {
@@ -108,8 +107,8 @@ func TestCrashAtEveryCallOfANewSequence(t *testing.T) {
 	}
 }
 
-// crashesAnew crashes a machine at the nth call of a boot that begins anew; false if
-// that makes fewer.
+// crashesAnew crashes a machine at the nth disk call of a startup that restarts op numbers. It
+// returns false if the startup makes fewer calls.
 func crashesAnew(t *testing.T, compact Compaction, power bool, after crashfs.Action, nth int) bool {
 	c := newClusterOf(t, 1, func(c *Config) {
 		c.Design, c.Policy, c.CheckpointOps, c.JournalBytes, c.Compact = ResetRecord, policies[1], 3, 300, compact

@@ -35,8 +35,8 @@ func (n *Network) defaults() {
 	}
 }
 
-// network decides the fate of each message. Ends are replicas 1..n; 0 stands
-// for the clients.
+// network decides whether each message is delivered, and when. Its endpoints are the replicas
+// 1..n, and 0 for all clients.
 type network struct {
 	Network
 	ends    int
@@ -142,8 +142,8 @@ func (c *Cluster) SetNetwork(n Network) {
 // Network returns the current properties of the links.
 func (c *Cluster) Network() Network { return c.net.Network }
 
-// Cut cuts the link from one replica to another; cuts add up. End 0 stands for
-// the clients.
+// Cut blocks messages from one endpoint to another; 0 stands for the clients. A link stays
+// blocked until every Cut is undone.
 func (c *Cluster) Cut(from, to int) { c.net.cut[from*c.net.ends+to]++ }
 
 // Mend undoes one Cut.

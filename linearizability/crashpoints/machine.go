@@ -139,7 +139,7 @@ func (m *machine) crash(f host.Failure) {
 	m.Observe(observe.Event{Action: m.cluster.Crash(m.ID, f)})
 }
 
-// boot opens the replica until it stays up.
+// boot opens the replica, and retries until no injected fault stops it.
 func (m *machine) boot() {
 	for !m.Up() && m.broken == nil {
 		if m.steps++; m.steps > stepLimit {
@@ -161,7 +161,7 @@ func (m *machine) config(int) replica.Config {
 	})
 }
 
-// step gives one input; the replica may be down afterwards.
+// step passes one input to the replica, which an injected fault may stop.
 func (m *machine) step(in replica.Input) {
 	if m.steps++; m.steps > stepLimit && m.broken == nil {
 		m.broken = errors.New("stuck: the workload did not finish within the step limit")

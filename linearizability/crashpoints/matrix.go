@@ -69,7 +69,7 @@ type Report struct {
 	Reds                []Red
 }
 
-// Run runs the matrix on all cores.
+// Run runs every crash-point case, on all cores.
 func Run(o Options) (*Report, error) {
 	if o.Stop == 0 {
 		o.Stop = 10

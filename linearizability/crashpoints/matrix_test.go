@@ -64,7 +64,7 @@ func TestTeeth(t *testing.T) {
 	}
 }
 
-// The same for the bugs of reset-record.
+// The crash points must catch each defect of reset-record.
 func TestTeethOfResetRecord(t *testing.T) {
 	for name, property := range map[string]string{
 		"bookmark-no-dirsync":     "NoResurrectedBookmark",

@@ -73,7 +73,8 @@ func (in *Injection) scheduleRepair(f *Fault, undo func()) {
 	})
 }
 
-// replicas resolves 0 to the leader, or to replica 1 while there is none.
+// replicas returns the replicas that a fault targets. 0 means the leader, or replica 1 while
+// there is none.
 func (in *Injection) replicas(f *Fault) []int {
 	out := make([]int, 0, len(f.Replicas))
 	for _, id := range f.Replicas {

@@ -76,7 +76,7 @@ func crash(count func(n int) int, power bool) generator {
 	}
 }
 
-// atPurgeStep makes a crash wait for a step of a purge.
+// atPurgeStep turns f into a crash at a random step of a purge.
 func atPurgeStep(f Fault, power bool, r *rand.Rand) Fault {
 	f.Kind, f.Power, f.After = CrashAt, power, r.IntN(2) == 0
 	f.Label, f.Call, f.Within = purgeSteps[r.IntN(len(purgeSteps))], 1+r.IntN(6), 150+r.Int64N(150)

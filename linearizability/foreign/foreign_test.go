@@ -51,7 +51,7 @@ func TestDetect(t *testing.T) {
 	}
 }
 
-// TestJepsen: what the micro-operations of one operation become.
+// TestJepsen checks how the micro-operations of a Jepsen transaction become operations.
 func TestJepsen(t *testing.T) {
 	ops, err := read(t, Jepsen, `
 {:process 3, :type :invoke, :f :assign, :value [5]}
@@ -83,7 +83,7 @@ func TestJepsen(t *testing.T) {
 	require.Equal(t, &Position{Ledger: noLedger, Offset: 6}, ops[5].Before)
 }
 
-// TestCSV: ties of time overlap, and what is left out is nil.
+// In a CSV history, operations with equal times overlap, and omitted fields are nil.
 func TestCSV(t *testing.T) {
 	ops, err := read(t, CSV, `process,call,return,outcome,f,payloads,key,at,records,position
 1,5,9,,append,a;b,,,,7:3
@@ -100,7 +100,7 @@ func TestCSV(t *testing.T) {
 	require.Equal(t, history.Unknown, ops[2].Outcome)
 }
 
-// TestErrors: every refusal names file, line and column, and what was wanted.
+// Every parse error names the file, line and column, and what was expected.
 func TestErrors(t *testing.T) {
 	csv := "process,call,return,f,payloads,max\n"
 	line := `{"process":1,"type":"invoke","f":"append","value":{"payloads":["a"]},"time":1}` + "\n"
@@ -155,7 +155,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// FuzzRead: whatever the text and the format, what is wrong has a place in it.
+// FuzzRead checks that, for any input in any format, an error has a position within the input.
 func FuzzRead(f *testing.F) {
 	files, err := filepath.Glob("testdata/*/*")
 	require.NoError(f, err)

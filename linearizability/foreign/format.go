@@ -11,18 +11,18 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// Format is how a history is written.
+// Format is the file format of a history.
 type Format string
 
 const (
-	// Auto: the first bytes of the file tell.
+	// Auto detects the format from the first bytes of the file.
 	Auto     Format = "auto"
 	Purgelab Format = "purgelab"
 	Jepsen   Format = "jepsen"
 	CSV      Format = "csv"
 )
 
-// Formats lists them.
+// Formats lists the names of the formats.
 var Formats = []string{string(Auto), string(Purgelab), string(Jepsen), string(CSV)}
 
 const (
@@ -35,7 +35,7 @@ var (
 	jsonStart = regexp.MustCompile(`^(\{|\[\s*[{\]])`)
 )
 
-// Detect tells the format of a stream, and gives it back from its beginning.
+// Detect returns the format of a stream, and a reader that starts again at its beginning.
 func Detect(r io.Reader) (Format, *bufio.Reader) {
 	b := bufio.NewReaderSize(r, headSize)
 	switch text := head(b); {

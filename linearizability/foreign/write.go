@@ -130,7 +130,7 @@ func write(w io.Writer, ops []Op, times *Source) error {
 	return b.Flush()
 }
 
-// put adds what was written.
+// put sets v[name] to *x, unless x is nil.
 func put[T any](v map[string]any, name string, x *T) {
 	if x != nil {
 		v[name] = *x
@@ -154,7 +154,7 @@ func putPosition(v map[string]any, name string, p *Position) {
 	}
 }
 
-// value is what an invoke says.
+// value returns the "value" field of the operation's invoke event.
 func (o *Op) value() map[string]any {
 	v, a := map[string]any{}, &o.Ask
 	if len(a.Payloads) > 0 {
@@ -197,7 +197,7 @@ func (o *Op) value() map[string]any {
 	return v
 }
 
-// value is what an ok says.
+// value returns the "value" field of the operation's ok event.
 func (a *Answer) value() map[string]any {
 	v := map[string]any{}
 	if a.Code != op.OK {

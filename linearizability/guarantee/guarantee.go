@@ -80,7 +80,7 @@ type Finding struct {
 	Text string `json:"text,omitempty"`
 }
 
-// Cell is one property of one subject under one class of faults.
+// Cell is the result for one property of one configuration under one class of faults.
 type Cell struct {
 	Subject
 	Class    faults.Class `json:"class"`

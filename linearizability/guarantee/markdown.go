@@ -85,7 +85,7 @@ type page struct {
 
 func (p *page) line(format string, args ...any) { fmt.Fprintf(&p.b, format+"\n", args...) }
 
-// subject writes the table of one subject and its evidence.
+// subject writes the table of one configuration, and its evidence.
 func (p *page) subject(s Subject) {
 	p.line("\n## %s\n", s.Name())
 	p.line("Messages %s, bookmarks %s, positions %s.\n", s.Messages, s.Bookmarks, s.Positions)

@@ -13,7 +13,7 @@ type Matrix struct {
 	Blocks []*Block
 }
 
-// Block is one subject under one class of faults.
+// Block holds the results of one configuration under one class of faults.
 type Block struct {
 	Subject
 	Class faults.Class `json:"class"`

@@ -55,7 +55,7 @@ func at(g op.Generation, o op.Offset) op.Position {
 	return op.Position{Incarnation: 1, Generation: g, Offset: o}
 }
 
-// good is a replica at the end of the story.
+// good returns a stub replica with the correct state after the test's events.
 func good() *subject {
 	return &subject{
 		v: replica.View{Serving: true, Committed: 6, Last: 6, Facts: engine.Facts{
@@ -64,7 +64,7 @@ func good() *subject {
 	}
 }
 
-// watched feeds a story to a checker that has seen both replicas boot.
+// watched returns a checker that has seen two replicas boot and then the given events.
 func watched(s events) *Checker {
 	c := New(2, 1, 2)
 	for id := 1; id <= 2; id++ {

@@ -55,7 +55,7 @@ type execution struct {
 	filtered bool
 }
 
-// resetReplica is what one replica did.
+// resetReplica is what the checker knows of one reset-record replica.
 type resetReplica struct {
 	last       op.Number // last op that took effect since the boot
 	now        state

@@ -53,8 +53,8 @@ func Operations(events []history.Event) []Operation {
 	return out
 }
 
-// colour gives an answer without a position of its own, such as "ok" to a
-// stored bookmark, the generation that its client saw last before it.
+// colour assigns a generation to each reply without a position, such as that of a bookmark store:
+// the last one that its client saw.
 func colour(ops []Operation) {
 	seen := map[[2]int]int{}
 	for i := range ops {
@@ -68,7 +68,7 @@ func colour(ops []Operation) {
 	}
 }
 
-// requestWords says what was asked.
+// requestWords describes a request in words, for the report.
 func requestWords(r *op.Request) string {
 	var w []string
 	add := func(format string, args ...any) { w = append(w, fmt.Sprintf(format, args...)) }
@@ -124,7 +124,7 @@ func place(r *op.Request) string {
 	return r.At.String()
 }
 
-// replyWords says what was answered.
+// replyWords describes a reply in words, for the report.
 func replyWords(r *op.Reply) string {
 	text := r.Code.String()
 	if r.Position.Incarnation > 0 {

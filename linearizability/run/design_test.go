@@ -24,7 +24,8 @@ func TestSeedsAdvance(t *testing.T) {
 	}
 }
 
-// TestAdvanceReachesItsCases: the runs that pass are not vacuous.
+// The passing runs of the design advance exercise its interesting cases, so that their passing
+// means something.
 func TestAdvanceReachesItsCases(t *testing.T) {
 	seen := map[string]int{}
 	for seed := uint64(1); seed <= 4; seed++ {

@@ -62,8 +62,8 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestSeedsBareAndPartitioned: offsets alone instead of positions, and several
-// partitions on each disk.
+// TestSeedsBareAndPartitioned runs seeds with plain offsets in place of positions, and with
+// several partitions per disk.
 func TestSeedsBareAndPartitioned(t *testing.T) {
 	s := Settings{Faults: "all", Positions: "bare", Partitions: 3}
 	sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort((seeds.Count()+3)/4, 1)}).Run(context.Background())

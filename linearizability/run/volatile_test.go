@@ -120,7 +120,8 @@ func TestPowerThatFailsInTheDark(t *testing.T) {
 	}
 }
 
-// TestVolatilePlans: a plan that takes the power from one machine of three is refused.
+// Under a replicated policy, reset-record rejects a plan that cuts the power on only one of three
+// machines.
 func TestVolatilePlans(t *testing.T) {
 	s := volatile(3, "")
 	s.Plan = &faults.Plan{Faults: []faults.Fault{{At: 50, For: 20, Kind: faults.PowerLoss, Replicas: []int{2}}}}

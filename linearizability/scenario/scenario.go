@@ -124,7 +124,7 @@ func (s *Scenario) mayLoseWrites(w Way) bool {
 	return w.Design != replica.ResetRecord && (s.replaces || w.Policy != replica.Policy{})
 }
 
-// Step is one line.
+// Step is one step of a scenario: one line of its file.
 type Step struct {
 	Line int
 	// Text is the step as written, without its answer.

@@ -1,10 +1,9 @@
-// Package seeds holds the one flag of the tests below linearizability/: over how
-// many seeds a random test goes. go test gives a flag to every package that it
-// tests, so each of them imports this one, and
+// Package seeds defines the -seeds flag of the randomized tests below linearizability/. go test
+// passes a flag to every package that it tests, so each of them imports this one. For example:
 //
 //	go test ./linearizability/... -seeds 500
 //
-// works on all together. Only tests import it.
+// Only tests import it.
 package seeds
 
 import (

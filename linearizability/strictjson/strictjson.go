@@ -1,6 +1,5 @@
-// Package strictjson reads JSON that people write and exchange. A field that is
-// unknown or given twice, and anything after the value, is refused; errors name
-// the line and speak of JSON, not of Go.
+// Package strictjson parses hand-written JSON. It rejects unknown fields, repeated fields and
+// trailing data. Its errors name the line, and use JSON's terms instead of Go's.
 package strictjson
 
 import (
@@ -73,7 +72,7 @@ func decode(text []byte, v any, known bool) error {
 	return at(end, err)
 }
 
-// syntax is where and why a text is not JSON.
+// syntax returns the byte offset and a description of a JSON syntax error.
 func syntax(err error, end int) (int, error) {
 	var s *json.SyntaxError
 	if errors.As(err, &s) {
@@ -118,15 +117,14 @@ func shorten(b []byte) string {
 	return string(b)
 }
 
-// keys are the names of fields in a text, in lower case, since case does not
-// matter to the decoder.
+// keys holds the field names of a JSON text in lower case, because the decoder ignores case.
 type keys struct {
 	first map[string]int // where each stands first
 	twice string         // the first that one object has twice, as it is written
 	at    int
 }
 
-// scan looks for the names in a JSON value that is known to be well-formed.
+// scan collects the field names of a well-formed JSON value.
 func scan(b []byte) keys {
 	k := keys{first: map[string]int{}}
 	var open []map[string]bool // per object or array around; nil: an array
@@ -158,7 +156,7 @@ func scan(b []byte) keys {
 	return k
 }
 
-// note takes in one name of an object that has those in seen.
+// note records one field name of an object. seen holds that object's earlier names.
 func (k *keys) note(quoted []byte, at int, seen map[string]bool) {
 	var text string
 	if json.Unmarshal(quoted, &text) != nil {

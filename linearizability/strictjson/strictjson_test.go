@@ -62,7 +62,7 @@ func TestDecodeOwn(t *testing.T) {
 	require.EqualError(t, DecodeOwn([]byte("{\"one\":\n{\"at\": 1"), &v), "line 2: the JSON value is cut off")
 }
 
-// TestWritten: what encoding/json writes is read.
+// Decode accepts whatever encoding/json writes.
 func TestWritten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := outer{One: inner{Kind: rapid.String().Draw(t, "kind"), At: rapid.Int64().Draw(t, "at")}}

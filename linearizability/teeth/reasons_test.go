@@ -29,7 +29,7 @@ func TestReasonsNameThePromise(t *testing.T) {
 	require.Greater(t, shown, len(list)/2, "%v", list)
 }
 
-// TestReasonsTable: every defect that histories catch has a row, and no other one.
+// The table of reasons has a row for exactly those defects that the history check catches.
 func TestReasonsTable(t *testing.T) {
 	rows := 0
 	for i := range Table {

@@ -1,6 +1,5 @@
-// Package verdict holds the three answers a check can give. There is no
-// fourth, and one that was not reached is Undecided, never Pass: a time-out,
-// a missing tool or an interrupt proves nothing.
+// Package verdict defines the three results of a check. A check that did not finish, because of a
+// timeout, a missing tool or an interrupt, is Undecided and never Pass.
 package verdict
 
 import (
@@ -76,15 +75,15 @@ type Result struct {
 	// Property that was checked, or the one that is violated, by its name in
 	// spec/Properties.tla where it has one.
 	Property string `json:"property"`
-	// Reason explains a fail with the smallest example at hand, and says what
-	// kept an undecided check from its end. Empty for a pass.
+	// Reason explains a failure with a small example, or says why a check is undecided. It is
+	// empty for a pass.
 	Reason string `json:"reason,omitempty"`
-	// Shown are the operations of a history that are wrong together, the decisive one
-	// last; none where they are not known.
+	// Shown lists the operations that together show a violation, the decisive one last, if they
+	// are known.
 	Shown []Shown `json:"shown,omitempty"`
 }
 
-// Shown is an operation of a history as a person wants to read it.
+// Shown is an operation of a history, formatted for people to read.
 type Shown struct {
 	Line    int    `json:"line"` // at which it is invoked
 	Process int    `json:"process"`

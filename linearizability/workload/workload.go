@@ -48,8 +48,8 @@ type Options struct {
 	// Recreate is how many times a partition is re-created. Clients also send the old
 	// partition's positions to the new one.
 	Recreate int
-	// Swarm, if not nil, draws which operations are left out of the run. Appends and one
-	// way to drop messages stay.
+	// Swarm, if not nil, chooses random kinds of operations to omit from the run. Appends and one
+	// kind of deletion always remain.
 	Swarm *rand.Rand
 	// Padding bounds the bytes that a payload has beyond its name; 0 means 40.
 	Padding int

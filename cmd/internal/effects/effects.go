@@ -67,7 +67,7 @@ var causes = map[string][]faults.Kind{
 	"requests for deleted partitions":              nil,
 }
 
-// recreation are the effects of --recreate.
+// recreation lists the labels of the counters that --recreate affects.
 var recreation = []string{"replicas of deleted partitions", "partitions created again", "requests for deleted partitions"}
 
 // needsCompaction reports whether a counter can rise only with --compact-ops.

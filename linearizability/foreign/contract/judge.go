@@ -135,7 +135,7 @@ func (f *Findings) add(p *broker.Partition, order *search.Order) {
 	}
 }
 
-// partitions divides operations, in the order of the partitions' numbers.
+// partitions groups operations by partition, in ascending order.
 func partitions(ops []foreign.Op) [][]foreign.Op {
 	if len(ops) > 0 && !slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.Partition != ops[0].Partition }) {
 		return [][]foreign.Op{ops}

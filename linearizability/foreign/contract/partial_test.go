@@ -15,7 +15,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// judged judges a text by a contract.
+// judged checks a history, given as text, against a contract.
 func judged(t *testing.T, semantics, text string, allow ...string) *Report {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "history")
@@ -31,8 +31,7 @@ func judged(t *testing.T, semantics, text string, allow ...string) *Report {
 	return rep
 }
 
-// events makes a history of operations that come one after the other: each is f, the value of
-// the invoke, and that of the ok.
+// events builds a sequential history. Each operation is its name, its request and its reply.
 func events(ops ...[3]string) string {
 	var b strings.Builder
 	for i, o := range ops {
@@ -47,7 +46,7 @@ var tagging = regexp.MustCompile(`("position":|"at":)(\d+)`)
 
 func withGenerations(text string) string { return tagging.ReplaceAllString(text, `$1"i1:g0:$2"`) }
 
-// before and later stand around an operation whose answer is partial.
+// before and later are the operations around the one whose reply omits fields.
 var (
 	before = [][3]string{
 		{"append", `"payloads":["a","b"]`, `"position":0,"timestamp":5`},
@@ -58,9 +57,8 @@ var (
 	later = [3]string{"append", `"payloads":["y"]`, `"position":3,"timestamp":7`}
 )
 
-// TestPartialAnswers: an ok that lacks its position, or a refusal that lacks its bounds, makes no
-// right history wrong: neither one that another system may have left nor one of ours, which has
-// a session; neither with generations nor without.
+// Omitting a reply's position or a refusal's bounds never makes a correct history fail, with or
+// without sessions and generations.
 func TestPartialAnswers(t *testing.T) {
 	for name, x := range map[string]struct {
 		op   [3]string
@@ -96,7 +94,7 @@ func TestPartialAnswers(t *testing.T) {
 	}
 }
 
-// TestPartialPurge: of a purge the position is the start, or tells the generation.
+// A purge whose reply has no position is still checked by the positions of later appends.
 func TestPartialPurge(t *testing.T) {
 	next := [3]string{"append", `"payloads":["x"]`, `"position":2`}
 	text := events([3]string{"append", `"payloads":["a","b"]`, `"position":0`}, [3]string{"purge", ``, ``}, next)
@@ -109,7 +107,7 @@ func TestPartialPurge(t *testing.T) {
 	}
 }
 
-// TestStillWrong: what the other answers tell is judged as before.
+// If some replies omit fields, violations in the other replies are still found.
 func TestStillWrong(t *testing.T) {
 	list := append(append([][3]string{}, before...), [3]string{"append", `"payloads":["x"]`, ``},
 		[3]string{"poll", `"strategy":"offset","at":1,"max":1`, `"position":1,"records":[{"p":"a","t":5}]`})
@@ -119,8 +117,8 @@ func TestStillWrong(t *testing.T) {
 	}
 }
 
-// TestMixed: positions without a generation among those with one, and messages without a
-// timestamp among those with one, are as if they were left out.
+// If only some positions have a generation, or only some messages a timestamp, the missing ones
+// count as not recorded.
 func TestMixed(t *testing.T) {
 	positions := events([3]string{"append", `"payloads":["a"]`, `"position":"i1:g0:0"`}, [3]string{"append", `"payloads":["b"]`, `"position":1`},
 		[3]string{"poll", `"strategy":"first","max":9`, `"position":"i1:g0:0","records":["a","b"]`}, [3]string{"list-offsets", `"which":"latest"`, `"position":2`})
@@ -138,8 +136,8 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-// TestLostBookmark: an unknown poll that does not tell how much it wanted, or may have got less,
-// leaves its bookmark anywhere; what later polls of it read is still held to its place.
+// After an auto-commit poll of unknown outcome and size, the bookmark may be anywhere, but the
+// messages that later polls return must still be at their offsets.
 func TestLostBookmark(t *testing.T) {
 	table := "process,call,return,outcome,f,key,strategy,auto_commit,payloads,max,position,records\n1,1,2,ok,append,,,,a;b;c,,0,\n"
 	unknown := "2,3,,info,poll,k,next,true,,%s,,\n2,5,6,ok,poll,k,next,,,2,%s\n"
@@ -158,15 +156,15 @@ func TestLostBookmark(t *testing.T) {
 	}
 }
 
-// TestAcceptedWithoutPositions: a purge that is only accepted takes effect later, positions or not.
+// A purge that was only accepted may take effect later, whether or not the history has positions.
 func TestAcceptedWithoutPositions(t *testing.T) {
 	table := "process,call,return,f,strategy,payloads,max,records\n1,1,2,append,,a,,\n1,3,4,purge,,,,\n2,5,6,poll,first,,9,a\n2,7,8,poll,first,,9,\n"
 	require.Equal(t, verdict.Pass, judged(t, "restart", table, "accepted-purges").Total.Verdict)
 	require.Equal(t, verdict.Fail, judged(t, "restart", table).Total.Verdict)
 }
 
-// TestAskedByTime: the timestamp that another system was asked by is not told, so a poll by it is
-// held to what it read where it did.
+// If a history omits the timestamp of a poll by time, only the returned messages and their
+// offsets are checked.
 func TestAskedByTime(t *testing.T) {
 	table := "process,call,return,f,strategy,payloads,max,which,position,records\n1,1,2,append,,a;b;c,,,0,\n2,3,4,poll,timestamp,,9,,1,%s\n2,5,6,list-offsets,,,,timestamp,1,\n"
 	for _, semantics := range []string{"restart", "continue", "nats"} {

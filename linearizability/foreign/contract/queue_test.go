@@ -16,8 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestWhatNobodyNamesIsAlike: the order of messages that a purge removed and nobody got
-// makes no difference, so that 16 clients are judged; and how many there were does.
+// Messages that a purge removed before anyone received them are interchangeable, which makes a
+// history of 16 clients decidable. Their number is still checked.
 func TestWhatNobodyNamesIsAlike(t *testing.T) {
 	c, err := Find("rabbitmq")
 	require.NoError(t, err)

@@ -63,7 +63,7 @@ func newHistory(path string, r *foreign.Recording) *History {
 	return h
 }
 
-// Len is the number of its operations.
+// Len returns the number of operations.
 func (h *History) Len() int { return len(h.Ours) + len(h.Foreign) }
 
 // Locate maps the Line of an operation to its file and the line in that file.

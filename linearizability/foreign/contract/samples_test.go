@@ -60,8 +60,8 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// sampleKind is what there must be a sample of, without any weaker promise. A good one
-// that only a weaker contract takes is no bad one.
+// sampleKind is a combination of contract, format and verdict for which a sample must exist.
+// Samples that need an allowance do not count.
 type sampleKind struct {
 	contract string
 	format   foreign.Format
@@ -108,7 +108,7 @@ func TestDocumentedTable(t *testing.T) {
 	require.Equal(t, verdict.Pass, rep.Total.Verdict, rep.Total.Reason)
 }
 
-// FuzzJudge: whatever a file holds, it is refused as bad input, or judged.
+// FuzzJudge checks that any input is either rejected as malformed or gets a verdict.
 func FuzzJudge(f *testing.F) {
 	files, err := filepath.Glob("../testdata/*/*.*")
 	require.NoError(f, err)

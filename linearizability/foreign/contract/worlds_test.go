@@ -11,17 +11,17 @@ import (
 	"purgelab/model/op"
 )
 
-// world is a broker that does what its contract says, written down once more, the
-// simplest way: one thing changes after the other. Sees is the instant at which a
-// purge sees the end, does the one at which an operation takes effect.
+// world is a simple, independent implementation of a correct broker, for generating histories.
+// pick chooses an operation, sees is the instant at which a purge reads the log's end, and does
+// the one at which the operation takes effect.
 type world interface {
 	pick(r *rand.Rand, n int) foreign.Op
 	sees(o *foreign.Op)
 	does(o *foreign.Op, r *rand.Rand)
 }
 
-// live runs clients against a world and records what they saw. Of the operations
-// some end unknown, of which some never happen.
+// live runs random clients against a world and returns their history. Some operations get an
+// unknown outcome, and some of those never take effect.
 func live(w world, r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
 	var ops []foreign.Op
 	stage := make([]int, clients) // 0 idle, then: called, seen, done
@@ -73,7 +73,7 @@ func number(n int) *uint32 {
 
 func payload(n int) []op.Payload { return []op.Payload{op.Payload(fmt.Sprintf("m%d", n))} }
 
-// streamWorld is NATS; with ledgers, Pulsar; exact, Kafka, whose purge is a
+// streamWorld simulates NATS, Pulsar (with ledgers) or Kafka (exact), whose purge is a
 // delete-records.
 type streamWorld struct {
 	ledgers bool
@@ -176,7 +176,7 @@ func (w *streamWorld) does(o *foreign.Op, r *rand.Rand) {
 	}
 }
 
-// delete is Kafka's.
+// delete executes Kafka's DeleteRecords.
 func (w *streamWorld) delete(o *foreign.Op) {
 	at, end := *o.Ask.At, w.last.Next()
 	if at.Offset == -1 {

@@ -10,13 +10,13 @@ import (
 	"unicode/utf8"
 )
 
-// number is a number of EDN, as Clojure prints it: ratios too.
+// number matches an EDN number as Clojure prints it, including ratios.
 var number = regexp.MustCompile(`^[+-]?[0-9]+(N|x[0-9a-fA-F]+|/[0-9]+|(\.[0-9]*)?([eE][+-]?[0-9]+)?M?)$`)
 
 // symbol is a name, perhaps with a namespace.
 var symbol = regexp.MustCompile(`^[^0-9:#'\x60~^@\\][^\x60~^@\\]*$`)
 
-// literal reads what JSON has besides strings, arrays and objects.
+// literal reads a JSON number, true, false or null.
 func (r *Reader) literal(v *Value) error {
 	v.Text = r.word()
 	switch {
@@ -52,7 +52,7 @@ func (r *Reader) badWord(v *Value, want string) error {
 	return v.Errorf("expected %s, got %s", want, r.shown(v.Text))
 }
 
-// shown is a word for a message, or the byte that stands where one was wanted.
+// shown returns the text to quote in an error: word, or the next byte if word is empty.
 func (r *Reader) shown(word string) string {
 	if word == "" {
 		c, _ := r.peek()
@@ -88,7 +88,7 @@ func (r *Reader) atom(v Value) (Value, error) {
 	return v, nil
 }
 
-// startsNumber tells a damaged number from a name such as + or -x.
+// startsNumber reports whether s begins like a number, unlike symbols such as + or -x.
 func startsNumber(s string) bool {
 	return len(s) > 1 && (s[0] == '-' || s[0] == '+') && s[1] >= '0' && s[1] <= '9'
 }
@@ -153,8 +153,7 @@ func (r *Reader) char(v Value) (Value, error) {
 	return v, nil
 }
 
-// quoted reads a string. JSON's own reader says what its escapes mean; EDN's are
-// among them.
+// quoted reads a string. It decodes escapes with encoding/json, whose escapes include EDN's.
 func (r *Reader) quoted(v *Value) error {
 	raw, plain, err := r.rawString(v)
 	v.Kind, v.Text = String, raw

@@ -39,7 +39,7 @@ var kindNames = [...]string{"nil", "a boolean", "a number", "a string", "a chara
 
 func (k Kind) String() string { return kindNames[k] }
 
-// Value is one form.
+// Value is one parsed EDN or JSON value, with its position in the file.
 type Value struct {
 	Kind Kind
 	// Text of a Bool, Number, String, Char, Keyword (without its colon) or Symbol.
@@ -51,8 +51,8 @@ type Value struct {
 	Line, Column int
 }
 
-// Name tells the text of a keyword, a symbol or a string: what EDN writes as
-// :process is "process" in JSON.
+// Name returns the text of a keyword, symbol or string, so that EDN's :process and JSON's
+// "process" are the same name.
 func (v *Value) Name() (string, bool) {
 	switch v.Kind {
 	case Keyword, Symbol, String:

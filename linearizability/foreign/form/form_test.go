@@ -116,7 +116,7 @@ func TestLimits(t *testing.T) {
 	require.ErrorContains(t, err, "limit of 64 MiB")
 }
 
-// TestReadError: a stream that fails is no end of the file.
+// An error of the underlying reader is reported, and not taken for the end of the file.
 func TestReadError(t *testing.T) {
 	broken := errors.New("broken")
 	_, err := printed(NewEDN(io.MultiReader(strings.NewReader("{:a 1}\n{:b"), failing{broken})))
@@ -127,8 +127,8 @@ type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
-// FuzzForm: whatever the text, every error has a place in it, and what was read
-// is read again from what is printed.
+// FuzzForm checks that every error has a position within the input, and that a printed value
+// parses again.
 func FuzzForm(f *testing.F) {
 	for _, s := range []string{`{:process 0, :type :ok, :f :send, :value [[:send 5 [12 3]]]}`, `#j{:a "\n"}`, "[1 #_2 3]", `{"a":[1,2.5,"x"]}`, `\space ##Inf 1/2N`} {
 		f.Add([]byte(s), false)

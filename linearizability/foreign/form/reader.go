@@ -77,7 +77,7 @@ func (r *Reader) next() (Value, error) {
 	return r.value()
 }
 
-// element reads the next element of the sequence that the file is.
+// element reads the next element of a file that consists of one sequence.
 func (r *Reader) element(first bool) (Value, error) {
 	c, err := r.skip()
 	if err != nil {
@@ -106,7 +106,8 @@ func (r *Reader) errorf(format string, args ...any) error {
 	return &Error{r.line, r.column(), fmt.Errorf(format, args...)}
 }
 
-// torn is the error where more was wanted and the stream had none.
+// torn converts a read error in the middle of a value into an *Error. EOF means that the file is
+// cut off.
 func (r *Reader) torn(err error) error {
 	var e *Error
 	switch {
@@ -134,8 +135,7 @@ func (r *Reader) want(c byte) error {
 	return nil
 }
 
-// skip passes over what stands between values and tells the next byte; at the
-// end the error is io.EOF.
+// skip skips whitespace and comments, and returns the next byte or io.EOF.
 func (r *Reader) skip() (byte, error) {
 	if r.at < len(r.text) && !maySkip[r.text[r.at]] {
 		return r.text[r.at], nil
@@ -169,7 +169,7 @@ func (r *Reader) skip() (byte, error) {
 	}
 }
 
-// leaveOut reads what comes after #_.
+// leaveOut discards the form after EDN's #_.
 func (r *Reader) leaveOut() error {
 	if r.depth++; r.depth > maxDepth {
 		return r.errorf("values are nested deeper than the limit of %d", maxDepth)

@@ -15,7 +15,8 @@ import (
 // The decoders of this file go by a value's text, so a number or a boolean may be
 // quoted, and a table's cell is just a string.
 
-// Where is the value of a field, or, without one, the map that lacks it.
+// Where returns the value of a field for an error's position, or the map itself if it lacks the
+// field.
 func Where(v *form.Value, name string) *form.Value {
 	if x := v.Get(name); x != nil {
 		return x
@@ -23,7 +24,7 @@ func Where(v *form.Value, name string) *form.Value {
 	return v
 }
 
-// About puts the name of a field before what is wrong with it.
+// About prefixes an error with the name of the field that it concerns.
 func About(name string, err error) error {
 	if err == nil {
 		return nil

@@ -20,9 +20,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestWrongSamples: every wrong sample of another system, in whatever format, becomes a
-// history as JSON lines that is wrong for the same reason, from which nothing can go, and
-// which is the same however many candidates are tried at a time.
+// Every failing sample, in any format, shrinks to a minimal JSON-lines history that fails for the
+// same reason. The result does not depend on the number of jobs.
 func TestWrongSamples(t *testing.T) {
 	text, err := os.ReadFile("../../foreign/testdata/README.md")
 	require.NoError(t, err)
@@ -72,13 +71,13 @@ func everything(r *Recorded) (out []int) {
 
 var lineNumbers = regexp.MustCompile(`(line|process) [0-9]+`)
 
-// like is what a verdict says but for the lines.
+// like returns a result's class and reason without line numbers, for comparison.
 func like(r check.Result) [2]string {
 	return [2]string{string(r.Class), lineNumbers.ReplaceAllString(r.Reason, "")}
 }
 
-// TestOnlyTheLastAnswerIsWrong: where there is no reason but that of the search, what is
-// left is right but for the last answer, and what it reads was appended.
+// If a violation has no class, the shrunk history is valid except for its last reply, and keeps
+// the appends of the messages that it reads.
 func TestOnlyTheLastAnswerIsWrong(t *testing.T) {
 	h := &Recorded{Name: "made", Calls: []Call{
 		{Line: 1, Call: 1, Return: 2, Appends: []op.Payload{"x"}},
@@ -103,7 +102,7 @@ func TestOnlyTheLastAnswerIsWrong(t *testing.T) {
 	require.EqualValues(t, 8, r.Until)
 }
 
-// TestCut: what is not over at an instant is of unknown outcome.
+// When a history is cut at an instant, operations still in progress get an unknown outcome.
 func TestCut(t *testing.T) {
 	ops := []foreign.Op{
 		{Call: 1, Return: 2, Outcome: history.Answered, Answer: foreign.Answer{Position: foreign.At(0)}},

@@ -243,7 +243,7 @@ func (w *wrong) alone() *left {
 	return l
 }
 
-// judged is the verdict on operations of the one partition.
+// judged checks the given subset of the partition's operations, cut off at time until.
 func (w *wrong) judged(ctx context.Context, ops []int, until int64) (check.Result, error) {
 	all, err := w.Judge(ctx, ops, until)
 	if err != nil || len(all) == 0 {

@@ -28,7 +28,7 @@ func recorded(t testing.TB, s run.Settings) []history.Event {
 	return r.History
 }
 
-// of is a history that is judged by a contract.
+// of wraps events as a history to shrink under the named contract.
 func of(t testing.TB, semantics string, e []history.Event) *Recorded {
 	c, err := contract.Find(semantics)
 	require.NoError(t, err)
@@ -45,8 +45,7 @@ func smaller(t testing.TB, h *Recorded, o HistoryOptions) *HistoryResult {
 	return r
 }
 
-// theirs is a small wrong history of two partitions: what was purged in partition 1 comes
-// back.
+// theirs is a small failing history of two partitions: a purged message of partition 1 returns.
 var theirs = []string{
 	`{"process":0,"type":"invoke","f":"append","value":{"payloads":["x"]},"time":1,"partition":0}`,
 	`{"process":0,"type":"ok","f":"append","value":{"position":"i1:g0:0"},"time":2,"partition":0}`,
@@ -102,8 +101,7 @@ func TestSearchKeepsTheExplanation(t *testing.T) {
 	require.Equal(t, r, smaller(t, h, HistoryOptions{Jobs: 3}))
 }
 
-// TestJudgeThatFails: a part that cannot be judged ends the work, which is then not taken
-// for done.
+// If checking a candidate fails with an error, the shrinking stops and is not marked as finished.
 func TestJudgeThatFails(t *testing.T) {
 	h := of(t, "restart", events(t, refused...))
 	h.judgeExcerpt = nil

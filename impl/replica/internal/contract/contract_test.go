@@ -17,7 +17,7 @@ func TestPlanAboveTheEnd(t *testing.T) {
 	require.Zero(t, n)
 }
 
-// above is an empty partition with a bookmark at 7.
+// above is a stub of an empty partition with a bookmark at offset 7, beyond its end.
 type above struct{}
 
 func (above) Facts() engine.Facts { return engine.Facts{Incarnation: 1} }
