@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// interruptible is a context that cancels itself after its Err method has been called a set
+// interruptible is a context that cancels itself when it is checked and now returns true.
 // number of times.
 type interruptible struct {
 	context.Context

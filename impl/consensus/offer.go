@@ -11,11 +11,10 @@ import (
 	"purgelab/model/op"
 )
 
-// A leader that has dropped what another member needs next sends a snapshot. Here
-// that is an offer and no more: it holds no state, and raft must not restore it. The
-// caller of the member that gets it fetches the state in its own way, and starts the
-// member again from a log that goes on above it. Until then the leader sends that
-// member nothing but heartbeats; a timer here sees to it that this ends.
+// A leader sends a snapshot message when a follower needs ops that were compacted. Here that
+// message is only an offer: it carries no state, and raft must not restore it. The follower's
+// caller fetches the state itself, and restarts the member on a log that continues after it.
+// Until then the leader sends that member only heartbeats, and a timer ends the wait.
 //
 //	leader                                member
 //	  ── snapshot (op, term) ───────────►  Offered: the caller fetches

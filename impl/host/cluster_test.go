@@ -73,7 +73,8 @@ func TestDrainReportsLivelocksAndPanics(t *testing.T) {
 	require.ErrorAs(t, err, new(*PanicError))
 }
 
-// Each boot gets the seal of its own incarnation and every intent exactly once.
+// After each boot, a replica is given the seal of its own incarnation and every intent exactly
+// once.
 func TestNodeFollowsThePlane(t *testing.T) {
 	var got []string
 	_, g := fakeGroup(t, func(_ int, in replica.Input) replica.Output {

@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Standing converts a replica's standing to the report that the metadata plane takes.
-// Evidence is reported only while the replica is suspect or sealed.
+// Standing converts a replica's recovery status to the report that the metadata plane takes. Its
+// log is described only while the replica is suspect or sealed.
 func Standing(s replica.Standing) meta.Standing {
 	out := meta.Standing{Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless}
 	if s.Suspect || s.Sealed {

@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A journal that was compacted begins with a later file than the first. Which one,
-// and what came before it, is a record, start:
+// A compacted journal begins with a later file than the first. The start record names that file
+// and describes the log before it. Compaction has three steps:
 //
 //	decide   the newest file before which there are only ops that may go
 //	record   written and durable: the log begins there
@@ -31,8 +31,8 @@ import (
 //	+28  last     u64   op of the log as it was when the file was begun
 //	+36  term, vote, commit   3 × u64, as of then
 //
-// If last is above op, all between the two was dropped by an entry that a later
-// file has. Without a frame before it the file need not be there yet.
+// If last is above op, an entry in a later file has overwritten the ops between them. The first
+// file need not exist yet if no frame precedes it.
 
 // startBytes is the size of an encoded start record.
 const startBytes = 60

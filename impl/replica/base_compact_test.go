@@ -158,8 +158,8 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 	require.Zero(t, now.Of, "of the incarnation that has the base")
 }
 
-// A copier cannot finish with a snapshot whose following ops are gone. If it were offered the
-// same one again, it would start over for ever.
+// A replica that copies its base cannot use a snapshot whose following ops were compacted away.
+// It must be offered a newer one, or it would start over forever.
 func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

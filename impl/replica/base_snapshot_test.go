@@ -65,7 +65,8 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 	}
 }
 
-// Permission to work may arrive when the work that it was asked for is gone.
+// A replica must tolerate a Work input that arrives after the work that it asked for has
+// disappeared.
 func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

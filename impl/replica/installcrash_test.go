@@ -20,17 +20,14 @@ import (
 	"purgelab/model/op"
 )
 
-// The crash-point matrix of an install as a replica makes it: a member that is behind
-// boots, pulls the state of its leader, installs it, and removes what is old. It crashes
-// at every disk call of that, in every way, and once more at every call of its recovery.
-// Of two crashes each is before a call, or after the last one: what the disk holds after a
-// call is what it holds before the next.
-// Whatever a boot finds must be the state as of an op as everybody had it: of the old
-// home while nobody was told of the new one, and of the new home from then on.
-// Where not all is synced, a loss of power makes the member a suspect, which says so and
-// serves nothing; what is kept of it is of the old home or of the new one. Only between
-// the record of the new home and its first boot it does not: all that is there is synced,
-// and it has promised nothing since.
+// These tests crash a lagging member at every disk call of a snapshot install, and again at every
+// call of its recovery. Crashes are placed before each call and after the last, because the disk
+// after one call equals the disk before the next.
+//
+// Each restart must find a state that all replicas had: the old data directory until the install
+// was reported, and the new one afterwards. Under a replicated policy, a power loss makes the
+// member suspect, and it must keep one of the two directories. The exception is between the
+// commit of the install and the next boot, when everything on disk is fsynced.
 
 var every = flag.Int("every", 2003, "one in so many second crashes of the matrix of installs")
 

@@ -13,11 +13,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Messages travel to another replica as pieces, one for each file, of whole
-// batches, from the start on (source.go). A checksum on a disk begins with the identity of the replica, so a batch
-// travels without one, its field zero: it is checked before it leaves, and sealed
-// anew where it arrives. Files and pieces have the same sizes and names, so pieces
-// of two replicas that hold the same messages are the same.
+// A snapshot's messages are sent as pieces, one per segment file, from the start offset on
+// (source.go). On disk, a batch's checksum is seeded with the replica's identity. In transfer
+// format that field is therefore zero: the sender verifies the batch, and the receiver computes
+// its own checksum. Replicas with the same messages and file boundaries have the same pieces.
 
 // Piece is the unit of a snapshot's messages: one segment file, or a prefix of one.
 type Piece struct {

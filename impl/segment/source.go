@@ -8,17 +8,16 @@ import (
 	"purgelab/model/op"
 )
 
-// What lies below the start does not travel. The piece of the file in which the start
-// lies begins at the start, as if the file had begun there:
+// Messages below the start offset are not sent. The piece of the file that contains the start
+// begins there, as if the file did:
 //
 //	file    header │ batch │ batch  a b c │ batch │ batch
 //	                         start ───┘
 //	piece   header │ batch    c │ batch │ batch
 //
-// A batch that the start lies in is made anew, of the messages that are left of it, with
-// its op and its time. The checksum of the piece is worked out from that of the file, so
-// what comes after the start need not be read for it: of a file that was read since the
-// boot no more than what lies between two points of the index.
+// A batch that straddles the start is re-encoded with its remaining messages, op and timestamp.
+// The piece's checksum is derived from the file's, so an indexed file is read only between two
+// index points.
 
 // Source is a snapshot piece with its location in a segment file.
 type Source struct {

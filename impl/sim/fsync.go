@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/vfs/gatherfs"
 )
 
-// syncBeside runs the fsync that a replica handed out (Options.SyncBeside). The replica
-// keeps taking steps, and nothing becomes durable before the fsync's time has passed.
+// syncBeside runs a replica's asynchronous fsync (Options.SyncBeside). The replica keeps taking
+// steps, and nothing becomes durable until the fsync's time has passed.
 func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	s := &m.members[h]
 	member := s.Replica

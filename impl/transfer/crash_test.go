@@ -16,13 +16,12 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// The crash-point matrix of an install: a receiver is broken at every disk call that
-// it makes, in every way, and once more at calls of its recovery. Every boot must
-// find exactly the old state or exactly the new one.
+// These tests inject every kind of fault at every disk call of an install, and again at calls of
+// the recovery. Each restart must find exactly the old or the new state.
 //
-// Of two crashes each is before a call, or after the last one: what the disk holds after
-// a call is what it holds before the next. Of pairs with calls that fail, or syncs that
-// lie, there are many more, and of these one in fewer is tried.
+// Pairs of crashes are placed before each call and after the last, because the disk after one
+// call equals the disk before the next. Pairs with I/O errors are far more numerous, and are
+// sampled.
 
 type kind string
 

@@ -9,9 +9,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// What a replica does around a pull, as small as it can be: its files lie in a home,
-// which is the folder of the partition, h0 if you will, or h<n> in it. The record
-// present names it. Whatever lies in another one is a pull to go on with, or rubbish.
+// This file is a minimal stand-in for a replica's directory handling. The data directory (home)
+// is the partition's directory or h<n> within it, and the record "present" names it. Any other
+// directory holds a download to resume, or is removed.
 
 const presentFile = dir + "/present"
 

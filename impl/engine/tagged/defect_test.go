@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Each defect of this package does what its name says, and without it the same
-// calls do not.
+// These tests check that each defect has the effect that its name says, and that the same calls
+// are correct without it.
 
 // purged returns an engine that stored two messages and a bookmark, and then purged to generation
 // 3 at op 5.

@@ -2,19 +2,16 @@ package crashfs
 
 import "purgelab/impl/vfs"
 
-// A Sync that fails says nothing about what is durable; on real systems the
-// dirty data is then often marked clean, so that a second Sync succeeds and
-// proves nothing. Forget and Evict make such a failure: the changes since the
-// last Sync will never be stable, whatever Sync answers from then on. What is
-// written later becomes stable as usual.
+// After a failed fsync, real systems often mark the dirty data clean, so that a second fsync
+// succeeds without writing it. Forget and Evict simulate that: the changes since the last Sync
+// never become durable, whatever later Syncs return. Later writes are unaffected.
 //
 //	Forget   the cache goes on showing the changes; a power loss takes them
 //	Evict    the cache shows the stable bytes at once
 //
 // ForgetNames does to a directory what Forget does to a file.
 //
-// The rest of the file model is as before, so a process that starts anew on the
-// same cache reads, after Forget, what the disk does not have.
+// After Forget, a restarted process still reads from the cache what the disk does not have.
 
 // fate says whether an unsynced change is already bound to survive, or to be lost, at the next
 // power loss.

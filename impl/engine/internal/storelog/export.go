@@ -58,8 +58,8 @@ func (t *table) unmeasured() int {
 	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
 }
 
-// measured splits p off the piece that it was measured for. It returns false if a deletion has
-// cut that piece meanwhile.
+// measured replaces the start of an unmeasured piece with the measured piece p. It returns false
+// if a deletion has cut that piece meanwhile.
 func (t *table) measured(of, p segment.Piece) bool {
 	i := slices.Index(t.pieces, of)
 	switch {
@@ -73,7 +73,8 @@ func (t *table) measured(of, p segment.Piece) bool {
 	return i >= 0
 }
 
-// measure reads the first piece of a range.
+// measure reads the batches at the start of a range, and returns their piece with its size and
+// checksum.
 func (l *Log) measure(ctx context.Context, of segment.Piece) (segment.Piece, error) {
 	p := segment.EmptyPiece(of.Base)
 	err := l.scan(ctx, of.Base, of.End, func(b *segment.Batch) bool {

@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// After a restart a checkpoint knows only the unmeasured range of its records. A snapshot of it
-// must still be possible if an append follows the measurement.
+// After a restart, the pieces below the checkpoint have no known size or checksum. A snapshot of
+// that checkpoint must still work if an append follows their measurement.
 func TestAppendAfterMeasurement(t *testing.T) {
 	var l Log
 	l.table.reset(0, 1)

@@ -233,7 +233,7 @@ func (l *Log) gap(o op.Offset) error {
 	return fmt.Errorf("%w: log %s has lost the record at offset %d", corrupt.ErrCorrupt, l.name, o)
 }
 
-// decode verifies a batch, and that the store has indexed it as what it is.
+// decode verifies a batch's checksum, and that its offsets and timestamp match the store's index.
 func (l *Log) decode(row *store.Batch) (segment.Batch, error) {
 	b, err := segment.DecodeBatch("log "+l.name, l.seed, row.Data)
 	if err != nil {
