@@ -84,7 +84,7 @@ func strike(t *testing.T, file string) int {
 	return n
 }
 
-// minimize --defects saves the inputs of each minimized run beside the table.
+// The command minimize --defects saves the inputs of each minimized run beside the table.
 func TestTableKeepsSmallRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var out bytes.Buffer

@@ -14,7 +14,6 @@ import (
 )
 
 // interruptible is a context that cancels itself when it is checked and now returns true.
-// number of times.
 type interruptible struct {
 	context.Context
 	stop context.CancelFunc

@@ -149,9 +149,9 @@ func (e *StatelessError) Error() string {
 	return fmt.Sprintf("suspect: the inherited log needs a checkpoint of op %d, but the local checkpoint is of op %d", e.Base, e.Applied)
 }
 
-// suspicious reports whether a startup error means that the member must be renounced.
-// Another replica's disk and an unsupported format are refused instead, and an unreadable
-// disk is tried again.
+// suspicious reports whether a startup error means that the member may have lost data and must
+// rejoin under a new ID. Another replica's disk and an unsupported format are refused instead,
+// and an I/O error is retried.
 func suspicious(err error) bool {
 	if is[*record.ForeignError](err) || is[*framed.VersionError](err) {
 		return false

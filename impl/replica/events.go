@@ -70,9 +70,9 @@ func (r *Replica) traceStartup() {
 	}
 }
 
-// traceStartsAtSnapshot traces an incarnation that started exactly where the copied snapshot
-// ends and has ops in the base. Replay would trace it on passing that point, and no replica
-// may have done so if the first of those ops was committed only as a part of the base.
+// traceStartsAtSnapshot emits the NewIncarnation event for an incarnation that began exactly
+// where the copied snapshot ends. Replay normally emits it on passing that point, but this
+// replica starts after it, and no other replica may have emitted it.
 func (r *Replica) traceStartsAtSnapshot() {
 	l := r.lineage
 	for k := range l.starts {

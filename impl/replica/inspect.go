@@ -12,7 +12,8 @@ import (
 // These functions examine the disk of a replica without starting it. They use only the
 // identity, the design, the base and the directory of the Config.
 
-// LastWord returns the standing that a replica would report if it were sealed now.
+// LastWord returns the recovery status that a replica would report to the metadata plane if it
+// were sealed now.
 func LastWord(cfg Config) (Standing, error) {
 	dir := cfg.directory()
 	return cfg.survey(&dir, dir.Load())

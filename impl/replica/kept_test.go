@@ -9,7 +9,8 @@ import (
 	"purgelab/impl/engine/store/memstore"
 )
 
-// renounceAndSeal restarts replica 3, which finds its store wrong, and seals its successor.
+// renounceAndSeal restarts replica 3 with a mismatched store, so that it rejoins under a new
+// member ID, and then seals it.
 func (c *cluster) renounceAndSeal() {
 	c.crashAndRecover(3)
 	require.ErrorIs(c.t, c.stopped[3], corrupt.ErrCorrupt)

@@ -117,7 +117,8 @@ func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
 	return es, err
 }
 
-// advanceLineage moves on to the next incarnation when the last op of a span is applied.
+// advanceLineage moves on to the next incarnation when replay has applied the last op inherited
+// from an earlier one.
 func (r *Replica) advanceLineage() {
 	l := r.lineage
 	for k := len(l.starts); k < len(l.spans); k++ {
@@ -140,9 +141,9 @@ func (r *Replica) advanceLineage() {
 	}
 }
 
-// announceIncarnation traces the start of this replica's incarnation, and of any empty ones
-// before it, when n is its first op. That op is committed, so a majority has the base. Until
-// then the incarnation could still end without having served anyone.
+// announceIncarnation emits the NewIncarnation event of this incarnation, and of any empty ones
+// before it, when n is its first op. Only then is it certain that a majority has copied the
+// inherited log.
 func (r *Replica) announceIncarnation(n op.Number) {
 	l := r.lineage
 	if l.announced || n <= l.baseLast() {
@@ -164,8 +165,8 @@ func (r *Replica) traceStart(s *incarnationStart) {
 	r.emit(observe.Event{Action: "NewIncarnation", Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
-// inheritedEngine presents an engine as being in the incarnation that wrote the last applied
-// op. On the disk, everything carries the incarnation of the replica, owner.
+// inheritedEngine wraps an engine so that it reports the incarnation that wrote the last applied
+// op. The files on disk all carry the replica's own incarnation, owner.
 type inheritedEngine struct {
 	engine.Engine
 	lineage *lineage

@@ -140,7 +140,8 @@ func (s *startup) restartOpNumbers() error {
 	})
 }
 
-// openNewMember renounces a suspect member and starts its successor.
+// openNewMember gives up the ID of a member that may have lost data, and starts a new member that
+// must rejoin.
 func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 	// If every acknowledged write was fsynced, a suspect is corrupt and its log is unusable.
 	evidence, old := datadir.Evidence{}, s.dir.Member.DataDir

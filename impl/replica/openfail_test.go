@@ -126,7 +126,7 @@ func TestSequenceKeepsTheBase(t *testing.T) {
 }
 
 // An I/O error says nothing about what a disk holds. Whichever read of a startup fails, the
-// replica must report the error or the same standing as without it.
+// replica must return the error, or report the same log as it would without it.
 func TestReadErrorDoesNotChangeTheStanding(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	restarts := func(mode string) {

@@ -13,7 +13,8 @@ import (
 
 var kilobyte = strings.Repeat("x", 1000)
 
-// promptly is the server's configuration in small: no threshold is ever reached.
+// promptly configures prompt removal as the server does, with thresholds so high that only a
+// deletion triggers it.
 func promptly(d Design) func(*Config) {
 	return func(cfg *Config) {
 		cfg.Design, cfg.PromptRemoval, cfg.JournalBytes, cfg.SegmentBytes = d, true, 8<<10, 16<<10
@@ -57,7 +58,7 @@ func (c *cluster) appendKilobytes(n int) {
 	}
 }
 
-// purgeFirst is the first purge of any design.
+// purgeFirst is a request for a partition's first purge that works in every design.
 func (c *cluster) purgeFirst() {
 	intent := op.Generation(0)
 	if c.cfg.Design.Intents() {

@@ -21,7 +21,7 @@ type Evidence struct {
 	Last   op.Number
 }
 
-// Above reports whether e is more up to date than o, in the sense of raft's elections.
+// Above reports whether log e is more up to date than o, as Raft compares logs in an election.
 func (e Evidence) Above(o Evidence) bool { return e.stored().Above(o.stored()) }
 
 func (e Evidence) stored() datadir.Evidence {
@@ -32,7 +32,7 @@ func publicEvidence(e datadir.Evidence) Evidence {
 	return Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
 }
 
-// Standing is what the metadata plane needs to know about a replica.
+// Standing is a replica's recovery status, which it reports to the metadata plane.
 type Standing struct {
 	// Suspect is true from the loss of a member until its successor has joined. Sealed is
 	// true if the replica has stopped for good.
@@ -49,7 +49,7 @@ type Standing struct {
 	Baseless bool
 }
 
-// Standing returns the replica's current standing.
+// Standing returns the replica's current recovery status, for the metadata plane.
 func (r *Replica) Standing() Standing {
 	if r.sealed != nil {
 		s := *r.sealed
@@ -83,8 +83,8 @@ func (r *Replica) seal() error {
 	return err
 }
 
-// openSealed returns a replica that only reports its standing. loadErr is the result of
-// loading the member record.
+// openSealed returns a sealed replica, which does nothing but report its log to the metadata
+// plane. loadErr is the result of loading the member record.
 func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	if err := datadir.IOError(loadErr); err != nil {
 		return nil, err // a survey would take it for corruption, and the report of it is final

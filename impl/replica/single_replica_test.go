@@ -43,8 +43,8 @@ func TestAloneWithADamagedState(t *testing.T) {
 	}
 }
 
-// copyingAlone returns a lone replica that lost power in an incarnation whose base starts from
-// a snapshot. It is about to copy that snapshot from the directory of its renounced member.
+// copyingAlone returns a sole replica that lost power in an incarnation which began from a
+// snapshot. It is about to copy that snapshot from its previous data directory.
 func copyingAlone(t *testing.T) (c *cluster, records []string) {
 	c = newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -61,7 +61,8 @@ func copyingAlone(t *testing.T) (c *cluster, records []string) {
 	return c, records
 }
 
-// The half-written directory holds no usable log, but the kept one still does.
+// If the copy is interrupted, the new data directory has no usable log, but the previous one
+// still does.
 func TestAloneLosesPowerAgainDuringTheCopy(t *testing.T) {
 	c, records := copyingAlone(t)
 	for range 3 {
@@ -74,7 +75,8 @@ func TestAloneLosesPowerAgainDuringTheCopy(t *testing.T) {
 	require.Equal(t, records, c.records())
 }
 
-// No other machine can send the snapshot, so the replica must stop and name the corruption.
+// If a sole replica's snapshot is corrupt, no other machine can send one, so the replica must
+// stop and name the corruption.
 func TestAloneWithADamagedKeptSnapshot(t *testing.T) {
 	for _, power := range []bool{false, true} {
 		c, _ := copyingAlone(t)

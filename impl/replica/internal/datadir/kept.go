@@ -5,12 +5,10 @@ import (
 	"purgelab/model/op"
 )
 
-// surveyKept describes the log of the renounced member.
-//
-// A member that was renounced over a corruption left no evidence, but the cause may have passed:
-// its store may be back, for example. The corruption flag proves that its directory was the
-// active one. If that directory passes the checks of a startup now, it holds all that the member
-// acknowledged. If only its log is readable, that log may be chosen but proves nothing.
+// surveyKept describes the log of the previous member, which gave up its ID. If that was because
+// of corruption, the cause may have passed: its store may be back, for example. If its directory
+// now passes the checks of a startup, it holds all that the member acknowledged. If only its log
+// is readable, that log may be chosen as a base but does not count towards the majority.
 func (d *Dir) surveyKept() (Holdings, error) {
 	name := d.Member.Kept
 	found, err := d.inspect(name)
