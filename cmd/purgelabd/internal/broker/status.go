@@ -125,6 +125,22 @@ func (b *Broker) Topic(name string) (Topic, bool) {
 	return b.describe(t), true
 }
 
+// Route is what a request needs to know of its partition.
+type Route struct {
+	Design      replica.Design
+	CompactOnly bool
+	Incarnation op.Incarnation
+}
+
+// Route looks up one partition. Unlike Topic, it costs the same for any number of partitions.
+func (b *Broker) Route(name string, index int) (Route, bool) {
+	p := b.catalog.Load().partition(name, index)
+	if p == nil {
+		return Route{}, false
+	}
+	return Route{p.topic.design, p.topic.compactOnly, p.currentTarget().Incarnation}, true
+}
+
 func (b *Broker) describe(t *topic) Topic {
 	out := Topic{
 		Name: t.name, ID: uint32(t.id), Design: t.design, Policy: t.policy, CompactOnly: t.compactOnly,

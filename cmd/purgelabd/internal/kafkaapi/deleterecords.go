@@ -24,7 +24,7 @@ func (r *request) deleteRecords(req *kmsg.DeleteRecordsRequest, resp *kmsg.Delet
 			if byName[name] == nil {
 				d := &deletion{target: target{partition: name}, err: errInternalTopic}
 				if t.Topic != OffsetsTopic {
-					_, d.target, d.err = r.resolve(name)
+					d.target, d.err = r.resolve(name)
 				}
 				if d.err == nil {
 					valid = append(valid, d)

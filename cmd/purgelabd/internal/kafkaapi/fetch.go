@@ -50,7 +50,7 @@ func (r *request) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 				continue
 			}
 			f := &fetchedPartition{offset: offset, next: offset, maxBytes: int(p.PartitionMaxBytes)}
-			if _, f.target, f.err = r.resolve(name); f.err == nil {
+			if f.target, f.err = r.resolve(name); f.err == nil {
 				known = append(known, f)
 			}
 			byName[name], done = f, done || f.err != nil

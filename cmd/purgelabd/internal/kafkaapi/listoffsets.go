@@ -31,7 +31,7 @@ func (r *request) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffse
 			name, answer := partition{t.Topic, p.Partition}, &answers[i]
 			answer.Default()
 			answer.Partition = p.Partition
-			switch _, found, err := r.resolve(name); {
+			switch found, err := r.resolve(name); {
 			case mentions[name] > 1:
 				answer.ErrorCode = kerr.InvalidRequest.Code
 			case p.Timestamp < earliestTimestamp:

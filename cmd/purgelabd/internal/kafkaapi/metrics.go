@@ -12,10 +12,26 @@ func (r *request) count(resp kmsg.Response, err error) {
 	code := "ok"
 	if err != nil {
 		code = "closed"
-	} else if first := firstError(reflect.ValueOf(resp)); first != 0 {
+	} else if first := firstErrorOf(resp); first != 0 {
 		code = kerr.TypedErrorForCode(first).Message
 	}
 	r.metrics.Request("kafka", r.key.Name(), code, r.began)
+}
+
+// firstErrorOf spares the most frequent response the cost of reflection.
+func firstErrorOf(resp kmsg.Response) int16 {
+	produced, ok := resp.(*kmsg.ProduceResponse)
+	if !ok {
+		return firstError(reflect.ValueOf(resp))
+	}
+	for _, t := range produced.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return p.ErrorCode
+			}
+		}
+	}
+	return 0
 }
 
 // firstError returns the first ErrorCode of a response that is not 0. Each API has them in

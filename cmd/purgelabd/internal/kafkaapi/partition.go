@@ -36,10 +36,11 @@ type partition struct {
 type target struct {
 	partition
 	incarnation op.Incarnation
+	compactOnly bool
 }
 
 func targetOf(t broker.Topic, index int32) target {
-	return target{partition{t.Name, index}, t.Partitions[index].Incarnation}
+	return target{partition{t.Name, index}, t.Partitions[index].Incarnation, t.CompactOnly}
 }
 
 // errUndecided is the answer of a node that cannot tell yet whether a topic exists. Producers
@@ -47,28 +48,37 @@ func targetOf(t broker.Topic, index int32) target {
 var errUndecided = refuse(kerr.NotLeaderForPartition, "this node cannot reach a majority, and does not know whether the topic exists")
 
 // topic returns a topic that Kafka clients may use.
-func (r *request) topic(name string) (broker.Topic, error) {
-	t, _, err := r.resolve(partition{name, 0})
-	return t, err
-}
+func (r *request) topic(name string) (broker.Topic, error) { return r.topicOf(partition{name, 0}) }
 
-// resolve looks up a partition. Before a miss counts, the node catches up with the metadata
-// plane, because another node may have created the topic.
-func (r *request) resolve(p partition) (broker.Topic, target, error) {
+// topicOf returns the topic of a partition that Kafka clients may use. Before a miss counts, the
+// node catches up with the metadata plane, because another node may have created the topic.
+func (r *request) topicOf(p partition) (broker.Topic, error) {
 	t, _ := r.broker.Topic(p.topic)
 	if p.index >= int32(len(t.Partitions)) {
 		if r.sync() != nil {
-			return t, target{partition: p}, errUndecided
+			return t, errUndecided
 		}
 		t, _ = r.broker.Topic(p.topic)
 	}
 	switch {
 	case len(t.Partitions) > 0 && t.Design != replica.Advance:
-		return t, target{partition: p}, refuse(kerr.InvalidTopicException, "the topic has the design %s; the Kafka protocol serves only advance topics", t.Design)
+		return t, refuse(kerr.InvalidTopicException, "the topic has the design %s; the Kafka protocol serves only advance topics", t.Design)
 	case p.index < 0 || p.index >= int32(len(t.Partitions)):
-		return t, target{partition: p}, kerr.UnknownTopicOrPartition
+		return t, kerr.UnknownTopicOrPartition
 	}
-	return t, targetOf(t, p.index), nil
+	return t, nil
+}
+
+// resolve looks up a partition. Only a miss needs the description of the whole topic.
+func (r *request) resolve(p partition) (target, error) {
+	if route, ok := r.broker.Route(p.topic, int(p.index)); ok && route.Design == replica.Advance {
+		return target{p, route.Incarnation, route.CompactOnly}, nil
+	}
+	t, err := r.topicOf(p)
+	if err != nil {
+		return target{partition: p}, err
+	}
+	return targetOf(t, p.index), nil
 }
 
 func (c *conn) catchUp() error {

@@ -107,14 +107,14 @@ func (r *request) prepare(b *producedBatch) (*op.Request, error) {
 	if b.topic == OffsetsTopic {
 		return nil, errInternalTopic
 	}
-	t, found, err := r.resolve(b.partition)
+	found, err := r.resolve(b.partition)
 	if err != nil {
 		return nil, err
 	}
 	b.target = found
 	r.decompressors <- struct{}{}
 	defer func() { <-r.decompressors }()
-	return decodeBatch(b.raw, t.CompactOnly, time.Now(), r.lease)
+	return decodeBatch(b.raw, found.compactOnly, time.Now(), r.lease)
 }
 
 // resume gives a batch whose sequence was refused a second attempt, in which a producer that the
