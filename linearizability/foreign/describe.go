@@ -50,7 +50,7 @@ func (o *Op) DescribeAnswer() string {
 		return fmt.Sprintf("i%d:g%d [%d, %d), agreed %s", a.Position.Incarnation, a.Position.Generation, orZero(a.Start), orZero(a.End), a.Agreed)
 	case a.Code == op.Gone && a.Position != nil:
 		return fmt.Sprintf("gone, %d records at %s", orZero(a.Count), a.Position)
-	case history.HasBounds(a.Code) && a.Position != nil && !a.Position.Bare():
+	case history.HasBounds(a.Code) && a.Position != nil && !a.Position.Bare() && !a.Position.Opaque():
 		return fmt.Sprintf("%s, i%d:g%d [%d, %d)", a.Code, a.Position.Incarnation, a.Position.Generation, orZero(a.Start), orZero(a.End))
 	case a.Code != op.OK && a.Start != nil && a.End != nil:
 		return fmt.Sprintf("%s [%d, %d)", a.Code, *a.Start, *a.End)

@@ -18,7 +18,7 @@ func OfNative(n *history.Op) Op {
 }
 
 func nativePosition(p op.Position) *Position {
-	return &Position{p.Incarnation, p.Generation, noLedger, int64(p.Offset)}
+	return &Position{Incarnation: p.Incarnation, Generation: p.Generation, Ledger: noLedger, Offset: int64(p.Offset)}
 }
 
 func nativeAsk(r *op.Request) Ask {

@@ -143,7 +143,7 @@ func (r *Reader) declare(v *form.Value) error {
 	if r.declared != nil && !reflect.DeepEqual(r.declared, d) {
 		return v.Errorf("the history declares two different contracts")
 	}
-	r.declared = d
+	r.declared, r.decoder.Verbatim = d, d.Semantics == OpaqueContract
 	return nil
 }
 

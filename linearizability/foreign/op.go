@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"unique"
 
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/excerpt"
@@ -143,12 +144,13 @@ type Record struct {
 }
 
 // Position names a message as a system does: by a number; by incarnation,
-// generation and offset, i1:g0:5; or by ledger and entry, 12:5.
+// generation and offset, i1:g0:5; by ledger and entry, 12:5; or by an opaque text.
 type Position struct {
 	Incarnation op.Incarnation // 0: it has none
 	Generation  op.Generation
 	Ledger      int64 // noLedger: it has none
 	Offset      int64
+	text        unique.Handle[string] // see OpaqueAt
 }
 
 const noLedger = fields.NoLedger
@@ -157,12 +159,13 @@ const noLedger = fields.NoLedger
 func At(offset int64) *Position { return &Position{Ledger: noLedger, Offset: offset} }
 
 // Bare tells whether the position is only a number.
-func (p Position) Bare() bool { return p.Ledger == noLedger && p.Incarnation == 0 }
+func (p Position) Bare() bool { return p.Ledger == noLedger && p.Incarnation == 0 && !p.Opaque() }
 
 // Entry tells whether it names a ledger.
 func (p Position) Entry() bool { return p.Ledger != noLedger }
 
-// Next is the position right after it, in the same ledger or generation.
+// Next is the position right after it, in the same ledger or generation. An opaque
+// position has none.
 func (p Position) Next() Position {
 	p.Offset++
 	return p
@@ -170,11 +173,16 @@ func (p Position) Next() Position {
 
 // Compare orders the positions of one system.
 func (p Position) Compare(q Position) int {
+	if p.Opaque() || q.Opaque() {
+		return compareOpaque(p.String(), q.String())
+	}
 	return cmp.Or(cmp.Compare(p.Incarnation, q.Incarnation), cmp.Compare(p.Generation, q.Generation), cmp.Compare(p.Ledger, q.Ledger), cmp.Compare(p.Offset, q.Offset))
 }
 
 func (p Position) String() string {
 	switch {
+	case p.Opaque():
+		return p.text.Value()
 	case p.Incarnation != 0:
 		return fmt.Sprintf("i%d:g%d:%d", p.Incarnation, p.Generation, p.Offset)
 	case p.Entry():
@@ -183,10 +191,14 @@ func (p Position) String() string {
 	return strconv.FormatInt(p.Offset, 10)
 }
 
-// ParsePosition reads what String prints.
+// ParsePosition reads what String prints for a position that is not opaque.
 func ParsePosition(s string) (Position, error) {
 	p, err := fields.ParsePlace(s)
-	return Position(p), err
+	return placed(p), err
+}
+
+func placed(p fields.Place) Position {
+	return Position{p.Incarnation, p.Generation, p.Ledger, p.Offset, p.Text}
 }
 
 // Error says why a history cannot be read, and where.

@@ -75,7 +75,7 @@ func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
 // Add reads one file. All files of a history share a format and a clock, but no process.
 func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	detected, b := Detect(in)
-	r.lineBase, r.decoder.Ignore = r.lastLine, r.notes.ignore
+	r.lineBase, r.decoder.Ignore, r.decoder.Opaque = r.lastLine, r.notes.ignore, true
 	r.source.files = append(r.source.files, sourceFile{file, r.lineBase})
 	r.processes.newScope(file)
 	if format == Auto {
@@ -119,6 +119,7 @@ func (r *Reader) Finish() (*Recording, error) {
 		out.Ops, err = r.finishJepsen()
 	case CSV:
 		out.Ops, err = r.finishTable()
+		splitOpaqueRecords(out.Ops)
 	default:
 		out.Format = Purgelab
 		out.Ops, err = r.finishLines()

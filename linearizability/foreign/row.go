@@ -155,11 +155,9 @@ func splitList[T any](cell *form.Value, parse func(string) T) ([]T, error) {
 
 // parseRecord reads position=payload, or a payload, which may contain = itself.
 func parseRecord(part string) fields.Record {
-	prefix, payload, found := strings.Cut(part, "=")
-	base64Padding := len(part)%4 == 0 && (payload == "" || payload == "=")
-	if found && !base64Padding {
-		if at, ok := fields.TryPlace(strings.TrimSpace(prefix)); ok {
-			return fields.Record{Written: fields.At, At: at, Payload: op.Payload(strings.TrimSpace(payload))}
+	if prefix, payload, ok := fields.CutRecord(part); ok {
+		if at, ok := fields.TryPlace(prefix); ok {
+			return fields.Record{Written: fields.At, At: at, Payload: op.Payload(payload)}
 		}
 	}
 	return fields.Record{Payload: op.Payload(part)}

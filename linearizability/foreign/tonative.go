@@ -13,12 +13,12 @@ import (
 // loses nothing of it.
 func (o *Op) IsNative() bool {
 	q, a := &o.Ask, &o.Answer
-	ledger := func(p *Position) bool { return p != nil && p.Entry() }
+	unnumbered := func(p *Position) bool { return p != nil && (p.Entry() || p.Opaque()) }
 	_, numberedKey := fields.ParseKey(q.Key)
 	switch {
 	case o.F == Settle, o.F == Return, o.Repositions(), o.F == RecreateTopic, q.Subject != "", q.Keep != nil, o.Before != nil, o.FromStart, o.Follows, o.Conditions != nil:
 	case !numberedKey && (q.Key != "" || q.needsKey(o.F) || q.AutoCommit):
-	case q.needsAt(o.F) != (q.At != nil), ledger(q.At), ledger(a.Position), q.Expected != nil && !q.Expected.tagged():
+	case q.needsAt(o.F) != (q.At != nil), unnumbered(q.At), unnumbered(a.Position), q.Expected != nil && !q.Expected.tagged():
 	case o.F == Poll && q.Max == nil, slices.ContainsFunc(a.Records, func(r Record) bool { return r.At != nil }):
 	case a.Count != nil && a.Code != op.Gone && (o.F != Poll || int(*a.Count) != len(a.Records)):
 	case q.Sequence != nil && (*q.Sequence == 0 || q.Session == 0):
@@ -116,4 +116,7 @@ func (o *Op) nativeReply() *op.Reply {
 	return r
 }
 
-func (p *Position) native() op.Position { return fields.Place(orZero(p)).Native() }
+func (p *Position) native() op.Position {
+	at := orZero(p)
+	return op.Position{Incarnation: at.Incarnation, Generation: at.Generation, Offset: op.Offset(at.Offset)}
+}

@@ -29,7 +29,7 @@ func ifWritten[T any](pool *fields.Pool[T], written, field fields.Set, value T) 
 }
 
 func (p *pools) position(written, field fields.Set, at fields.Place) *Position {
-	return ifWritten(&p.positions, written, field, Position(at))
+	return ifWritten(&p.positions, written, field, placed(at))
 }
 
 func (p *pools) setAsk(o *Op, v *fields.Values) {

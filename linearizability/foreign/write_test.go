@@ -73,7 +73,7 @@ func TestWriteKeepsEveryField(t *testing.T) {
 	require.True(t, ops[0].Follows && ops[1].FromStart)
 	require.Equal(t, history.Answered, ops[1].Outcome)
 	require.Equal(t, history.Accepted, ops[2].Outcome)
-	require.Equal(t, Ask{Intent: 2, Expected: &Position{1, 1, noLedger, 4}}, ops[2].Ask)
+	require.Equal(t, Ask{Intent: 2, Expected: &Position{Incarnation: 1, Generation: 1, Ledger: noLedger, Offset: 4}}, ops[2].Ask)
 	var b bytes.Buffer
 	require.NoError(t, Write(&b, ops))
 	got, err := read(t, Purgelab, b.String())

@@ -123,7 +123,7 @@ func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
 		if k == 0 {
 			m.size += p.Limits.AppendOverhead
 		}
-		if at := o.Answer.Position; at != nil && granted(o) {
+		if at := o.Answer.Position; at != nil && granted(o) && (k == 0 || !p.Opaque) {
 			m.at, m.placedBy, p.ledgers = offsetOf(at)+int64(k), i, p.ledgers || at.Entry()
 		}
 		// With producer time, the messages of a batch may differ in their timestamps.
@@ -344,7 +344,7 @@ func (p *Partition) base(i int32) int64 {
 }
 
 // appendStep returns the step of an append to a log or a stream. Appends that nobody read
-// are interchangeable. Where holes are allowed they explain nothing, and have no step.
+// are interchangeable. Where holes are allowed they have no step, unless a purge counts them.
 func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {
@@ -359,7 +359,7 @@ func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s
 			s.Class = p.class("size", s.Class, m.size)
 		}
 	}
-	return s, !p.Holes
+	return s, !p.Holes || p.Opaque
 }
 
 // entry is a stored message.

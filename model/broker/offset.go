@@ -39,6 +39,9 @@ func offsetOf(at *foreign.Position) int64 {
 
 // position is the inverse of offsetOf.
 func (p *Partition) position(offset int64) foreign.Position {
+	if p.Opaque {
+		return p.opaquePosition(offset)
+	}
 	if p.ledgers {
 		ledger := (offset + 1) >> entryBits
 		return foreign.Position{Ledger: ledger, Offset: offset - ledger<<entryBits}

@@ -30,9 +30,10 @@ type Partition struct {
 	keys    map[string]search.Key
 	names   []string // by key
 	classes map[string]int32
-	repeat  []bool // by operation: a retry that an earlier operation stands for
-	ledgers bool   // positions name ledgers
-	fenced  bool   // some step is a fence, and all states are fencedStates
+	repeat  []bool              // by operation: a retry that an earlier operation stands for
+	ledgers bool                // positions name ledgers
+	ids     []*foreign.Position // all positions in order; only with Opaque
+	fenced  bool                // some step is a fence, and all states are fencedStates
 	// ordersIntents says that the clock has intentClock in place of timeClock.
 	ordersIntents bool
 	messages
@@ -91,7 +92,9 @@ const (
 // New describes the operations of one partition. It does not change them.
 func New(rules Rules, ops []foreign.Op) *Partition {
 	p := &Partition{Rules: rules, Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
-	p.Model = p
+	if p.Model = p; rules.Opaque {
+		p.Ops, p.ids = ranked(ops)
+	}
 	p.Steps = make([]search.Step, 0, len(ops)+len(ops)/16)
 	p.parts = make([]part, 0, cap(p.Steps))
 	for i := range ops {

@@ -3,7 +3,7 @@
 // into the steps of a search.Problem:
 //
 //	log*.go     offsets and bookmarks: restart, continue, Kafka and Iggy
-//	stream*.go  subjects and delivery cursors: NATS JetStream and Pulsar
+//	stream*.go  subjects and delivery cursors: NATS JetStream, Pulsar and Redis
 //	queue*.go   deliveries and acknowledgements: RabbitMQ
 //
 // The log model also covers sessions, purge intents and incarnations. The package further
@@ -68,6 +68,10 @@ type Rules struct {
 	Cursors          bool // a purge moves subscriptions, and only closed ledgers are removed
 	Redelivery       bool // an acknowledged message may be delivered again
 	LaggingConsumers bool // a consumer may not yet have seen an append or a purge
+	AlwaysAdvances   bool // a delivery counts as acknowledged
+	// Opaque says that positions have an order and no arithmetic. A read or a purge may name
+	// any position, and neither changes the end. It requires Holes.
+	Opaque bool
 
 	// Rules of a Queue.
 	Prefetch       bool // a delivery may precede the poll that reports it

@@ -22,6 +22,8 @@ type streamModel struct {
 	nakked map[delivery][]int32
 	// truncations is empty unless the broker is Pulsar.
 	truncations activity
+	// vacant are the requested positions without a known message, sorted; only with Opaque.
+	vacant []int64
 	// repositions are the creations, deletions and seeks of each consumer.
 	repositions map[string]activity
 }
@@ -133,6 +135,9 @@ func newStream(p *Partition) *streamModel {
 			m.repositions[key] = p.activityOf(func(o *foreign.Op) bool { return o.Repositions() && o.Ask.Key == key })
 		}
 	}
+	if p.Opaque {
+		m.prepareOpaque()
+	}
 	empty := int64(1)
 	if p.Cursors || len(p.placed) > 0 && p.placed[0].at == 0 {
 		empty = 0
@@ -202,6 +207,8 @@ func (m *streamModel) add(i int32) {
 	end := m.neededEnd(i)
 	if s.Hi[endClock] = end.hi; !m.Holes {
 		s.Lo[endClock] = end.lo
+	} else if m.Opaque {
+		s.Lo[endClock] = m.lowestEnd(end.lo)
 	}
 	switch {
 	case o.F == foreign.Poll && (needed || o.Answer.Code == op.NotFound):

@@ -135,6 +135,9 @@ func (x *streamStep) deliver() bool {
 // comesUpAgain reports whether the consumer naks a message or gets it in another poll. The
 // state omits all other unacknowledged messages.
 func (x *streamStep) comesUpAgain(m *message) bool {
+	if x.model.AlwaysAdvances {
+		return false
+	}
 	polls := 0
 	for _, i := range m.readers {
 		if x.model.Ops[i].Ask.Key == x.Ask.Key {

@@ -108,6 +108,9 @@ func (x *streamStep) append() bool {
 			return false
 		}
 		e := entry{offset: max(m.at, x.end), message: m}
+		if m.at == unknown && len(x.model.vacant) > 0 {
+			e.offset = x.unrecordedOffset()
+		}
 		x.live, x.content, x.end = extend(x.live, e), x.content+e.hash(), e.offset+1
 	}
 	x.endBy = x.index
@@ -294,7 +297,7 @@ func (x *streamStep) get() bool {
 	anchored := x.Ask.Strategy == op.First || x.Ask.Strategy == op.Last && exhausts
 	if x.Ask.Strategy == op.AtOffset {
 		anchored = len(x.model.placed) > 0
-		if !x.model.Cursors && x.Ask.Subject == "" && (limit(x.Op) == 1 || refused(x.Op)) {
+		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && (limit(x.Op) == 1 || refused(x.Op)) {
 			to = from + 1 // a get by sequence
 		}
 	}
@@ -360,7 +363,7 @@ func (x *streamStep) sampledEnd(candidates []entry) int64 {
 	return survivors[len(survivors)-x.variant].offset
 }
 
-// purge is a JetStream purge. A sequence or a keep of 0 is not set.
+// purge is a JetStream purge or an XTRIM. A sequence or a keep of 0 is not set.
 func (x *streamStep) purge() bool {
 	filter, below := x.Ask.Subject, offsetOf(x.Ask.At)
 	selected := x.selectLive(0, infinite, filter, math.MaxInt)
@@ -369,6 +372,8 @@ func (x *streamStep) purge() bool {
 	switch n := keep(x.Op); {
 	case below > 0:
 		old = min(old, max(below-x.oldStart, 0))
+	case n == 0 && x.model.Opaque:
+		below = x.end
 	case n == 0:
 		below = x.sampledEnd(selected)
 	case n <= len(selected):
@@ -386,7 +391,7 @@ func (x *streamStep) purge() bool {
 		}
 	}
 	x.remove(min(below, x.end), filter)
-	if below > x.end && selectsAll(filter) {
+	if below > x.end && selectsAll(filter) && !x.model.Opaque {
 		x.end, x.endBy = below, x.index
 	}
 	return true

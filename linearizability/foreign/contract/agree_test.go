@@ -103,6 +103,7 @@ var worlds = []kept{
 	{name: "nats", make: func() world { return newStreamWorld(false) }},
 	{name: "pulsar", make: func() world { return newStreamWorld(true) }},
 	{name: "rabbitmq", make: newQueueWorld},
+	{name: "redis", make: newRedisWorld},
 	{name: "restart", make: logWorldOf(model.Restart, false)},
 	{name: "continue", make: logWorldOf(model.Continue, false)},
 	{name: "iggy", make: logWorldOf(model.Restart, false)},

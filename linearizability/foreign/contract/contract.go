@@ -145,6 +145,14 @@ var Contracts = []Contract{
 		base:      broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, EmptyBeyondEnd: true, SplitAutoCommit: true},
 		functions: logFunctions,
 	},
+	{
+		Name:      foreign.OpaqueContract,
+		Systems:   "Redis and Valkey Streams",
+		Says:      "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
+		Options:   []Option{shortPolls, staleReads, redelivery, retention},
+		base:      broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
+		functions: []string{foreign.Append, foreign.Poll, foreign.Purge, foreign.Settle, foreign.RecreateTopic},
+	},
 }
 
 // Names lists the contracts.

@@ -124,7 +124,7 @@ func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 	}
 	ops := h.Operations()
 	for i := 0; i < len(ops) && err == nil; i++ {
-		if cause := c.accepts(&ops[i]); cause != nil {
+		if cause := c.Accepts(&ops[i]); cause != nil {
 			file, line := h.Locate(ops[i].Line)
 			err = &foreign.Error{File: file, Line: line, Column: ops[i].Column, Err: cause}
 		}
@@ -132,8 +132,8 @@ func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 	return c.withProtocol(rules, h, ops), ops, err
 }
 
-// accepts refuses an operation that the contract does not define.
-func (c *Contract) accepts(o *foreign.Op) error {
+// Accepts refuses an operation that the contract does not define.
+func (c *Contract) Accepts(o *foreign.Op) error {
 	a := &o.Ask
 	jetStream := c.base.Kind == broker.Stream && !c.base.Cursors
 	switch {
@@ -144,7 +144,7 @@ func (c *Contract) accepts(o *foreign.Op) error {
 		return fmt.Errorf("f: expected one of %v under %s, got %s", c.functions, c.Name, o.F)
 	case o.F == foreign.Purge && !jetStream && (a.Keep != nil || a.At != nil || a.Subject != ""):
 		return fmt.Errorf("keep, at, subject: a purge under %s supports none of these fields", c.Name)
-	case o.F == foreign.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && a.At.Offset > 0:
+	case o.F == foreign.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && (a.At.Offset > 0 || c.base.Opaque):
 		return errors.New("keep, at: a purge can have only one of these fields")
 	case o.F == foreign.CreateConsumer && (a.Which == op.OffsetForTimestamp || a.Which == op.LatestOffset && a.At != nil):
 		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
@@ -160,6 +160,11 @@ func (c *Contract) accepts(o *foreign.Op) error {
 
 func (c *Contract) acceptsPosition(at *foreign.Position) error {
 	switch {
+	case at != nil && c.base.Opaque && at.Offset < 0:
+		return fmt.Errorf("position %s: %s has no negative positions", at, c.Name)
+	case c.base.Opaque:
+	case at != nil && at.Opaque():
+		return fmt.Errorf("position %q: expected a number under %s; only the contract %s has opaque positions", foreign.Printable(at.String()), c.Name, foreign.OpaqueContract)
 	case at != nil && at.Entry() && c.base.Kind == broker.Log:
 		return fmt.Errorf("position: expected a number or i<incarnation>:g<generation>:<offset>, got the entry %s of a ledger", at)
 	case !broker.InRange(at):

@@ -46,7 +46,7 @@ func sequentialTable(script string) string {
 // TestRules runs the scripts in testdata. A command names a contract, and its arguments are
 // allowances and settings. Each violation is printed with the input lines that it cites.
 func TestRules(t *testing.T) {
-	for _, file := range []string{"rules", "limits", "lifecycle"} {
+	for _, file := range []string{"rules", "limits", "lifecycle", "redis"} {
 		runRules(t, filepath.Join("testdata", file))
 	}
 }

@@ -120,6 +120,8 @@ type Decoder struct {
 	// Ignore receives the name of each field that is skipped. If it is nil, an unknown field
 	// is an error.
 	Ignore func(name string)
+	// Opaque accepts opaque positions. With Verbatim, every quoted position is one.
+	Opaque, Verbatim bool
 
 	line     Line
 	records  []Record
@@ -136,7 +138,7 @@ func (d *Decoder) Decode(field Set, x *form.Value, v *Values) error {
 	case Key:
 		return shared(d, x, &v.Key)
 	case At:
-		return place(x, &v.At)
+		return d.place(x, &v.At)
 	case AtTime:
 		return Signed(x, &v.AtTime)
 	case Strategy:
@@ -160,9 +162,9 @@ func (d *Decoder) Decode(field Set, x *form.Value, v *Values) error {
 	case Intent:
 		return Unsigned(x, &v.Intent)
 	case Expected:
-		return place(x, &v.Expected)
+		return d.place(x, &v.Expected)
 	case Before:
-		return place(x, &v.Before)
+		return d.place(x, &v.Before)
 	case FromStart:
 		return Truth(x, &v.FromStart)
 	case Follows:
@@ -174,7 +176,7 @@ func (d *Decoder) Decode(field Set, x *form.Value, v *Values) error {
 	case Code:
 		return named(x, op.ParseCode, &v.Code)
 	case Position:
-		return place(x, &v.Position)
+		return d.place(x, &v.Position)
 	case Records:
 		return d.decodeRecords(x, v)
 	case Count:
@@ -192,7 +194,7 @@ func (d *Decoder) Decode(field Set, x *form.Value, v *Values) error {
 	case Again:
 		return Truth(x, &v.Again)
 	case Agreed:
-		return place(x, &v.Agreed)
+		return d.place(x, &v.Agreed)
 	}
 	return shared(d, x, &v.Note)
 }
@@ -244,7 +246,7 @@ func (d *Decoder) record(x *form.Value, to *Record) error {
 		to.Written, err = to.Written|Timestamp, Signed(timestamp, &to.Timestamp)
 	}
 	if err == nil && at != nil {
-		to.Written, err = to.Written|At, place(at, &to.At)
+		to.Written, err = to.Written|At, d.place(at, &to.At)
 	}
 	return err
 }

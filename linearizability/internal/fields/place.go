@@ -4,18 +4,20 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unique"
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/internal/excerpt"
 	"purgelab/model/op"
 )
 
-// Place is a position as a file writes it. It converts to foreign.Position.
+// Place is a position as a file writes it, with the fields of foreign.Position.
 type Place struct {
 	Incarnation op.Incarnation
 	Generation  op.Generation
 	Ledger      int64
 	Offset      int64
+	Text        unique.Handle[string] // of an opaque position
 }
 
 // NoLedger is the Ledger of a position that names none.
@@ -53,11 +55,48 @@ func TryPlace(s string) (Place, bool) {
 	return p, err == nil
 }
 
-func place(v *form.Value, to *Place) (err error) {
+// Separators may stand between the fields of an opaque position.
+const Separators = "-_./:+"
+
+// maxOpaque bounds an opaque position, in bytes.
+const maxOpaque = 256
+
+// IsOpaque reports whether s consists of letters, digits and single Separators between them.
+func IsOpaque(s string) bool {
+	inField := false
+	for _, c := range []byte(s) {
+		alphanumeric := '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+		if !alphanumeric && (!inField || strings.IndexByte(Separators, c) < 0) {
+			return false
+		}
+		inField = alphanumeric
+	}
+	return inField && len(s) <= maxOpaque
+}
+
+// CutRecord splits a table's position=payload. The padding of base64 separates nothing.
+func CutRecord(s string) (position, payload string, ok bool) {
+	position, payload, ok = strings.Cut(s, "=")
+	padding := len(s)%4 == 0 && (payload == "" || payload == "=")
+	return strings.TrimSpace(position), strings.TrimSpace(payload), ok && !padding
+}
+
+func (d *Decoder) place(v *form.Value, to *Place) error {
 	if v.Kind != form.Number && v.Kind != form.String {
 		return v.Errorf("expected a position, got %s", v.Kind)
 	}
-	if *to, err = ParsePlace(Integral(v.Text)); err != nil {
+	var ok bool
+	if *to, ok = TryPlace(Integral(v.Text)); ok && (!d.Verbatim || v.Kind == form.Number) {
+		return nil
+	}
+	// A number that is too long for an offset is opaque, and a fraction is not.
+	if d.Opaque && IsOpaque(v.Text) && (v.Kind == form.String || !strings.ContainsAny(v.Text, ".eE")) {
+		*to = Place{Ledger: NoLedger, Text: unique.Make(v.Text)}
+		return nil
+	}
+	if _, err := ParsePlace(Integral(v.Text)); err != nil && d.Opaque {
+		return v.Errorf("%w, or at most %d letters and digits with one of %s between their groups", err, maxOpaque, Separators)
+	} else if err != nil {
 		return v.Errorf("%w", err)
 	}
 	return nil

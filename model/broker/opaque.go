@@ -1,0 +1,99 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/op"
+)
+
+// The models compare numbers, so Rules.Opaque gives the nth lowest position of a partition
+// the offset n*rankStride. The offsets in between are for messages whose position no reply shows.
+const rankStride = 1 << 24
+
+// ranked returns a copy of ops in which each position has its offset, and the positions in order.
+func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
+	var ids []*foreign.Position
+	byText := map[string]*foreign.Position{}
+	share := func(at **foreign.Position) {
+		if *at == nil {
+			return
+		}
+		text := (*at).String()
+		if byText[text] == nil {
+			byText[text] = foreign.OpaqueAt(text)
+			ids = append(ids, byText[text])
+		}
+		*at = byText[text]
+	}
+	ops = slices.Clone(ops)
+	for i := range ops {
+		o := &ops[i]
+		share(&o.Ask.At)
+		share(&o.Before)
+		share(&o.Answer.Position)
+		o.Answer.Records = slices.Clone(o.Answer.Records)
+		for k := range o.Answer.Records {
+			share(&o.Answer.Records[k].At)
+		}
+	}
+	slices.SortFunc(ids, func(a, b *foreign.Position) int { return a.Compare(*b) })
+	for n, id := range ids {
+		id.Offset = int64(n+1) * rankStride
+	}
+	return ops, ids
+}
+
+// opaquePosition describes an offset without inventing a position.
+func (p *Partition) opaquePosition(offset int64) foreign.Position {
+	switch n := min(int(offset/rankStride), len(p.ids)); {
+	case n <= 0:
+		return *foreign.OpaqueAt("an unrecorded position")
+	case p.ids[n-1].Offset == offset:
+		return *p.ids[n-1]
+	default:
+		return *foreign.OpaqueAt("somewhere after " + p.ids[n-1].String())
+	}
+}
+
+// prepareOpaque lists the requested positions at which no message is known. It also reports
+// a refusal, because no position is out of range.
+func (m *streamModel) prepareOpaque() {
+	for i := range int32(len(m.Ops)) {
+		o := &m.Ops[i]
+		if _, placed := m.placedAt(offsetOf(o.Ask.At)); o.Ask.At != nil && !placed {
+			m.vacant = append(m.vacant, offsetOf(o.Ask.At))
+		}
+		if refused(o) && (o.F == foreign.Purge || o.F == foreign.Poll && o.Answer.Code != op.NotFound) {
+			m.report(WrongRefusal, i, by(), "the %s was refused with %s, but every position is valid", o.F, o.Answer.Code)
+		}
+	}
+	slices.Sort(m.vacant)
+	m.vacant = slices.Compact(m.vacant)
+	inBatch := func(x *message) bool { return x.at == unknown && x.append != noOp && len(m.of[x.append]) > 1 }
+	if len(m.vacant) > 0 && slices.ContainsFunc(m.all, inBatch) {
+		m.Unsupported = "a batch has a message of unknown position, which may lie on either side of a requested position; record one message per append"
+	}
+}
+
+// lowestEnd is the end that the messages before an offset require.
+func (p *Partition) lowestEnd(offset int64) int64 {
+	if n, _ := p.placedAt(offset); n > 0 {
+		return p.placed[n-1].at + 1
+	}
+	return 0
+}
+
+// unrecordedOffset is the offset of a message whose position no reply shows. The variant
+// selects the end, or a vacant position before the next known message.
+func (x *streamStep) unrecordedOffset() int64 {
+	m := x.model
+	vacant := notBelow(m.vacant, x.end+1)
+	if n, _ := m.placedAt(x.end); n < len(m.placed) {
+		vacant = vacant[:len(vacant)-len(notBelow(vacant, m.placed[n].at))]
+	}
+	if x.variants = len(vacant) + 1; x.variant == 0 {
+		return x.end
+	}
+	return vacant[x.variant-1]
+}
