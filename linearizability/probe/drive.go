@@ -63,6 +63,11 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	if p.script != nil {
 		return d.play(ctx, profile)
 	}
+	if len(p.Command) > 0 {
+		if err := d.tryAdapter(ctx, recorder); err != nil {
+			return err
+		}
+	}
 	if profile.LatePurges() {
 		// This measures the delay of a purge while no other is pending.
 		if err := d.settle(ctx); err != nil {

@@ -15,13 +15,17 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// exampleAdapter runs the adapter of the manual with pairs of old and new text replaced.
+// exampleAdapter runs the SQLite adapter with pairs of old and new text replaced.
 func exampleAdapter(t *testing.T, edits ...string) Options {
+	return editedAdapter(t, "sqlite", edits...)
+}
+
+func editedAdapter(t *testing.T, name string, edits ...string) Options {
 	python, err := exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output()
 	if err != nil {
 		t.Skip("the example adapter needs python3 with sqlite3")
 	}
-	source := string(readFile(t, "../../docs/sqlite-adapter.py"))
+	source := string(readFile(t, "../../docs", name+"-adapter.py"))
 	for i := 0; i < len(edits); i += 2 {
 		require.Contains(t, source, edits[i])
 		source = strings.Replace(source, edits[i], edits[i+1], 1)
@@ -81,17 +85,32 @@ func TestFailedFaultCommandIsUndecided(t *testing.T) {
 
 func TestInvalidResponsesAreUsageErrors(t *testing.T) {
 	for message, edit := range map[string][]string{
-		`unknown feature "poll"`: {`"poll-offset"`, `"poll"`},
-		`"kafak"`:                {`"continue"`, `"kafak"`},
-		"is not a JSON object":   {`    if f == "append":`, "    if f == \"append\":\n        print(\"debug\")"},
-		"adapter to append":      {`return {"position": end}`, `return {"position": "end"}`},
+		`unknown feature "poll"`:             {`"poll-offset"`, `"poll"`},
+		`"kafak"`:                            {`"continue"`, `"kafak"`},
+		"is not a JSON object":               {`    if f == "append":`, "    if f == \"append\":\n        print(\"debug\")"},
+		"adapter to append":                  {`return {"position": end}`, `return {"position": "the end"}`},
+		"only the contract redis has opaque": {`return {"position": end}`, `return {"position": f"{end}-0"}`},
+		"declares delete-records, which the contract nats does not define": {`"continue"`, `"nats"`},
+		"which ends with: KeyError: 'at'":                                  {`"delete-records"],`, `"delete-records", "purge"],`},
 	} {
 		t.Run(message, func(t *testing.T) {
-			_, err := Run(t.Context(), exampleAdapter(t, edit...))
+			var log strings.Builder
+			o := exampleAdapter(t, edit...)
+			o.Log = &log
+			_, err := Run(t.Context(), o)
+			require.NotContains(t, log.String(), "running the workload")
 			require.ErrorIs(t, err, ErrUsage)
 			require.ErrorContains(t, err, message)
 		})
 	}
+}
+
+func TestWrongFirstRepliesEndTheProbe(t *testing.T) {
+	o := exampleAdapter(t, `return {"position": end}`, `return {"position": 2 * end}`)
+	o.Duration = time.Minute
+	r := run(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Equal(t, []string{errEarlyViolation.Error()}, r.Warnings)
 }
 
 func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {

@@ -62,6 +62,11 @@ func (p *probe) record(ctx context.Context) error {
 	}
 	if err == nil {
 		p.selectRequests(&profile)
+	}
+	if err == nil && len(p.Command) > 0 {
+		err = p.checkDeclaration(&profile)
+	}
+	if err == nil {
 		err = p.drive(ctx, broker, &profile, local)
 	}
 	if errors.Is(err, target.ErrProtocol) {

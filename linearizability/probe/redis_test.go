@@ -13,11 +13,22 @@ import (
 
 var redis = flag.String("redis", "", "redis-server or valkey-server, to test the worked example of the target exec")
 
-// TestRedisExample shows that the faults reach a broker that a user's command starts.
-func TestRedisExample(t *testing.T) {
+func needRedis(t *testing.T) {
 	if *redis == "" {
 		t.Skip("needs a Redis server; make redis runs this test")
 	}
+}
+
+func redisOptions(t *testing.T, settings string, edits ...string) Options {
+	o := editedAdapter(t, "redis", edits...)
+	o.NodeCommand = *redis + " --bind 127.0.0.1 --port {port} --dir {data} " + settings
+	o.Rate, o.Duration = 200, 3*time.Second
+	return o
+}
+
+// TestRedisExample shows that the faults reach a broker that a user's command starts.
+func TestRedisExample(t *testing.T) {
+	needRedis(t)
 	for _, c := range []struct {
 		settings, fault string
 		want            verdict.Verdict
@@ -35,13 +46,32 @@ func TestRedisExample(t *testing.T) {
 				}
 				require.NoError(t, disk.Unmount())
 			}
-			o := testOptions(t, "exec")
-			o.NodeCommand = *redis + " --bind 127.0.0.1 --port {port} --dir {data} " + c.settings
-			o.Command, o.Faults = []string{"python3", "../../docs/redis-adapter.py"}, []string{c.fault}
-			o.Clients, o.Rate, o.Duration, o.FaultInterval = 2, 200, 3*time.Second, 200*time.Millisecond
+			o := redisOptions(t, c.settings)
+			o.Faults, o.FaultInterval = []string{c.fault}, 200*time.Millisecond
 			r := probeUntil(t, o, func(r *Result) bool { return c.want == verdict.Pass && len(r.Faults) >= 4 && r.Fences > 0 })
 			t.Log(r.Verdict, r.Reason, r.Effective(), r.Evidence)
 			require.Equal(t, c.want, r.Verdict, r.Reason)
+		})
+	}
+}
+
+func TestRedisExampleWithBugsFails(t *testing.T) {
+	needRedis(t)
+	for name, edit := range map[string][]string{
+		"a read skips its first id":   {`request.get("at", "-")`, `"(" + request["at"] if "at" in request else "-"`},
+		"a read ignores its id":       {`request.get("at", "-")`, `"-"`},
+		"a trim is approximate":       {`"MINID", request`, `"MINID", "~", request`},
+		"a trim removes its id":       {`"MINID", request["at"]`, `"MINID", request["at"] + "1"`},
+		"a trim keeps one more":       {`request.get("keep", 0)`, `request.get("keep", -1) + 1`},
+		"a trim rewinds a group":      {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", STREAM, GROUPS[1], 0)`},
+		"a trim makes a group skip":   {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", STREAM, GROUPS[1], "$")`},
+		"the groups share a position": {`"GROUP", request["key"]`, `"GROUP", GROUPS[0]`},
+		"ids lose their sequence":     {`{"at": id,`, `{"at": id.split("-")[0],`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := run(t, redisOptions(t, "", edit...))
+			t.Log(r.Reason)
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 		})
 	}
 }

@@ -20,9 +20,11 @@ import (
 	"time"
 
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/excerpt"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
 )
 
 // Target is the exec target.
@@ -31,9 +33,16 @@ var Target = target.Target{Name: "exec", Nodes: []int{1, 2, 3, 4, 5}, Launch: la
 // maxLine bounds one response, in bytes.
 const maxLine = 16 << 20
 
+// silenceHint is how long create may take before the user hears of the usual cause.
+const silenceHint = 5 * time.Second
+
 type broker struct {
 	target.Config
-	fences bool
+	fences   bool
+	contract contract.Contract // that the adapter declares
+	// needsPositions says that requests name positions that only appends can tell.
+	needsPositions bool
+	exits          exits
 }
 
 // declaration is the value of the response to create.
@@ -49,13 +58,15 @@ func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return b.fences && o.F == foreign.Append }
 }
 
-func open(config target.Config) (target.Broker, error) { return &broker{Config: config}, nil }
+func open(config target.Config) (target.Broker, error) {
+	return &broker{Config: config, exits: exits{kinds: map[string]*exitCount{}}}, nil
+}
 
 type client struct {
 	process       *cluster.Process
 	stdin, stdout *os.File
 	lines         *bufio.Scanner
-	warn          func(format string, args ...any)
+	broker        *broker
 }
 
 func (b *broker) Connect(_ context.Context, node int) (target.Client, error) { return b.start(node) }
@@ -75,13 +86,13 @@ func (b *broker) start(node int) (*client, error) {
 	if len(b.Addrs) > 0 {
 		command.Env = append(command.Env, "PURGELAB_ADDR="+b.Addrs[node%len(b.Addrs)])
 	}
-	p, err := cluster.StartPiped(command, "", filepath.Join(b.Logs, "adapter.log"), childIn, childOut)
+	p, err := cluster.StartPiped(command, "", filepath.Join(b.Logs, logFile), childIn, childOut)
 	if err != nil {
 		return nil, target.Setup(errors.Join(err, stdin.Close(), stdout.Close()))
 	}
 	lines := bufio.NewScanner(stdout)
 	lines.Buffer(nil, maxLine)
-	return &client{p, stdin, stdout, lines, b.Warn}, nil
+	return &client{p, stdin, stdout, lines, b}, nil
 }
 
 // Close ends the program's input, and kills the program if it does not exit.
@@ -100,7 +111,7 @@ func invalid(f string, err error) error {
 }
 
 // call sends one request and returns the value of an ok response.
-func (c *client) call(ctx context.Context, f string, value []byte) (json.RawMessage, error) {
+func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.RawMessage, error) {
 	defer context.AfterFunc(ctx, func() { c.stdout.Close() })()
 	if _, err := fmt.Fprintf(c.stdin, "{\"f\":%q,\"value\":%s}\n", f, value); err != nil || !c.lines.Scan() {
 		if ctx.Err() != nil {
@@ -110,8 +121,9 @@ func (c *client) call(ctx context.Context, f string, value []byte) (json.RawMess
 		if errors.Is(c.lines.Err(), bufio.ErrTooLong) {
 			return nil, invalid(f, fmt.Errorf("the line exceeds %d MiB", maxLine>>20))
 		}
-		return nil, errors.New("the adapter exited without a response; see logs/adapter.log")
+		return nil, c.broker.exited(ctx, kind)
 	}
+	c.broker.exits.note(kind, true)
 	var response struct {
 		Type  string
 		Value json.RawMessage
@@ -138,7 +150,7 @@ func (c *client) checkEnvelope(f string) {
 	_ = json.Unmarshal(c.lines.Bytes(), &fields) // call has parsed the line
 	for name := range fields {
 		if !slices.Contains([]string{"type", "value", "f"}, strings.ToLower(name)) {
-			c.warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(name))
+			c.broker.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(name))
 		}
 	}
 }
@@ -148,32 +160,45 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	if err != nil {
 		return foreign.Answer{}, target.NoEffect(err)
 	}
-	response, err := c.call(ctx, o.F, request)
+	response, err := c.call(ctx, o.F, kindOf(o), request)
 	if err != nil {
 		return foreign.Answer{}, err
 	}
 	// The history reader defines the values, so it parses them too.
 	const event = `{"process":0,"type":%q,"f":%q,"value":%s,"time":%d}` + "\n"
-	text := fmt.Sprintf(event, "invoke", o.F, request, 1) + fmt.Sprintf(event, "ok", o.F, response, 2)
+	var text strings.Builder
+	_ = c.broker.contract.Declaration().Write(&text) // a Builder does not fail
+	fmt.Fprintf(&text, event+event, "invoke", o.F, request, 1, "ok", o.F, response, 2)
 	var reader foreign.Reader
 	var recording *foreign.Recording
-	if err = reader.Add("response", foreign.Purgelab, strings.NewReader(text)); err == nil {
+	if err = reader.Add("response", foreign.Purgelab, strings.NewReader(text.String())); err == nil {
 		recording, err = reader.Finish()
 	}
 	if e, ok := errors.AsType[*foreign.Error](err); ok {
 		err = e.Err
 	}
+	if err == nil {
+		err = c.broker.checkAnswer(&recording.Ops[0])
+	}
 	if err != nil {
 		return foreign.Answer{}, invalid(o.F, err)
 	}
 	for _, note := range recording.Notes {
-		c.warn("in the adapter's response to %s, %s: %s", o.F, note.What, note.Why)
+		c.broker.Warn("in the adapter's response to %s, %s: %s", o.F, note.What, note.Why)
 	}
 	answered := &recording.Ops[0]
 	if answered.Unread() {
-		c.warn(`the adapter's response to poll has no records, so it cannot be checked; an empty poll is {"records":[]}`)
+		c.broker.Warn(`the adapter's response to poll has no records, so it cannot be checked; an empty poll is {"records":[]}`)
 	}
 	return answered.Answer, nil
+}
+
+// checkAnswer refuses at once what would keep the history from being checked.
+func (b *broker) checkAnswer(o *foreign.Op) error {
+	if b.needsPositions && o.F == foreign.Append && o.Answer.Code == op.OK && o.Answer.Position == nil {
+		return errors.New("position: required, because poll-offset and purge-below name only positions that appends have returned")
+	}
+	return b.contract.Accepts(o)
 }
 
 // manage runs create or delete in a process of its own.
@@ -183,11 +208,15 @@ func (b *broker) manage(ctx context.Context, f string) (json.RawMessage, error) 
 		return nil, err
 	}
 	defer c.Close()
-	return c.call(ctx, f, []byte("{}"))
+	return c.call(ctx, f, f, []byte("{}"))
 }
 
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
+	hint := time.AfterFunc(silenceHint, func() {
+		b.Warn("the adapter has not responded to create within %s; does it flush its output after each line?", silenceHint)
+	})
 	value, err := b.manage(ctx, "create")
+	hint.Stop()
 	if err != nil {
 		return target.Profile{}, err
 	}
@@ -197,10 +226,13 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	if err = decoder.Decode(&d); err == nil {
 		err = d.validate()
 	}
+	if err == nil {
+		b.contract, err = contract.Find(d.Semantics)
+	}
 	if err != nil {
 		return target.Profile{}, invalid("create", err)
 	}
-	b.fences = d.Fences
+	b.fences, b.needsPositions = d.Fences, d.Opaque() && (d.Has(target.PollOffset) || d.Has(target.PurgeBelow))
 	return d.Profile, nil
 }
 

@@ -42,6 +42,9 @@ func (s *Script) Check(profile *target.Profile) error {
 		if !step.IsRequest() {
 			continue
 		}
+		if profile.Opaque() && o.Ask.At != nil && (step.At.Message == "" || step.At.Offset != 0) {
+			return fmt.Errorf("line %d: the broker's positions are opaque, so at must be the name of a message, without an offset", step.Line)
+		}
 		if err := profile.Supports(&o); err != nil {
 			return fmt.Errorf("line %d: %w", step.Line, err)
 		}

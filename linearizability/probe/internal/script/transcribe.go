@@ -135,7 +135,7 @@ func storedBy(o *foreign.Op) (messages []stored) {
 
 // moved returns the position at an offset from another, or nil if there is no way to tell.
 func moved(at *foreign.Position, offset int64) *foreign.Position {
-	if at == nil {
+	if at == nil || at.Opaque() && offset != 0 {
 		return nil
 	}
 	to := *at
@@ -145,7 +145,7 @@ func moved(at *foreign.Position, offset int64) *foreign.Position {
 
 // distance returns the offset from one position to another, if they can be compared.
 func distance(from, to *foreign.Position) (int64, bool) {
-	if from == nil {
+	if from == nil || from.Opaque() != to.Opaque() {
 		return 0, false
 	}
 	offset := to.Offset - from.Offset

@@ -1,6 +1,10 @@
 package target
 
-import "slices"
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+)
 
 // Profile describes a running broker: its version, contract and operations.
 type Profile struct {
@@ -23,6 +27,8 @@ type Profile struct {
 	// VolatileNaks means that a fault may make the broker forget a confirmed nak. The
 	// clients then send naks only while they settle, when no fault is injected.
 	VolatileNaks bool `json:"-"`
+	// KeepsNewest means that the cutoff of a deletion must be the offset of a message.
+	KeepsNewest bool `json:"-"`
 }
 
 // Has reports whether the broker supports a feature.
@@ -43,6 +49,10 @@ func (p *Profile) Select(without []string) {
 
 // Restarts reports whether a purge restarts the offsets at 0.
 func (p *Profile) Restarts() bool { return p.Semantics == "restart" || p.Semantics == "iggy" }
+
+// Opaque reports whether positions have no arithmetic, so that a request may name only one
+// that the broker has returned.
+func (p *Profile) Opaque() bool { return p.Semantics == foreign.OpaqueContract }
 
 // LatePurges reports whether a purge may apply after its acknowledgement.
 func (p *Profile) LatePurges() bool {
@@ -106,7 +116,7 @@ var implied = map[Feature][]Feature{Acks: {Naks}, Subjects: {PurgeSubject, Purge
 // Features lists the features that an adapter program can declare.
 var Features = []Feature{
 	PollOffset, PollFirst, PollLast, PollNext, AutoCommit, Bookmarks, DeleteBookmark,
-	ListOffsets, Timestamps, DeleteRecords, Purge, Subjects, PurgeKey, PurgeKeep, Acks, Channels,
+	ListOffsets, Timestamps, DeleteRecords, Purge, Subjects, PurgeKey, PurgeBelow, PurgeKeep, Acks, Channels,
 }
 
 // Requests lists the features that stand for a kind of request.

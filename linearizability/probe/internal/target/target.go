@@ -169,6 +169,8 @@ var (
 	ErrSetup = errors.New("invalid setup")
 	// ErrProtocol marks an invalid response of the user's adapter program.
 	ErrProtocol = errors.New("invalid response from the adapter")
+	// ErrExited marks a request during which that program exited.
+	ErrExited = errors.New("the adapter exited without a response")
 )
 
 // Violation is an error for a broken guarantee that a history cannot express. It ends the

@@ -38,6 +38,8 @@ type generator struct {
 	generation op.Generation
 	// stored holds the consumers whose bookmark probably exists.
 	stored map[string]bool
+	// returned holds the opaque positions of the acknowledged appends.
+	returned []*foreign.Position
 }
 
 func newGenerator(p *target.Profile, r *rand.Rand) *generator {
@@ -67,11 +69,17 @@ func (g *generator) next() foreign.Op {
 		if !ok || IsPurge(&o) && g.purges*g.purgeShare > g.requests {
 			continue
 		}
+		if IsPurge(&o) && g.edges && g.rand.IntN(2) == 0 {
+			g.aimAtEdge(&o.Ask)
+		}
+		if at := o.Ask.At; o.F == foreign.DeleteRecords && g.profile.KeepsNewest && (at.Offset < 0 || at.Offset >= g.end) {
+			at.Offset = max(g.end-1, 0)
+		}
+		if !g.name(&o.Ask) {
+			continue
+		}
 		if g.requests++; IsPurge(&o) {
 			g.purges++
-			if g.edges && g.rand.IntN(2) == 0 {
-				g.aimAtEdge(&o.Ask)
-			}
 		}
 		return o
 	}
@@ -173,7 +181,7 @@ func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (forei
 		strategy = op.AtOffset
 		at.Offset = g.start + g.rand.Int64N(max(g.end-g.start, 0)+1)
 	}
-	o := pollRequest(p, strategy, key, at.Offset, int(r.Max))
+	o := pollRequest(p, strategy, key, at, int(r.Max))
 	o.Ask.AutoCommit = strategy == op.Next && r.AutoCommit && p.Has(target.AutoCommit)
 	if strategy != op.Next && p.Has(target.Subjects) && g.rand.IntN(2) == 0 {
 		o.Ask.Subject = g.subject()
@@ -182,7 +190,7 @@ func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (forei
 }
 
 // pollRequest builds a poll. The key applies to the strategy next, and at to offset.
-func pollRequest(p *target.Profile, strategy op.Strategy, key string, at int64, limit int) foreign.Op {
+func pollRequest(p *target.Profile, strategy op.Strategy, key string, at *foreign.Position, limit int) foreign.Op {
 	ask := foreign.Ask{Strategy: strategy, Max: new(uint32(bounded(limit, p.MaxRead)))}
 	switch strategy {
 	case op.Next:
@@ -191,10 +199,9 @@ func pollRequest(p *target.Profile, strategy op.Strategy, key string, at int64, 
 			ask.Subject = target.Filters[key]
 		}
 	case op.AtOffset:
-		if p.Has(target.Subjects) {
-			at = max(at, 1) // sequence 0 means not set
+		if ask.At = at; p.Has(target.Subjects) && at.Offset < 1 {
+			ask.At = foreign.At(1) // sequence 0 means not set
 		}
-		ask.At = foreign.At(at)
 	}
 	return foreign.Op{F: foreign.Poll, Ask: ask}
 }
@@ -232,7 +239,7 @@ func (g *generator) learn(o *foreign.Op) {
 	case at == nil:
 		return
 	case o.F == foreign.Append:
-		g.end = max(g.end, at.Offset+int64(len(o.Ask.Payloads)))
+		g.end = max(g.end, g.number(at)+int64(len(o.Ask.Payloads)))
 		if t := o.Answer.Timestamp; t != nil {
 			g.workload.Learn(&op.Request{Kind: op.Append}, &op.Reply{Timestamp: *t}, true, 0)
 		}
@@ -252,6 +259,7 @@ func (g *generator) restart() {
 
 func (g *generator) forget() {
 	g.generation, g.start, g.end = g.generation+1, 0, 0
+	g.returned = nil
 	clear(g.stored)
 }
 

@@ -41,11 +41,14 @@ func (c *client) readLog(ctx context.Context, all bool) (read []op.Payload, err 
 	if all {
 		polls = c.maxPolls()
 	}
+	if c.profile.Opaque() {
+		return c.readOpaqueLog(ctx, polls)
+	}
 	if c.profile.Has(target.PollFirst) {
 		strategy = op.First
 	}
 	for ; polls > 0 && (strategy == op.First || c.profile.Has(target.PollOffset)); polls-- {
-		o := pollRequest(c.profile, strategy, "", next, readSize)
+		o := pollRequest(c.profile, strategy, "", foreign.At(next), readSize)
 		if err := c.do(ctx, &o); err != nil {
 			return nil, err
 		}
@@ -105,7 +108,7 @@ func lastPosition(poll *foreign.Op) *foreign.Position {
 func (c *client) drain(ctx context.Context, key string, keep int) (got map[op.Payload]bool, err error) {
 	got = map[op.Payload]bool{}
 	for polls := c.maxPolls(); polls > 0 && c.profile.Has(target.PollNext); polls-- {
-		o := pollRequest(c.profile, op.Next, key, 0, readSize)
+		o := pollRequest(c.profile, op.Next, key, nil, readSize)
 		o.Ask.AutoCommit = c.profile.Has(target.AutoCommit) && !c.profile.Has(target.Bookmarks)
 		if err := c.do(ctx, &o); err != nil {
 			return nil, err

@@ -69,10 +69,10 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 		if ask.Max != nil {
 			limit = int(*ask.Max)
 		}
-		plain := pollRequest(p.profile, ask.Strategy, ask.Key, 0, limit).Ask
+		plain := pollRequest(p.profile, ask.Strategy, ask.Key, ask.At, limit).Ask
 		if ask.Max = plain.Max; ask.Strategy == op.Next {
 			ask.Subject = plain.Subject
-		} else if plain.At != nil && ask.At.Offset < plain.At.Offset {
+		} else if plain.At != nil {
 			ask.At = plain.At
 		}
 	case foreign.Settle, foreign.Return:

@@ -44,11 +44,13 @@ func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (fore
 	add(target.Purge, foreign.Purge, foreign.Ask{})
 	add(target.PurgeSubject, foreign.Purge, foreign.Ask{Subject: target.AllSubjects[0]})
 	if cutoff != nil {
-		add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: foreign.At(cutoff.Offset)})
-		add(target.PurgeBelow, foreign.Purge, foreign.Ask{At: foreign.At(cutoff.Offset)})
+		add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: plain(cutoff)})
+		add(target.PurgeBelow, foreign.Purge, foreign.Ask{At: plain(cutoff)})
 	}
 	add(target.PurgeKeep, foreign.Purge, foreign.Ask{Keep: &newest})
-	add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: foreign.At(-1)})
+	if !g.profile.KeepsNewest {
+		add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: foreign.At(-1)})
+	}
 	add(target.PurgeKey, foreign.Purge, foreign.Ask{Key: target.Keys[g.rand.IntN(len(target.Keys))]})
 	if len(kinds) == 0 {
 		return foreign.Op{}, false

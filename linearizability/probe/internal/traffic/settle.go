@@ -186,10 +186,10 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 func (s *settling) readAround(ctx context.Context, purged *foreign.Position) error {
 	var reads []foreign.Op
 	if s.profile.Has(target.PollOffset) && purged != nil {
-		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", purged.Offset, readSize))
+		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", plain(purged), readSize))
 	}
 	if s.profile.Has(target.PollLast) {
-		reads = append(reads, pollRequest(s.profile, op.Last, "", 0, readSize))
+		reads = append(reads, pollRequest(s.profile, op.Last, "", nil, readSize))
 	}
 	if s.profile.Has(target.Timestamps) {
 		reads = append(reads, foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))}})

@@ -1,0 +1,114 @@
+#!/usr/bin/env python3
+"""An adapter of `purgelab probe exec` for Redis or Valkey Streams. It needs no library.
+
+    purgelab adapter redis >adapter.py
+    purgelab probe exec --faults kill --node-command \\
+      'redis-server --bind 127.0.0.1 --port {port} --dir {data} --appendonly yes --appendfsync always' \\
+      -- python3 adapter.py
+
+Entry ids are the positions. The probe sends back only ids that XADD has returned.
+"""
+import json
+import os
+import socket
+import sys
+
+STREAM = os.environ["PURGELAB_TOPIC"]
+GROUPS = ["consumer-1", "consumer-2", "consumer-3"]
+
+host, _, port = os.environ["PURGELAB_ADDR"].rpartition(":")
+server = None
+
+
+class Refused(Exception):
+    """The command was not sent, or the server rejected it."""
+
+
+def receive():
+    line = server.readline()
+    if not line.endswith(b"\r\n"):
+        raise ConnectionError("the server closed the connection")
+    kind, text = line[:1], line[1:-2].decode()
+    if kind == b"-":
+        raise Refused(text)
+    if kind == b"+":
+        return text
+    n = int(text)
+    if kind == b":":
+        return n
+    if n < 0:
+        return None
+    if kind == b"*":
+        return [receive() for _ in range(n)]
+    data = server.read(n + 2)
+    if len(data) < n + 2:
+        raise ConnectionError("the server closed the connection")
+    return data[:n].decode()
+
+
+def call(*words):
+    global server
+    try:
+        server = server or socket.create_connection((host, int(port))).makefile("rwb")
+    except OSError as error:
+        raise Refused(error) from error
+    encoded = [str(word).encode() for word in words]
+    server.write(b"*%d\r\n" % len(encoded) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in encoded))
+    server.flush()
+    return receive()
+
+
+def create():
+    for group in GROUPS:
+        try:
+            call("XGROUP", "CREATE", STREAM, group, 0, "MKSTREAM")
+        except Refused as error:
+            if not str(error).startswith("BUSYGROUP"):  # an earlier attempt created it
+                raise
+    info = dict(line.split(":", 1) for line in call("INFO", "server").splitlines() if ":" in line)
+    return {
+        "version": "Redis " + info["redis_version"],
+        "semantics": "redis",
+        "features": ["poll-first", "poll-last", "poll-offset", "poll-next", "purge", "purge-below", "purge-keep"],
+        "max_append": 1,
+        "fences": True,  # the server replays its whole append-only file before it accepts a write
+    }
+
+
+def poll(request):
+    """Returns the entries, oldest first."""
+    strategy, count = request["strategy"], request["max"]
+    if strategy == "next":
+        streams = call("XREADGROUP", "GROUP", request["key"], "probe", "COUNT", count, "STREAMS", STREAM, ">")
+        return streams[0][1] if streams else []
+    if strategy == "last":
+        return call("XREVRANGE", STREAM, "+", "-", "COUNT", count)[::-1]
+    return call("XRANGE", STREAM, request.get("at", "-"), "+", "COUNT", count)
+
+
+def handle(f, request):
+    if f == "create":
+        return create()
+    if f == "append":
+        return {"position": call("XADD", STREAM, "*", "payload", request["payloads"][0])}
+    if f == "poll":
+        return {"records": [{"at": id, "p": fields[1]} for id, fields in poll(request)]}
+    if f == "purge" and "at" in request:
+        return {"count": call("XTRIM", STREAM, "MINID", request["at"])}
+    if f == "purge":
+        return {"count": call("XTRIM", STREAM, "MAXLEN", request.get("keep", 0))}
+    if f == "delete":
+        call("DEL", STREAM)
+        return {}
+    raise NotImplementedError(f)
+
+
+for line in sys.stdin:
+    request = json.loads(line)
+    try:
+        response = {"type": "ok", "value": handle(request["f"], request["value"])}
+    except Refused as error:
+        response = {"type": "fail", "value": {"note": str(error)}}
+    except OSError as error:  # the server may have run the command
+        response = {"type": "info", "value": {"note": str(error)}}
+    print(json.dumps(response), flush=True)

@@ -1,0 +1,99 @@
+package external
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+const (
+	logFile = "adapter.log"
+	// logTail is the part of the log in which its last line is sought, in bytes.
+	logTail = 4096
+	// A program is wrong if it exits at maxExits requests of one kind, during at least
+	// exitPatience, and has never responded to that kind.
+	maxExits     = 3
+	exitPatience = time.Second
+)
+
+// exits tells a program that cannot handle a request from one that exits when its broker is down.
+type exits struct {
+	mu    sync.Mutex
+	kinds map[string]*exitCount
+}
+
+type exitCount struct {
+	responded bool
+	n         int
+	first     time.Time
+}
+
+// note records the end of a request, and reports whether the program is wrong.
+func (e *exits) note(kind string, responded bool) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.kinds[kind] == nil {
+		e.kinds[kind] = &exitCount{first: time.Now()}
+	}
+	c := e.kinds[kind]
+	c.responded, c.n = c.responded || responded, c.n+1
+	return !c.responded && c.n >= maxExits && time.Since(c.first) >= exitPatience
+}
+
+// kindOf names a request without its arguments, such as "poll offset" or "purge keep".
+func kindOf(o *foreign.Op) string {
+	switch ask := &o.Ask; {
+	case o.F == foreign.Poll && ask.AutoCommit:
+		return "poll with auto_commit"
+	case o.F == foreign.Poll:
+		return "poll " + ask.Strategy.String()
+	case o.F == foreign.ListOffsets:
+		return "list-offsets " + ask.Which.String()
+	case o.F == foreign.Purge && ask.At != nil:
+		return "purge at"
+	case o.F == foreign.Purge && ask.Keep != nil:
+		return "purge keep"
+	}
+	return o.F
+}
+
+// exited returns the error of a request to which the program did not respond.
+func (b *broker) exited(ctx context.Context, kind string) error {
+	err := fmt.Errorf("%w; see logs/%s%s", target.ErrExited, logFile, b.lastLogLine())
+	starting := kind == "create" && !(b.Local && b.listens(ctx))
+	if !starting && kind != "delete" && b.exits.note(kind, false) {
+		return invalid(kind, fmt.Errorf(`it exits every time; respond with "fail" or "info" if the broker is not ready; see logs/%s%s`, logFile, b.lastLogLine()))
+	}
+	return err
+}
+
+// listens reports whether the first node of the probe accepts connections.
+func (b *broker) listens(ctx context.Context) bool {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.Addrs[0])
+	return err == nil && conn.Close() == nil
+}
+
+// lastLogLine quotes the end of the programs' standard error, which usually names the cause.
+func (b *broker) lastLogLine() string {
+	f, err := os.Open(filepath.Join(b.Logs, logFile))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	_, _ = f.Seek(-logTail, io.SeekEnd) // a shorter file is read from its start
+	tail, _ := io.ReadAll(io.LimitReader(f, logTail))
+	if tail = bytes.TrimSpace(tail); len(tail) == 0 {
+		return ""
+	}
+	return ", which ends with: " + excerpt.Message(string(tail[bytes.LastIndexByte(tail, '\n')+1:]))
+}

@@ -1,0 +1,80 @@
+package traffic
+
+import (
+	"context"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// For a broker with opaque positions, the generator's offsets are indexes into the list of
+// the positions that appends have returned. No request names any other position.
+
+// plain returns a position as a request names it: a number without its generation, or the
+// opaque position itself.
+func plain(at *foreign.Position) *foreign.Position {
+	if at.Opaque() {
+		return at
+	}
+	return foreign.At(at.Offset)
+}
+
+// number returns the offset by which the generator knows the position of an append.
+func (g *generator) number(at *foreign.Position) int64 {
+	if !g.profile.Opaque() {
+		return at.Offset
+	}
+	g.returned = append(g.returned, at)
+	return int64(len(g.returned) - 1)
+}
+
+// name replaces the offset of a request with the nearest returned position. It returns false
+// if there is none.
+func (g *generator) name(ask *foreign.Ask) bool {
+	switch {
+	case ask.At == nil || !g.profile.Opaque():
+	case len(g.returned) == 0:
+		return false
+	default:
+		ask.At = g.returned[min(max(ask.At.Offset, 0), int64(len(g.returned)-1))]
+	}
+	return true
+}
+
+// firstReturned returns the position of the first acknowledged append, or nil.
+func (g *generator) firstReturned() *foreign.Position {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.returned) == 0 {
+		return nil
+	}
+	return g.returned[0]
+}
+
+// readOpaqueLog is readLog for opaque positions. Each poll begins at the last message of the
+// one before, because no position is known to follow that.
+func (c *client) readOpaqueLog(ctx context.Context, polls int) (read []op.Payload, err error) {
+	o := pollRequest(c.profile, op.First, "", nil, readSize)
+	if first := c.generator.firstReturned(); first != nil && !c.profile.Has(target.PollFirst) {
+		o = pollRequest(c.profile, op.AtOffset, "", first, readSize)
+	}
+	for ; polls > 0 && c.profile.Supports(&o) == nil; polls-- {
+		if err := c.do(ctx, &o); err != nil {
+			return nil, err
+		}
+		records := o.Answer.Records
+		for _, r := range records {
+			read = append(read, r.Payload)
+		}
+		if len(records) == 0 {
+			break
+		}
+		last := records[len(records)-1].At
+		if last == nil || o.Ask.At != nil && last.Compare(*o.Ask.At) <= 0 {
+			break
+		}
+		o = pollRequest(c.profile, op.AtOffset, "", last, readSize)
+	}
+	return read, nil
+}

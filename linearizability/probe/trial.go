@@ -1,0 +1,50 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/linearizability/verdict"
+)
+
+// errEarlyViolation ends a recording before the workload. The check that follows reports the
+// violation, and this text as a warning.
+var errEarlyViolation = errors.New("the first requests already break the contract, with one client and no fault, so the workload did not run; " +
+	"check the adapter and the semantics that it declares")
+
+// checkDeclaration refuses a feature of an adapter program that its contract does not define.
+func (p *probe) checkDeclaration(profile *target.Profile) error {
+	for _, s := range traffic.Samples(profile, foreign.At(1)) {
+		if p.contract.Accepts(&s.Op) != nil || s.Feature == target.PurgeKey && p.contract.Name != "pulsar" {
+			return usageError{fmt.Errorf(`the adapter declares %s, which the contract %s does not define; remove it, or name it under "without" (docs/adapters.md)`,
+				s.Feature, p.contract.Name)}
+		}
+	}
+	return nil
+}
+
+// tryAdapter sends one request of each feature, and checks the history so far.
+func (d *driver) tryAdapter(ctx context.Context, recorder *traffic.Recorder) error {
+	err := d.await(ctx, func(ctx context.Context) error {
+		return d.clients.Try(ctx, func(feature target.Feature, err error) {
+			d.warnNow("the first request of %s did not succeed: %v", feature, err)
+		})
+	})
+	if err = errors.Join(err, recorder.Flush()); err != nil {
+		return err
+	}
+	h, err := contract.Load(foreign.Purgelab, d.path(HistoryFile))
+	if err != nil {
+		return err
+	}
+	report, err := d.contract.Judge(ctx, h, contract.Options{})
+	if err == nil && report.Total.Verdict == verdict.Fail {
+		return errEarlyViolation
+	}
+	return err
+}
