@@ -3,46 +3,18 @@ package iggy
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 
-	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
 )
 
 // Target is one Iggy server.
 var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: open}
-
-func launch(_ context.Context, c *cluster.Cluster, config *target.Config) error {
-	if config.ServerBin == "" {
-		return target.Setup(errors.New("there is no Iggy server package to fetch: pass iggy-server as --server-bin, or use --addr"))
-	}
-	addrs, err := c.Addrs(2)
-	if err != nil {
-		return err
-	}
-	config.Addrs, config.Login = addrs[:1], target.Login{User: "purgelab", Password: rand.Text()}
-	n := c.Nodes[0]
-	n.Command = cluster.Command{Args: []string{config.ServerBin}, Env: []string{
-		"IGGY_SYSTEM_PATH=" + n.DataDir,
-		"IGGY_HTTP_ADDRESS=" + addrs[0],
-		"IGGY_TCP_ADDRESS=" + addrs[1],
-		"IGGY_QUIC_ENABLED=false",
-		"IGGY_WEBSOCKET_ENABLED=false",
-		"IGGY_TELEMETRY_ENABLED=false",
-		"IGGY_SYSTEM_LOGGING_FILE_ENABLED=false",
-		"IGGY_SYSTEM_SHARDING_CPU_ALLOCATION=1",
-		"IGGY_SYSTEM_SHARDING_PIN_CORES=false",
-		"IGGY_ROOT_USERNAME=" + config.Login.User,
-		"IGGY_ROOT_PASSWORD=" + config.Login.Password,
-		"NO_COLOR=1",
-	}}
-	return nil
-}
 
 // broker owns a stream with one topic of the same name. It records no fences, because a
 // committed purge applies later, also after a restart, and no reply shows that it has.
@@ -51,6 +23,8 @@ type broker struct {
 
 	mu    sync.Mutex
 	token string // shared by the clients, because a login is slow by design
+	// segments is nil unless the server has no purge.
+	segments *segments
 }
 
 func open(config target.Config) (target.Broker, error) {
@@ -66,7 +40,7 @@ func (b *broker) Connect(ctx context.Context, _ int) (target.Client, error) { re
 func (b *broker) connect(ctx context.Context) (*client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := &client{http: target.NewHTTP(b.Addrs[0], b.TLS), topic: "/streams/" + b.Topic + "/topics/" + b.Topic, token: b.token}
+	c := &client{http: target.NewHTTP(b.Addrs[0], b.TLS), topic: "/streams/" + b.Topic + "/topics/" + b.Topic, token: b.token, segments: b.segments}
 	var err error
 	if c.token != "" {
 		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
@@ -111,21 +85,57 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	}
 	_ = c.call(ctx, http.MethodGet, "/stats", nil, &stats) // the user may lack the permission
 	p.Version = strings.TrimSpace("Iggy " + stats.Version)
-	create := func(path string, request map[string]any) error {
-		err := c.call(ctx, http.MethodPost, path, request, nil)
-		if strings.HasSuffix(errorCode(err), "already_exists") {
-			return nil
-		}
-		return err
-	}
-	if err := create("/streams", map[string]any{"name": b.Topic}); err != nil {
+	if err := c.create(ctx, "/streams", map[string]any{"name": b.Topic}); err != nil {
 		return p, fmt.Errorf("creating the stream: %w", err)
 	}
-	// Without these two options, Iggy acknowledges a send before it writes it.
-	return p, create("/streams/"+b.Topic+"/topics", map[string]any{
-		"name": b.Topic, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,
-		"options": map[string]string{"enforce_fsync": "true", "messages_required_to_save": "1"},
+	// Without these options, Iggy acknowledges a send before it writes it.
+	err = b.createTopic(ctx, c, map[string]string{"enforce_fsync": "true", "messages_required_to_save": "1"})
+	if target.Status(err) != http.StatusBadRequest {
+		return p, err
+	}
+	// Since 0.9.0 that option is refused, and later servers have no purge. A route that
+	// exists answers another method with 405.
+	switch err = c.call(ctx, http.MethodGet, c.topic+"/purge", nil, nil); target.Status(err) {
+	case http.StatusMethodNotAllowed:
+		return p, b.createTopic(ctx, c, durable())
+	case http.StatusNotFound:
+		segmentProfile(&p)
+		return p, b.createSegmented(ctx, c)
+	}
+	return p, errors.Join(errors.New("cannot tell whether the server has a purge"), err)
+}
+
+// durable returns the options with which a server since 0.9.0 syncs before it acknowledges.
+func durable() map[string]string {
+	return map[string]string{"durability": "persisted", "consumer_offset_durability": "persisted", "messages_required_to_save": "1"}
+}
+
+func (b *broker) createTopic(ctx context.Context, c *client, options map[string]string) error {
+	return c.create(ctx, "/streams/"+b.Topic+"/topics", map[string]any{
+		"name": b.Topic, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0, "options": options,
 	})
+}
+
+func (b *broker) createSegmented(ctx context.Context, c *client) error {
+	b.mu.Lock()
+	b.segments = new(segments)
+	b.mu.Unlock()
+	options := durable()
+	options["segment_size"] = strconv.Itoa(segmentSize)
+	return b.createTopic(ctx, c, options)
+}
+
+// Recreate implements target.Recreating for a server without a purge.
+func (b *broker) Recreate(ctx context.Context) error {
+	c, err := b.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && target.Status(err) != http.StatusNotFound {
+		return err
+	}
+	return b.createSegmented(ctx, c)
 }
 
 func (b *broker) Delete(ctx context.Context) error {

@@ -1,12 +1,14 @@
 package iggy
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
@@ -15,15 +17,25 @@ import (
 
 // client works on partition 0.
 type client struct {
-	http  *target.HTTP
-	topic string // the path of the topic
-	token string
+	http     *target.HTTP
+	topic    string // the path of the topic
+	token    string
+	segments *segments // or nil
 }
 
 func (c *client) Close() { c.http.Close() }
 
 func (c *client) call(ctx context.Context, method, path string, in, out any) error {
 	return c.http.Call(ctx, method, path, c.token, in, out)
+}
+
+// create succeeds if an earlier attempt has created the stream or the topic.
+func (c *client) create(ctx context.Context, path string, request map[string]any) error {
+	err := c.call(ctx, http.MethodPost, path, request, nil)
+	if strings.HasSuffix(errorCode(err), "already_exists") {
+		return nil
+	}
+	return err
 }
 
 // errorCode is the code in the body of an error response, or "".
@@ -44,7 +56,13 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 	case foreign.Append:
 		return c.send(ctx, o.Ask.Payloads)
 	case foreign.Poll:
+		if c.segments != nil {
+			c.segments.mu.RLock()
+			defer c.segments.mu.RUnlock()
+		}
 		return c.poll(ctx, consumer, &o.Ask)
+	case foreign.DeleteRecords:
+		return answer, c.deleteSegments(ctx, o.Ask.At.Offset)
 	case foreign.Purge:
 		return answer, c.call(ctx, http.MethodDelete, c.topic+"/purge", nil, nil)
 	case foreign.StoreBookmark:
@@ -76,7 +94,11 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreign.Answer, err error) {
 	var messages []map[string]any
 	for _, p := range payloads {
-		messages = append(messages, map[string]any{"id": 0, "payload": []byte(p)})
+		payload := []byte(p)
+		if c.segments != nil {
+			payload = append(payload, make([]byte, max(segmentSize-len(p), 0))...)
+		}
+		messages = append(messages, map[string]any{"id": 0, "payload": payload})
 	}
 	partition := map[string]any{"kind": "partition_id", "value": make([]byte, 4)}
 	var response struct {
@@ -87,6 +109,9 @@ func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreig
 	err = c.call(ctx, http.MethodPost, c.topic+"/messages", map[string]any{"partitioning": partition, "messages": messages}, &response)
 	if len(response.Confirmations) == 1 { // older servers report no offset
 		answer.Position = foreign.At(response.Confirmations[0].Base)
+		if c.segments != nil {
+			c.segments.acknowledged(answer.Position.Offset)
+		}
 	}
 	return answer, err
 }
@@ -107,6 +132,9 @@ func (c *client) poll(ctx context.Context, consumer int, ask *foreign.Ask) (fore
 	err := c.call(ctx, http.MethodGet, path, nil, &response)
 	answer := foreign.Answer{Records: []foreign.Record{}}
 	for _, m := range response.Messages {
+		if c.segments != nil {
+			m.Payload = bytes.TrimRight(m.Payload, "\x00")
+		}
 		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(m.Header.Offset), Payload: op.Payload(m.Payload)})
 	}
 	return answer, err

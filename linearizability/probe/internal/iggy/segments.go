@@ -1,0 +1,95 @@
+package iggy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+const (
+	// segmentSize is the smallest that Iggy accepts, in bytes.
+	segmentSize = 1 << 20
+	// maxSegmentRead keeps the response to a poll below the HTTP client's limit.
+	maxSegmentRead = 32
+	// lookPause separates two looks at a deletion that has not been applied.
+	lookPause = 5 * time.Millisecond
+)
+
+// segments turns delete-records into DeleteSegments, for a server without a purge.
+//
+// DeleteSegments names a number of segments and not an offset. Each message is therefore
+// padded to fill one segment, so that a cutoff is a count from the start. The server removes
+// them one by one after its reply, which no contract describes, so polls wait meanwhile.
+type segments struct {
+	// mu is held by a deletion, and for reading by a poll.
+	mu sync.RWMutex
+	// start is the highest cutoff that was sent. If pending is set, it has not been seen to apply.
+	start   int64
+	pending bool
+	// newest is the offset of an acknowledged message. All segments before it are sealed.
+	newest atomic.Int64
+}
+
+// segmentProfile has no bookmarks, because the lowest one would hold a deletion back, and no
+// poll by offset, because the contract does not say what one below the start returns.
+func segmentProfile(p *target.Profile) {
+	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.Recreate}
+	p.MaxAppend, p.MaxRead, p.KeepsNewest = 1, maxSegmentRead, true
+}
+
+func (s *segments) acknowledged(offset int64) {
+	for old := s.newest.Load(); offset > old && !s.newest.CompareAndSwap(old, offset); {
+		old = s.newest.Load()
+	}
+}
+
+// deleteSegments deletes the messages below a cutoff. It waits for the effect during half of
+// the time that is left, and then leaves the deletion to the checker.
+func (c *client) deleteSegments(ctx context.Context, cutoff int64) error {
+	s := c.segments
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if cutoff < 0 || cutoff > s.newest.Load() {
+		return target.NoEffect(errors.New("DeleteSegments cannot remove the newest message"))
+	}
+	if err := c.lookAtDeletion(ctx); err != nil {
+		return target.NoEffect(err)
+	}
+	if s.pending {
+		return target.NoEffect(errors.New("an earlier DeleteSegments may still apply, so the number of segments is unknown"))
+	}
+	count := max(cutoff-s.start, 0)
+	err := c.call(ctx, http.MethodDelete, fmt.Sprintf("%s/partitions/0?segments_count=%d", c.topic, count), nil, nil)
+	if !errors.Is(err, target.ErrNoEffect) {
+		s.start, s.pending = s.start+count, count > 0
+	}
+	if err != nil {
+		return err
+	}
+	deadline, _ := ctx.Deadline()
+	for limit := time.Now().Add(time.Until(deadline) / 2); c.lookAtDeletion(ctx) == nil && s.pending && time.Now().Before(limit); {
+		time.Sleep(lookPause)
+	}
+	return nil
+}
+
+// lookAtDeletion clears pending if the first message is not below the cutoff.
+func (c *client) lookAtDeletion(ctx context.Context) error {
+	s := c.segments
+	if !s.pending {
+		return nil
+	}
+	first, err := c.poll(ctx, 0, &foreign.Ask{Strategy: op.First, Max: new(uint32(1))})
+	if err == nil {
+		s.pending = len(first.Records) > 0 && first.Records[0].At.Offset < s.start
+	}
+	return err
+}

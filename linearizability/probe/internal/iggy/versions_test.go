@@ -1,0 +1,45 @@
+package iggy
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/target"
+)
+
+func TestSystemPrefix(t *testing.T) {
+	for prefix, versions := range map[string][]string{
+		"IGGY_SYSTEM_": {"", "server 0.8.2", "server 0.9.0-edge.5\n"},
+		"IGGY_":        {"server 0.9.0-edge.10", "server 0.9.0\n", "server 0.9.1-edge.1", "server 0.10.0", "server 1.0.0"},
+	} {
+		for _, version := range versions {
+			require.Equal(t, prefix, systemPrefix(version), version)
+		}
+	}
+}
+
+// The server imitates 0.9.0, which has a purge and refuses enforce_fsync.
+func TestCreateFallsBackToDurability(t *testing.T) {
+	created := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch request := describe(t, r); {
+		case strings.Contains(request, "enforce_fsync"):
+			http.Error(w, `{"code":"unsupported_option_key"}`, http.StatusBadRequest)
+		case strings.HasSuffix(request, "/purge"):
+			w.WriteHeader(http.StatusMethodNotAllowed)
+		case strings.HasSuffix(r.URL.Path, "/topics"):
+			created <- request
+		}
+	}))
+	defer server.Close()
+	b, err := open(target.Config{Topic: "t", Addrs: []string{server.Listener.Addr().String()}, Login: target.Login{User: "u"}})
+	require.NoError(t, err)
+	profile, err := b.Create(t.Context())
+	require.NoError(t, err)
+	require.True(t, profile.Has(target.Purge))
+	require.Contains(t, <-created, `"consumer_offset_durability":"persisted","durability":"persisted"`)
+}
