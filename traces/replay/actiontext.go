@@ -3,6 +3,7 @@ package replay
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -51,33 +52,35 @@ func Words(a *behaviours.Act) string {
 			}
 		case string:
 			words = append(words, name+"="+v)
-		case map[string]any:
-			if name == "x" { // the offered snapshot
-				words = append(words, fmt.Sprintf("n=%d g=%d floor=%d", integer(v["n"]), integer(v["g"]), integer(v["floor"])))
+		default:
+			if x := (snapshotPoint{}); name == "x" && decode(name, v, &x) == nil { // the offered snapshot
+				words = append(words, fmt.Sprintf("n=%d g=%d floor=%d", x.Op, x.Generation, x.Floor))
 			}
 		}
 	}
-	if o, ok := a.With["o"].(map[string]any); ok {
-		kind := fmt.Sprint(o["k"])
-		words = append(words, kind)
-		for _, field := range opWords[kind] {
-			words = append(words, tlaText(o[field]))
-		}
-		if id := sessionOf(o); id != "" {
-			words = append(words, id)
-		}
-		if o["bare"] == true {
-			words = append(words, "bare")
-		}
+	o, q := operandsOf(a)
+	words = appendOperand(words, o.Kind, opWords[o.Kind], o)
+	if o.hasSession() {
+		words = append(words, o.Client)
 	}
-	if q, ok := a.With["q"].(map[string]any); ok {
-		kind := fmt.Sprint(q["f"])
-		words = append(words, kind)
-		for _, field := range readWords[kind] {
-			words = append(words, tlaText(q[field]))
-		}
+	if o.Bare {
+		words = append(words, "bare")
 	}
-	return strings.Join(words, " ")
+	return strings.Join(appendOperand(words, q.Kind, readWords[q.Kind], q), " ")
+}
+
+// appendOperand appends the kind and the named fields of an op or read, unless it has no kind.
+func appendOperand(words []string, kind string, names []string, operand any) []string {
+	if kind == "" {
+		return words
+	}
+	words = append(words, kind)
+	v := reflect.ValueOf(operand)
+	for _, name := range names {
+		f, _ := recordTypeOf(v.Type()).field(name)
+		words = append(words, fmt.Sprint(v.FieldByIndex(f.index)))
+	}
+	return words
 }
 
 // Action parses the result of Words for a group of n replicas, or for a single replica if
@@ -142,7 +145,7 @@ func parseOperand(a *behaviours.Act, words []string, from int) (at int, err erro
 			o["bare"], rest = true, rest[:len(fields)]
 		}
 	}
-	if !ok || len(rest) != len(fields) || o["id"] != nil && sessionOf(o) == "" {
+	if parsed, _ := operandsOf(a); !ok || len(rest) != len(fields) || parsed.Client != "" && !parsed.hasSession() {
 		return from, fmt.Errorf("op %q: must be one of %v followed by its arguments", strings.Join(words[from:], " "), slices.Sorted(maps.Keys(opWords)))
 	}
 	for i, field := range fields {

@@ -8,23 +8,22 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
-func takeReclaimSegment(d *driver, _ *behaviours.Act) error {
+func takeReclaimSegment(d *driver, _ *localAct) error {
 	return d.until(replica.Remove, "Reclaim")
 }
 
-func takeListOffsets(d *driver, a *behaviours.Act) error {
+func takeListOffsets(d *driver, a *localAct) error {
 	for which, field := range []string{"start", "end"} {
 		reply, err := d.read(&op.Request{Kind: op.ListOffsets, Which: op.Which(which)})
 		if err != nil {
 			return err
 		}
-		if a.State == nil { // a scenario has no expected state
+		if a.after == nil { // a scenario has no expected state
 			continue
 		}
-		if diff := differ(field, a.With[field], any(float64(reply.Position.Offset))); diff != nil {
+		if diff := differ(field, []int{a.Start, a.End}[which], int(reply.Position.Offset)); diff != nil {
 			return diff
 		}
 	}
@@ -33,30 +32,22 @@ func takeListOffsets(d *driver, a *behaviours.Act) error {
 
 // takePowerLossAdvance keeps what the specification keeps. Its count s includes removed
 // batches.
-func takePowerLossAdvance(d *driver, a *behaviours.Act) error {
+func takePowerLossAdvance(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
 		return err
 	}
 	f := now.directories[0]
-	left := map[string]bool{} // ops of the batches that survive or reappear
-	segs := d.was["disk"].(map[string]any)["segs"].([]any)
-	for _, e := range segs[:integer(a.With["s"])] {
-		left[fmt.Sprint(integer(e.(map[string]any)["op"]))] = true
-	}
-	s := 0
-	for _, x := range f.segs {
-		if left[fmt.Sprint(x.op)] {
-			s++
+	segs, kept := a.before.(*advanceState).Disk.Segs, 0
+	for _, x := range f.Segs {
+		if slices.ContainsFunc(segs[:a.Batches], func(b batch) bool { return b.Op == x.Op }) {
+			kept++
 		}
 	}
-	back := map[string]bool{}
-	for _, e := range segs {
-		x := e.(map[string]any)
-		for _, n := range a.With["back"].([]any) {
-			if x["op"] == n {
-				back[fmt.Sprintf("seg-%020d.log", integer(x["base"]))] = true
-			}
+	back := map[string]bool{} // removed files that reappear
+	for _, b := range segs {
+		if slices.Contains(a.Back, b.Op) {
+			back[fmt.Sprintf("seg-%020d.log", b.Base)] = true
 		}
 	}
 	on, err := d.stagedSurvivors(a)
@@ -64,7 +55,7 @@ func takePowerLossAdvance(d *driver, a *behaviours.Act) error {
 		return err
 	}
 	keep := survivors{dataDir: now.dataDir}
-	keep.leave(f, s, integer(a.With["b"]))
+	keep.leave(f, kept, a.Bookmarks)
 	d.powerLoss(func(c crashfs.Change) bool {
 		if c.From != "" && strings.HasPrefix(c.From, "seg-") {
 			return !back[c.From]
@@ -74,57 +65,58 @@ func takePowerLossAdvance(d *driver, a *behaviours.Act) error {
 	return nil
 }
 
-// wantAdvance projects a state of Advance to what the implementation exposes: the batches
-// that exist, and the ops of those that survive any power loss.
-func wantAdvance(s map[string]any) map[string]any {
-	disk := s["disk"].(map[string]any)
-	gone, undoable := disk["gone"].([]any), s["undoable"].([]any)
-	there, stable := []any{}, []any{}
-	all := disk["segs"].([]any)
-	for i, e := range all {
-		n := e.(map[string]any)["op"]
-		removed := slices.Contains(gone, n)
-		if !removed {
-			there = append(there, e)
-		}
-		if i < integer(disk["synced"]) && (!removed || slices.Contains(undoable, n)) {
-			stable = append(stable, n)
-		}
+// advanceState is a state of Advance.
+type advanceState struct {
+	commonState
+	Disk struct {
+		partial
+		Ckpt              advanceCheckpoint
+		Segs              []batch // including the removed ones
+		Gone              []int   // the ops of the removed batches
+		Bms               []mark
+		Synced, BmsSynced int
 	}
-	out := map[string]any{"disk": map[string]any{
-		"ckpt": disk["ckpt"], "segs": there, "stable": stable, "bms": disk["bms"], "bmsSynced": disk["bmsSynced"],
-	}}
-	front := max(integer(disk["ckpt"].(map[string]any)["applied"]), lastOp(all), lastOp(disk["bms"]))
-	wantMemory(out, s, front)
-	if mem, ok := out["mem"].(map[string]any); ok {
-		mem["boundary"] = 0.0 // unused in this design
-	}
-	if s["stage"] != nil {
-		wantStaged(out, s)
-	}
-	return out
+	Undoable []int // the ops of the removed batches that a power loss can restore
 }
 
-// advanceDisk returns the disk in the form of wantAdvance.
-func (d *driver) advanceDisk() (map[string]any, error) {
-	now, err := d.readTagged(d.crashImage())
+type advanceCheckpoint struct{ Applied, Start, End int }
+
+// advanceDisk is what is compared of the disk.
+type advanceDisk struct {
+	Ckpt      advanceCheckpoint
+	Segs      []batch
+	Stable    []int // the ops of the batches that the worst power loss leaves
+	Bms       []mark
+	BmsSynced int
+}
+
+func (s *advanceState) view() localView {
+	disk := advanceDisk{Ckpt: s.Disk.Ckpt, Bms: s.Disk.Bms, BmsSynced: s.Disk.BmsSynced}
+	for i, b := range s.Disk.Segs {
+		removed := slices.Contains(s.Disk.Gone, b.Op)
+		if !removed {
+			disk.Segs = append(disk.Segs, b)
+		}
+		if i < s.Disk.Synced && (!removed || slices.Contains(s.Undoable, b.Op)) {
+			disk.Stable = append(disk.Stable, b.Op)
+		}
+	}
+	v := s.viewWith(disk, front(s.Disk.Ckpt.Applied, s.Disk.Segs, s.Disk.Bms))
+	if v.Mem != nil {
+		v.Mem.Boundary = 0 // unused in this design
+	}
+	return v
+}
+
+func (d *driver) readAdvanceDisk() (any, error) {
+	now, durable, err := readNowAndDurable(d, d.readTagged)
 	if err != nil {
 		return nil, err
 	}
-	least := d.crashImage().Clone()
-	least.PowerLossAs(nil)
-	kept, err := d.readTagged(least)
-	if err != nil {
-		return nil, err
+	f, kept := now.directories[0], durable.directories[0]
+	disk := advanceDisk{Ckpt: advanceCheckpoint{f.Ckpt.Applied, f.Ckpt.Start, f.Ckpt.End}, Segs: f.Segs, Bms: f.Bms, BmsSynced: len(kept.Bms)}
+	for _, b := range kept.Segs {
+		disk.Stable = append(disk.Stable, b.Op)
 	}
-	f := now.directories[0]
-	segs, bms := f.entries()
-	stable := []any{}
-	for _, x := range kept.directories[0].segs {
-		stable = append(stable, float64(x.op))
-	}
-	ckpt := map[string]any{"applied": f.ckpt["applied"], "start": f.ckpt["start"], "end": f.ckpt["end"]}
-	return map[string]any{
-		"ckpt": ckpt, "segs": segs, "stable": stable, "bms": bms, "bmsSynced": float64(len(kept.directories[0].bms)),
-	}, nil
+	return disk, nil
 }

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"slices"
-	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -10,7 +9,6 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // This file drives a group through AgreedLog. There, replicating an op, writing it, fsyncing it
@@ -128,27 +126,27 @@ func (m *member) reboot() error {
 }
 
 // leading returns the leader, unless there is none or it is waiting for an fsync.
-func (g *group) leading(a *behaviours.Act) (*member, error) {
+func (g *group) leading(a *groupAct) (*member, error) {
 	if g.lead == 0 || g.members[g.lead].Replica.View().Syncing {
 		return nil, &notTaken{a.Action}
 	}
 	return g.members[g.lead], nil
 }
 
-func takeProposeAt(g *group, a *behaviours.Act) error {
+func takeProposeAt(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil || l.ID != a.Replica {
 		return &notTaken{a.Action}
 	}
-	n := integer(a.With["n"])
-	switch o := map[string]any{"k": "append", "n": 1.0}; {
-	case a.With["v"] == "empty": // the leader's empty op already exists
+	n := a.N
+	switch o := (operation{Kind: "append", N: 1}); {
+	case a.V == "empty": // the leader's empty op already exists
 		err = g.write(l)
-	case a.With["v"] == "persisted" && g.policy != (replica.Policy{}):
-		o = map[string]any{"k": "delete", "key": "k1"}
+	case a.V == "persisted" && g.policy != (replica.Policy{}):
+		o = operation{Kind: "delete", Key: "k1"}
 		fallthrough
 	default:
-		r, bad := request(n, o)
+		r, bad := o.request(n)
 		if bad != nil {
 			return bad
 		}
@@ -162,7 +160,7 @@ func takeProposeAt(g *group, a *behaviours.Act) error {
 
 // replicateOne sends the ops up to n to a replica, and stops when the replica has written
 // them, before any fsync. The leader sees no acknowledgement of an uncommitted op.
-func (g *group) replicateOne(a *behaviours.Act, to, n int) error {
+func (g *group) replicateOne(a *groupAct, to, n int) error {
 	l, err := g.leading(a)
 	if err != nil {
 		return err
@@ -204,13 +202,13 @@ func (g *group) replicateOne(a *behaviours.Act, to, n int) error {
 	return &notTaken{a.Action}
 }
 
-func takeReceiveOne(g *group, a *behaviours.Act) error {
-	return g.replicateOne(a, a.Replica, integer(a.With["n"]))
+func takeReceiveOne(g *group, a *groupAct) error {
+	return g.replicateOne(a, a.Replica, a.N)
 }
 
 // takeSyncJournal runs a replica's pending fsync, or causes one by telling it of a later
 // term. It does nothing if an earlier action has already synced everything.
-func takeSyncJournal(g *group, a *behaviours.Act) error {
+func takeSyncJournal(g *group, a *groupAct) error {
 	m := g.of(a)
 	if m.Replica.View().Syncing {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Agree}); err != nil {
@@ -226,14 +224,14 @@ func takeSyncJournal(g *group, a *behaviours.Act) error {
 
 // takeCommitBy delivers the acknowledgements that commit an op. An op of an earlier term
 // commits only with the first op of the leader's own.
-func takeCommitBy(g *group, a *behaviours.Act) error {
+func takeCommitBy(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {
 		return err
 	}
-	n := integer(a.With["n"])
+	n := a.N
 	by := max(n, g.agreed.floor)
-	for _, id := range g.replicasOf(a.With["by"]) {
+	for _, id := range slices.Sorted(slices.Values(g.ids(a.By))) {
 		if id == l.ID || l.Replica.View().Committed >= g.implOp(n) {
 			continue
 		}
@@ -281,9 +279,9 @@ func (m *member) applyCommitted() error {
 	}
 }
 
-func takeLosePower(g *group, a *behaviours.Act) error {
+func takeLosePower(g *group, a *groupAct) error {
 	m, ran := g.of(a), g.of(a).Replica != nil
-	if err := m.losePower(integer(a.With["n"])); err != nil {
+	if err := m.losePower(a.N); err != nil {
 		return err
 	}
 	g.report(m, ran, "PowerLoss")
@@ -294,7 +292,7 @@ func takeLosePower(g *group, a *behaviours.Act) error {
 	return m.reboot()
 }
 
-func takeReplaceDisk(g *group, a *behaviours.Act) error {
+func takeReplaceDisk(g *group, a *groupAct) error {
 	m, ran := g.of(a), g.of(a).Replica != nil
 	g.report(m, ran, m.crash(host.PowerLoss(nil)))
 	g.agreed.markLate(m.ID)
@@ -304,17 +302,17 @@ func takeReplaceDisk(g *group, a *behaviours.Act) error {
 	return m.reboot()
 }
 
-func takeStop(g *group, a *behaviours.Act) error {
+func takeStop(g *group, a *groupAct) error {
 	m, ran := g.of(a), g.of(a).Replica != nil
 	g.report(m, ran, m.crash(host.ProcessCrash()))
 	return nil
 }
 
-func takeReturn(g *group, a *behaviours.Act) error { return g.of(a).reboot() }
+func takeReturn(g *group, a *groupAct) error { return g.of(a).reboot() }
 
 // takeAdmission delivers all messages, without elections, until a replica is a voter
 // again.
-func takeAdmission(g *group, a *behaviours.Act) error {
+func takeAdmission(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {
 		return err
@@ -370,8 +368,8 @@ func (g *group) deliverAll() error {
 	}
 }
 
-func takeElect(g *group, a *behaviours.Act) error {
-	voters := slices.DeleteFunc(g.replicasOf(a.With["by"]), func(id int) bool { return id == a.Replica })
+func takeElect(g *group, a *groupAct) error {
+	voters := slices.DeleteFunc(slices.Sorted(slices.Values(g.ids(a.By))), func(id int) bool { return id == a.Replica })
 	if slices.Contains(voters, g.lead) || slices.ContainsFunc(voters, func(id int) bool { return g.members[id].Replica == nil }) {
 		return &notTaken{a.Action}
 	}
@@ -382,20 +380,6 @@ func takeElect(g *group, a *behaviours.Act) error {
 	g.agreed.resetAcks(len(g.members))
 	g.agreed.term++
 	g.agreed.terms[v.Term] = g.agreed.term
-	g.agreed.floor = int(g.specOp(v.Last)) + 1
+	g.agreed.floor = g.specOp(v.Last) + 1
 	return nil
-}
-
-// replicasOf returns the IDs in a set of replicas, or in its joined form.
-func (g *group) replicasOf(v any) (ids []int) {
-	text, ok := v.(string)
-	if !ok {
-		text = joined(v.([]any))
-	}
-	for _, m := range g.members[1:] {
-		if slices.Contains(strings.Split(text, ","), m.name()) {
-			ids = append(ids, m.ID)
-		}
-	}
-	return ids
 }

@@ -17,7 +17,7 @@ func TestAgreedLog(t *testing.T) {
 	for _, c := range []struct {
 		model    string
 		count    int
-		volatile bool // a loss of power makes a suspect
+		volatile bool // a power loss makes a replica suspect
 		defects  []string
 	}{
 		{"sim-agreed-log", 60, true, []string{"ack-before-sync", "ack-carried", "suspect-votes", "suspect-acks", "commit-clamped", "two-incarnations", "lost-disk-unnoticed", "join-once", "recovered-not-synced"}},
@@ -32,7 +32,7 @@ func TestAgreedLog(t *testing.T) {
 				t.Log(seen)
 				for _, r := range agreedRows {
 					if r.Action == "NewIncarnation" && !c.volatile {
-						continue // nobody forgets
+						continue // no replica loses acknowledged writes
 					}
 					require.Positive(t, seen[string(r.Action)], "%s is in the table and was never taken", r.Action)
 				}
@@ -57,31 +57,30 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 	for _, b := range list {
 		rejoined := false
 		for i := range b.Acts[1:] {
-			was, a := b.Acts[i].State, &b.Acts[i+1]
+			a := &b.Acts[i+1]
+			was, now := stateOf[agreedState](&b.Acts[i]), stateOf[agreedState](a)
 			seen[string(a.Action)]++
 			note := func(what string, is bool) {
 				if is {
 					seen[what]++
 				}
 			}
-			r := fmt.Sprint(a.With["r"])
-			of := func(s map[string]any, name string) map[string]any { return s[name].(map[string]any) }
-			length := func(s map[string]any, r string) int { return len(of(s, "journal")[r].([]any)) }
-			logged := func(s map[string]any) int { return len(s["log"].([]any)) }
+			r := replicaName(a.Replica)
+			logged := func(a *behaviours.Act) int { return len(a.State["log"].([]any)) }
 			switch a.Action {
 			case "Elect":
-				note("elections that cut the log", logged(a.State) < logged(was))
+				note("elections that cut the log", logged(a) < logged(&b.Acts[i]))
 			case "Receive":
-				note("journals that hold what was cut", length(was, r) >= length(a.State, r))
+				note("journals that hold what was cut", len(was.Journal[r]) >= len(now.Journal[r]))
 			case "LosePower":
-				note("losses of what was written", length(a.State, r) < length(was, r))
-				note("losses of what was acknowledged", length(a.State, r) < integer(of(was, "acked")[r]))
+				note("losses of what was written", len(now.Journal[r]) < len(was.Journal[r]))
+				note("losses of what was acknowledged", len(now.Journal[r]) < was.Acked[r])
 			case "NewIncarnation":
-				note("incarnations that lack what was committed", integer(a.State["commit"]) < integer(was["commit"]))
-				note("incarnations that hold more", integer(a.State["commit"]) > integer(was["commit"]))
+				note("incarnations that lack what was committed", now.Commit < was.Commit)
+				note("incarnations that hold more", now.Commit > was.Commit)
 			case "Rejoin":
 				rejoined = true
-				note("rejoins in a later incarnation", integer(was["inc"]) > 1)
+				note("rejoins in a later incarnation", was.Inc > 1)
 			case "ReplaceDisk":
 				note("disks replaced after a rejoin", rejoined)
 			}
@@ -93,9 +92,9 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 // A wrong expectation about a journal is reported.
 func TestAgreedDifferences(t *testing.T) {
 	for _, c := range []struct {
-		field string
-		spoil func(s map[string]any)
-		want  string
+		field  string
+		change func(s map[string]any)
+		want   string
 	}{
 		{"commit", func(s map[string]any) { s["commit"] = s["commit"].(float64) + 1 }, "commit"},
 		{"stable", func(s map[string]any) {
@@ -153,7 +152,7 @@ func TestAgreedDifferences(t *testing.T) {
 		diff, err := Replay(b, 0)
 		require.NoError(t, err)
 		require.Nil(t, diff)
-		c.spoil(b.Acts[len(b.Acts)-1].State)
+		c.change(b.Acts[len(b.Acts)-1].State)
 		diff, err = Replay(b, 0)
 		require.NoError(t, err)
 		require.NotNil(t, diff, c.field)

@@ -56,7 +56,7 @@ func markdown(rows []Row) string {
 // replayed maps each replayed module to its table.
 var replayed = map[string][]Row{
 	"Ordered": orderedRows, "Transfer": orderedRows, "Advance": advanceRows, "ResetRecord": resetRows, "TransferReset": resetRows,
-	"OrderedGroup": plain(logGroupRows), "TransferGroup": plain(moveGroupRows), "ResetRecordGroup": plain(resetGroupRows), "TransferResetGroup": plain(moveResetRows),
+	"OrderedGroup": plain(logGroupRows), "TransferGroup": plain(transferGroupRows), "ResetRecordGroup": plain(resetGroupRows), "TransferResetGroup": plain(transferResetRows),
 	"AgreedLog": plain(agreedRows),
 }
 

@@ -55,22 +55,24 @@ func (v *Drive) Member() *replica.Replica { return v.d.Replica }
 // ErrNotTaken means that the replica cannot perform an action in its current state.
 var ErrNotTaken = errors.New("not taken")
 
+// withLeader lists the actions that refer to the leader's state.
+var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTransfer"}
+
 // NeedsLeader reports whether checking the action requires the leader's events.
-func NeedsLeader(a *behaviours.Act) bool {
-	return a.Action == "CommitElsewhere" || a.Action == "StageManifest" || a.Action == "RefuseTransfer"
-}
+func NeedsLeader(a *behaviours.Act) bool { return slices.Contains(withLeader, a.Action) }
 
 // Take performs an action. For PowerLoss, With["keep"] has the format of Left. If the
 // error satisfies Stopped, the replica stopped by itself and has been crashed. Any other
 // error except ErrNotTaken is a failure of the driver.
-func (v *Drive) Take(a *behaviours.Act) error {
+func (v *Drive) Take(action *behaviours.Act) error {
+	a, _ := parseLocalAct(action) // a scenario may give any value to a parameter that the action does not use
 	d := v.d
 	d.replies = nil
 	i := slices.IndexFunc(v.table.Rows, func(r Row) bool { return r.Action == a.Action })
 	if i < 0 {
 		return fmt.Errorf("%w: design %s has no action %s", ErrNotTaken, v.table.Name, a.Action)
 	}
-	if d.checkEnabled(a) != nil {
+	if d.checkEnabled(a.Action) != nil {
 		return ErrNotTaken
 	}
 	ends := a.Action == "ProcessCrash" || a.Action == "PowerLoss" || a.Action == "BeginSequence"
@@ -81,17 +83,17 @@ func (v *Drive) Take(a *behaviours.Act) error {
 	var err error
 	switch a.Action {
 	case "PowerLoss":
-		d.powerLoss(parseKept(fmt.Sprint(a.With["keep"])))
+		d.powerLoss(parseKept(a.Keep))
 	case "Answer": // the caller checks the reply
 		var q *op.Request
-		if q, err = readRequest(a.With["q"].(map[string]any)); err == nil {
+		if q, err = a.Q.request(); err == nil {
 			_, err = d.read(q)
 		}
 	default:
 		err = d.take(&v.table.Rows[i], a)
 	}
 	if err == nil && a.Action == "Materialize" {
-		d.recordDeletion(a)
+		d.recordDeletion(a.O)
 	}
 	if ends {
 		d.sink.Observe(observe.Event{Action: a.Action})
@@ -147,14 +149,13 @@ type Told struct {
 func (v *Drive) Told() []Told { return v.d.replies }
 
 // recordDeletion records the reply to a delete-records op that was just applied.
-func (d *driver) recordDeletion(a *behaviours.Act) {
-	o, _ := a.With["o"].(map[string]any)
+func (d *driver) recordDeletion(o operation) {
 	f := d.Replica.View().Facts
-	start := op.Offset(integer(o["o"]))
+	start := op.Offset(o.Offset)
 	if start < 0 {
 		start = f.End
 	}
-	if o["k"] != "advance" || start > f.End {
+	if o.Kind != "advance" || start > f.End {
 		return
 	}
 	at := op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: start}

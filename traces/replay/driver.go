@@ -58,10 +58,9 @@ type driver struct {
 	answers     []replica.Answer
 	replies     []Told // the replies of the last action
 	purged      progress
-	was         map[string]any // the specification's state before the action
-	partialBoot *partialBoot   // the boot in progress, or nil
-	left        []string       // unsynced changes that survived the last power loss
-	lost        int            // the number that did not
+	partialBoot *partialBoot // the boot in progress, or nil
+	left        []string     // unsynced changes that survived the last power loss
+	lost        int          // the number that did not
 	incoming    incoming
 	// image, if not nil, is the disk as of the middle of the last action. A crash in the next
 	// action starts from it.

@@ -13,7 +13,6 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // A group takes several replicas through a behaviour. It delays, truncates and drops their
@@ -336,7 +335,7 @@ func (g *group) commit(n int, without ...int) error {
 			continue
 		}
 		// Send one op at a time, so that a power loss can keep any prefix.
-		for k := int(g.reached(g.members[id].Replica.View().Last)) + 1; k < n; k++ {
+		for k := g.reached(g.members[id].Replica.View().Last) + 1; k < n; k++ {
 			if err := g.replicate(id, k, k); err != nil {
 				return err
 			}
@@ -450,4 +449,4 @@ func (m *member) emitted(a observe.Action, n int) bool {
 }
 
 // of returns the member that performs an action.
-func (g *group) of(a *behaviours.Act) *member { return g.members[a.Replica] }
+func (g *group) of(a *groupAct) *member { return g.members[a.Replica] }

@@ -35,6 +35,27 @@ func drawn(t *testing.T, name string, count int) (list []*behaviours.Behaviour) 
 	return list
 }
 
+// stateOf decodes the state after an action.
+func stateOf[S any](a *behaviours.Act) *S {
+	s := new(S)
+	if err := decode("state", a.State, s); err != nil {
+		panic(err)
+	}
+	return s
+}
+
+// completed returns an action of b with the parameters that the driver needs.
+func completed(b *behaviours.Behaviour, a *behaviours.Act) *behaviours.Act {
+	table, err := tableOf(b)
+	if err == nil {
+		a, _, err = table.selfContained(a)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return a
+}
+
 // Three replicas follow the group specification, and depart from it with a replication
 // defect.
 func TestGroups(t *testing.T) {
@@ -67,7 +88,7 @@ func TestGroups(t *testing.T) {
 				for _, b := range list {
 					for _, a := range b.Acts {
 						taken[string(a.Action)]++
-						if step := selfContained(&a).With["step"]; step != nil {
+						if step := completed(b, &a).With["step"]; step != nil {
 							steps[fmt.Sprint(step)]++
 						}
 					}

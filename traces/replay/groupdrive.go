@@ -51,7 +51,7 @@ type GroupDrive struct {
 
 // Moves reports whether an action belongs to a snapshot transfer.
 func Moves(a *behaviours.Act) bool {
-	return slices.ContainsFunc(moveGroupRows, func(r GroupRow) bool { return r.Action == a.Action })
+	return slices.ContainsFunc(transferGroupRows, func(r GroupRow) bool { return r.Action == a.Action })
 }
 
 // NewGroupDrive starts n replicas, of which the first is the leader. moving enables
@@ -90,17 +90,18 @@ func (v *GroupDrive) Leader() int { return v.g.lead }
 // Incarnation returns the current incarnation and the last op before it, numbered as by
 // Op.
 func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
-	return v.g.incarnation, int(v.g.specOp(v.g.basis))
+	return v.g.incarnation, v.g.specOp(v.g.basis)
 }
 
 // Op converts an op number of the implementation to that of the specification.
-func (v *GroupDrive) Op(n op.Number) int { return int(v.g.reached(n)) }
+func (v *GroupDrive) Op(n op.Number) int { return v.g.reached(n) }
 
 // withoutLeader lists the actions that need no leader.
 var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", "BecomeLeader", "ProcessCrash", "PowerLoss", "Boot", "Rejoin", "NewIncarnation", "CommitInstall", "DropOffer", "RefuseTransfer"}
 
 // Take performs an action, as Drive.Take does.
-func (v *GroupDrive) Take(a *behaviours.Act) error {
+func (v *GroupDrive) Take(action *behaviours.Act) error {
+	a, _ := parseGroupAct(action) // as in Drive.Take
 	g := v.g
 	i := slices.IndexFunc(v.table.Rows, func(r GroupRow) bool { return r.Action == a.Action })
 	if i < 0 {
@@ -116,14 +117,14 @@ func (v *GroupDrive) Take(a *behaviours.Act) error {
 		err = v.table.Rows[i].take(g, a)
 	}
 	if a.Action == "ProcessCrash" || a.Action == "PowerLoss" {
-		for _, id := range append(g.named(a, "s"), a.Replica) {
+		for _, id := range append(g.ids(a.S), a.Replica) {
 			if id != 0 {
 				g.watch.Observe(observe.Event{Action: a.Action, Replica: id})
 			}
 		}
 	}
 	if a.Action == "RequestPurge" {
-		v.intent = op.Generation(integer(a.With["g"]))
+		v.intent = a.G
 		g.watch.Asked(purgeToken+uint64(v.intent), &op.Request{Kind: op.Purge, Intent: v.intent})
 	}
 	return v.handleError(err)
@@ -146,8 +147,8 @@ func (v *GroupDrive) handleError(err error) error {
 
 // answer sends a read to a replica without delivering any messages, so the replica cannot
 // confirm its leadership. The watcher checks the reply.
-func (v *GroupDrive) answer(a *behaviours.Act) error {
-	q, err := readRequest(a.With["q"].(map[string]any))
+func (v *GroupDrive) answer(a *groupAct) error {
+	q, err := a.Q.request()
 	if err != nil {
 		return err
 	}
@@ -175,9 +176,17 @@ func FollowGroup(b *behaviours.Behaviour, defects defect.Set) (words []string, d
 	if diff, err = Replay(b, defects); err != nil {
 		return nil, nil, err
 	}
+	t, err := tableOf(b)
+	if err != nil {
+		return nil, nil, err
+	}
 	for i := range b.Acts {
-		if a := &b.Acts[i]; a.Action != "Init" {
-			words = append(words, Words(selfContained(a)))
+		a, _, err := t.selfContained(&b.Acts[i])
+		if err != nil {
+			return nil, nil, &MisreadError{b.Number, i, b.LineOf(i), string(b.Acts[i].Action), err}
+		}
+		if a.Action != "Init" {
+			words = append(words, Words(a))
 		}
 	}
 	return words, diff, nil

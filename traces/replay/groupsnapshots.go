@@ -2,7 +2,6 @@ package replay
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,7 +15,7 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// This file tracks and compares the snapshot transfers of a group.
+// This file tracks the snapshot transfers of a group.
 
 // transfers holds the transfer messages that a group is holding back.
 type transfers struct {
@@ -51,10 +50,8 @@ func (m *member) trackCheckpoint(e observe.Event) {
 	}
 }
 
-// hasTransfers reports whether a behaviour models snapshot transfers.
-func hasTransfers(b *behaviours.Behaviour) bool {
-	return len(b.Acts) > 0 && b.Acts[0].State["given"] != nil
-}
+// hasTransfers reports whether a behaviour of a group models snapshot transfers.
+func hasTransfers(b *behaviours.Behaviour) bool { return declares(b, "given") }
 
 // configure puts each batch in its own chunk and each op in its own journal file, so that
 // transfers and compaction can stop anywhere. Under a replicated policy the journal stays
@@ -64,25 +61,6 @@ func (s *transfers) configure(cfg *replica.Config) {
 		cfg.JournalBytes = 1
 	}
 	cfg.Transfer = replica.TransferOptions{ChunkBytes: 1, Window: 1}
-}
-
-// joined renders a list of replicas as a parameter: r2,r3.
-func joined(list []any) string {
-	var names []string
-	for _, name := range list {
-		names = append(names, fmt.Sprint(name))
-	}
-	return strings.Join(names, ",")
-}
-
-func (g *group) named(a *behaviours.Act, parameter string) (ids []int) {
-	list, _ := a.With[parameter].(string)
-	for _, name := range strings.Split(list, ",") {
-		if id, err := strconv.Atoi(strings.TrimPrefix(name, "r")); err == nil && id > 0 && id < len(g.members) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }
 
 // sent holds back a transfer message.
@@ -121,31 +99,31 @@ func (p *fetch) kept(c crashfs.Change) bool {
 	return p.dataDir != "" && (c.Path == p.dataDir || strings.HasPrefix(c.Path, p.dataDir+"/") || c.Path+"/"+c.To == p.dataDir)
 }
 
-// onDisk is the op and the number of batches of a staged snapshot.
-type onDisk struct{ op, batches int }
+// stagedView is the op and the number of batches of a staged snapshot.
+type stagedView struct{ N, Batches int }
 
 func (m *member) identity() record.Identity { return host.Identity(m.ID, 0, m.g.incarnation) }
 
 // staged reads the staged snapshot from the disk.
-func (m *member) staged() (onDisk, error) {
+func (m *member) staged() (stagedView, error) {
 	x, dataDir, err := m.manifest()
 	if err != nil || x == nil {
-		return onDisk{}, err
+		return stagedView{}, err
 	}
 	fs, in := m.Disk.FS(), fmt.Sprintf("%s/gen-%d", dataDir, x.Point.Generation)
 	files, err := fs.List(in)
 	if err != nil {
-		return onDisk{}, err
+		return stagedView{}, err
 	}
 	f := &directory{}
 	for _, file := range files {
 		if strings.HasPrefix(file, "seg-") {
 			if err := f.readBatches(fs, in+"/"+file); err != nil {
-				return onDisk{}, err
+				return stagedView{}, err
 			}
 		}
 	}
-	return onDisk{int(m.g.reached(x.Point.Applied)), len(f.segs)}, nil
+	return stagedView{m.g.reached(x.Point.Applied), len(f.Segs)}, nil
 }
 
 // manifest returns the manifest and directory of the staged snapshot, or nil.
@@ -170,62 +148,4 @@ func (m *member) manifest() (*transfer.Manifest, string, error) {
 		}
 	}
 	return nil, "", nil
-}
-
-// given returns the specification's staged snapshot of a member. Its two chunks correspond
-// to all batches but the last, and the last; other data travels with the offer. compared
-// is false if the member has reached that op from the log, because it may then keep the
-// files for a while.
-func given(s map[string]any, name string) (is onDisk, compared bool) {
-	x := s["given"].(map[string]any)[name].(map[string]any)
-	is = onDisk{op: integer(x["n"])}
-	switch n := integer(x["batches"]); integer(x["got"]) {
-	case 1:
-		is.batches = max(n-1, 0)
-	case 2:
-		is.batches = n
-	}
-	return is, is.op == 0 || is.op > integer(s["known"].(map[string]any)[name])
-}
-
-func (is onDisk) shown() map[string]any {
-	return map[string]any{"n": float64(is.op), "batches": float64(is.batches)}
-}
-
-// wantTransfers adds the fields of TransferGroup to an expected state: the leader's offer
-// and the staged snapshots.
-func wantTransfers(reps, s map[string]any) {
-	for name, v := range reps { //purgelab:unordered each goes under its own key
-		f := v.(map[string]any)
-		if f["up"] != true {
-			continue
-		}
-		f["offers"] = 0.0
-		if slices.Contains(s["leader"].([]any), any(name)) {
-			f["offers"] = s["offered"].(map[string]any)[name]
-		}
-		if is, compared := given(s, name); compared {
-			f["given"] = is.shown()
-		}
-	}
-}
-
-// transferState adds the same fields from the replicas.
-func (g *group) transferState(reps, s map[string]any) {
-	for _, m := range g.members[1:] {
-		if m.Replica == nil {
-			continue
-		}
-		f := reps[m.name()].(map[string]any)
-		f["offers"] = 0.0
-		if n := m.Replica.View().Offers; n > 0 {
-			f["offers"] = g.reached(n)
-		}
-		if _, compared := given(s, m.name()); compared {
-			is, err := m.staged()
-			if f["given"] = is.shown(); err != nil {
-				f["given"] = err.Error()
-			}
-		}
-	}
 }

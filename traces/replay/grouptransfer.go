@@ -9,13 +9,12 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/faultfs"
-	"purgelab/traces/behaviours"
 )
 
 // This file performs the snapshot transfer actions of a group. A transfer message is
 // delivered only when an action requires it.
 
-func takeOfferTransfer(g *group, a *behaviours.Act) error {
+func takeOfferTransfer(g *group, a *groupAct) error {
 	m := g.of(a)
 	if m.saved != m.Replica.View().Facts.Applied {
 		if err := g.until(m, replica.Save, "Checkpoint"); err != nil {
@@ -30,14 +29,14 @@ func takeOfferTransfer(g *group, a *behaviours.Act) error {
 		if err := g.deliverTransfer(&replica.Message{From: id, To: m.ID, Incarnation: g.incarnation, Member: uint64(id), Transfer: &transfer.Message{Request: &transfer.Request{}}}); err != nil {
 			return err
 		}
-		if !m.emitted(a.Action, integer(a.With["n"])) {
+		if !m.emitted(a.Action, a.N) {
 			return &notTaken{a.Action}
 		}
 	}
 	return nil
 }
 
-func takeGroupCompact(g *group, a *behaviours.Act) error {
+func takeGroupCompact(g *group, a *groupAct) error {
 	m := g.members[g.lead]
 	if err := g.step(m, replica.Input{Tick: true}); err != nil {
 		return err
@@ -57,18 +56,18 @@ func takeGroupCompact(g *group, a *behaviours.Act) error {
 		return err
 	}
 	// The active file may still hold op n.
-	if n := g.implOp(integer(a.With["n"])); above != n && above != n-1 {
+	if n := g.implOp(a.N); above != n && above != n-1 {
 		return &notTaken{a.Action}
 	}
 	return nil
 }
 
-func takeGroupManifest(g *group, a *behaviours.Act) error {
+func takeGroupManifest(g *group, a *groupAct) error {
 	return g.expect(g.of(a), a.Action, func() error { return g.offer(g.of(a)) })
 }
 
-func takeGroupRefuse(g *group, a *behaviours.Act) error {
-	from := g.named(a, "s")
+func takeGroupRefuse(g *group, a *groupAct) error {
+	from := g.ids(a.S)
 	if len(from) == 0 {
 		return takeGroupManifest(g, a)
 	}
@@ -79,14 +78,14 @@ func takeGroupRefuse(g *group, a *behaviours.Act) error {
 	return g.expect(m, a.Action, func() error { return g.deliverTransfer(x) })
 }
 
-func takeGroupChunk(g *group, a *behaviours.Act) error {
+func takeGroupChunk(g *group, a *groupAct) error {
 	m := g.of(a)
 	if err := g.resume(m); err != nil {
 		return err
 	}
 	for {
 		is, err := m.staged()
-		if err != nil || is.batches >= integer(a.With["batches"]) {
+		if err != nil || is.Batches >= a.Batches {
 			return err
 		}
 		if err := g.chunk(m); err != nil {
@@ -100,7 +99,7 @@ func (g *group) chunk(m *member) error {
 	return g.exchange(m, func(t *transfer.Message) bool { return t.Chunk != nil })
 }
 
-func takeGroupInstall(g *group, a *behaviours.Act) error {
+func takeGroupInstall(g *group, a *groupAct) error {
 	m := g.of(a)
 	if m.pull.from == 0 {
 		if err := g.resume(m); err != nil {
@@ -116,7 +115,7 @@ func takeGroupInstall(g *group, a *behaviours.Act) error {
 	return nil
 }
 
-func takeGroupDropTransfer(g *group, a *behaviours.Act) error {
+func takeGroupDropTransfer(g *group, a *groupAct) error {
 	m, drop := g.of(a), g.failNextSnapshotWrite
 	if m.pull.dataDir == "" {
 		return nil // the transfer belonged to an earlier incarnation
@@ -125,7 +124,7 @@ func takeGroupDropTransfer(g *group, a *behaviours.Act) error {
 	if err != nil {
 		return err
 	}
-	if g.reached(m.Replica.View().Facts.Applied) >= float64(is.op) {
+	if g.reached(m.Replica.View().Facts.Applied) >= is.N {
 		drop = g.dropOvertaken
 	}
 	if err := drop(m); err != nil {
@@ -183,7 +182,7 @@ func (g *group) failNextSnapshotWrite(m *member) error {
 
 // takeDropOffer ticks the leader until its offer expires. A former leader has already
 // dropped it.
-func takeDropOffer(g *group, a *behaviours.Act) error {
+func takeDropOffer(g *group, a *groupAct) error {
 	m := g.of(a)
 	if a.Replica != g.lead {
 		return nil

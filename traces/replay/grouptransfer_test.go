@@ -1,20 +1,24 @@
 package replay
 
-import "purgelab/traces/behaviours"
+import (
+	"slices"
+
+	"purgelab/traces/behaviours"
+)
 
 // seenOf counts the situations that a design's behaviours should reach.
 func seenOf(list []*behaviours.Behaviour) map[string]int {
 	if list[0].Design == "reset-record" {
-		return resetMovesSeen(list)
+		return resetTransfersSeen(list)
 	}
 	if list[0].Acts[0].State["older"] != nil {
-		return laterMovesSeen(list)
+		return laterTransfersSeen(list)
 	}
-	return movesSeen(list)
+	return transfersSeen(list)
 }
 
-// resetMovesSeen is movesSeen for reset-record.
-func resetMovesSeen(list []*behaviours.Behaviour) map[string]int {
+// resetTransfersSeen is transfersSeen for reset-record.
+func resetTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{
 		"offers": 0, "installs": 0, "installs that are a purge": 0, "installs of another floor": 0, "installs of messages": 0,
 		"transfers overtaken by a purge": 0, "purges of who offered": 0, "leaders that have installed": 0,
@@ -22,10 +26,9 @@ func resetMovesSeen(list []*behaviours.Behaviour) map[string]int {
 	for _, b := range list {
 		offered, installed := "", map[any]bool{}
 		for i := 1; i < len(b.Acts); i++ {
-			a, was := &b.Acts[i], b.Acts[i-1].State
+			a := &b.Acts[i]
 			r, _ := a.With["r"].(string)
-			now, _ := a.State["rep"].(map[string]any)[r].(map[string]any)
-			before, _ := was["rep"].(map[string]any)[r].(map[string]any)
+			before, now := stateOf[resetGroupState](&b.Acts[i-1]).Rep[r], stateOf[resetGroupState](a).Rep[r]
 			switch a.Action {
 			case "OfferTransfer":
 				n["offers"]++
@@ -44,12 +47,12 @@ func resetMovesSeen(list []*behaviours.Behaviour) map[string]int {
 				installed[r] = true
 				n["installs"]++
 				switch {
-				case integer(now["gen"]) > integer(before["gen"]):
+				case now.Gen > before.Gen:
 					n["installs that are a purge"]++
-				case now["floor"] != before["floor"]:
+				case now.Floor != before.Floor:
 					n["installs of another floor"]++
 				}
-				if len(now["msgs"].([]any)) > 0 {
+				if len(now.Msgs) > 0 {
 					n["installs of messages"]++
 				}
 			}
@@ -58,8 +61,8 @@ func resetMovesSeen(list []*behaviours.Behaviour) map[string]int {
 	return n
 }
 
-// laterMovesSeen is movesSeen for replicas that lose their state.
-func laterMovesSeen(list []*behaviours.Behaviour) map[string]int {
+// laterTransfersSeen is transfersSeen for replicas that lose their state.
+func laterTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{
 		"installs": 0, "offers in a later incarnation": 0, "offers of one before": 0, "incarnations that begin while a state is taken": 0,
 		"transfers that a crash interrupts": 0,
@@ -67,11 +70,8 @@ func laterMovesSeen(list []*behaviours.Behaviour) map[string]int {
 	for _, b := range list {
 		later := false
 		for i := 1; i < len(b.Acts); i++ {
-			a, was := &b.Acts[i], b.Acts[i-1].State
-			taken := func(r string) bool {
-				is, _ := given(was, r)
-				return is.op > 0
-			}
+			a, was := &b.Acts[i], stateOf[logGroupState](&b.Acts[i-1])
+			taken := func(r string) bool { return was.Given[r].N > 0 }
 			switch a.Action {
 			case "CommitInstall":
 				n["installs"]++
@@ -80,7 +80,7 @@ func laterMovesSeen(list []*behaviours.Behaviour) map[string]int {
 					n["offers in a later incarnation"]++
 				}
 			case "RefuseTransfer":
-				if selfContained(a).With["s"] != nil {
+				if completed(b, a).With["s"] != nil {
 					n["offers of one before"]++
 				}
 			case "NewIncarnation":
@@ -97,8 +97,8 @@ func laterMovesSeen(list []*behaviours.Behaviour) map[string]int {
 	return n
 }
 
-// movesSeen counts the state-transfer situations in behaviours.
-func movesSeen(list []*behaviours.Behaviour) map[string]int {
+// transfersSeen counts the state-transfer situations in behaviours.
+func transfersSeen(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{
 		"offers": 0, "logs that begin later": 0, "installs": 0, "installs that are a purge": 0, "installs of a state from before a purge": 0,
 		"installs of messages": 0, "states taken from two": 0, "transfers that a crash interrupts": 0, "offers of what is there": 0,
@@ -110,13 +110,12 @@ func movesSeen(list []*behaviours.Behaviour) map[string]int {
 		}
 	}
 	for _, b := range list {
-		from := map[string]any{} // whom the first half of a state came from
+		from := map[string]any{} // by replica: the sender of the first chunk
 		for i := 1; i < len(b.Acts); i++ {
-			a, was := &b.Acts[i], b.Acts[i-1].State
+			a := &b.Acts[i]
 			r, _ := a.With["r"].(string)
-			now, _ := b.Acts[i].State["rep"].(map[string]any)[r].(map[string]any)
-			before, _ := was["rep"].(map[string]any)[r].(map[string]any)
-			leads := len(was["leader"].([]any)) > 0 && was["leader"].([]any)[0] == r
+			was, is := stateOf[logGroupState](&b.Acts[i-1]), stateOf[logGroupState](a)
+			before, now, leads := was.Rep[r], is.Rep[r], was.Leader.has(r)
 			switch a.Action {
 			case "OfferTransfer":
 				n["offers"]++
@@ -125,11 +124,10 @@ func movesSeen(list []*behaviours.Behaviour) map[string]int {
 			case "RefuseTransfer":
 				n["offers of what is there"]++
 			case "StageChunk":
-				count("states taken from two", integer(a.With["j"]) == 2 && from[r] != a.With["s"])
+				count("states taken from two", a.With["j"] == 2.0 && from[r] != a.With["s"])
 				from[r] = a.With["s"]
 			case "ProcessCrash", "PowerLoss":
-				is, _ := given(was, r)
-				count("transfers that a crash interrupts", is.op > 0)
+				count("transfers that a crash interrupts", was.Given[r].N > 0)
 			case "DropTransfer":
 				n["transfers given up"]++
 			case "DropOffer":
@@ -137,9 +135,9 @@ func movesSeen(list []*behaviours.Behaviour) map[string]int {
 				count("offers that end with the lead", !leads)
 			case "CommitInstall":
 				n["installs"]++
-				count("installs of messages", len(now["segs"].([]any)) > 0)
-				count("installs that are a purge", integer(now["gen"]) > integer(before["gen"]) || b.Design == "advance" && integer(now["start"]) > integer(before["start"]))
-				count("installs of a state from before a purge", purgedSince(a.State["log"].([]any)[integer(a.With["n"]):integer(a.State["commit"])]))
+				count("installs of messages", len(now.Segs) > 0)
+				count("installs that are a purge", now.Gen > before.Gen || b.Design == "advance" && now.Start > before.Start)
+				count("installs of a state from before a purge", purgedSince(is.Log[a.Op:is.Commit]))
 			}
 		}
 	}
@@ -148,11 +146,6 @@ func movesSeen(list []*behaviours.Behaviour) map[string]int {
 
 // purgedSince reports whether one of the ops is a purge or, under advance, a deletion of
 // all records.
-func purgedSince(ops []any) bool {
-	for _, v := range ops {
-		if o := v.(map[string]any); o["k"] == "purge" || o["k"] == "advance" && integer(o["o"]) == -1 {
-			return true
-		}
-	}
-	return false
+func purgedSince(ops []operation) bool {
+	return slices.ContainsFunc(ops, func(o operation) bool { return o.Kind == "purge" || o.Kind == "advance" && o.Offset == -1 })
 }

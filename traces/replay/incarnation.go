@@ -3,12 +3,10 @@ package replay
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/host"
 	"purgelab/impl/journal"
 	"purgelab/impl/observe"
@@ -41,20 +39,20 @@ func (g *group) implOp(n int) op.Number {
 }
 
 // specOp converts op n of the implementation to the specification's number, or to 0.
-func (g *group) specOp(n op.Number) float64 {
+func (g *group) specOp(n op.Number) int {
 	x := max(int(n), base) - base - g.agreed.admissions(n)
 	for _, s := range g.begun {
 		if x >= s {
 			x++
 		}
 	}
-	return float64(x)
+	return x
 }
 
 // reached is specOp, but includes any ops that directly follow n and start an incarnation.
-func (g *group) reached(n op.Number) float64 {
+func (g *group) reached(n op.Number) int {
 	x := g.specOp(n)
-	for slices.Contains(g.begun, int(x)+1) {
+	for slices.Contains(g.begun, x+1) {
 		x++
 	}
 	return x
@@ -64,53 +62,19 @@ func (g *group) reached(n op.Number) float64 {
 // log, or to 1 if the op is older.
 func (g *group) raftIndex(n int) uint64 { return uint64(max(g.implOp(n), g.basis) - g.basis + 1) }
 
-// memory returns a replica's in-memory state in the form of the specification.
-func (g *group) memory(f *engine.Facts, bookmarks []engine.BookmarkEntry) map[string]any {
-	bm := map[string]any{}
-	for _, b := range bookmarks {
-		bm[keyName(b.Key)] = map[string]any{"op": g.specOp(b.Op), "o": float64(b.Position.Offset)}
-	}
-	return map[string]any{
-		"applied": g.reached(f.Applied), "gen": float64(f.Generation), "boundary": g.specOp(f.Boundary),
-		"start": float64(f.Start), "end": float64(f.End), "settled": float64(f.Settled), "bm": bm,
-	}
-}
-
-// membership adds the fields of a model with membership changes to a replica's expected
-// state. The op that starts an incarnation counts as applied with its predecessor.
-func membership(s map[string]any, name string, f map[string]any) {
-	members, ok := s["member"].(map[string]any)
-	if !ok {
-		return
-	}
-	log, n := s["log"].([]any), integer(f["applied"])
-	for n < len(log) && log[n].(map[string]any)["k"] == "begin" {
-		n++
-	}
-	f["applied"] = float64(n)
-	f["joining"] = members[name] != "voter"
-	if heldIsKnown(s, name) {
-		f["held"] = s["held"].(map[string]any)[name]
-	}
-}
-
-// heldIsKnown reports whether the specification determines the length of a journal. It
-// does not for a leader that is about to propose, or for a journal with a stale suffix.
-func heldIsKnown(s map[string]any, name string) bool {
-	leads := slices.Contains(s["leader"].([]any), any(name))
-	return !(leads && s["due"] == true) && !slices.Contains(s["stale"].([]any), any(name))
-}
-
 // PolicyOf returns the durability policy of a behaviour. The default is persisted.
 func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	if slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "BeginSequence" }) {
 		return replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
 	}
-	is, ok := b.Acts[0].State["persisted"].(map[string]any)
-	if ok && is["messages"] != true {
+	var persisted struct{ Messages, Bookmarks bool }
+	if !declares(b, "persisted") || decode("", b.Acts[0].State["persisted"], &persisted) != nil {
+		return p
+	}
+	if !persisted.Messages {
 		p.Messages = replica.Replicated
 	}
-	if ok && is["bookmarks"] != true {
+	if !persisted.Bookmarks {
 		p.Bookmarks = replica.Replicated
 	}
 	return p
@@ -132,12 +96,12 @@ type change struct {
 
 // proposeChange makes the leader propose the next step of a replica's admission. The
 // replica requests each step except the last, which the leader proposes itself.
-func (g *group) proposeChange(a *behaviours.Act) error {
-	id, err := replicaOf("of", fmt.Sprint(a.With["of"]), len(g.members)-1)
+func (g *group) proposeChange(a *groupAct) error {
+	id, err := replicaOf("of", a.Of, len(g.members)-1)
 	if err != nil {
 		return &invalidAction{err.Error()}
 	}
-	c := change{n: integer(a.With["n"]), id: id, step: fmt.Sprint(a.With["step"])}
+	c := change{n: a.N, id: id, step: a.Step}
 	if g.members[id].Replica == nil && c.step != "end" {
 		return errDown
 	}
@@ -146,7 +110,7 @@ func (g *group) proposeChange(a *behaviours.Act) error {
 		return g.runConsensus(g.members[g.lead])
 	}
 	if c.step == "voter" { // the leader promotes only a learner that has caught up
-		commit := integer(a.With["commit"])
+		commit := a.Commit
 		if err := g.replicate(c.id, commit, commit); err != nil {
 			return err
 		}
@@ -209,7 +173,7 @@ func (m *member) losePower(n int) error {
 		if err != nil {
 			return err
 		}
-		admitted := m.g.agreed != nil && m.g.specOp(m.g.basis+jr.Last()-1) == float64(n) // with membership changes
+		admitted := m.g.agreed != nil && m.g.specOp(m.g.basis+jr.Last()-1) == n // with membership changes
 		if admitted || uint64(jr.Last()) == m.g.raftIndex(n) {
 			m.crash(host.SelectivePowerLoss(prefix(count)))
 			return jr.Close()
@@ -220,7 +184,7 @@ func (m *member) losePower(n int) error {
 
 // takeRejoin replaces the replica's disk, unless a power loss under a replicated policy
 // has already made it suspect.
-func takeRejoin(g *group, a *behaviours.Act) error {
+func takeRejoin(g *group, a *groupAct) error {
 	m := g.of(a)
 	if !m.Off || g.policy == (replica.Policy{}) {
 		if err := m.replaceDisk(); err != nil {
@@ -234,13 +198,13 @@ func takeRejoin(g *group, a *behaviours.Act) error {
 	return nil
 }
 
-func takeNewIncarnation(g *group, a *behaviours.Act) error {
-	if most, ok := a.With["most"].(map[string]any); ok {
-		g.most = append(g.most, op.Position{Incarnation: g.incarnation, Generation: op.Generation(integer(most["g"])), Offset: op.Offset(integer(most["o"]))})
+func takeNewIncarnation(g *group, a *groupAct) error {
+	if most := a.MostCommon; most != nil {
+		g.most = append(g.most, op.Position{Incarnation: g.incarnation, Generation: most.G, Offset: most.O})
 	}
 	again := false
 	for _, m := range g.members[1:] {
-		if m.Replica != nil || slices.Contains(g.named(a, "without"), m.ID) {
+		if m.Replica != nil || slices.Contains(g.ids(a.Without), m.ID) {
 			continue
 		}
 		again = again || m.missed != nil
@@ -286,7 +250,7 @@ func (g *group) startIncarnation(operator bool) error {
 	if g.agreed != nil {
 		g.agreed.startIncarnation(len(g.members))
 	} else {
-		g.begun = append(g.begun, int(g.reached(g.basis))+1)
+		g.begun = append(g.begun, g.reached(g.basis)+1)
 	}
 	for _, m := range g.up() {
 		m.dataDir = m.Replica.View().Home

@@ -7,7 +7,6 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // This file plays the leader of a single replica. Each new leader has a new term, and may
@@ -92,8 +91,8 @@ func (d *driver) deliver(n, committed int) error {
 }
 
 // takeCut elects a leader whose log ends at op n.
-func takeCut(d *driver, a *behaviours.Act) error {
-	n, last := integer(a.With["n"]), int(d.Replica.View().Last)-1
+func takeCut(d *driver, a *localAct) error {
+	n, last := a.N, int(d.Replica.View().Last)-1
 	held := n < d.divergedAt && n < len(d.log) // the leader's log has the ops to be cut
 	switch {
 	case n >= last:

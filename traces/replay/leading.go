@@ -5,7 +5,6 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/replica"
-	"purgelab/traces/behaviours"
 )
 
 // This file makes the single replica the leader, for actions that only a leader performs.
@@ -59,11 +58,11 @@ func (d *driver) acknowledgeAll() error {
 	}
 }
 
-func takeHold(d *driver, a *behaviours.Act) error {
+func takeHold(d *driver, a *localAct) error {
 	if err := d.lead(); err != nil {
 		return err
 	}
-	r, err := request(len(d.log)+1, a.With["o"].(map[string]any))
+	r, err := a.O.request(len(d.log) + 1)
 	if err != nil {
 		return err
 	}

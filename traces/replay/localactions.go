@@ -4,12 +4,11 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/traces/behaviours"
 )
 
 // This file performs the single-replica actions that the designs share.
 
-func takeBoot(d *driver, _ *behaviours.Act) error {
+func takeBoot(d *driver, _ *localAct) error {
 	if d.incoming.installed != nil { // the install has already rebooted it
 		d.Replica, d.incoming.installed = d.incoming.installed, nil
 		d.incoming.release(d.sink)
@@ -20,7 +19,7 @@ func takeBoot(d *driver, _ *behaviours.Act) error {
 
 // take performs an action. A disk image is valid only for the action after the one that
 // made it.
-func (d *driver) take(r *Row, a *behaviours.Act) error {
+func (d *driver) take(r *Row, a *localAct) error {
 	was := d.image
 	err := r.take(d, a)
 	if d.image == was {
@@ -37,13 +36,13 @@ func (d *driver) crashImage() *crashfs.Disk {
 	return d.Disk
 }
 
-func takeNothing(*driver, *behaviours.Act) error { return nil }
+func takeNothing(*driver, *localAct) error { return nil }
 
 // commitOp appends op n to the leader's log if it is new, and commits it on the replica.
-func (d *driver) commitOp(a *behaviours.Act, o map[string]any) error {
-	n := integer(a.With["n"])
+func (d *driver) commitOp(a *localAct, o operation) error {
+	n := a.N
 	if n == len(d.log)+1 {
-		r, err := request(n, o)
+		r, err := o.request(n)
 		if err != nil {
 			return err
 		}
@@ -52,8 +51,8 @@ func (d *driver) commitOp(a *behaviours.Act, o map[string]any) error {
 	return d.commit(n)
 }
 
-func takeMaterialize(d *driver, a *behaviours.Act) error {
-	if err := d.commitOp(a, a.With["o"].(map[string]any)); err != nil {
+func takeMaterialize(d *driver, a *localAct) error {
+	if err := d.commitOp(a, a.O); err != nil {
 		return err
 	}
 	return d.once(replica.ApplyOne, "Materialize")
@@ -68,11 +67,11 @@ func (d *driver) once(j replica.Job, action observe.Action) error {
 	return err
 }
 
-func (d *driver) commitPurge(a *behaviours.Act) error {
-	return d.commitOp(a, map[string]any{"k": "purge", "g": a.With["g"]})
+func (d *driver) commitPurge(a *localAct) error {
+	return d.commitOp(a, operation{Kind: "purge", Generation: int(a.G)})
 }
 
-func takePurgeBegin(d *driver, a *behaviours.Act) error {
+func takePurgeBegin(d *driver, a *localAct) error {
 	if d.purged.begun() {
 		return nil
 	}
@@ -83,7 +82,7 @@ func takePurgeBegin(d *driver, a *behaviours.Act) error {
 }
 
 // startPurge makes the replica reach the purge op of an action.
-func (d *driver) startPurge(a *behaviours.Act) error {
+func (d *driver) startPurge(a *localAct) error {
 	if d.Replica.View().Purging {
 		return nil
 	}
@@ -94,7 +93,7 @@ func (d *driver) startPurge(a *behaviours.Act) error {
 	return err
 }
 
-func takePurgeSwitch(d *driver, a *behaviours.Act) error {
+func takePurgeSwitch(d *driver, a *localAct) error {
 	if d.purged.switched() {
 		return nil
 	}
@@ -104,46 +103,46 @@ func takePurgeSwitch(d *driver, a *behaviours.Act) error {
 	return d.until(replica.PurgeOn, "PurgeSwitch")
 }
 
-func takePurgeComplete(d *driver, a *behaviours.Act) error {
+func takePurgeComplete(d *driver, a *localAct) error {
 	if err := d.startPurge(a); err != nil {
 		return err
 	}
 	return d.until(replica.PurgeOn, "PurgeComplete")
 }
 
-func takePurgeDuplicate(d *driver, a *behaviours.Act) error {
+func takePurgeDuplicate(d *driver, a *localAct) error {
 	if err := d.commitPurge(a); err != nil {
 		return err
 	}
 	return d.once(replica.ApplyOne, "PurgeDuplicate")
 }
 
-func takeCheckpoint(d *driver, _ *behaviours.Act) error {
+func takeCheckpoint(d *driver, _ *localAct) error {
 	return d.until(replica.Save, "Checkpoint")
 }
 
-func takeReclaimDirectory(d *driver, a *behaviours.Act) error {
+func takeReclaimDirectory(d *driver, a *localAct) error {
 	for {
 		seen := len(d.events)
 		if err := d.until(replica.Remove, "Reclaim"); err != nil {
 			return err
 		}
 		for _, e := range d.events[seen:] {
-			if e.Action == "Reclaim" && int(e.Generation) == integer(a.With["g"]) {
+			if e.Action == "Reclaim" && e.Generation == a.G {
 				return nil
 			}
 		}
 	}
 }
 
-func takeProcessCrash(d *driver, _ *behaviours.Act) error {
+func takeProcessCrash(d *driver, _ *localAct) error {
 	d.processCrash()
 	return nil
 }
 
 // takeAnswer runs a read and compares its reply.
-func takeAnswer(d *driver, a *behaviours.Act) error {
-	q, err := readRequest(a.With["q"].(map[string]any))
+func takeAnswer(d *driver, a *localAct) error {
+	q, err := a.Q.request()
 	if err != nil {
 		return err
 	}
@@ -151,8 +150,5 @@ func takeAnswer(d *driver, a *behaviours.Act) error {
 	if err != nil {
 		return err
 	}
-	if diff := differ("reply", expectedReply(a.With["r"], nil), replyOf(q, reply)); diff != nil {
-		return diff
-	}
-	return nil
+	return a.Reply.compare(nil, q, reply).orNil()
 }

@@ -39,16 +39,13 @@ func each(b *behaviours.Behaviour, act func(i int) (*Difference, error)) (*Diffe
 	return nil, nil
 }
 
-// caught calls act and recovers from panics. The drivers do not validate each field of a
-// behaviour, so a panic in this package means a malformed file. A panic in the
+// caught calls act and recovers from panics. The drivers do not check that each number of a
+// behaviour is in range, so a panic in this package means a malformed file. A panic in the
 // implementation is a difference.
 func caught(a *behaviours.Act, act func() (*Difference, error)) (diff *Difference, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			text := strings.TrimPrefix(fmt.Sprint(p), "runtime error: ")
-			if _, ok := p.(*runtime.TypeAssertionError); ok {
-				text = "a field is missing or has the wrong type"
-			}
 			if diff, err = nil, fmt.Errorf("malformed action: %s", text); !raisedHere() {
 				diff, err = &Difference{Field: "action", Want: string(a.Action), Got: "panic: " + text}, nil
 			}

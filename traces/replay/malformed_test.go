@@ -2,14 +2,12 @@ package replay
 
 import (
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/traces/behaviours"
 )
@@ -21,26 +19,48 @@ func exampleRead(t *testing.T) *behaviours.Behaviour {
 	return out
 }
 
-// A missing field is reported as a malformed file, wherever it is missing.
+// A missing variable is reported as a malformed file, with its name and line.
 func TestMisread(t *testing.T) {
-	b := exampleRead(t)
-	caught := 0
-	for i := range b.Acts {
-		for name := range b.Acts[i].State {
+	for i, a := range exampleRead(t).Acts {
+		require.NotEmpty(t, a.State)
+		for name := range a.State {
 			b := exampleRead(t)
 			delete(b.Acts[i].State, name)
-			diff, err := Replay(b, 0)
+			_, err := Replay(b, 0)
 			var misread *MisreadError
-			if errors.As(err, &misread) {
-				caught++
-				require.Equal(t, i+2, misread.Line)
-			} else {
+			if name == "mem" && a.State["up"] == "down" {
 				require.NoError(t, err)
-				require.True(t, diff == nil || diff.Act >= i)
+				continue
 			}
+			require.ErrorAs(t, err, &misread)
+			require.Equal(t, i+2, misread.Line)
+			require.EqualError(t, misread.Err, "malformed action: state."+name+" is missing")
 		}
 	}
-	require.Positive(t, caught)
+}
+
+// A compared record must have exactly the fields of its type, so that none is skipped or read
+// as zero.
+func TestMalformedFields(t *testing.T) {
+	for _, c := range []struct{ was, is, want string }{
+		{`"settled":0,"start":0}}`, `"settled":0}}`, "state.mem.start is missing"},
+		{`"settled":0,"start":0}}`, `"settled":0,"start":null}}`, "state.mem.start is missing"},
+		{`"settled":0,"start":0}}`, `"settled":0,"start":0,"stop":0}}`, "state.mem.stop is unknown"},
+		{`"settled":0,"start":0}}`, `"settled":0,"start":"x"}}`, "state.mem.start cannot be x"},
+		{`"settled":0,"start":0}}`, `"settled":0,"start":0.5}}`, "state.mem.start cannot be 0.5"},
+		{`"settled":0,"start":0}}`, `"settled":0,"start":4294967296}}`, "state.mem.start cannot be 4294967296"},
+		{`"segs":[{"base":0,"n":1,"op":1}]`, `"segs":[{"base":0,"op":1}]`, "state.disk.dirs.0.segs[0].n is missing"},
+		{`"segs":[{"base":0,"n":1,"op":1}]`, `"segs":{"n":1}`, "state.disk.dirs.0.segs cannot be [n |-> 1]"},
+		{`"with":{"g":1`, `"with":{"g":-1`, "with.g cannot be -1"},
+	} {
+		text := example(t)
+		require.Contains(t, text, c.was)
+		err := behaviours.Read(strings.NewReader(strings.Replace(text, c.was, c.is, 1)), "example", func(b *behaviours.Behaviour) error {
+			_, err := Replay(b, 0)
+			return err
+		})
+		require.ErrorContains(t, err, "malformed action: "+c.want)
+	}
 }
 
 // An action for a replica that is down is a malformed file, not a difference.
@@ -63,7 +83,7 @@ func TestDown(t *testing.T) {
 			require.NoError(t, err)
 			d, err := newDriver(design, 0)
 			require.NoError(t, err)
-			_, err = d.act(&table, &behaviours.Act{Event: observe.Event{Action: row.Action}}, nil)
+			err = d.perform(&table, &localAct{Action: row.Action})
 			require.ErrorIs(t, err, errDown, "%s of %s", row.Action, table.Name)
 		}
 	}
@@ -87,7 +107,7 @@ func TestDown(t *testing.T) {
 				want = errUp
 				g.members[2].Replica = g.members[1].Replica
 			}
-			_, err = g.act(&table, &behaviours.Act{Event: observe.Event{Action: row.Action, Replica: 2}, With: map[string]any{"r": "r2"}})
+			err = g.perform(&table, &groupAct{Action: row.Action, Replica: 2, R: "r2"})
 			require.ErrorIs(t, err, want, "%s of %s", row.Action, table.Name)
 		}
 	}
@@ -98,10 +118,9 @@ func TestDown(t *testing.T) {
 func TestPowerOfAll(t *testing.T) {
 	d, err := newDriver(replica.ResetRecord, 0)
 	require.NoError(t, err)
-	loss := &behaviours.Act{Event: observe.Event{Action: "PowerLoss"}}
-	require.NoError(t, d.checkEnabled(loss))
+	require.NoError(t, d.checkEnabled("PowerLoss"))
 	d.policy = replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
-	require.ErrorIs(t, d.checkEnabled(loss), errAll)
+	require.ErrorIs(t, d.checkEnabled("PowerLoss"), errAll)
 }
 
 // A panic of the implementation is a difference, not a fault of the file.
@@ -120,16 +139,14 @@ func TestPanicOfTheImplementation(t *testing.T) {
 	require.Contains(t, diff.Error(), "the implementation has panic: ")
 }
 
-// A directory matches only by its whole number, not by a part of another number.
+// While a purge is begun, a boot opens the highest older directory that still exists.
 func TestOpenedAtBoot(t *testing.T) {
-	disk := map[string]any{
-		"marker": map[string]any{"st": "begun", "g": 11.0, "p": 0.0},
-		"dirs":   map[string]any{"1": map[string]any{}, "10": map[string]any{}},
-		"gone":   []any{10.0},
-	}
-	require.Equal(t, "1", openedAtBoot(disk))
-	disk["gone"] = []any{}
-	require.Equal(t, "10", openedAtBoot(disk))
+	var s orderedState
+	s.Disk.Marker = marker{State: "begun", Generation: 11}
+	s.Disk.Dirs, s.Disk.Gone = map[int]directory{1: {}, 10: {}, 11: {}}, []int{10}
+	require.Equal(t, 1, s.openedAtBoot())
+	s.Disk.Gone = nil
+	require.Equal(t, 10, s.openedAtBoot())
 }
 
 // Every action that can be taken from text declares its parameters.

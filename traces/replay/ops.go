@@ -3,7 +3,7 @@ package replay
 import (
 	"errors"
 	"fmt"
-	"maps"
+	"strconv"
 	"strings"
 
 	"purgelab/model/op"
@@ -16,116 +16,182 @@ import (
 // keyName returns a key's name in the models, such as k1.
 func keyName(k op.Key) string { return fmt.Sprintf("k%d", k.ID) }
 
-func keyOf(name any) op.Key {
+func keyOf(name string) op.Key {
 	var k op.Key
-	if s, ok := name.(string); ok {
-		fmt.Sscanf(s, "k%d", &k.ID)
-	}
+	fmt.Sscanf(name, "k%d", &k.ID)
 	return k
 }
 
-// request converts op n of the specification's log. Its payloads are n, n.2, n.3 and so
-// on.
-func request(n int, o map[string]any) (op.Request, error) {
-	switch o["k"] {
+// An operation is an op of the specification's log. opWords lists the fields of each kind.
+type operation struct {
+	sparse
+	Kind       string `tla:"k"`
+	N          int    // the number of messages
+	Key        string
+	Offset     int    `tla:"o"` // of an advance, -1 means the end
+	Generation int    `tla:"g"` // of a store, -1 means none
+	Client     string `tla:"id"`
+	Bare       bool   // the store is sent without its generation
+}
+
+// theSession is the session of the one client of a group that has one. In the specification it is
+// registered from the start and has a single append, which it may retry. Its ID is the op of its
+// registration.
+const theSession op.Session = base
+
+// hasSession reports whether o is that client's append. Its payloads are then the client's name.
+func (o operation) hasSession() bool { return o.Kind == "append" && strings.HasPrefix(o.Client, "c") }
+
+// request converts o as op n of the log. Its payloads are n, n.2, n.3 and so on.
+func (o operation) request(n int) (op.Request, error) {
+	switch o.Kind {
 	case "append":
 		r := op.Request{Kind: op.Append}
-		for i := range integer(o["n"]) {
-			says := fmt.Sprint(n)
+		for i := range o.N {
+			text := fmt.Sprint(n)
 			if i > 0 {
-				says += fmt.Sprint(".", i+1)
+				text += fmt.Sprint(".", i+1)
 			}
-			r.Payloads = append(r.Payloads, op.Payload(says))
+			r.Payloads = append(r.Payloads, op.Payload(text))
 		}
 		return r, nil
 	case "store":
-		at, bare := op.Position{Offset: op.Offset(integer(o["o"]))}, integer(o["g"]) < 0
-		if !bare {
-			at.Incarnation, at.Generation = 1, op.Generation(integer(o["g"]))
+		at := op.Position{Offset: op.Offset(o.Offset)}
+		if o.Generation >= 0 {
+			at.Incarnation, at.Generation = 1, op.Generation(o.Generation)
 		}
-		return op.Request{Kind: op.StoreBookmark, Key: keyOf(o["key"]), At: at, Bare: bare || o["bare"] == true}, nil
+		return op.Request{Kind: op.StoreBookmark, Key: keyOf(o.Key), At: at, Bare: o.Generation < 0 || o.Bare}, nil
 	case "commit":
-		return op.Request{Kind: op.Poll, Key: keyOf(o["key"]), Strategy: op.Next, Max: uint32(integer(o["n"])), AutoCommit: true}, nil
+		return op.Request{Kind: op.Poll, Key: keyOf(o.Key), Strategy: op.Next, Max: uint32(o.N), AutoCommit: true}, nil
 	case "delete":
-		return op.Request{Kind: op.DeleteBookmark, Key: keyOf(o["key"])}, nil
+		return op.Request{Kind: op.DeleteBookmark, Key: keyOf(o.Key)}, nil
 	case "advance":
-		return op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: op.Offset(integer(o["o"]))}, Bare: true}, nil
+		return op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: op.Offset(o.Offset)}, Bare: true}, nil
 	case "purge":
-		return op.Request{Kind: op.Purge, Intent: op.Generation(integer(o["g"]))}, nil
+		return op.Request{Kind: op.Purge, Intent: op.Generation(o.Generation)}, nil
+	case "":
+		return op.Request{}, missing("with.o.k")
 	}
-	return op.Request{}, &invalidAction{fmt.Sprintf("op %v has no corresponding client request", tlaText(o))}
+	return op.Request{}, &invalidAction{fmt.Sprintf("op %v has no corresponding client request", tlaText(encode(o)))}
+}
+
+// operandsOf returns the op and the read in an action's parameters, which are zero if absent.
+func operandsOf(a *behaviours.Act) (o operation, q query) {
+	_, _ = decode("", a.With["o"], &o), decode("", a.With["q"], &q)
+	return o, q
 }
 
 // Bare reports whether an action stores a bookmark by its bare offset.
 func Bare(a *behaviours.Act) bool {
-	o, _ := a.With["o"].(map[string]any)
-	r, err := request(1, o)
+	o, _ := operandsOf(a)
+	r, err := o.request(1)
 	return err == nil && r.Kind == op.StoreBookmark && r.Bare
 }
 
-// readRequest converts a read of the specification.
-func readRequest(q map[string]any) (*op.Request, error) {
-	r := &op.Request{Kind: op.Poll, Key: keyOf(q["key"]), Max: uint32(integer(q["max"]))}
+// A query is a read of the specification. readWords lists the fields of each kind.
+type query struct {
+	sparse
+	Kind                        string `tla:"f"`
+	Key, Strategy, Reset, Which string
+	Max                         int
+}
+
+func (q query) request() (*op.Request, error) {
+	r := &op.Request{Kind: op.Poll, Key: keyOf(q.Key), Max: uint32(q.Max)}
 	var err error
-	switch q["f"] {
+	switch q.Kind {
 	case "poll":
-		if r.Strategy, err = op.ParseStrategy(fmt.Sprint(q["strategy"])); err == nil {
-			r.Reset, err = op.ParseReset(fmt.Sprint(q["reset"]))
+		if r.Strategy, err = op.ParseStrategy(q.Strategy); err == nil {
+			r.Reset, err = op.ParseReset(q.Reset)
 		}
 	case "get":
 		r.Kind = op.GetBookmark
 	case "list":
 		r.Kind = op.ListOffsets
-		r.Which, err = op.ParseWhich(fmt.Sprint(q["which"]))
+		r.Which, err = op.ParseWhich(q.Which)
 	default:
 		err = errors.New("no corresponding client request")
 	}
 	if err != nil {
-		return nil, &invalidAction{fmt.Sprintf("read %v is invalid: %v", tlaText(q), err)}
+		return nil, &invalidAction{fmt.Sprintf("read %v is invalid: %v", tlaText(encode(q)), err)}
 	}
 	return r, nil
 }
 
-// integer converts a number of the specification. It returns 0 for any other value.
-func integer(v any) int { f, _ := v.(float64); return int(f) }
+// A payload identifies a message as the specification does: by the op that appended it, in
+// decimal, or by the name of a client with a session.
+type payload string
+
+func (p *payload) decodeJSON(v any) bool {
+	var n int
+	err := decode("", v, &n)
+	*p = payload(strconv.Itoa(n))
+	return err == nil
+}
+
+// payloadOfOp returns the payload of the messages that op n of a log appends.
+func payloadOfOp(log []operation, n int) payload {
+	if n >= 1 && n <= len(log) && log[n-1].hasSession() {
+		return payload(log[n-1].Client)
+	}
+	return payload(strconv.Itoa(n))
+}
+
+func payloadsOf(records []op.Record) []payload {
+	var out []payload
+	for _, r := range records {
+		text, _, _ := strings.Cut(string(r.Payload), ".")
+		out = append(out, payload(text))
+	}
+	return out
+}
+
+// A reply is the specification's reply to a read. Its code and the kind of read decide which
+// fields it has.
+type reply struct {
+	Code       string
+	Start, End *int
+	N          *int
+	Records    []replyRecord `tla:"recs,optional"`
+	Found      *bool
+	Pos        *struct{ I, G, O int }
+}
+
+type replyRecord struct {
+	partial
+	Payload payload `tla:"p"`
+}
+
+// compare returns the first difference between want and the reply r to the read q. log is the
+// specification's log if a client may have a session, and otherwise nil.
+func (want reply) compare(log []operation, q *op.Request, r op.Reply) *Difference {
+	for i, x := range want.Records {
+		if n, err := strconv.Atoi(string(x.Payload)); err == nil {
+			want.Records[i].Payload = payloadOfOp(log, n)
+		}
+	}
+	return differ("reply", want, replyOf(q, r))
+}
 
 // replyOf converts a reply to the form of the specification.
-func replyOf(q *op.Request, r op.Reply) map[string]any {
-	out := map[string]any{"code": camel(r.Code.String())}
+func replyOf(q *op.Request, r op.Reply) reply {
+	out := reply{Code: camel(r.Code.String())}
 	if r.Code != op.OK {
-		out["start"], out["end"] = float64(r.Start), float64(r.End)
+		out.Start, out.End = new(int(r.Start)), new(int(r.End))
 		return out
 	}
 	switch q.Kind {
 	case op.Poll:
-		records := []any{}
-		for _, x := range r.Records {
-			records = append(records, map[string]any{"p": payloadValue(x.Payload)})
+		out.N, out.Records = new(int(r.Count)), []replyRecord{}
+		for _, p := range payloadsOf(r.Records) {
+			out.Records = append(out.Records, replyRecord{Payload: p})
 		}
-		out["n"], out["recs"] = float64(r.Count), records
 	case op.GetBookmark, op.ListOffsets:
-		if out["found"] = r.Found; !r.Found {
+		if out.Found = &r.Found; !r.Found {
 			return out
 		}
 	}
-	out["pos"] = map[string]any{"i": float64(r.Position.Incarnation), "g": float64(r.Position.Generation), "o": float64(r.Position.Offset)}
-	return out
-}
-
-// expectedReply reduces the records of the specification's reply to their payloads, which
-// depend on the log if the state has one.
-func expectedReply(r any, state map[string]any) any {
-	m, ok := r.(map[string]any)
-	if !ok || m["recs"] == nil {
-		return r
-	}
-	out := maps.Clone(m)
-	records := []any{}
-	log, _ := state["log"].([]any)
-	for _, x := range m["recs"].([]any) {
-		records = append(records, map[string]any{"p": payloadOfOp(log, x.(map[string]any)["p"])})
-	}
-	out["recs"] = records
+	out.Pos = &struct{ I, G, O int }{int(r.Position.Incarnation), int(r.Position.Generation), int(r.Position.Offset)}
 	return out
 }
 

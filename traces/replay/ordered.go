@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/traces/behaviours"
 )
 
 // progress counts the steps of the current purge since the last boot.
@@ -16,19 +15,18 @@ func (p progress) begun() bool    { return p.steps >= 1 }
 func (p progress) switched() bool { return p.steps >= 2 }
 
 // takePowerLossOrdered keeps what the specification keeps.
-func takePowerLossOrdered(d *driver, a *behaviours.Act) error {
+func takePowerLossOrdered(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
 		return err
 	}
-	marker := differ("", now.marker, a.With["m"]) == nil // the latest marker survives
 	back := map[string]bool{}
-	for _, g := range a.With["back"].([]any) {
-		back["gen-"+strconv.Itoa(integer(g))] = true
+	for _, g := range a.Back {
+		back["gen-"+strconv.Itoa(g)] = true
 	}
 	keep := survivors{back: back, dataDir: now.dataDir}
 	if f := now.directories[now.present]; f != nil {
-		keep.leave(f, integer(a.With["s"]), integer(a.With["b"]))
+		keep.leave(f, a.Batches, a.Bookmarks)
 	}
 	on, err := d.stagedSurvivors(a)
 	if err != nil {
@@ -37,7 +35,7 @@ func takePowerLossOrdered(d *driver, a *behaviours.Act) error {
 	d.powerLoss(func(c crashfs.Change) bool {
 		switch {
 		case c.Path == now.dataDir && c.To == "marker":
-			return marker
+			return now.marker == a.Marker // the latest marker survives
 		case c.Path == now.dataDir && back[c.From]:
 			return false
 		}
@@ -56,7 +54,7 @@ type survivors struct {
 // leave keeps the first s batches and the first b bookmarks.
 func (k *survivors) leave(f *directory, s, b int) {
 	k.ends = map[string]int64{}
-	for i, x := range f.segs {
+	for i, x := range f.Segs {
 		if _, ok := k.ends[x.file]; !ok || i < s {
 			k.ends[x.file] = 0
 		}
@@ -64,7 +62,7 @@ func (k *survivors) leave(f *directory, s, b int) {
 			k.ends[x.file] = x.end
 		}
 	}
-	for i, x := range f.bms {
+	for i, x := range f.Bms {
 		if _, ok := k.ends[x.file]; !ok {
 			k.ends[x.file] = 0
 		}
@@ -90,109 +88,89 @@ func (k *survivors) change(c crashfs.Change) bool {
 	return !entries || c.End <= end
 }
 
-// wantOrdered projects a state of Ordered to what the implementation exposes. The package
-// comment lists what it omits.
-func wantOrdered(s map[string]any) map[string]any {
-	disk := s["disk"].(map[string]any)
-	gone := map[string]bool{}
-	for _, g := range disk["gone"].([]any) {
-		gone[strconv.Itoa(integer(g))] = true
+// orderedState is a state of Ordered or Transfer.
+type orderedState struct {
+	commonState
+	Disk struct {
+		partial
+		Marker, Stable marker
+		Dirs           map[int]directory // by generation
+		Gone           []int             // the directories that have been removed
 	}
-	dirs, present := map[string]any{}, openedAtBoot(disk)
-	for g, f := range directoriesOf(disk) { //purgelab:unordered each goes under its own key
-		if !gone[g] {
-			dirs[g] = compared(f.(map[string]any), g == present)
+	Undoable []int
+}
+
+// orderedDisk is what is compared of the disk.
+type orderedDisk struct {
+	Marker   marker
+	Stable   marker // the marker that survives any power loss
+	Dirs     map[int]directory
+	Undoable []int // the removed directories that a power loss can restore
+}
+
+// addDirectory adds a directory. Its synced lengths count only if a boot would open it.
+func (v *orderedDisk) addDirectory(g int, f directory, opened bool) {
+	if !opened {
+		f.SegsSynced, f.BmsSynced = 0, 0
+	}
+	v.Dirs[g] = f
+}
+
+func (s *orderedState) view() localView {
+	disk := orderedDisk{Marker: s.Disk.Marker, Stable: s.Disk.Stable, Dirs: map[int]directory{}, Undoable: s.Undoable}
+	opened := s.openedAtBoot()
+	for g, f := range s.Disk.Dirs { //purgelab:unordered each goes under its own key
+		if !slices.Contains(s.Disk.Gone, g) {
+			disk.addDirectory(g, f, g == opened)
 		}
 	}
-	out := map[string]any{
-		"disk": map[string]any{"marker": disk["marker"], "stable": disk["stable"], "dirs": dirs, "undoable": s["undoable"]},
-	}
-	wantMemory(out, s, frontOrdered(disk))
-	if s["stage"] != nil {
-		wantStaged(out, s)
-	}
-	return out
-}
-
-// wantMemory adds the replica's in-memory state. It serves once it has applied op front.
-func wantMemory(out, s map[string]any, front int) {
-	up, mem := s["up"], s["mem"].(map[string]any)
-	if up == "replay" && integer(mem["applied"]) >= front {
-		up = "serve"
-	}
-	out["up"] = up
-	if up == "down" {
-		return
-	}
-	bm := map[string]any{}
-	if keys, ok := mem["bm"].(map[string]any); ok { // TLC prints an empty function as a sequence
-		for k, v := range keys { //purgelab:unordered each goes under its own key
-			if m := v.(map[string]any); integer(m["o"]) >= 0 {
-				bm[k] = m
-			}
-		}
-	}
-	shown := maps.Clone(mem)
-	shown["bm"] = bm
-	out["mem"], out["log"] = shown, float64(len(s["log"].([]any)))
-}
-
-// directoriesOf returns a disk's directories by generation. TLC prints a function whose
-// domain starts at 1 as a sequence.
-func directoriesOf(disk map[string]any) map[string]any {
-	list, ok := disk["dirs"].([]any)
-	if !ok {
-		return disk["dirs"].(map[string]any)
-	}
-	out := map[string]any{}
-	for i, f := range list {
-		out[strconv.Itoa(i+1)] = f
-	}
-	return out
-}
-
-// compared omits the synced lengths of a directory that is not in use.
-func compared(f map[string]any, used bool) map[string]any {
-	if used {
-		return f
-	}
-	f = maps.Clone(f)
-	delete(f, "segsSynced")
-	delete(f, "bmsSynced")
-	return f
+	f := s.Disk.Dirs[opened] // with a defect, the marker can name a missing directory
+	return s.viewWith(disk, max(s.Disk.Marker.Op, front(f.Ckpt.Applied, f.Segs, f.Bms)))
 }
 
 // openedAtBoot implements the operator OpenedAtBoot.
-func openedAtBoot(disk map[string]any) string {
-	marker := disk["marker"].(map[string]any)
-	g := 0
-	switch marker["st"] {
+func (s *orderedState) openedAtBoot() int {
+	opened := 0
+	switch m := s.Disk.Marker; m.State {
 	case "complete":
-		g = integer(marker["g"])
+		opened = m.Generation
 	case "begun":
-		gone := disk["gone"].([]any)
-		for name := range directoriesOf(disk) { //purgelab:unordered a maximum
-			if h, _ := strconv.Atoi(name); h < integer(marker["g"]) && !slices.Contains(gone, any(float64(h))) {
-				g = max(g, h)
+		for g := range s.Disk.Dirs { //purgelab:unordered a maximum
+			if g < m.Generation && !slices.Contains(s.Disk.Gone, g) {
+				opened = max(opened, g)
 			}
 		}
 	}
-	return strconv.Itoa(g)
+	return opened
 }
 
-// frontOrdered implements the operator Front.
-func frontOrdered(disk map[string]any) int {
-	f, ok := directoriesOf(disk)[openedAtBoot(disk)].(map[string]any)
-	if !ok { // with a defect, the marker can name a missing directory
-		return integer(disk["marker"].(map[string]any)["p"])
+// front implements the operator Front: the highest op of a checkpoint and the entries after it.
+func front(checkpoint int, segs []batch, bms []mark) int {
+	if n := len(segs); n > 0 {
+		checkpoint = max(checkpoint, segs[n-1].Op)
 	}
-	return max(integer(f["ckpt"].(map[string]any)["applied"]), integer(disk["marker"].(map[string]any)["p"]), lastOp(f["segs"]), lastOp(f["bms"]))
+	if n := len(bms); n > 0 {
+		checkpoint = max(checkpoint, bms[n-1].Op)
+	}
+	return checkpoint
 }
 
-func lastOp(entries any) int {
-	s := entries.([]any)
-	if len(s) == 0 {
-		return 0
+func (d *driver) readOrderedDisk() (any, error) {
+	now, durable, err := readNowAndDurable(d, d.readTagged)
+	if err != nil {
+		return nil, err
 	}
-	return integer(s[len(s)-1].(map[string]any)["op"])
+	disk := orderedDisk{Marker: now.marker, Stable: durable.marker, Dirs: map[int]directory{}}
+	for g, f := range now.directories { //purgelab:unordered each goes under its own key
+		if kept := durable.directories[g]; kept != nil {
+			f.SegsSynced, f.BmsSynced = len(kept.Segs), len(kept.Bms)
+		}
+		disk.addDirectory(g, *f, g == now.present)
+	}
+	for _, g := range slices.Sorted(maps.Keys(durable.directories)) {
+		if now.directories[g] == nil {
+			disk.Undoable = append(disk.Undoable, g)
+		}
+	}
+	return disk, nil
 }

@@ -96,16 +96,12 @@ func replicaOf(name, word string, n int) (int, error) {
 }
 
 // checkSupported returns an error if the implementation has no request for an op or read.
-func checkSupported(a *behaviours.Act) error {
-	if o, ok := a.With["o"].(map[string]any); ok && (o["k"] != "other" || a.Action != "Propose") {
-		if _, err := request(1, o); err != nil {
-			return err
-		}
+func checkSupported(a *behaviours.Act) (err error) {
+	switch o, q := operandsOf(a); {
+	case q.Kind != "":
+		_, err = q.request()
+	case o.Kind != "other" || a.Action != "Propose":
+		_, err = o.request(1)
 	}
-	if q, ok := a.With["q"].(map[string]any); ok {
-		if _, err := readRequest(q); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"purgelab/impl/observe"
-	"purgelab/traces/behaviours"
 )
 
 // This file checks the preconditions of actions, such as whether the replica is running.
@@ -43,14 +42,14 @@ var (
 )
 
 // checkEnabled returns an error if the action is impossible in the replica's state.
-func (d *driver) checkEnabled(a *behaviours.Act) error {
-	switch boots := a.Action == "Boot"; {
-	case a.Action == "PowerLoss" && d.volatile():
+func (d *driver) checkEnabled(action observe.Action) error {
+	switch boots := action == "Boot"; {
+	case action == "PowerLoss" && d.volatile():
 		return errAll
-	case NeedsLeader(a) && d.location != firstLocation:
+	case slices.Contains(withLeader, action) && d.location != firstLocation:
 		return errRecreated
-	case slices.Contains(whileDown, a.Action):
-	case d.partialBoot != nil && !slices.Contains(inBoot, a.Action):
+	case slices.Contains(whileDown, action):
+	case d.partialBoot != nil && !slices.Contains(inBoot, action):
 		return errBoot
 	case d.partialBoot != nil:
 	case d.Replica == nil && !boots:
@@ -74,8 +73,8 @@ func (g *group) wantsDown(a observe.Action) bool {
 }
 
 // checkEnabled returns an error if the action is impossible in its replica's state.
-func (g *group) checkEnabled(a *behaviours.Act) error {
-	if a.With["r"] == nil || slices.Contains(ofAny, a.Action) {
+func (g *group) checkEnabled(a *groupAct) error {
+	if a.R == "" || slices.Contains(ofAny, a.Action) {
 		return nil // it applies to the leader or the whole group
 	}
 	switch down := g.of(a).Replica == nil; {

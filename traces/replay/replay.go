@@ -12,6 +12,9 @@
 // has exactly the log that the behaviour needs. Ops are numbered across incarnations, and
 // three ops of the implementation precede the specification's first.
 //
+// Each action and state is decoded once into a struct (decode.go). The state and the replicas
+// are then projected to the same view type, and the two views are compared.
+//
 // Drive and GroupDrive take the same actions from scenario text and compare nothing.
 //
 // # What is not compared
@@ -41,11 +44,13 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/traces/behaviours"
 )
@@ -58,21 +63,13 @@ func Replay(b *behaviours.Behaviour, defects defect.Set) (*Difference, error) {
 
 // follow is Replay with a callback, which it calls after each action of a single replica
 // and before the comparison.
-func follow(b *behaviours.Behaviour, defects defect.Set, took func(*driver, *behaviours.Act)) (*Difference, error) {
+func follow(b *behaviours.Behaviour, defects defect.Set, performed func(*driver, *behaviours.Act)) (*Difference, error) {
 	design, err := replica.ParseDesign(b.Design)
 	if err != nil {
 		return nil, fmt.Errorf("replay: %w", err)
 	}
 	if b.Replicas > 0 {
-		name := b.Design
-		if isAgreed(b) {
-			name = agreedName
-		}
-		i := slices.IndexFunc(Groups, func(t Group) bool { return t.Name == name })
-		if i < 0 {
-			return nil, fmt.Errorf("replay: replica groups of design %s are not supported", b.Design)
-		}
-		return replayGroup(b, &Groups[i], design, defects)
+		return replayGroup(b, design, defects)
 	}
 	i := slices.IndexFunc(Table, func(t Design) bool { return t.Name == b.Design })
 	if i < 0 {
@@ -84,44 +81,111 @@ func follow(b *behaviours.Behaviour, defects defect.Set, took func(*driver, *beh
 		return nil, err
 	}
 	d.policy, d.variants = PolicyOf(b), VariantsOf(b)
-	if len(b.Acts) > 0 {
-		d.incoming.shown = b.Acts[0].State["stage"] != nil
-	}
+	var state localState
 	return each(b, func(i int) (*Difference, error) {
-		if i > 0 {
-			d.was = b.Acts[i-1].State
+		a, err := parseLocalAct(&b.Acts[i])
+		if err != nil {
+			return nil, err
 		}
-		return d.act(t, &b.Acts[i], took)
+		a.before = state
+		if state, err = t.decodeState(&b.Acts[i]); err != nil {
+			return nil, err
+		}
+		if a.after = state; a.Action != "Init" {
+			err := d.perform(t, a)
+			performed(d, &b.Acts[i])
+			if err != nil {
+				return asDifference(a.Action, err)
+			}
+		}
+		got, err := d.view(t, declares(b, "stage"))
+		if err != nil {
+			return &Difference{Field: "disk", Want: "readable", Got: err.Error()}, nil
+		}
+		return differ("", state.view(), got), nil
 	})
 }
 
-// act performs one action and compares the states.
-func (d *driver) act(t *Design, a *behaviours.Act, took func(*driver, *behaviours.Act)) (*Difference, error) {
-	if a.Action != "Init" {
-		i := slices.IndexFunc(t.Rows, func(r Row) bool { return r.Action == a.Action })
-		if i < 0 {
-			return nil, fmt.Errorf("unknown action %s for design %s", a.Action, t.Name)
-		}
-		if err := d.checkEnabled(a); err != nil {
+// declares reports whether the states of a behaviour have a variable.
+func declares(b *behaviours.Behaviour, variable string) bool {
+	return len(b.Acts) > 0 && b.Acts[0].State[variable] != nil
+}
+
+// perform performs an action of a behaviour.
+func (d *driver) perform(t *Design, a *localAct) error {
+	i := slices.IndexFunc(t.Rows, func(r Row) bool { return r.Action == a.Action })
+	if i < 0 {
+		return &invalidAction{fmt.Sprintf("unknown action %s for design %s", a.Action, t.Name)}
+	}
+	if err := d.checkEnabled(a.Action); err != nil {
+		return err
+	}
+	defer d.trackPurge()
+	return d.take(&t.Rows[i], a)
+}
+
+// tableOf returns the table for a behaviour of a group.
+func tableOf(b *behaviours.Behaviour) (*Group, error) {
+	name := b.Design
+	if isAgreed(b) {
+		name = agreedName
+	}
+	i := slices.IndexFunc(Groups, func(t Group) bool { return t.Name == name })
+	if i < 0 {
+		return nil, fmt.Errorf("replay: replica groups of design %s are not supported", b.Design)
+	}
+	return &Groups[i], nil
+}
+
+// replayGroup is Replay for a group.
+func replayGroup(b *behaviours.Behaviour, design replica.Design, defects defect.Set) (*Difference, error) {
+	t, err := tableOf(b)
+	if err != nil {
+		return nil, err
+	}
+	g, err := newGroup(b.Replicas, design, PolicyOf(b), defects, hasTransfers(b))
+	if err != nil {
+		return nil, err
+	}
+	if isAgreed(b) {
+		g.useAgreedLog()
+	}
+	return each(b, func(i int) (*Difference, error) {
+		complete, state, err := t.selfContained(&b.Acts[i])
+		if err != nil {
 			return nil, err
 		}
-		err := d.take(&t.Rows[i], a)
-		took(d, a)
-		if err != nil {
-			return asDifference(a, err)
+		a, err := parseGroupAct(complete)
+		if err := cmp.Or(err, state.check(g), checkRequired(complete, Parameters(b.Design, true)[a.Action])); err != nil {
+			return nil, err
 		}
-		d.trackPurge()
+		if a.after = state; a.Action != "Init" {
+			if err := g.perform(t, a); err != nil {
+				return asDifference(a.Action, err)
+			}
+		}
+		return state.compare(g), nil
+	})
+}
+
+// perform performs an action of a behaviour.
+func (g *group) perform(t *Group, a *groupAct) error {
+	i := slices.IndexFunc(t.Rows, func(r GroupRow) bool { return r.Action == a.Action })
+	if i < 0 {
+		return &invalidAction{fmt.Sprintf("unknown action %s for a replica group of %s", a.Action, t.Name)}
 	}
-	got, err := d.state(t)
-	if err != nil {
-		return &Difference{Field: "disk", Want: "readable", Got: err.Error()}, nil
+	if err := g.checkEnabled(a); err != nil {
+		return err
 	}
-	return differ("", t.want(a.State), got), nil
+	if err := t.Rows[i].take(g, a); err != nil {
+		return err
+	}
+	return g.claimed.orNil()
 }
 
 // asDifference converts the error of an action into a difference, unless the action itself
 // is invalid.
-func asDifference(a *behaviours.Act, err error) (*Difference, error) {
+func asDifference(action observe.Action, err error) (*Difference, error) {
 	var diff *Difference
 	var fault *invalidAction
 	switch {
@@ -130,5 +194,5 @@ func asDifference(a *behaviours.Act, err error) (*Difference, error) {
 	case errors.As(err, &fault):
 		return nil, err
 	}
-	return &Difference{Field: "action", Want: string(a.Action), Got: err.Error()}, nil
+	return &Difference{Field: "action", Want: string(action), Got: err.Error()}, nil
 }

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/impl/host"
@@ -10,8 +11,6 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
-	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // A partialBoot is a boot that finishes a bookmark cleanup. The implementation does that in one
@@ -44,7 +43,7 @@ func (o *partialBoot) image(d *driver) (disk *crashfs.Disk, there bool) {
 	return disk, there
 }
 
-func takeBootReset(d *driver, a *behaviours.Act) error {
+func takeBootReset(d *driver, a *localAct) error {
 	if d.incoming.installed != nil {
 		return takeBoot(d, a)
 	}
@@ -52,7 +51,7 @@ func takeBootReset(d *driver, a *behaviours.Act) error {
 	if err != nil {
 		return err
 	}
-	if integer(disk.reset["g"]) <= integer(disk.done) {
+	if !disk.cleaning() {
 		return d.boot()
 	}
 	d.Boots++
@@ -72,9 +71,9 @@ func (d *driver) advanceBoot(last vfs.Label, times int, action observe.Action) e
 	return nil
 }
 
-func takeJournal(d *driver, a *behaviours.Act) error {
-	n := integer(a.With["n"])
-	r, err := request(n, a.With["o"].(map[string]any))
+func takeJournal(d *driver, a *localAct) error {
+	n := a.N
+	r, err := a.O.request(n)
 	if err != nil {
 		return err
 	}
@@ -87,22 +86,22 @@ func takeJournal(d *driver, a *behaviours.Act) error {
 	return d.deliver(n, int(d.Replica.View().Committed)-1)
 }
 
-func takeFiltered(d *driver, a *behaviours.Act) error {
-	if err := d.commit(integer(a.With["n"])); err != nil {
+func takeFiltered(d *driver, a *localAct) error {
+	if err := d.commit(a.N); err != nil {
 		return err
 	}
 	return d.once(replica.ApplyOne, "Filtered")
 }
 
-func takeMaterializeReset(d *driver, a *behaviours.Act) error {
-	if err := d.commit(integer(a.With["n"])); err != nil {
+func takeMaterializeReset(d *driver, a *localAct) error {
+	if err := d.commit(a.N); err != nil {
 		return err
 	}
 	return d.once(replica.ApplyOne, "Materialize")
 }
 
-func takeResetFrontier(d *driver, a *behaviours.Act) error {
-	g := op.Generation(integer(a.With["g"]))
+func takeResetFrontier(d *driver, a *localAct) error {
+	g := a.G
 	d.intent = max(d.intent, g)
 	if err := d.step(replica.Input{Intents: []replica.Intent{{Generation: g}}}); err != nil {
 		return err
@@ -110,9 +109,9 @@ func takeResetFrontier(d *driver, a *behaviours.Act) error {
 	return d.until(replica.PurgeOn, "ResetFrontier")
 }
 
-func takePurgeStep(d *driver, a *behaviours.Act) error { return d.until(replica.PurgeOn, a.Action) }
+func takePurgeStep(d *driver, a *localAct) error { return d.until(replica.PurgeOn, a.Action) }
 
-func takeUnlinkBookmarks(d *driver, a *behaviours.Act) error {
+func takeUnlinkBookmarks(d *driver, a *localAct) error {
 	if d.partialBoot != nil {
 		return d.advanceBoot(unlinkBookmark, 1, a.Action)
 	}
@@ -120,14 +119,14 @@ func takeUnlinkBookmarks(d *driver, a *behaviours.Act) error {
 	return err
 }
 
-func takeSyncBookmarks(d *driver, a *behaviours.Act) error {
+func takeSyncBookmarks(d *driver, a *localAct) error {
 	if d.partialBoot != nil {
 		return d.advanceBoot(syncBookmarks, 2, a.Action)
 	}
 	return takePurgeStep(d, a)
 }
 
-func takePurgeCompleteReset(d *driver, a *behaviours.Act) error {
+func takePurgeCompleteReset(d *driver, a *localAct) error {
 	if d.partialBoot == nil {
 		return takePurgeStep(d, a)
 	}
@@ -136,15 +135,15 @@ func takePurgeCompleteReset(d *driver, a *behaviours.Act) error {
 	return d.boot()
 }
 
-func takeProcessCrashReset(d *driver, _ *behaviours.Act) error {
+func takeProcessCrashReset(d *driver, _ *localAct) error {
 	d.partialBoot = nil
 	d.processCrash()
 	return nil
 }
 
 // takePowerLossReset keeps what the next state of the specification has.
-func takePowerLossReset(d *driver, a *behaviours.Act) error {
-	was, is := d.was["disk"].(map[string]any), a.State["disk"].(map[string]any)
+func takePowerLossReset(d *driver, a *localAct) error {
+	was, is := a.before.(*resetState).Disk, a.after.(*resetState).Disk
 	now, err := d.readFlat(d.crashImage())
 	if err != nil {
 		return err
@@ -155,18 +154,18 @@ func takePowerLossReset(d *driver, a *behaviours.Act) error {
 	}
 	segments, bookmarks := segmentsIn(now.dataDir), bookmarksIn(now.dataDir)
 	keep := survivors{}
-	left := entriesOf(is["segs"])
+	left := is.Segs.Entries
 	back := map[string]bool{} // removed files that reappear
-	if !isPrefix(left, entriesOf(was["segs"])) {
+	if !isPrefix(left, was.Segs.Entries) {
 		back["seg-"] = true
 	}
-	keep.leave(&directory{segs: now.segs}, len(left), 0)
-	writes := map[string]int{}                       // by bookmark file: the number of unsynced writes to keep
-	for k, f := range is["files"].(map[string]any) { //purgelab:unordered each goes under its own key
-		old := was["files"].(map[string]any)[k]
+	keep.leave(&directory{Segs: now.segs}, len(left), 0)
+	writes := map[string]int{}   // by bookmark file: the number of unsynced writes to keep
+	for k, f := range is.Files { //purgelab:unordered each goes under its own key
+		old := was.Files[k]
 		name := strings.TrimPrefix(k, "k")
-		writes[name] = len(entriesOf(f)) - integer(old.(map[string]any)["synced"])
-		if !isPrefix(entriesOf(f), entriesOf(old)) {
+		writes[name] = len(f.Entries) - old.Synced
+		if !isPrefix(f.Entries, old.Entries) {
 			back[name] = true
 		}
 	}
@@ -181,7 +180,7 @@ func takePowerLossReset(d *driver, a *behaviours.Act) error {
 		case c.Path == bookmarks && c.From != "":
 			return !back[c.From]
 		case c.Path == bookmarks:
-			return back[c.To] || len(entriesOf(is["files"].(map[string]any)["k"+c.To])) > 0
+			return back[c.To] || len(is.Files["k"+c.To].Entries) > 0
 		case c.Path == segments && c.From != "":
 			return !back["seg-"]
 		}
@@ -198,11 +197,9 @@ func cutLast(path string) (dir, name string, ok bool) {
 	return path[:i], path[i+1:], true
 }
 
-func entriesOf(file any) []any { return file.(map[string]any)["es"].([]any) }
-
 // isPrefix reports whether some is a prefix of list.
-func isPrefix(some, list []any) bool {
-	return len(some) <= len(list) && differ("", some, list[:len(some)]) == nil
+func isPrefix[E comparable](some, list []E) bool {
+	return len(some) <= len(list) && slices.Equal(some, list[:len(some)])
 }
 
 // nextCall maps each completed step of a purge to the first disk call of the next.
@@ -211,17 +208,16 @@ var nextCall = map[string]string{
 }
 
 // takeStepFails makes the next step's disk call fail.
-func takeStepFails(d *driver, a *behaviours.Act) error {
-	step, _ := a.With["step"].(string)
-	label, ok := nextCall[step]
+func takeStepFails(d *driver, a *localAct) error {
+	label, ok := nextCall[a.Step]
 	if !ok {
-		return &invalidAction{fmt.Sprintf("step %q is not a step of a running purge", step)}
+		return &invalidAction{fmt.Sprintf("step %q is not a step of a running purge", a.Step)}
 	}
 	dataDir, err := d.dataDirOn(d.Disk.FS())
 	if err != nil {
 		return err
 	}
-	if len(list(d.Disk.FS(), bookmarksIn(dataDir))) == 0 && step == "clean" {
+	if len(list(d.Disk.FS(), bookmarksIn(dataDir))) == 0 && a.Step == "clean" {
 		label = syncBookmarks
 	}
 	return d.failing(faultfs.FailBefore, label, a.Action)
@@ -233,11 +229,10 @@ var nextDirSync = map[string]string{"unlinked": syncSegments, "clean": syncBookm
 // takeSyncFails fails a directory fsync so that its changes stay visible but are not
 // durable. The specification has one bookmark directory, which is the first of the
 // implementation's two.
-func takeSyncFails(d *driver, a *behaviours.Act) error {
-	step, _ := a.With["step"].(string)
-	label, ok := nextDirSync[step]
+func takeSyncFails(d *driver, a *localAct) error {
+	label, ok := nextDirSync[a.Step]
 	if !d.variants.RetrySync || !ok {
-		return &invalidAction{fmt.Sprintf("step %q: SyncFails requires the retry-sync variant and a step that ends with a directory fsync", step)}
+		return &invalidAction{fmt.Sprintf("step %q: SyncFails requires the retry-sync variant and a step that ends with a directory fsync", a.Step)}
 	}
 	return d.failing(faultfs.NamesForget, label, a.Action)
 }

@@ -7,7 +7,6 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // This file restarts op numbers in the reset-record design, after all machines lose power
@@ -21,7 +20,7 @@ func (d *driver) volatile() bool { return host.Volatile(d.design, d.policy) }
 
 // takeBeginSequence cuts the power, and boots the replica just far enough to restart op
 // numbers.
-func takeBeginSequence(d *driver, a *behaviours.Act) error {
+func takeBeginSequence(d *driver, a *localAct) error {
 	if !d.volatile() {
 		return &invalidAction{fmt.Sprintf("BeginSequence requires reset-record with a replicated policy, not %+v", d.policy)}
 	}
@@ -43,7 +42,7 @@ func (d *driver) clearLog() { d.log, d.committed, d.divergedAt, d.cut = nil, 0, 
 
 // takeRecreate deletes the partition and creates it again. It leaves the old files in
 // place, because their removal is never guaranteed.
-func takeRecreate(d *driver, _ *behaviours.Act) error {
+func takeRecreate(d *driver, _ *localAct) error {
 	d.partialBoot = nil
 	d.processCrash()
 	d.clearLog()

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,7 +14,6 @@ import (
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
-	"purgelab/traces/behaviours"
 )
 
 // This file takes a single replica through a snapshot transfer. The driver's leader offers the
@@ -21,7 +21,6 @@ import (
 
 // incoming is the state of the transfer.
 type incoming struct {
-	shown  bool              // the behaviour models transfers
 	state  snapshotPoint     // the staged snapshot; zero if there is none
 	sender *transfer.Sender  // of the current offer, or nil
 	asked  *transfer.Request // the replica's last request
@@ -35,18 +34,17 @@ type incoming struct {
 
 // A snapshotPoint identifies a snapshot by its op and, under reset-record, its generation and floor.
 type snapshotPoint struct {
-	op         int
-	generation op.Generation
-	floor      int
+	Op         int           `tla:"n"`
+	Generation op.Generation `tla:"g"`
+	Floor      int
 }
 
 // offeredBy returns the snapshot that an action offers.
-func offeredBy(a *behaviours.Act) snapshotPoint {
-	x, ok := a.With["x"].(map[string]any)
-	if !ok {
-		x = a.With
+func offeredBy(a *localAct) snapshotPoint {
+	if a.X != nil {
+		return *a.X
 	}
-	return snapshotPoint{integer(x["n"]), op.Generation(integer(x["g"])), integer(x["floor"])}
+	return snapshotPoint{a.N, a.G, a.Floor}
 }
 
 // interrupted records that the replica has stopped. Staged data remains.
@@ -74,7 +72,7 @@ func (c *incoming) release(sink observe.Sink) {
 
 // offer offers a snapshot, which must make the replica emit the action.
 func (d *driver) offer(x snapshotPoint, action observe.Action) error {
-	if err := d.checkOp(x.op, 0); err != nil {
+	if err := d.checkOp(x.Op, 0); err != nil {
 		return err
 	}
 	s, m, err := d.offering(x)
@@ -121,31 +119,28 @@ func (d *driver) deliverTransfer(m *transfer.Message) error {
 
 // resume repeats the offer after a crash.
 func (d *driver) resume() error {
-	if d.incoming.sender != nil || d.incoming.state.op == 0 {
+	if d.incoming.sender != nil || d.incoming.state.Op == 0 {
 		return nil
 	}
 	return d.offer(d.incoming.state, "StageManifest")
 }
 
-func takeCommitElsewhere(d *driver, a *behaviours.Act) error {
-	n := len(d.log) + 1
-	if given, ok := a.With["n"]; ok {
-		n = integer(given)
-	}
+func takeCommitElsewhere(d *driver, a *localAct) error {
+	n := cmp.Or(a.N, len(d.log)+1)
 	if err := d.checkOp(n, 1); err != nil {
 		return err
 	}
-	r, err := request(n, a.With["o"].(map[string]any))
+	r, err := a.O.request(n)
 	if err != nil {
 		return err
 	}
 	if err := d.commitAs(n, r); err != nil || d.design == replica.ResetRecord {
 		return err
 	}
-	return d.advanceLeader(snapshotPoint{op: len(d.log)})
+	return d.advanceLeader(snapshotPoint{Op: len(d.log)})
 }
 
-func takeStageManifest(d *driver, a *behaviours.Act) error {
+func takeStageManifest(d *driver, a *localAct) error {
 	if err := d.offer(offeredBy(a), "StageManifest"); err != nil {
 		return err
 	}
@@ -154,8 +149,8 @@ func takeStageManifest(d *driver, a *behaviours.Act) error {
 }
 
 // takeCompact compacts the journal up to the checkpoint and removes the files.
-func takeCompact(d *driver, a *behaviours.Act) error {
-	if int(d.Replica.View().Last)-1 == integer(a.With["n"]) {
+func takeCompact(d *driver, a *localAct) error {
+	if int(d.Replica.View().Last)-1 == a.N {
 		if err := d.nextTerm(); err != nil {
 			return err
 		}
@@ -178,13 +173,13 @@ func takeCompact(d *driver, a *behaviours.Act) error {
 	if err != nil {
 		return err
 	}
-	if first != a.With["n"] {
+	if first != a.N {
 		return &notTaken{a.Action}
 	}
 	return nil
 }
 
-func takeRefuseTransfer(d *driver, a *behaviours.Act) error {
+func takeRefuseTransfer(d *driver, a *localAct) error {
 	err := d.offer(offeredBy(a), "RefuseTransfer")
 	d.incoming.sender = nil
 	return err
@@ -213,7 +208,7 @@ func (d *driver) withImage(after, label vfs.Label, take func() error) error {
 	return err
 }
 
-func takeStageChunk(d *driver, a *behaviours.Act) error {
+func takeStageChunk(d *driver, a *localAct) error {
 	if err := d.resume(); err != nil {
 		return err
 	}
@@ -238,16 +233,16 @@ func (d *driver) deliverChunk() error {
 	return d.deliverTransfer(m)
 }
 
-func takeSyncPiece(d *driver, _ *behaviours.Act) error { return d.resume() }
+func takeSyncPiece(d *driver, _ *localAct) error { return d.resume() }
 
-func takeStageState(d *driver, a *behaviours.Act) error {
+func takeStageState(d *driver, a *localAct) error {
 	if err := d.resume(); err != nil {
 		return err
 	}
 	return d.until(replica.Stage, a.Action)
 }
 
-func takeCommitInstall(d *driver, a *behaviours.Act) error {
+func takeCommitInstall(d *driver, a *localAct) error {
 	if err := d.resume(); err != nil {
 		return err
 	}
@@ -263,13 +258,13 @@ func takeCommitInstall(d *driver, a *behaviours.Act) error {
 // stagingCalls are the disk calls of a transfer whose failure does not stop the replica.
 var stagingCalls = []string{"op=create label=transfer", "op=write label=transfer", "op=mkdir label=journal.begin"}
 
-func takeDropTransfer(d *driver, a *behaviours.Act) error {
+func takeDropTransfer(d *driver, a *localAct) error {
 	x, v := d.incoming.state, d.Replica.View()
-	if held := d.shared() >= x.op; d.incoming.sender == nil && (held || d.design == replica.ResetRecord && v.Facts.Generation > x.generation) {
+	if held := d.shared() >= x.Op; d.incoming.sender == nil && (held || d.design == replica.ResetRecord && v.Facts.Generation > x.Generation) {
 		// The snapshot is obsolete. The replica drops it when it learns that its own copy
 		// of the op is committed, or because it has a later generation.
 		if held {
-			if err := d.commit(x.op); err != nil {
+			if err := d.commit(x.Op); err != nil {
 				return err
 			}
 		}

@@ -50,7 +50,7 @@ func (w leaderSink) Observe(e observe.Event) {
 // that waits for an offer, because the leader's floor depends on when it purges.
 func (d *driver) advanceLeader(x snapshotPoint) error {
 	l := d.incoming.leader
-	if l == nil || x.op <= len(l.log) {
+	if l == nil || x.Op <= len(l.log) {
 		return nil
 	}
 	l.term = d.term
@@ -59,7 +59,7 @@ func (d *driver) advanceLeader(x snapshotPoint) error {
 			return err
 		}
 	}
-	return l.applyAll(slices.Clone(d.log[:x.op]))
+	return l.applyAll(slices.Clone(d.log[:x.Op]))
 }
 
 // reportOffer emits the leader's OfferTransfer event.
@@ -77,7 +77,7 @@ func (d *driver) reportOffer(m *transfer.Manifest) {
 // offering runs a new replica up to a snapshot's op and returns its offer.
 func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest, error) {
 	fail := func(err error) (*transfer.Sender, *transfer.Manifest, error) {
-		return nil, nil, fmt.Errorf("preparing the snapshot sender for %+v: %v", x, err) // not %w: this is no error of the replica under test
+		return nil, nil, fmt.Errorf("preparing the snapshot sender for op %d: %v", x.Op, err) // not %w: this is no error of the replica under test
 	}
 	from, err := newDriver(d.design, 0)
 	if err != nil {
@@ -90,8 +90,8 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 	if err := from.purgeAt(d.log, x); err != nil {
 		return fail(err)
 	}
-	for i := 1; i <= x.op; i++ {
-		if i < x.op && d.log[i].Kind != op.Purge {
+	for i := 1; i <= x.Op; i++ {
+		if i < x.Op && d.log[i].Kind != op.Purge {
 			continue
 		}
 		// Take a checkpoint before each purge and at the end.
@@ -106,7 +106,7 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 			}
 		}
 	}
-	e, err := from.engine(x.op, d.defects)
+	e, err := from.engine(x.Op, d.defects)
 	if err != nil {
 		return fail(err)
 	}
@@ -121,18 +121,18 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 // purgeAt makes a reset-record replica purge when its journal ends at the snapshot's
 // floor. It pads the journal with uncommitted ops if necessary.
 func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
-	if x.generation == 0 {
+	if x.Generation == 0 {
 		return nil
 	}
-	if d.log = slices.Clone(log[:min(len(log), x.floor)]); x.floor > 0 {
-		for len(d.log) < x.floor {
+	if d.log = slices.Clone(log[:min(len(log), x.Floor)]); x.Floor > 0 {
+		for len(d.log) < x.Floor {
 			d.propose(op.Request{Kind: op.Append, Payloads: []op.Payload{"not committed"}})
 		}
-		if err := d.deliver(x.floor, 0); err != nil {
+		if err := d.deliver(x.Floor, 0); err != nil {
 			return err
 		}
 	}
-	if err := d.step(replica.Input{Intents: []replica.Intent{{Generation: x.generation}}}); err != nil {
+	if err := d.step(replica.Input{Intents: []replica.Intent{{Generation: x.Generation}}}); err != nil {
 		return err
 	}
 	return d.until(replica.PurgeOn, "PurgeComplete")
@@ -145,13 +145,13 @@ func (d *driver) saved() (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		return integer(now.ckpt["applied"]), nil
+		return now.Ckpt.Applied, nil
 	}
 	now, err := d.readTagged(d.Disk)
 	if err != nil {
 		return 0, err
 	}
-	return integer(now.directories[now.present].ckpt["applied"]), nil
+	return now.directories[now.present].Ckpt.Applied, nil
 }
 
 // engine opens the disk's storage engine with the given defects. The log ends at op n.

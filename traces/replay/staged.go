@@ -2,20 +2,17 @@ package replay
 
 import (
 	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 
 	"github.com/fxamacker/cbor/v2"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/journal"
 	"purgelab/impl/record"
 	"purgelab/impl/replica"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/traces/behaviours"
 )
 
 // This file reads staged and installed snapshots from a disk.
@@ -99,85 +96,89 @@ func (s *stage) whole(fs vfs.FS) bool {
 	return there(in+"/checkpoint") && (s.m.Point.Generation == 0 || there(s.dataDir+last))
 }
 
-// staged adds the staged snapshot, and the op of the last installed one, to a state. A
-// chunk counts as safe if it survives the loss of all unsynced writes.
-func (d *driver) staged(out map[string]any) error {
+// stageState is the specification's staged snapshot. TransferReset identifies it by X, and
+// Transfer by its op N.
+type stageState struct {
+	N      int           `tla:",optional"`
+	X      snapshotPoint `tla:",optional"`
+	Got    int           // the chunks that have arrived
+	Synced bool          // all of them are durable
+	State  string        // yes once the snapshot's records are written, otherwise no
+}
+
+// stageView is what is compared of a staged snapshot.
+type stageView struct {
+	N     int
+	X     snapshotPoint
+	Got   int
+	Safe  int // the chunks that survive the loss of all unsynced writes
+	State string
+}
+
+// view returns the view of a snapshot of which at least kept chunks are durable.
+func (s *stageState) view(kept int) stageView {
+	if s.Synced {
+		kept = s.Got
+	}
+	return stageView{s.N, s.X, s.Got, kept, s.State}
+}
+
+// readTransfers adds the staged snapshot, the last installed one and the start of the journal to
+// a view.
+func (d *driver) readTransfers(out *localView) error {
 	disk := d.crashImage()
 	fs := disk.FS()
 	dataDir, err := d.dataDirOn(fs)
 	if err != nil {
 		return err
 	}
-	from := 0.0
 	if dataDir != d.dir {
 		m, err := transfer.Staged(fs, dataDir, d.identity)
 		if err != nil || m == nil {
 			return fmt.Errorf("%s: no manifest: %w", dataDir, err)
 		}
-		from = number(uint64(m.Point.Applied))
+		out.Root = number(m.Point.Applied)
 	}
-	out["root"] = from
-	if out["first"], err = d.firstOf(fs, dataDir); err != nil {
+	if out.First, err = d.firstOf(fs, dataDir); err != nil {
 		return err
 	}
 	s, err := d.staging(fs, dataDir)
 	if err != nil {
 		return err
 	}
-	shown, point := map[string]any{"got": 0.0, "safe": 0.0, "state": "no"}, engine.Point{}
-	if s.dataDir != "" {
-		point, shown["got"] = s.m.Point, float64(len(s.f.segs))
-		if s.whole(fs) {
-			shown["state"] = "yes"
-		}
-		least := disk.Clone()
-		least.PowerLossKeeping(crashfs.Change.Names)
-		f, err := s.messages(least.FS())
-		if err != nil {
-			return err
-		}
-		shown["safe"] = float64(len(f.segs))
+	if out.Stage.State = "no"; s.dataDir == "" {
+		return nil
 	}
-	if n := number(uint64(point.Applied)); d.design != replica.ResetRecord {
-		shown["n"] = n
+	if s.whole(fs) {
+		out.Stage.State = "yes"
+	}
+	if p := s.m.Point; s.flat {
+		out.Stage.X = snapshotPoint{number(p.Applied), p.Generation, number(p.Boundary)}
 	} else {
-		shown["x"] = map[string]any{"n": n, "g": float64(point.Generation), "floor": number(uint64(point.Boundary))}
+		out.Stage.N = number(p.Applied)
 	}
-	out["stage"] = shown
+	least := disk.Clone()
+	least.PowerLossKeeping(crashfs.Change.Names)
+	safe, err := s.messages(least.FS())
+	if err != nil {
+		return err
+	}
+	out.Stage.Got, out.Stage.Safe = len(s.f.Segs), len(safe.Segs)
 	return nil
 }
 
 // firstOf returns the op after which the journal of a data directory begins.
-func (p location) firstOf(fs vfs.FS, dataDir string) (float64, error) {
+func (p location) firstOf(fs vfs.FS, dataDir string) (int, error) {
 	n, err := journal.Begins(fs, dataDir+"/journal", p.identity)
-	return number(uint64(n)), err
-}
-
-// wantStaged adds the same fields from a state of the specification. In Transfer, the
-// journal is shorter than the log if other members have committed more.
-func wantStaged(out, s map[string]any) {
-	stage := maps.Clone(s["stage"].(map[string]any))
-	stage["safe"] = s["kept"]
-	if stage["synced"] == true {
-		stage["safe"] = stage["got"]
-	}
-	delete(stage, "synced")
-	out["root"], out["stage"] = s["root"].(map[string]any)["n"], stage
-	out["first"] = s["first"]
-	if journal, ok := s["journal"].(map[string]any); ok {
-		// The specification's journal includes the ops from before an install.
-		if out["first"] = max(journal["first"].(float64), out["root"].(float64)); out["log"] != nil {
-			out["log"] = journal["held"]
-		}
-	}
+	return number(n), err
 }
 
 // stagedSurvivors selects the changes to a staged snapshot that survive a power loss,
 // according to the next state of the specification.
-func (d *driver) stagedSurvivors(a *behaviours.Act) (func(crashfs.Change) bool, error) {
+func (d *driver) stagedSurvivors(a *localAct) (func(crashfs.Change) bool, error) {
 	all := func(crashfs.Change) bool { return true }
-	is, ok := a.State["stage"].(map[string]any)
-	if !ok {
+	is := a.after.common()
+	if is.Stage == nil {
 		return all, nil
 	}
 	fs := d.crashImage().FS()
@@ -185,7 +186,7 @@ func (d *driver) stagedSurvivors(a *behaviours.Act) (func(crashfs.Change) bool, 
 	if err != nil {
 		return nil, err
 	}
-	if a.State["root"].(map[string]any)["there"] == "gone" { // only with a defect
+	if is.Root.There == "gone" { // only with a defect
 		return func(c crashfs.Change) bool { return !strings.HasPrefix(c.Path, dataDir) || !c.Names() }, nil
 	}
 	s, err := d.staging(fs, dataDir)
@@ -193,6 +194,6 @@ func (d *driver) stagedSurvivors(a *behaviours.Act) (func(crashfs.Change) bool, 
 		return all, err
 	}
 	keep := survivors{dataDir: s.dataDir}
-	keep.leave(s.f, integer(is["got"]), len(s.f.bms))
+	keep.leave(s.f, is.Stage.Got, len(s.f.Bms))
 	return keep.change, nil
 }

@@ -1,51 +1,199 @@
 package replay
 
 import (
+	"maps"
+
 	"purgelab/impl/engine"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
+	"purgelab/traces/behaviours"
 )
 
-// state returns the state of the replica and its disk in the form of Design.want.
-func (d *driver) state(t *Design) (map[string]any, error) {
-	disk, err := t.disk(d)
-	if err != nil {
+// This file holds the parts of an action and of a state that the single-replica designs share.
+
+// A localAct is an action of a single replica. Its parameters have their names in the
+// specification's variable last.
+type localAct struct {
+	sparse
+	Action observe.Action `tla:"-"`
+	// The specification's states around the action. Both are nil in a scenario.
+	before, after localState
+
+	N          int // an op number
+	G          op.Generation
+	Floor      int
+	O          operation
+	Q          query
+	Reply      reply `tla:"r"`
+	Start, End int   // the reply to ListOffsets
+	Step       string
+	X          *snapshotPoint
+
+	// What survives a power loss: see the tables. A scenario has only Keep.
+	Batches   int    `tla:"s"`
+	Bookmarks int    `tla:"b"`
+	Marker    marker `tla:"m"`
+	Back      []int
+	Keep      string
+}
+
+func parseLocalAct(a *behaviours.Act) (*localAct, error) {
+	act := &localAct{Action: a.Action}
+	return act, decode("with", a.With, act)
+}
+
+// A localState is a state of one design's single-replica module.
+type localState interface {
+	common() *commonState
+	// view projects the state to what the implementation exposes. The package comment lists what
+	// it omits.
+	view() localView
+}
+
+// commonState holds the variables that all those modules have.
+type commonState struct {
+	partial
+	Log []operation
+	Up  string  // down, replay or serve
+	Mem *memory // nil while the replica is down
+
+	// Stage is nil, and the others are zero, unless the module has snapshot transfers.
+	Stage *stageState
+	Kept  int `tla:",optional"` // the chunks that are durable before all are synced
+	Root  *struct {
+		N     int    // the op of the last installed snapshot
+		There string // gone if a defect has lost its data directory
+	}
+	// The ops in the journal: First under reset-record, and Journal otherwise.
+	First   int `tla:",optional"`
+	Journal *struct{ First, Held int }
+}
+
+// decodeState decodes the state after an action.
+func (t *Design) decodeState(a *behaviours.Act) (localState, error) {
+	variables := a.State
+	if up := variables["up"]; up == "down" || up == nil { // mem is then a placeholder with other fields
+		variables = maps.Clone(variables)
+		delete(variables, "mem")
+	}
+	s := t.newState()
+	if err := decode("state", variables, s); err != nil {
 		return nil, err
 	}
-	out := map[string]any{"disk": disk, "up": "down"}
-	if d.incoming.shown {
-		if err := d.staged(out); err != nil {
-			return nil, err
+	switch c := s.common(); {
+	case c.Up != "down" && c.Mem == nil:
+		return nil, missing("state.mem")
+	case c.Stage != nil && c.Root == nil:
+		return nil, missing("state.root")
+	}
+	return s, nil
+}
+
+func (s *commonState) common() *commonState { return s }
+
+// memory is the in-memory state of a replica.
+type memory struct {
+	Applied, Gen, Boundary, Start, End, Settled int
+
+	Bookmarks map[string]bookmark `tla:"bm"`
+	Orphan    bool                `tla:",optional"` // a ghost of ResetRecord; never compared
+}
+
+// A bookmark is an offset and the op that stored it. Offset -1 means that there is none.
+type bookmark struct {
+	Op     int
+	Offset int `tla:"o"`
+}
+
+// view returns m without the keys that have no bookmark.
+func (m memory) view() memory {
+	stored := map[string]bookmark{}
+	for key, b := range m.Bookmarks { //purgelab:unordered each goes under its own key
+		if b.Offset >= 0 {
+			stored[key] = b
+		}
+	}
+	m.Bookmarks, m.Orphan = stored, false
+	return m
+}
+
+// memoryOf returns a replica's in-memory state. number converts its op numbers to the
+// specification's.
+func memoryOf(r *replica.Replica, f *engine.Facts, number func(op.Number) int) memory {
+	m := memory{
+		Applied: number(f.Applied), Gen: int(f.Generation), Boundary: number(f.Boundary),
+		Start: int(f.Start), End: int(f.End), Settled: int(f.Settled), Bookmarks: map[string]bookmark{},
+	}
+	for _, b := range r.Bookmarks() {
+		m.Bookmarks[keyName(b.Key)] = bookmark{number(b.Op), int(b.Position.Offset)}
+	}
+	return m
+}
+
+// A localView is what is compared of a single replica after each action.
+type localView struct {
+	Disk any // an orderedDisk, an advanceDisk or a resetDisk
+	Up   string
+	Log  *int    // the length of the journal; nil while the replica is down
+	Mem  *memory // nil while the replica is down
+
+	// These are zero unless the behaviour has snapshot transfers.
+	Root  int // the op of the last installed snapshot
+	First int // the op after which the journal begins
+	Stage stageView
+}
+
+// viewWith returns the view of a state, given the view of its disk. The replica serves once it
+// has applied op front.
+func (s *commonState) viewWith(disk any, front int) localView {
+	v := localView{Disk: disk, Up: s.Up}
+	if s.Up == "replay" && s.Mem.Applied >= front {
+		v.Up = "serve"
+	}
+	journal := len(s.Log)
+	if s.Stage != nil {
+		v.Root, v.First, v.Stage = s.Root.N, s.First, s.Stage.view(s.Kept)
+	}
+	if s.Stage != nil && s.Journal != nil {
+		// This journal is shorter than the log if other members have committed more. It still
+		// includes the ops from before an install.
+		v.First, journal = max(s.Journal.First, s.Root.N), s.Journal.Held
+	}
+	if s.Up != "down" {
+		v.Log, v.Mem = &journal, new(s.Mem.view())
+	}
+	return v
+}
+
+// view reads the view of the replica and its disk.
+func (d *driver) view(t *Design, transfers bool) (localView, error) {
+	disk, err := t.readDisk(d)
+	if err != nil {
+		return localView{}, err
+	}
+	out := localView{Disk: disk, Up: "down"}
+	if transfers {
+		if err := d.readTransfers(&out); err != nil {
+			return localView{}, err
 		}
 	}
 	if d.Replica == nil {
 		return out, nil
 	}
 	v := d.Replica.View()
-	out["up"] = "replay"
-	if v.Serving {
-		out["up"] = "serve"
+	if out.Up = "replay"; v.Serving {
+		out.Up = "serve"
 	}
-	out["log"] = number(uint64(v.Last)) - float64(d.cut)
-	mem := memory(&v.Facts, d.Replica.Bookmarks(), 1)
-	if d.design == replica.ResetRecord && resets(disk["ckpt"], disk["reset"]) {
-		delete(mem, "bm")
+	out.Log, out.Mem = new(number(v.Last)-d.cut), new(memoryOf(d.Replica, &v.Facts, number))
+	if disk, ok := disk.(resetDisk); ok && disk.resetting() {
+		out.Mem.Bookmarks = nil
 	}
-	out["mem"] = mem
 	return out, nil
 }
 
-// memory returns the variable mem. before is the number of ops that the specification
-// lacks.
-func memory(f *engine.Facts, bookmarks []engine.BookmarkEntry, before uint64) map[string]any {
-	bm := map[string]any{}
-	for _, b := range bookmarks {
-		bm[keyName(b.Key)] = map[string]any{"op": counted(uint64(b.Op), before), "o": float64(b.Position.Offset)}
-	}
-	return map[string]any{
-		"applied": counted(uint64(f.Applied), before), "gen": float64(f.Generation), "boundary": counted(uint64(f.Boundary), before),
-		"start": float64(f.Start), "end": float64(f.End), "settled": float64(f.Settled), "bm": bm,
-	}
-}
+// number converts a single replica's op number to the specification's, which has no bootstrap op.
+func number(n op.Number) int { return max(int(n)-1, 0) }
 
 // trackPurge updates the progress of the current purge from the replica's events.
 func (d *driver) trackPurge() {

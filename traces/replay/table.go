@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"purgelab/impl/observe"
-	"purgelab/traces/behaviours"
 )
 
 // This file maps each action of the specification to the driver's function and to the code
@@ -16,33 +15,33 @@ type Row struct {
 	Call   string // what the driver does
 	Code   string // where the implementation does it
 	Note   string // how the implementation's steps differ from the action
-	take   func(*driver, *behaviours.Act) error
+	take   func(*driver, *localAct) error
 }
 
 // Design describes how a single replica of one purge design is replayed.
 type Design struct {
 	Name string
 	Rows []Row
-	// want projects a state of the specification to what the implementation exposes, and
-	// disk reads the durable part of that from the implementation.
-	want func(state map[string]any) map[string]any
-	disk func(*driver) (map[string]any, error)
+	// newState returns an empty state of the design's module, and readDisk reads localView.Disk
+	// from the implementation.
+	newState func() localState
+	readDisk func(*driver) (any, error)
 }
 
 // Table lists the designs for a single replica.
 var Table = []Design{
-	{"ordered", orderedRows, wantOrdered, (*driver).orderedDisk},
-	{"advance", advanceRows, wantAdvance, (*driver).advanceDisk},
-	{"reset-record", resetRows, wantReset, (*driver).resetDisk},
+	{"ordered", orderedRows, func() localState { return new(orderedState) }, (*driver).readOrderedDisk},
+	{"advance", advanceRows, func() localState { return new(advanceState) }, (*driver).readAdvanceDisk},
+	{"reset-record", resetRows, func() localState { return new(resetState) }, (*driver).readResetDisk},
 }
 
 // GroupRow is a Row for a group.
 type GroupRow struct {
 	Row
-	take func(*group, *behaviours.Act) error
+	take func(*group, *groupAct) error
 }
 
-func groupRow(action observe.Action, call, code, note string, take func(*group, *behaviours.Act) error) GroupRow {
+func groupRow(action observe.Action, call, code, note string, take func(*group, *groupAct) error) GroupRow {
 	return GroupRow{Row{Action: action, Call: call, Code: code, Note: note}, take}
 }
 
@@ -50,19 +49,19 @@ func groupRow(action observe.Action, call, code, note string, take func(*group, 
 type Group struct {
 	Name string
 	Rows []GroupRow
-	// want projects a state of the specification to what the implementation exposes, and
-	// state reads that from the implementation.
-	want  func(state map[string]any) map[string]any
-	state func(g *group, state map[string]any) map[string]any
+	// newState returns an empty state of the group's module.
+	newState func() groupState
 }
 
 // Groups lists the designs for a group, and AgreedLog.
 var Groups = []Group{
-	{"ordered", slices.Concat(logGroupRows, moveGroupRows), wantLogGroup, (*group).logState},
-	{"advance", slices.DeleteFunc(slices.Concat(logGroupRows, moveGroupRows), func(r GroupRow) bool { return purging[r.Action] }), wantLogGroup, (*group).logState},
-	{"reset-record", slices.Concat(resetGroupRows, moveResetRows), wantResetGroup, (*group).resetState},
-	{agreedName, agreedRows, wantAgreed, (*group).agreedState},
+	{"ordered", slices.Concat(logGroupRows, transferGroupRows), newLogGroupState},
+	{"advance", slices.DeleteFunc(slices.Concat(logGroupRows, transferGroupRows), func(r GroupRow) bool { return purging[r.Action] }), newLogGroupState},
+	{"reset-record", slices.Concat(resetGroupRows, transferResetRows), func() groupState { return new(resetGroupState) }},
+	{agreedName, agreedRows, func() groupState { return new(agreedState) }},
 }
+
+func newLogGroupState() groupState { return new(logGroupState) }
 
 // purging lists the actions that advance lacks, because its purge is a deletion of
 // records.
@@ -150,14 +149,14 @@ var resetRows = []Row{
 }
 
 var logGroupRows = []GroupRow{
-	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before Reconcile.", func(*group, *behaviours.Act) error { return nil }),
+	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before Reconcile.", func(*group, *groupAct) error { return nil }),
 	groupRow("Reconcile", "deliver the intent to the leader, which journals its proposal", "impl/replica/internal/design: Reconcile", "The leader has already proposed an intent that it knew.", takeReconcile),
 	groupRow("Propose", "submit the request to the leader, which journals it", "impl/replica: request, propose", "A leader's first, empty op already exists.", takePropose),
 	groupRow("Commit", "replicate exactly up to op `n` to every running replica that needs no compacted op; deliver the acknowledgements", "impl/consensus: Ready", "A leader knows the commit index only once an op of its own term commits.", takeCommit),
 	groupRow("BecomeLeader", "replicate exactly the surviving log to replica `r`, then elect it", "impl/consensus: Tick; impl/replica: followRole", "", takeBecomeLeader),
 	groupRow("Materialize", "commit op `n` on replica `r`, apply one op", "impl/replica: apply, materialize", "", takeGroupMaterialize),
 	groupRow("PurgeComplete", "as Materialize, then run the whole purge", "impl/engine/tagged: Task", "", takeGroupPurge),
-	groupRow("PurgeDuplicate", "as Materialize", "impl/replica: applyPurge", "", takeGroupDuplicate),
+	groupRow("PurgeDuplicate", "as Materialize", "impl/replica: applyPurge", "", takeGroupMaterialize),
 	groupRow("Answer", "run read `q` without confirming leadership", "impl/replica: advanceRead", "", takeGroupAnswer),
 	groupRow("ProcessCrash", "crash the process of replica `r`", "impl/vfs/crashfs: ProcessCrash", "", takeGroupCrash),
 	groupRow("PowerLoss", "power loss that keeps nothing unsynced", "impl/vfs/crashfs: PowerLossKeeping", "Of an unsynced journal, the prefix that the model chose survives.", takeGroupPowerLoss),
@@ -166,7 +165,7 @@ var logGroupRows = []GroupRow{
 	groupRow("NewIncarnation", "boot all stopped replicas, seal them, and let them copy and apply the log that the metadata plane chose", "impl/meta: begin; impl/replica: seal, openCopying", "The implementation has no op for the start of an incarnation. The position up to which a replica claims agreement with the previous incarnation must be committed in the chosen log.", takeNewIncarnation),
 }
 
-var moveGroupRows = []GroupRow{
+var transferGroupRows = []GroupRow{
 	groupRow("OfferTransfer", "checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "The specification has one offer for all followers; the implementation has one per follower.", takeOfferTransfer),
 	groupRow("Compact", "run journal compaction steps", "impl/replica: compactStep", "Only the leader compacts, by whole files, so the active file may still hold op `n`. The driver never replicates an op that the specification has compacted.", takeGroupCompact),
 	groupRow("StageManifest", "announce the snapshot to replica `r`, deliver its request and the offer", "impl/replica: offered, beginPull", "The driver sends the raft snapshot message itself, for an op beyond the log of `r`.", takeGroupManifest),
@@ -182,17 +181,17 @@ var resetGroupRows = []GroupRow{
 	groupRow("StoreProgress", "as Propose, with the consumer's current bookmark", "impl/replica: request, propose", "", takeResetPropose),
 	groupRow("Receive", "replicate exactly the next op to replica `r`", "impl/replica: consensusStage", "", takeReceive),
 	groupRow("Commit", "deliver acknowledgements from the replicas that have the op", "impl/consensus: Ready", "A leader knows the commit index only once an op of its own term commits.", takeResetCommit),
-	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before its PurgeLocally.", func(*group, *behaviours.Act) error { return nil }),
+	groupRow("RequestPurge", "none", "impl/meta", "No replica learns the intent before its PurgeLocally.", func(*group, *groupAct) error { return nil }),
 	groupRow("Apply", "commit the op on replica `r`, apply one op", "impl/replica: apply, applyFiltered", "", takeApply),
 	groupRow("PurgeLocally", "deliver the intent to replica `r`, run the whole purge", "impl/engine/flat: wipe", "", takePurgeLocally),
 	groupRow("Answer", "poll from the bookmark without confirming leadership", "impl/replica: advanceRead", "", takeResetAnswer),
-	groupRow("BecomeLeader", "elect replica `r`", "impl/consensus: Tick; impl/replica: followRole", "", func(g *group, a *behaviours.Act) error { return g.elect(a.Replica) }),
+	groupRow("BecomeLeader", "elect replica `r`", "impl/consensus: Tick; impl/replica: followRole", "", func(g *group, a *groupAct) error { return g.elect(a.Replica) }),
 	groupRow("ProcessCrash", "crash the processes of the replicas in `s`", "impl/vfs/crashfs: ProcessCrash", "", takeResetCrash),
 	groupRow("PowerLoss", "power loss that keeps nothing unsynced", "impl/vfs/crashfs: PowerLossKeeping", "Changes to a staged snapshot, including its removal, all survive.", takeResetPowerLoss),
 	groupRow("Boot", "open replica `r` and reapply the ops that it had applied", "impl/replica: Open", "", takeResetBoot),
 }
 
-var moveResetRows = []GroupRow{
+var transferResetRows = []GroupRow{
 	groupRow("OfferTransfer", "release the previous offer; checkpoint at op `n` if needed; request an offer on behalf of each other replica", "impl/replica: serveSnapshot", "", takeResetOffer),
 	groupRow("StageManifest", "announce the snapshot to replica `r`, deliver its request, the offer and all chunks", "impl/replica: offered, beginPull, sendChunk", "The log still has every offered op, so the driver sends the raft snapshot message itself.", takeResetManifest),
 	groupRow("CommitInstall", "run staging steps, install, and notify the leader", "impl/replica: install", "", takeGroupInstall),

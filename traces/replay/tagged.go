@@ -20,37 +20,49 @@ import (
 
 // A directory holds one generation.
 type directory struct {
-	ckpt map[string]any
-	segs []batch
-	bms  []mark
+	Ckpt checkpoint
+	Segs []batch
+	Bms  []mark
+	// The number of batches and of bookmarks that survive any power loss.
+	SegsSynced, BmsSynced int
 }
 
+// checkpoint is the record of a generation.
+type checkpoint struct{ Applied, Boundary, Settled, Start, End int }
+
+// A batch holds the N messages of an op, from offset Base.
 type batch struct {
-	op, base, n int
-	file        string // its segment, and its end within that file
-	end         int64
+	Op, Base, N int
+	extent
 }
 
+// extent locates an entry on the disk: its file, and its end within that file.
+type extent struct {
+	file string
+	end  int64
+}
+
+// A mark is an entry of a bookmark log.
 type mark struct {
-	op, offset int
-	key        string
-	file       string
-	end        int64
+	bookmark
+	Key string
+	extent
+}
+
+// marker records the last purge: its state, its generation and its op.
+type marker struct {
+	State      string `tla:"st"`
+	Generation int    `tla:"g"`
+	Op         int    `tla:"p"`
 }
 
 // layout is the contents of one disk image.
 type layout struct {
 	dataDir     string // the data directory
-	marker      map[string]any
+	marker      marker
 	present     int // the generation that a boot opens
 	directories map[int]*directory
 }
-
-// number converts an op number to the specification's, which has no bootstrap op.
-func number(n uint64) float64 { return counted(n, 1) }
-
-// counted converts an op number, given how many initial ops the specification lacks.
-func counted(n, before uint64) float64 { return float64(max(n, before) - before) }
 
 // readTagged parses a disk image.
 func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
@@ -59,13 +71,13 @@ func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &layout{dataDir: dataDir, marker: map[string]any{"st": "none", "g": 0.0, "p": 0.0}, directories: map[int]*directory{}}
+	t := &layout{dataDir: dataDir, marker: marker{State: "none"}, directories: map[int]*directory{}}
 	m, err := purge.Read(fs, dataDir, p.identity)
 	if err != nil {
 		return nil, err
 	}
 	if m.State != purge.None {
-		t.marker = map[string]any{"st": m.State.String(), "g": float64(m.Generation), "p": number(uint64(m.Boundary))}
+		t.marker = marker{m.State.String(), int(m.Generation), number(m.Boundary)}
 		if t.present = int(m.Generation); m.State == purge.Begun {
 			t.present = int(m.Before)
 		}
@@ -75,7 +87,7 @@ func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
 		return nil, err
 	}
 	if m.State == purge.None {
-		t.directories[0] = &directory{ckpt: checkpoint(make([]byte, 64))} // the first boot creates it
+		t.directories[0] = &directory{} // the first boot creates it
 	}
 	for _, name := range names {
 		g, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(name, "gen-"), "/"))
@@ -90,11 +102,11 @@ func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
 }
 
 func (p location) readDirectory(fs vfs.FS, path string) (*directory, error) {
-	f := &directory{ckpt: checkpoint(make([]byte, 64))}
+	f := &directory{}
 	b, answer, err := record.Read(fs, path+"/checkpoint", p.identity)
 	switch answer {
 	case record.Value:
-		f.ckpt = checkpoint(b)
+		f.Ckpt = decodeCheckpoint(b)
 	case record.Absent:
 	default:
 		return nil, err
@@ -118,16 +130,15 @@ func (p location) readDirectory(fs vfs.FS, path string) (*directory, error) {
 	return f, nil
 }
 
-// checkpoint decodes the record of a generation.
-func checkpoint(b []byte) map[string]any {
-	return map[string]any{
-		"settled":  float64(binary.LittleEndian.Uint32(b[4:])),
-		"boundary": number(binary.LittleEndian.Uint64(b[8:])),
-		"applied":  number(binary.LittleEndian.Uint64(b[16:])),
-		"start":    float64(int64(binary.LittleEndian.Uint64(b[24:]))),
-		"end":      float64(int64(binary.LittleEndian.Uint64(b[32:]))),
-	}
+func decodeCheckpoint(b []byte) checkpoint {
+	return checkpoint{Settled: uint32At(b, 4), Boundary: opAt(b, 8), Applied: opAt(b, 16), Start: int64At(b, 24), End: int64At(b, 32)}
 }
+
+func uint32At(b []byte, at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
+func int64At(b []byte, at int) int  { return int(int64(binary.LittleEndian.Uint64(b[at:]))) }
+
+// opAt decodes an op number, and converts it to the specification's.
+func opAt(b []byte, at int) int { return number(op.Number(int64At(b, at))) }
 
 const (
 	batchMagic, batchHeader = "PLBT", 40
@@ -143,16 +154,12 @@ func (f *directory) readBatches(fs vfs.FS, name string) error {
 	defer h.Close()
 	first := bytes.Index(b, []byte(batchMagic))
 	for at := first; first >= 0 && at+batchHeader <= len(b); {
-		length := int(binary.LittleEndian.Uint32(b[at+4:]))
-		n := int(binary.LittleEndian.Uint32(b[at+12:]))
+		length, n := uint32At(b, at+4), uint32At(b, at+12)
 		end := at + batchHeader + length
 		if n == 0 || end > len(b) {
 			return fmt.Errorf("%s: byte %d: incomplete batch of %d messages and %d bytes", name, at, n, length)
 		}
-		f.segs = append(f.segs, batch{
-			op: int(number(binary.LittleEndian.Uint64(b[at+16:]))), base: int(binary.LittleEndian.Uint64(b[at+24:])), n: n,
-			file: name, end: int64(end),
-		})
+		f.Segs = append(f.Segs, batch{Op: opAt(b, at+16), Base: int64At(b, at+24), N: n, extent: extent{name, int64(end)}})
 		at = end
 	}
 	return nil
@@ -167,59 +174,25 @@ func (f *directory) readMarks(fs vfs.FS, name string) error {
 	defer h.Close()
 	for at := markHeader; at+markFrame <= len(b); at += markFrame {
 		m := mark{
-			op: int(number(binary.LittleEndian.Uint64(b[at+16:]))), offset: int(int64(binary.LittleEndian.Uint64(b[at+32:]))),
-			key:  keyName(op.Key{Kind: op.ConsumerKind(b[at+5]), ID: binary.LittleEndian.Uint32(b[at+8:])}),
-			file: name, end: int64(at + markFrame),
+			bookmark: bookmark{opAt(b, at+16), int64At(b, at+32)},
+			Key:      keyName(op.Key{Kind: op.ConsumerKind(b[at+5]), ID: binary.LittleEndian.Uint32(b[at+8:])}),
+			extent:   extent{name, int64(at + markFrame)},
 		}
 		if b[at+4]&1 != 0 {
-			m.offset = -1
+			m.Offset = -1
 		}
-		f.bms = append(f.bms, m)
+		f.Bms = append(f.Bms, m)
 	}
 	return nil
 }
 
-// entries returns the batches and bookmarks in the form of the specification.
-func (f *directory) entries() (segs, bms []any) {
-	segs, bms = []any{}, []any{}
-	for _, x := range f.segs {
-		segs = append(segs, map[string]any{"op": float64(x.op), "base": float64(x.base), "n": float64(x.n)})
-	}
-	for _, x := range f.bms {
-		bms = append(bms, map[string]any{"op": float64(x.op), "key": x.key, "o": float64(x.offset)})
-	}
-	return segs, bms
-}
-
-// orderedDisk returns the variable disk of Ordered: the visible contents, and the part
-// that survives any power loss. A directory that exists only after a power loss is a
-// removal that can be undone.
-func (d *driver) orderedDisk() (map[string]any, error) {
-	now, err := d.readTagged(d.crashImage())
-	if err != nil {
-		return nil, err
+// readNowAndDurable parses the disk as it is, and as the worst power loss would leave it.
+func readNowAndDurable[L any](d *driver, read func(*crashfs.Disk) (L, error)) (now, durable L, err error) {
+	if now, err = read(d.crashImage()); err != nil {
+		return now, durable, err
 	}
 	least := d.crashImage().Clone()
 	least.PowerLossAs(nil)
-	stable, err := d.readTagged(least)
-	if err != nil {
-		return nil, err
-	}
-	dirs, undoable := map[string]any{}, []any{}
-	for g, f := range now.directories { //purgelab:unordered each goes under its own key
-		segs, bms := f.entries()
-		kept := stable.directories[g]
-		if kept == nil {
-			kept = &directory{}
-		}
-		dirs[strconv.Itoa(g)] = compared(map[string]any{
-			"ckpt": f.ckpt, "segs": segs, "segsSynced": float64(len(kept.segs)), "bms": bms, "bmsSynced": float64(len(kept.bms)),
-		}, g == now.present)
-	}
-	for g := range 10 {
-		if _, ok := now.directories[g]; !ok && stable.directories[g] != nil {
-			undoable = append(undoable, float64(g))
-		}
-	}
-	return map[string]any{"marker": now.marker, "stable": stable.marker, "dirs": dirs, "undoable": undoable}, nil
+	durable, err = read(least)
+	return now, durable, err
 }

@@ -65,14 +65,16 @@ func driveByText(t *testing.T, b *behaviours.Behaviour, upTo int) *GroupDrive {
 	}
 	for i := range b.Acts[1:upTo] {
 		a := &b.Acts[i+1]
-		words := Words(selfContained(a))
+		complete, state, err := v.table.selfContained(a)
+		require.NoError(t, err)
+		words := Words(complete)
 		read, at, err := Action(strings.Fields(words), b.Design, b.Replicas)
 		require.NoError(t, err, "%s: word %d", words, at)
-		if err = v.Take(read); a.Action == "Answer" { // who does not lead answers nobody
+		if err = v.Take(read); a.Action == "Answer" { // a replica cannot confirm its leadership here
 			continue
 		}
 		require.NoError(t, err, "behaviour %d, act %d: %s", b.Number, i+1, words)
-		diff := differ("", v.table.want(a.State), v.table.state(v.g, a.State))
+		diff := state.compare(v.g)
 		require.Nil(t, diff, "behaviour %d, act %d: %s: %v", b.Number, i+1, words, diff)
 	}
 	require.NoError(t, v.Rest(), "behaviour %d, after act %d", b.Number, upTo-1)

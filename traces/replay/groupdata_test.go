@@ -46,9 +46,9 @@ func heldOf(list []*behaviours.Behaviour) map[string]int {
 // hasMessages reports whether a replica of the specification has visible messages.
 func hasMessages(f map[string]any) bool {
 	if msgs, ok := f["msgs"].([]any); ok {
-		return len(msgs) > integer(f["start"])
+		return len(msgs) > int(f["start"].(float64))
 	}
-	return integer(f["end"]) > integer(f["start"])
+	return f["end"].(float64) > f["start"].(float64)
 }
 
 // bookmarkIn returns the bookmark of a running replica, or nil.
@@ -57,7 +57,7 @@ func bookmarkIn(f map[string]any) map[string]any {
 	if k, ok := bm["k1"].(map[string]any); ok {
 		bm = k
 	}
-	if f["up"] != true || integer(bm["o"]) < 0 {
+	if f["up"] != true || bm["o"].(float64) < 0 {
 		return nil
 	}
 	return bm
@@ -78,7 +78,7 @@ func misplaced(t *testing.T, list []*behaviours.Behaviour) {
 				short := *b
 				short.Acts = b.Acts[:i+1]
 				was := bm["o"]
-				bm["o"] = float64(integer(was) + 7)
+				bm["o"] = was.(float64) + 7
 				diff, err := Replay(&short, 0)
 				bm["o"] = was
 				require.NoError(t, err)
@@ -88,5 +88,5 @@ func misplaced(t *testing.T, list []*behaviours.Behaviour) {
 			}
 		}
 	}
-	t.Fatal("nobody ever has a bookmark")
+	t.Fatal("no replica ever has a bookmark")
 }

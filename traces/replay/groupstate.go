@@ -1,0 +1,177 @@
+package replay
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+	"purgelab/traces/behaviours"
+)
+
+// This file holds the parts of an action and of a state that the group modules share.
+
+// A groupAct is an action of a group. Its parameters have their names in the specification's
+// variable last, or are added by groupState.completeParameters.
+type groupAct struct {
+	sparse
+	Action  observe.Action `tla:"-"`
+	Replica int            `tla:"-"`
+	after   groupState     // the specification's next state; nil in a scenario
+
+	R          string // the name of Replica, or empty if the action belongs to no single replica
+	N          int    // an op number
+	G          op.Generation
+	O          operation
+	ID         int `tla:"id"` // the payload of an append under reset-record
+	Q          query
+	Reply      reply
+	V          string // the durability of an op in AgreedLog
+	S, By      replicaSet
+	Without    replicaSet // the replicas that take no part
+	Commit     int
+	First      int // the first op of the leader's term
+	Applied    int
+	Batches    int
+	Kept       *int // the length of the journal after a power loss
+	Of, Step   string
+	MostCommon *position `tla:"most"` // the limit for checkAgreement
+}
+
+func parseGroupAct(a *behaviours.Act) (*groupAct, error) {
+	act := &groupAct{Action: a.Action, Replica: a.Replica}
+	return act, decode("with", a.With, act)
+}
+
+// A position is an offset in a generation.
+type position struct {
+	G op.Generation
+	O op.Offset
+}
+
+// A groupState is a state of a group module.
+type groupState interface {
+	// completeParameters edits the parameters of the action that led to the state, so that they
+	// are exactly what the driver needs. A scenario can then state the action without the state.
+	completeParameters(a *behaviours.Act)
+	// check returns an error if the state lacks a variable or a replica that the group needs.
+	check(g *group) error
+	// compare returns the first difference between the state and the replicas, or nil.
+	compare(g *group) *Difference
+}
+
+// selfContained returns a copy of an action with complete parameters, and its state.
+func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, error) {
+	s := t.newState()
+	if err := decode("state", a.State, s); err != nil {
+		return nil, nil, err
+	}
+	out := *a
+	out.With = map[string]any{}
+	maps.Copy(out.With, a.With)
+	s.completeParameters(&out)
+	return &out, s, nil
+}
+
+// A groupView is what is compared of a group after each action. A value that the specification
+// leaves open is zero on both sides.
+type groupView[R any] struct {
+	Rep    map[string]R
+	Leader string `tla:",optional"`
+	Commit int
+	Log    int // the length of the leader's journal
+	Basis  int // the op that started the incarnation
+	Inc    int
+}
+
+// newViews returns the views of the specification and of the replicas, with their leaders.
+func newViews[R any](g *group, leader replicaSet) (want, got groupView[R]) {
+	want.Rep, got.Rep = map[string]R{}, map[string]R{}
+	want.Leader = leader.String()
+	if g.lead != 0 {
+		got.Leader = g.members[g.lead].name()
+	}
+	return want, got
+}
+
+// A replicaSet lists replicas by name. In a scenario it is one word, such as r2,r3.
+type replicaSet []string
+
+func (s replicaSet) String() string { return strings.Join(s, ",") }
+
+func (s *replicaSet) decodeJSON(v any) bool {
+	if text, ok := v.(string); ok {
+		*s = strings.Split(text, ",")
+		return true
+	}
+	return decode("", v, (*[]string)(s)) == nil
+}
+
+func (s replicaSet) has(name string) bool { return slices.Contains(s, name) }
+
+// replicaName returns a replica's name in the specification.
+func replicaName(id int) string { return fmt.Sprintf("r%d", id) }
+
+func (m *member) name() string { return replicaName(m.ID) }
+
+// ids returns the IDs of the members in a set, in its order.
+func (g *group) ids(s replicaSet) (ids []int) {
+	for _, name := range s {
+		if id := 1 + slices.IndexFunc(g.members[1:], func(m *member) bool { return m.name() == name }); id > 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// checkMembers returns an error unless a variable has a value for exactly the group's replicas.
+func checkMembers[V any](g *group, variable string, values map[string]V) error {
+	for _, m := range g.members[1:] {
+		if _, ok := values[m.name()]; !ok {
+			return missing("state." + variable + "." + m.name())
+		}
+	}
+	if n := len(g.members) - 1; len(values) > n {
+		return malformed("state."+variable, fmt.Sprintf("has %d replicas, but the header declares %d", len(values), n))
+	}
+	return nil
+}
+
+// messages returns the payloads of the readable messages.
+func (m *member) messages(f *engine.Facts) ([]payload, error) {
+	records, err := m.Replica.Records(f.Start, int(f.End-f.Start))
+	return payloadsOf(records), err
+}
+
+// unreadable returns the difference for a field of the member that cannot be read.
+func (m *member) unreadable(field string, want any, err error) *Difference {
+	return &Difference{Field: "rep." + m.name() + "." + field, Want: encode(want), Got: err.Error()}
+}
+
+// set sets a parameter of an action.
+func set(a *behaviours.Act, name string, v any) { a.With[name] = encode(v) }
+
+// unset removes parameters of an action.
+func unset(a *behaviours.Act, names ...string) {
+	for _, name := range names {
+		delete(a.With, name)
+	}
+}
+
+// setWithout names the replicas that take no part in an action, if there are any.
+func setWithout(a *behaviours.Act, s replicaSet) {
+	if len(s) > 0 {
+		set(a, "without", s.String())
+	}
+}
+
+// joinSet rewrites a parameter that is a set of replicas as one word.
+func joinSet(a *behaviours.Act, name string) {
+	var s replicaSet
+	if s.decodeJSON(a.With[name]) {
+		set(a, name, s.String())
+	}
+}

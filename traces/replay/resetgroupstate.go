@@ -1,0 +1,176 @@
+package replay
+
+import (
+	"cmp"
+	"fmt"
+
+	"purgelab/traces/behaviours"
+)
+
+// This file compares a group with the states of ResetRecordGroup and TransferResetGroup.
+
+// resetGroupState is a state of those modules.
+type resetGroupState struct {
+	partial
+	Log    []resetEntry
+	Commit int
+	First  int // the first op of the leader's term
+	Leader string
+	Rep    map[string]resetReplica
+	Stale  replicaSet // the journals that end with ops of an old leader
+	Bare   bool       `tla:",optional"` // the consumer stores offsets without a generation
+
+	Given map[string]struct{ N int } `tla:",optional"` // the op of each staged snapshot
+}
+
+// A resetEntry is an op of the log: an append of message ID, a store of an offset, or a deletion
+// of all records.
+type resetEntry struct {
+	sparse
+	Kind       string `tla:"k"`
+	ID         int    `tla:"id"`
+	Offset     int    `tla:"o"`
+	Generation int    `tla:"era"`
+}
+
+// resetReplica is a replica in a resetGroupState.
+type resetReplica struct {
+	partial
+	Up                               bool
+	Applied, Gen, Floor, Start, Held int
+
+	Msgs     []payload     // from offset 0
+	Bookmark resetBookmark `tla:"bm"`
+}
+
+// resetBookmark is the consumer's bookmark. Offset -1 means that there is none.
+type resetBookmark struct {
+	partial
+	Generation int `tla:"era"`
+	Offset     int `tla:"o"`
+}
+
+// resetReplicaView is what is compared of a running replica.
+type resetReplicaView struct {
+	Up                              bool
+	Applied, Gen, Floor, Start, End int
+
+	Msgs     []payload      // from the start offset
+	Bookmark *resetBookmark `tla:"bm"`
+	Held     int            // the length of the journal
+	Given    int            // the op of the staged snapshot
+}
+
+func (s *resetGroupState) check(g *group) error {
+	err := checkMembers(g, "rep", s.Rep)
+	if g.transfers != nil {
+		err = cmp.Or(err, checkMembers(g, "given", s.Given))
+	}
+	if _, ok := s.Rep[s.Leader]; !ok {
+		err = cmp.Or(err, malformed("state.leader", "cannot be "+clip(s.Leader)))
+	}
+	return err
+}
+
+func (s *resetGroupState) compare(g *group) *Difference {
+	var leader replicaSet
+	if s.Rep[s.Leader].Up {
+		leader = replicaSet{s.Leader}
+	}
+	want, got := newViews[resetReplicaView](g, leader)
+	for _, m := range g.members[1:] {
+		w, is := resetReplicaView{Up: s.Rep[m.name()].Up}, resetReplicaView{Up: m.Replica != nil}
+		if w.Up && is.Up {
+			if diff := s.viewReplica(m, &w, &is); diff != nil {
+				return diff
+			}
+		}
+		want.Rep[m.name()], got.Rep[m.name()] = w, is
+	}
+	if want.Leader != "" && got.Leader != "" && s.Commit >= s.First {
+		want.Commit, got.Commit = s.Commit, g.specOp(g.members[g.lead].Replica.View().Committed)
+	}
+	return differ("", want, got)
+}
+
+// viewReplica fills in both views of a running replica. It returns a difference if the replica's
+// cannot be read.
+func (s *resetGroupState) viewReplica(m *member, want, got *resetReplicaView) *Difference {
+	g, r, v := m.g, s.Rep[m.name()], m.Replica.View()
+	f := &v.Facts
+	*want = resetReplicaView{Up: true, Applied: r.Applied, Gen: r.Gen, Floor: r.Floor, Start: r.Start, End: len(r.Msgs), Msgs: r.Msgs[r.Start:]}
+	*got = resetReplicaView{Up: true, Applied: g.specOp(f.Applied), Gen: int(f.Generation), Floor: g.specOp(f.Boundary), Start: int(f.Start), End: int(f.End)}
+	var err error
+	if got.Msgs, err = m.messages(f); err != nil {
+		return m.unreadable("msgs", want.Msgs, err)
+	}
+	if r.Bookmark.Offset >= 0 {
+		if want.Bookmark = &r.Bookmark; s.Bare { // a bare offset gets the current generation
+			want.Bookmark.Generation = r.Gen
+		}
+	}
+	for _, b := range m.Replica.Bookmarks() {
+		got.Bookmark = &resetBookmark{Generation: int(b.Position.Generation), Offset: int(b.Position.Offset)}
+	}
+	if !s.Stale.has(m.name()) {
+		want.Held, got.Held = r.Held, g.specOp(v.Last)
+	}
+	if g.transfers != nil {
+		want.Given = s.Given[m.name()].N
+		x, _, err := m.manifest()
+		if err != nil {
+			return m.unreadable("given", want.Given, err)
+		}
+		if x != nil {
+			got.Given = g.specOp(x.Point.Applied)
+		}
+	}
+	return nil
+}
+
+func (s *resetGroupState) completeParameters(a *behaviours.Act) {
+	switch r := s.Rep[replicaName(a.Replica)]; a.Action {
+	case "Propose", "StoreProgress":
+		if a.With["k"] == "other" {
+			set(a, "o", operation{Kind: "other"})
+		} else {
+			s.setRequest(a, s.Log[len(s.Log)-1])
+		}
+		unset(a, "k")
+		set(a, "n", len(s.Log))
+	case "Receive":
+		set(a, "n", r.Held)
+		set(a, "commit", min(s.Commit, r.Held))
+	case "Commit":
+		set(a, "n", s.Commit)
+		if s.Commit < s.First {
+			set(a, "first", s.First)
+		}
+		setWithout(a, s.Stale)
+	case "Apply":
+		set(a, "n", r.Applied)
+	case "Answer":
+		set(a, "q", consumerPoll)
+		set(a, "r", s.Leader)
+		fmt.Sscanf(s.Leader, "r%d", &a.Replica)
+	case "ProcessCrash", "PowerLoss":
+		joinSet(a, "s")
+	case "Boot":
+		set(a, "applied", r.Applied)
+	case "StageManifest":
+		unset(a, "s") // the leader
+	}
+}
+
+// setRequest sets the parameters that request an entry of the log.
+func (s *resetGroupState) setRequest(a *behaviours.Act, e resetEntry) {
+	switch e.Kind {
+	case "advance":
+		set(a, "o", operation{Kind: "advance", Offset: -1})
+	case "store":
+		set(a, "o", operation{Kind: "store", Key: keyName(consumer), Offset: e.Offset, Generation: e.Generation, Bare: s.Bare})
+	default:
+		set(a, "o", operation{Kind: "append", N: 1})
+		set(a, "id", e.ID)
+	}
+}
