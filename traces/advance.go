@@ -2,12 +2,12 @@ package traces
 
 import "fmt"
 
-// advance: one replica against Advance; of the group the agreed log is all that
-// there is to judge, see TraceAdvanceGroup.
+// advance validates a replica against Advance. Its group only has to agree on one log, so
+// TraceAdvanceGroup reuses TraceOrderedGroup.
 var advance = design{
 	name:  "advance",
-	local: judge{level: Local, moves: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},
-	group: judge{level: Group, moves: "TransferGroup", root: "TraceAdvanceGroup", uses: words("TraceOrderedGroup TraceTold"), spec: "OrderedGroup",
+	local: traceModule{level: Local, transfer: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},
+	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceAdvanceGroup", uses: words("TraceOrderedGroup TraceTold"), spec: "OrderedGroup",
 		log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: effectKinds,
@@ -38,8 +38,9 @@ var advance = design{
 	}, append(groupRules, transferRules...)...),
 }
 
-// advanceReason words what is particular to this design; the rest is as in ordered.
-func advanceReason(s step, f facts) string {
+// advanceReason describes the rejections that are specific to advance, and leaves the others to
+// localReason.
+func advanceReason(s step, f specState) string {
 	down := f.text("up") == "down"
 	switch {
 	case s.ended:
@@ -47,7 +48,7 @@ func advanceReason(s step, f facts) string {
 	case s.Action == Boot && down && int64(s.Offset) != f.number("lowest"):
 		return fmt.Sprintf("the boot reports a first segment at offset %d, but on disk it begins at %d", s.Offset, f.number("lowest"))
 	case s.Action == Boot && down:
-		return foundReason(s, f, int64(len(bookmarks(f, "disk"))))
+		return recoveryReason(s, f, int64(len(bookmarks(f, "disk"))))
 	case s.Action == Reclaim && !down:
 		end, start := f.number("batch", "base")+f.number("batch", "n"), f.number("ckpt", "start")
 		switch {

@@ -18,10 +18,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// TestNothingIsLeftToSearchFor: in good traces no state has two successors. The trace
-// modules tell states by the cursor, which would hide a second one, so here TLC tells
-// them by all that they are.
-func TestNothingIsLeftToSearchFor(t *testing.T) {
+// In an accepted trace, no state has two successors. The trace modules use the cursor as their
+// view, which would hide a second successor, so this test lets TLC compare whole states.
+func TestAcceptedTracesAreDeterministic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: counts the successors of every state of every accepted sample")
 	}
@@ -49,17 +48,17 @@ func TestNothingIsLeftToSearchFor(t *testing.T) {
 	}
 	q := newQueue(jobs, defaultBatch, func(j *job) int { return len(j.steps) })
 	for batch := q.take(); batch != nil; batch = q.take() {
-		q.judged(batch)
+		q.finish(batch)
 		res, err := v.tlc(context.Background(), batch, "Consumed")
 		require.NoError(t, err)
 		require.Equal(t, tlc.Pass, res.Verdict, res.Reason)
-		said, err := os.ReadFile(filepath.Join(v.o.Keep, fmt.Sprintf("%s-%d.txt", batch[0].judge.root, v.runs)))
+		said, err := os.ReadFile(filepath.Join(v.o.Keep, fmt.Sprintf("%s-%d.txt", batch[0].module.root, v.runs)))
 		require.NoError(t, err)
 		degree := outdegree.FindStringSubmatch(string(said))
-		require.NotNil(t, degree, "%s", batch[0].judge.root)
-		assert.Equal(t, "1", degree[1], "%s: the largest number of successors", batch[0].judge.root)
+		require.NotNil(t, degree, "%s", batch[0].module.root)
+		assert.Equal(t, "1", degree[1], "%s: the largest number of successors", batch[0].module.root)
 	}
 }
 
-// outdegree is what TLC says of the state graph.
+// outdegree matches TLC's statistics on the successors of states.
 var outdegree = regexp.MustCompile(`outdegree of the complete state graph is .*the maximum (\d+)`)

@@ -11,37 +11,37 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// The states that TLC printed are written into the module of the next part as they are,
-// but for sequences that grow with the trace, of ops, of stored batches, of bookmarks:
-// those are numbers in strings, as steps are, which TraceItem makes records of again.
+// This file carries the states in which TLC ended one part of a piece into the module for the
+// next part. They are written as TLA+, except for long sequences such as the log. Those are
+// encoded as strings like the steps, and TraceItem decodes them.
 
-// fewItems is how many items a sequence has at most that is written as it is.
+// fewItems is the length of the longest sequence that is written as plain TLA+.
 const fewItems = 8
 
-// itemShape is what the items of a long sequence may look like: a record of atoms, or,
-// with one field that has no name, an atom.
+// An itemShape is the type of an item of a long sequence: a record of atoms, or a single atom,
+// which has one field with an empty name.
 type itemShape struct {
 	fields  []string
-	numbers []bool // per field, whether it is a number; else it is a word
+	numbers []bool // for each field, whether it is a number or a word
 }
 
-// stretch is a part of a state: TLA+ text, and after it a long sequence, if it has items.
-type stretch struct {
+// A fragment is a part of a state: TLA+ text, followed by a long sequence if items is not nil.
+type fragment struct {
 	text  string
 	items [][]int
 }
 
-// carry takes the states apart in which a part begins.
-func (e *encoder) carry(states []tlc.Value) []stretch {
+// carry encodes the states in which a part begins.
+func (e *encoder) carry(states []tlc.Value) []fragment {
 	w := &stateWriter{e: e}
 	w.list("<<", states, ">>")
-	return append(w.done, stretch{text: w.text.String()})
+	return append(w.done, fragment{text: w.text.String()})
 }
 
 type stateWriter struct {
 	e    *encoder
 	text strings.Builder
-	done []stretch
+	done []fragment
 }
 
 func (w *stateWriter) list(open string, items []tlc.Value, end string) {
@@ -61,7 +61,7 @@ func (w *stateWriter) value(v tlc.Value) {
 		w.list("{", v.Items, "}")
 	case tlc.Tuple:
 		if items, ok := w.e.items(v); ok {
-			w.done = append(w.done, stretch{w.text.String(), items})
+			w.done = append(w.done, fragment{w.text.String(), items})
 			w.text.Reset()
 			return
 		}
@@ -88,8 +88,8 @@ func (w *stateWriter) value(v tlc.Value) {
 
 var reNumber = regexp.MustCompile(`^(-1|[0-9]+)$`)
 
-// items is a long sequence as numbers, each item its shape and then its fields; false if
-// it is short, or has items that hold more than atoms.
+// items encodes a long sequence. Each item is its shape followed by its fields. It returns false if
+// the sequence is short or has nested values.
 func (e *encoder) items(v tlc.Value) ([][]int, bool) {
 	if len(v.Items) <= fewItems {
 		return nil, false
@@ -138,7 +138,7 @@ func (e *encoder) itemShape(s itemShape) int {
 	return e.number(k)
 }
 
-// writeCarried writes, per part, the states that it begins in.
+// writeCarried defines TraceItem and TraceCarried.
 func (e *encoder) writeCarried(b *bufio.Writer, width int) {
 	if len(e.itemShapes) > 0 {
 		b.WriteString("TraceItem(t, i) ==\n    LET s == TraceNumber(t, i)\n    IN CASE ")
@@ -172,7 +172,7 @@ func (e *encoder) writeCarried(b *bufio.Writer, width int) {
 	b.WriteString("\n>>\n")
 }
 
-// reader is TLA+ that makes an item of its numbers, which begin after its shape.
+// reader returns a TLA+ expression that decodes an item of this shape.
 func (s itemShape) reader() string {
 	var parts []string
 	for i, f := range s.fields {
@@ -189,7 +189,7 @@ func (s itemShape) reader() string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// padded are items one after the other, all of the same size.
+// padded concatenates items, after padding each to size numbers.
 func padded(items [][]int, size int) []int {
 	out := make([]int, 0, size*len(items))
 	for _, it := range items {

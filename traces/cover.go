@@ -9,40 +9,40 @@ import (
 	"purgelab/impl/observe"
 )
 
-// Shown is how often traces show an action of the specification, or a situation
-// that matters to a purge.
+// Shown counts how often traces contain an action of the specification, or a situation that matters
+// to a purge.
 type Shown struct {
 	Design string `json:"design"`
 	What   string `json:"what"` // Ordered!PurgeBegin, or a situation
 	Count  int    `json:"count"`
-	First  string `json:"first,omitempty"` // the seed that showed it first, or the file
+	First  string `json:"first,omitempty"` // the seed or file of the first trace that contains it
 	Trace  string `json:"trace,omitempty"` // the name of that trace
-	// Never says why no trace can show it.
+	// Never, if not empty, says why no trace can contain it.
 	Never string `json:"never,omitempty"`
-	// Held, of an action, says what its events are held to where that is not the action.
+	// Held, if not empty, says what the action's events are checked against in place of the action.
 	Held string `json:"held,omitempty"`
 }
 
-// Missed tells whether a trace should have shown it and none did.
+// Missed reports whether a trace could contain the action or situation, but none did.
 func (s *Shown) Missed() bool { return s.Count == 0 && s.Never == "" }
 
-// groupReads is why an action is not in a trace of one replica.
+// groupReads is the reason why local pieces have no reads.
 const groupReads = "reads are validated at the group level"
 
-// noPlane and noLeader are why an action is not in a trace at all.
+// The reasons why traces omit actions of the metadata plane and of the leader.
 const (
 	noPlane  = "traces do not record the metadata plane"
 	noLeader = "traces do not record proposals or dropped entries"
 )
 
-// Why steps of a transfer are not.
+// The reasons why traces omit some actions of a snapshot transfer.
 const (
 	refuses = "it changes no state and is counted as a situation"
 	staged  = "included in the StageState that follows"
 )
 
-// never are the actions that no trace shows as steps of their own, and why.
-var never = map[string]string{
+// untraced gives the reason for each action that never appears as a step.
+var untraced = map[string]string{
 	"Advance!ListOffsets":            groupReads,
 	"Ordered!Answer":                 groupReads,
 	"OrderedGroup!RequestPurge":      noPlane,
@@ -66,30 +66,30 @@ var never = map[string]string{
 	"TransferGroup!DropOffer":        "an unused offer produces no event",
 }
 
-// folded are actions of a group that have another name than the event, because they
-// are more than it: module, event, action.
-var folded = map[string]map[observe.Action]string{
+// renamedActions maps a group module and an event to the module's action, where that has another
+// name because it combines several steps.
+var renamedActions = map[string]map[observe.Action]string{
 	"ResetRecordGroup": {Materialize: "Apply", Filtered: "Apply", ResetRecord: "PurgeLocally"},
 }
 
-// Cover counts what traces show. actions are those of the specification by module,
-// and every one that belongs to the design of a trace is in the answer, by design
-// and name, situations last.
+// Cover counts the actions and situations in traces. actions lists the specification's actions by
+// module. For each design that has a trace, the result has a row for every action, followed by a
+// row for every situation.
 func Cover(list []*Trace, actions map[string][]string) []Shown {
 	c := cover{at: map[string]int{}}
 	for _, d := range designs {
 		if !slices.ContainsFunc(list, func(t *Trace) bool { return t.Header.Design == d.name }) {
 			continue
 		}
-		for _, j := range []*judge{&d.local, &d.group} {
+		for _, j := range []*traceModule{&d.local, &d.group} {
 			if d == &advance && j.level == Group {
-				continue // those of ordered, without a purge
+				continue // its actions are a subset of ordered's
 			}
-			for _, m := range d.modules(j.level) {
+			for _, m := range []string{j.spec, j.transfer} {
 				for _, a := range actions[m] {
 					name := m + "!" + a
 					r := c.row(d, name)
-					r.Never, r.Held = never[name], bounded[j.root][observe.Action(a)]
+					r.Never, r.Held = untraced[name], weakerRules[j.root][observe.Action(a)]
 				}
 			}
 		}
@@ -121,7 +121,7 @@ func (c *cover) row(d *design, what string) *Shown {
 	return &c.rows[i]
 }
 
-// saw counts what is a row already.
+// saw counts an action or situation, if it has a row.
 func (c *cover) saw(d *design, t *Trace, what string) {
 	if i, ok := c.at[d.name+" "+what]; ok {
 		r := &c.rows[i]
@@ -130,7 +130,7 @@ func (c *cover) saw(d *design, t *Trace, what string) {
 	}
 }
 
-// origin names the seed of the run that left the trace.
+// origin returns the seed of the trace's run, or else the trace's name.
 func (t *Trace) origin() string {
 	var s struct{ Seed *uint64 }
 	if json.Unmarshal(t.Header.Settings, &s) == nil && s.Seed != nil {
@@ -141,7 +141,7 @@ func (t *Trace) origin() string {
 
 func (c *cover) trace(t *Trace) {
 	d := findDesign(t.Header.Design)
-	for _, what := range shownBy(t) {
+	for _, what := range situationsIn(t) {
 		c.saw(d, t, what)
 	}
 	for _, j := range d.jobs(t) {
@@ -151,40 +151,30 @@ func (c *cover) trace(t *Trace) {
 			}
 		}
 		for i := range j.steps {
-			if name, ok := j.steps[i].action(j.judge); ok {
+			if name, ok := j.steps[i].action(j.module); ok {
 				c.saw(d, t, name)
 			}
 		}
 	}
 }
 
-// modules are those of the specification that hold the actions of a level: that of the
-// design, and that of its transfers.
-func (d *design) modules(l Level) []string {
-	j := &d.local
-	if l == Group {
-		j = &d.group
-	}
-	return []string{j.spec, j.moves}
-}
+// transferActions are the actions that the specification's transfer modules define.
+var transferActions = []observe.Action{Compact, OfferTransfer, RefuseTransfer, StageManifest, StageState, CommitInstall, DropTransfer, CommitElsewhere}
 
-// ofTransfer are the actions of a transfer that the modules of transfers have.
-var ofTransfer = []observe.Action{Compact, OfferTransfer, RefuseTransfer, StageManifest, StageState, CommitInstall, DropTransfer, CommitElsewhere}
-
-// action is the action of the specification that the step is; false if it is one of
-// the trace module only.
-func (s *step) action(j *judge) (string, bool) {
+// action returns the specification's action for a step, as Module!Action. It returns false if only
+// the trace module has the step.
+func (s *step) action(j *traceModule) (string, bool) {
 	switch {
 	case s.ended, s.Action == NewIncarnation && !s.inferred:
 		return "", false
 	case j == &ordered.local && s.Action == Reclaim && s.Generation == 0 && s.Offset > 0:
-		return "", false // of segments below the start, which Ordered leaves out
+		return "", false // Ordered does not model the removal of segments below the start
 	}
-	if slices.Contains(ofTransfer, s.Action) {
-		return j.moves + "!" + string(s.Action), true
+	if slices.Contains(transferActions, s.Action) {
+		return j.transfer + "!" + string(s.Action), true
 	}
 	name := string(s.Action)
-	if n, ok := folded[j.spec][s.Action]; ok {
+	if n, ok := renamedActions[j.spec][s.Action]; ok {
 		name = n
 	}
 	return j.spec + "!" + name, true

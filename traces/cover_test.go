@@ -9,17 +9,17 @@ import (
 	"purgelab/traces/models"
 )
 
-// Every action of a judged module is one that a trace can show, or has a reason why
-// none can; and no reason is of an action that is not there or has an event.
+// Every action of the specification either appears in traces or is listed in untraced, and untraced
+// lists nothing else.
 func TestActionsThatNoTraceShows(t *testing.T) {
 	actions, err := models.Actions("../spec")
 	require.NoError(t, err)
 	left := map[string]bool{}
-	for name := range never {
+	for name := range untraced {
 		left[name] = true
 	}
 	for _, d := range designs {
-		for _, j := range d.judges() {
+		for _, j := range d.traceModules() {
 			if d == &advance && j.level == Group {
 				continue // that of ordered
 			}
@@ -35,10 +35,10 @@ func TestActionsThatNoTraceShows(t *testing.T) {
 			events["OrderedGroup!Propose"] = true
 			events["ResetRecordGroup!RequestPurge"] = true
 			events["Transfer!CommitElsewhere"] = true
-			for _, m := range d.modules(j.level) {
+			for _, m := range []string{j.spec, j.transfer} {
 				for _, a := range actions[m] {
 					name := m + "!" + a
-					require.Equal(t, never[name] == "", events[name], name)
+					require.Equal(t, untraced[name] == "", events[name], name)
 					delete(left, name)
 				}
 			}
@@ -47,8 +47,7 @@ func TestActionsThatNoTraceShows(t *testing.T) {
 	require.Empty(t, left)
 }
 
-// What a trace shows once is counted once, with where it came from; what it does not
-// show is missed.
+// Cover counts each occurrence once and names its trace. An action that does not occur is missed.
 func TestCover(t *testing.T) {
 	actions, err := models.Actions("../spec")
 	require.NoError(t, err)

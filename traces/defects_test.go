@@ -20,11 +20,11 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// shownDefect is a defect that a trace shows.
+// A shownDefect is a defect whose trace the specification rejects.
 type shownDefect struct {
 	design, defect string
 	property       string         // its violation on the replicas marks a run that hit the defect
-	rejected       observe.Action // the action that is not allowed; empty: differs from run to run
+	rejected       observe.Action // the rejected action, or empty if that varies between runs
 	says           string         // part of the reason
 }
 
@@ -52,14 +52,14 @@ var shown = []shownDefect{
 
 var defectsPage = flag.String("defects-page", "", "file for the table of rejected defects")
 
-// met finds a run in which the property is violated.
+// met finds a run in which the defect violates the property.
 func met(t *testing.T, design, defect, property string) *run.Result {
 	t.Helper()
 	s := run.Settings{Design: design, Ops: 150, Faults: "all", Defect: defect}
 	switch {
 	case design == "reset-record":
-		s.Replicas = 1 // more violate properties without a defect
-	case property == "AckDurable": // of power that takes what need not be durable
+		s.Replicas = 1 // larger groups violate properties even without a defect
+	case property == "AckDurable": // it needs a power loss that drops unsynced writes
 		s.Replicas, s.Messages, s.Bookmarks, s.Faults = 5, "replicated", "replicated", "power-minority"
 	}
 	for seed := range uint64(200) {

@@ -9,47 +9,45 @@ import (
 	"purgelab/model/op"
 )
 
-// design is how the traces of one purge design are read and judged.
+// A design holds what is specific to the traces of one purge design.
 type design struct {
 	name     string
-	variants []string // that its trace modules cover
+	variants []string // the variants that its trace modules support
 	// resets is true if each replica purges on its own, outside the log. Such a design has no
 	// incarnations: under a replicated policy, a power loss of all machines restarts op numbers.
 	resets bool
-	rules  []Rule // the schema of its events, one per action
-	local  judge
-	group  judge
+	rules  []Rule // the schema of its events, one rule per action
+	local  traceModule
+	group  traceModule
 }
 
-// judge is how one level of a design is judged.
-type judge struct {
+// A traceModule is the TLA+ module that validates one level of a design.
+type traceModule struct {
 	level Level
-	// root is the trace module, spec the specification's module that it extends, moves
-	// the one that has the transfers of state.
-	root, spec, moves string
-	uses              []string // modules that root extends, beside those of the specification
-	// constants of TraceData say which variants a trace is of.
-	constants []constant
-	// starts, if not nil, makes what the disks hold at the beginning of a piece
-	// whose op numbers begin anew, and of one whose are the first, as TLA+.
-	starts func(p Piece, anew bool) string
-	// log, if not nil, makes the ops that were agreed on, as TLA+, a sequence per
-	// incarnation.
+	// root is its name, spec is the specification's module that it extends, and transfer is the
+	// specification's module for snapshot transfers.
+	root, spec, transfer string
+	uses                 []string   // the other trace modules that it extends
+	constants            []constant // the constants of TraceData that select variants
+	// starts, if not nil, returns the initial disks of a piece as TLA+. restarted says that op
+	// numbers may have restarted before the piece, so that the disks need not be empty.
+	starts func(p Piece, restarted bool) string
+	// log returns the piece's entry of TraceLogs: sequences of ops as TLA+ records.
 	log func(p Piece, a *partitionLog) [][]string
-	// reason words why nothing explains a step in a state.
-	reason func(s step, f facts) string
+	// reason describes why the specification rejects a step in a state.
+	reason func(s step, f specState) string
 }
 
-// Durability policies in a header.
+// The durability policies that a header may name.
 const (
 	persisted  = "persisted"
 	replicated = "replicated"
 )
 
-// constant is true in the module of traces of a variant.
+// A constant of TraceData is TRUE for the traces of its variant.
 type constant struct{ name, variant string }
 
-// designs are those that have trace specifications, by name.
+// designs lists the designs that have trace modules.
 var designs = []*design{&ordered, &resetRecord, &advance}
 
 func findDesign(name string) *design {
@@ -60,9 +58,8 @@ func findDesign(name string) *design {
 	return designs[i]
 }
 
-func (d *design) judges() []*judge { return []*judge{&d.group, &d.local} }
+func (d *design) traceModules() []*traceModule { return []*traceModule{&d.group, &d.local} }
 
-// rule finds the rule of an action.
 func (d *design) rule(a observe.Action) (Rule, bool) {
 	for _, r := range d.rules {
 		if r.Action == a {
@@ -72,15 +69,14 @@ func (d *design) rule(a observe.Action) (Rule, bool) {
 	return Rule{}, false
 }
 
-// speaksOf tells whether the design says what an action is; of others a trace may
-// hold events all the same.
-func (d *design) speaksOf(a observe.Action) bool {
-	r, ok := d.rule(a)
-	return ok && r.Code != ""
+// has reports whether traces of the design have an action.
+func (d *design) has(a observe.Action) bool {
+	_, ok := d.rule(a)
+	return ok
 }
 
-// judgedAt tells whether the action is part of a level.
-func (d *design) judgedAt(a observe.Action, l Level) bool {
+// validatedAt reports whether events of an action are validated at a level.
+func (d *design) validatedAt(a observe.Action, l Level) bool {
 	r, _ := d.rule(a)
 	return r.fields(l) != nil
 }
@@ -102,46 +98,42 @@ func designNames() []string {
 	return names
 }
 
-// jobs makes what TLC is given of a trace.
+// jobs returns a job for each piece of a trace.
 func (d *design) jobs(t *Trace) []*job {
 	var out []*job
-	of := map[op.Partition]*partitionLog{}
+	logs := map[op.Partition]*partitionLog{}
 	for _, p := range Split(t) {
-		if of[p.Partition] == nil {
-			of[p.Partition] = logOf(t, p.Partition)
+		if logs[p.Partition] == nil {
+			logs[p.Partition] = logOf(t, p.Partition)
 		}
-		out = append(out, d.job(p, t.Header, of[p.Partition]))
+		out = append(out, d.job(p, t.Header, logs[p.Partition]))
 	}
 	return out
 }
 
-// job makes what TLC is given of a piece.
 func (d *design) job(p Piece, h Header, a *partitionLog) *job {
-	j := &job{judge: &d.group, piece: p, variant: h.Variant, messages: h.Messages != replicated, bookmarks: h.Bookmarks != replicated}
-	anew := d.resets && (h.Messages == replicated || h.Bookmarks == replicated)
+	j := &job{module: &d.group, piece: p, variant: h.Variant, messages: h.Messages != replicated, bookmarks: h.Bookmarks != replicated}
+	restarted := d.resets && (h.Messages == replicated || h.Bookmarks == replicated)
 	j.buffered, j.stores = h.Buffered, h.Stores
 	if p.Level == Local {
-		j.judge = &d.local
+		j.module = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })
 	}
 	j.steps = buildSteps(d, p, a)
-	if j.judge.log != nil {
-		j.log = j.judge.log(p, a)
-	}
-	if j.judge.starts != nil {
-		j.starts = j.judge.starts(p, anew)
+	j.log = j.module.log(p, a)
+	if j.module.starts != nil {
+		j.starts = j.module.starts(p, restarted)
 	}
 	return j
 }
 
-// has tells whether the trace of a job is of a variant.
-func (j *job) has(variant string) bool {
+// hasVariant reports whether the job's trace has a variant.
+func (j *job) hasVariant(variant string) bool {
 	return slices.Contains(strings.Split(j.variant, ","), variant)
 }
 
-// uncovered says which setting of a trace no trace specification covers yet;
-// empty if they all are.
-func (d *design) uncovered(t *Trace) string {
+// unsupported names a setting of the trace that no trace module supports, or returns "".
+func (d *design) unsupported(t *Trace) string {
 	h := t.Header
 	for _, p := range []struct{ of, policy string }{{"messages", h.Messages}, {"bookmarks", h.Bookmarks}} {
 		if p.policy != "" && p.policy != persisted && p.policy != replicated {

@@ -9,11 +9,12 @@
 //	group  all replicas of a partition against the group module: one agreed log, a
 //	       purge as one step, and the replies to clients
 //
-// Split cuts a trace into these pieces. module.go writes them as the constant module
-// TraceData, with the steps encoded as digits in strings, because TLC parses a record more
-// slowly than it validates one. The modules in tla/ move a cursor over the steps. Validate
-// batches many pieces per TLC process, and runs the rejected ones again to find the state
-// in which they stop. The *reason.go files put that state into words; they never decide.
+// Split cuts a trace into these pieces, and the builder in steps.go turns the events of each
+// into steps. module.go writes them as the constant module TraceData, with the steps encoded as
+// digits in strings, because TLC parses a record more slowly than it validates one. The modules
+// in tla/ move a cursor over the steps. Validate batches many pieces per TLC process, and runs
+// the rejected ones again to find the state in which they stop. The *reason.go files put that
+// state into words; they never decide.
 //
 // # Fields and variables
 //

@@ -21,9 +21,9 @@ func TestSchema(t *testing.T) {
 		fmt.Fprintf(&b, "\n## %s\n\n| action | level | fields | specification | code |\n|---|---|---|---|---|\n%s\n", d.name, d.table())
 	}
 	b.WriteString("\n## Events with weaker or separate rules\n\n| trace module | event | checked against |\n|---|---|---|\n")
-	for _, root := range slices.Sorted(maps.Keys(bounded)) {
-		for _, a := range slices.Sorted(maps.Keys(bounded[root])) {
-			fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", root, a, bounded[root][a])
+	for _, root := range slices.Sorted(maps.Keys(weakerRules)) {
+		for _, a := range slices.Sorted(maps.Keys(weakerRules[root])) {
+			fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", root, a, weakerRules[root][a])
 		}
 	}
 	if rewrite {
@@ -48,13 +48,10 @@ func TestManualDescribesEveryAction(t *testing.T) {
 	}
 }
 
-// table is the rules of a design as rows, but for those of which it says nothing.
+// table formats the rules of a design as Markdown rows.
 func (d *design) table() string {
 	var rows []string
 	for _, r := range d.rules {
-		if !d.speaksOf(r.Action) {
-			continue
-		}
 		var levels, fields, may []string
 		for _, l := range []Level{Local, Group} {
 			if r.fields(l) != nil {
@@ -76,8 +73,8 @@ func (d *design) table() string {
 	return strings.ReplaceAll(strings.Join(rows, "\n"), "| `` |", "| |")
 }
 
-// Every rule names an action that its specification module has, and every judged
-// event an action of the trace module of its level.
+// Every rule names an action that its specification module has, and the trace module of each level
+// takes every event that it validates.
 func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 	for _, d := range designs {
 		for _, r := range d.rules {
@@ -88,9 +85,9 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				require.NoError(t, err)
 				require.Regexp(t, regexp.MustCompile(`(?m)^\(\* ACTION `+action+`$`), string(text))
 			} else {
-				require.Empty(t, r.Spec) // a matter of consensus: the trace module says what it must
+				require.Empty(t, r.Spec) // only the trace module has a rule for it
 			}
-			for _, j := range d.judges() {
+			for _, j := range d.traceModules() {
 				if r.fields(j.level) == nil {
 					continue
 				}

@@ -17,14 +17,14 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// traceOnly are events that the trace module takes by itself: no action of the
-// specification is to be enabled for them.
+// traceOnly lists the events that only a trace module takes, so no action of the specification is
+// enabled for them.
 var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true}
 
-// TestEnabledIsWhatMayHappen: what a rejection lists as enabled holds, in every state of
-// good traces, the action that was taken there; and of each action there are states in
-// which it is not listed.
-func TestEnabledIsWhatMayHappen(t *testing.T) {
+// In every state of an accepted trace, the list of enabled actions contains the action that was
+// taken. Each action is also missing from the list in some state, so the list is not trivially
+// complete.
+func TestEnabledActions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: prints the enabled actions in every state of every accepted sample")
 	}
@@ -35,18 +35,18 @@ func TestEnabledIsWhatMayHappen(t *testing.T) {
 	require.NoError(t, err)
 	v := &validator{tool: tool, o: Options{Spec: "../spec", Modules: own, Timeout: 5 * time.Minute}}
 	var jobs []*job
-	of, from := map[*judge]*design{}, map[*job]string{}
+	of, from := map[*traceModule]*design{}, map[*job]string{}
 	for _, path := range paths {
 		tr := readSample(t, path)
 		d := findDesign(tr.Header.Design)
 		for _, j := range d.jobs(tr) {
-			jobs, of[j.judge], from[j] = append(jobs, j), d, path
+			jobs, of[j.module], from[j] = append(jobs, j), d, path
 		}
 	}
-	taken, missed := map[string]int{}, map[string]int{} // by action: states in which it was taken, is not listed
+	taken, missed := map[string]int{}, map[string]int{} // by action: the states in which it is taken, and those in which it is not listed
 	q := newQueue(jobs, defaultBatch, func(j *job) int { return len(j.steps) })
 	for batch := q.take(); batch != nil; batch = q.take() {
-		q.judged(batch)
+		q.finish(batch)
 		res, err := v.tlc(context.Background(), batch, "Told")
 		require.NoError(t, err)
 		require.Equal(t, tlc.Pass, res.Verdict, res.Reason)
@@ -69,16 +69,16 @@ func TestEnabledIsWhatMayHappen(t *testing.T) {
 			require.Len(t, listed[j], len(j.steps)+1, "%s", j.piece)
 			for i := range j.steps {
 				s, listed := &j.steps[i], listed[j][i+1]
-				for _, r := range of[j.judge].rules {
+				for _, r := range of[j.module].rules {
 					if !slices.Contains(listed, string(r.Action)) {
-						missed[j.judge.root+"!"+string(r.Action)]++
+						missed[j.module.root+"!"+string(r.Action)]++
 					}
 				}
-				if _, ok := s.action(j.judge); !ok || s.inferred || s.moved || traceOnly[s.Action] {
+				if _, ok := s.action(j.module); !ok || s.inferred || s.moved || traceOnly[s.Action] {
 					continue
 				}
-				taken[j.judge.root+"!"+string(s.Action)]++
-				assert.Contains(t, listed, string(s.Action), "%s, %s, line %d: %s", from[j], j.piece, s.Number, s.nearest(j.judge))
+				taken[j.module.root+"!"+string(s.Action)]++
+				assert.Contains(t, listed, string(s.Action), "%s, %s, line %d: %s", from[j], j.piece, s.Number, s.actionText(j.module))
 			}
 		}
 	}

@@ -9,55 +9,55 @@ import (
 	"strings"
 )
 
-// SANY, TLC's parser, takes longer for a record than TLC for judging it, and is what
-// limits the size of a batch; but a string of any length is one token of it. So steps
-// and logs are written as decimal numbers in strings, all of the same width, and the
-// module holds the operators that make records of them, which TLC does once:
+// This file encodes the steps and logs of a batch for TLC. Its parser, SANY, takes longer to
+// parse a record than TLC takes to validate it, but reads a string of any length as one token.
+// Steps and logs are therefore strings of fixed-width decimal numbers, and the module defines
+// operators that TLC evaluates once to decode them:
 //
-//	TraceNumber(t, i)  the number at place i of text t, counted from 0
-//	TraceWord(t, i)    the value that is no number, by its number
-//	TraceEvent(t, i)   the step that begins there: its shape, its fields, then
-//	                   nothing, since all steps are equally long
-//	TracePieces        per piece the steps of the part that is judged
-//	TraceCarried       per piece the states in which the part begins, none at the first
-//	TraceLogs          per piece, and in it per incarnation, the ops agreed on
+//	TraceNumber(t, i)  number i of the string t, counted from 0
+//	TraceWord(t, i)    the non-numeric value whose index is that number
+//	TraceEvent(t, i)   the step that begins there: its shape, its fields, and padding
+//	TracePieces        for each piece, the steps of its current part
+//	TraceCarried       for each piece, the states in which that part begins; empty for the first
+//	TraceLogs          for each piece, its sequences of ops
 //
-// A number n is written as n + 1, since some are -1.
+// A number n is written as n + 1, because some are -1.
 
-// encoder holds the steps and logs of a batch as numbers.
+// An encoder holds the steps and logs of a batch as numbers.
 type encoder struct {
-	shapes []shape
-	at     map[shape0]int // index in shapes
-	words  []string       // TLA+ values that are no numbers; number 0 is the first
-	wordAt map[string]int
-	pieces [][][]int // by job and step
-	logs   [][][]int // by job and incarnation
-	// What parts begin in, see carry.
-	carried    [][]stretch
+	shapes  []shape
+	shapeAt map[shapeKey]int // indexes into shapes
+	words   []string         // the non-numeric TLA+ values
+	wordAt  map[string]int
+	pieces  [][][]int // by job and step
+	logs    [][][]int // by job and sequence
+	// The states in which the parts begin; see carry.go.
+	carried    [][]fragment
 	itemShapes []itemShape
-	long       int // numbers of the longest step
-	most       int // the highest number
+	stepSize   int // the length of the longest step
+	largest    int // the largest number
 }
 
-// shape is what steps of an action have in common; shape0 tells them apart.
+// A shape is the record type of some steps. count is the number of steps that have it.
 type shape struct {
-	shape0
+	shapeKey
 	fields []string
 	count  int
 }
 
-type shape0 struct {
+// A shapeKey identifies a shape: the action, and whether the record has a key field.
+type shapeKey struct {
 	name  string
-	keyed bool // has a key
+	keyed bool
 }
 
 func encode(batch []*job) *encoder {
-	e := &encoder{at: map[shape0]int{}, wordAt: map[string]int{}}
+	e := &encoder{shapeAt: map[shapeKey]int{}, wordAt: map[string]int{}}
 	for _, j := range batch {
 		steps := make([][]int, j.to-j.from)
 		for i := range steps {
 			steps[i] = e.step(&j.steps[j.from+i])
-			e.long = max(e.long, len(steps[i]))
+			e.stepSize = max(e.stepSize, len(steps[i]))
 		}
 		e.pieces = append(e.pieces, steps)
 		logs := make([][]int, len(j.log))
@@ -73,12 +73,12 @@ func encode(batch []*job) *encoder {
 }
 
 func (e *encoder) step(s *step) []int {
-	of := shape0{s.recordName(), s.Key != "" && slices.Contains(s.reads, "key")}
-	k, ok := e.at[of]
+	of := shapeKey{s.recordName(), s.Key != "" && slices.Contains(s.reads, "key")}
+	k, ok := e.shapeAt[of]
 	if !ok {
 		k = len(e.shapes)
-		e.at[of] = k
-		e.shapes = append(e.shapes, shape{shape0: of, fields: s.fields()})
+		e.shapeAt[of] = k
+		e.shapes = append(e.shapes, shape{shapeKey: of, fields: s.fields()})
 	}
 	sh := &e.shapes[k]
 	sh.count++
@@ -99,7 +99,8 @@ func (e *encoder) step(s *step) []int {
 	return out
 }
 
-// recordName is the action of the record.
+// recordName returns the action name in the step's record. No trace module accepts a name that ends
+// in Ended.
 func (s *step) recordName() string {
 	if s.ended {
 		return string(s.Action) + "Ended"
@@ -107,13 +108,14 @@ func (s *step) recordName() string {
 	return string(s.Action)
 }
 
-// fields are those of the record: all that its rule names, but a key that it lacks.
+// fields returns the fields of the step's record: those that the module reads, without an empty
+// key.
 func (s *step) fields() []string {
 	return slices.DeleteFunc(slices.Clone(s.reads), func(f string) bool { return f == "key" && s.Key == "" })
 }
 
 func (e *encoder) number(n int) int {
-	e.most = max(e.most, n)
+	e.largest = max(e.largest, n)
 	return n
 }
 
@@ -127,22 +129,19 @@ func (e *encoder) word(text string) int {
 	return e.number(n)
 }
 
-// perText is how many steps, or ops, stand in one string: a line to look at.
+// perText is the number of steps or ops in one string, which keeps the lines readable.
 const perText = 50
 
-func (e *encoder) write(b *bufio.Writer, logs bool) {
-	width := len(strconv.Itoa(e.most + 1))
+func (e *encoder) write(b *bufio.Writer) {
+	width := len(strconv.Itoa(e.largest + 1))
 	width += width % 2
 	e.writeNumbers(b, width)
 	e.writeShapes(b)
 	texts(b, "TraceTexts", len(e.pieces), func(i int) (numbers []int, size int) {
-		return padded(e.pieces[i], e.long), e.long
+		return padded(e.pieces[i], e.stepSize), e.stepSize
 	}, width)
-	fmt.Fprintf(b, "TracePieces == [p \\in DOMAIN TraceTexts |-> TraceRead(TraceTexts[p], %d, TraceEvent)] \\o <<>>\n", e.long)
+	fmt.Fprintf(b, "TracePieces == [p \\in DOMAIN TraceTexts |-> TraceRead(TraceTexts[p], %d, TraceEvent)] \\o <<>>\n", e.stepSize)
 	e.writeCarried(b, width)
-	if !logs {
-		return
-	}
 	b.WriteString("TraceLogs == <<\n")
 	for i, list := range e.logs {
 		if i > 0 {
@@ -162,9 +161,9 @@ func (e *encoder) write(b *bufio.Writer, logs bool) {
 	b.WriteString("\n>>\n")
 }
 
-// writeNumbers writes what turns texts into numbers and words. Two digits are taken at
-// once: TLC looks for an argument among those of a function one by one, so there must not
-// be one for every number.
+// writeNumbers defines TraceNumber, TraceWord and TraceRead. TraceNumber decodes two digits at a
+// time, because TLC searches the domain of a function linearly and a table of all numbers would be
+// slow.
 func (e *encoder) writeNumbers(b *bufio.Writer, width int) {
 	b.WriteString(`TraceDigit == [c \in {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"} |->
     CASE c = "0" -> 0 [] c = "1" -> 1 [] c = "2" -> 2 [] c = "3" -> 3 [] c = "4" -> 4
@@ -178,8 +177,8 @@ TracePair == [t \in {x \o y : x, y \in DOMAIN TraceDigit} |-> 10 * TraceDigit[Su
 	fmt.Fprintf(b, "TraceNumber(t, i) == %s - 1\n", strings.TrimPrefix(number, "100 * (0) + "))
 	fmt.Fprintf(b, "TraceWords == <<%s>>\n", strings.Join(e.words, ",\n"))
 	b.WriteString("TraceWord(t, i) == TraceWords[TraceNumber(t, i) + 1]\n")
-	// The items of a sequence of texts, each of size numbers. Appending nothing makes
-	// TLC evaluate them at once.
+	// TraceRead decodes a sequence of strings into items of size numbers each. Appending the empty
+	// sequence makes TLC evaluate the items once instead of lazily.
 	fmt.Fprintf(b, `TraceRead(texts, size, Item(_, _)) ==
     LET full == %d * (Len(texts) - 1)
     IN IF texts = <<>> THEN <<>>
@@ -188,7 +187,7 @@ TracePair == [t \in {x \o y : x, y \in DOMAIN TraceDigit} |-> 10 * TraceDigit[Su
 `, perText, width)
 }
 
-// writeShapes writes what makes records of steps, those seen most first.
+// writeShapes defines TraceEvent, with the most frequent shapes first.
 func (e *encoder) writeShapes(b *bufio.Writer) {
 	order := make([]int, len(e.shapes))
 	for k := range order {
@@ -213,7 +212,7 @@ func (e *encoder) writeShapes(b *bufio.Writer) {
 	b.WriteString("\n")
 }
 
-// texts writes a definition of n sequences of texts.
+// texts defines name as a sequence of n sequences of strings.
 func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, size int), width int) {
 	b.WriteString(name + " == <<\n")
 	for i := range n {
@@ -226,7 +225,7 @@ func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, s
 	b.WriteString("\n>>\n")
 }
 
-// text writes numbers as a sequence of texts, each of perText items of size numbers.
+// text writes numbers as a sequence of strings. Each string holds perText items of size numbers.
 func text(b *bufio.Writer, numbers []int, size, width int) {
 	b.WriteString("<<")
 	first := true

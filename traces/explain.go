@@ -47,7 +47,7 @@ func (r Rejection) Explain(file string) string {
 	return b.String()
 }
 
-// stateLines prints the state one field a line.
+// stateLines formats a state with one field on each line.
 func stateLines(state tlc.Value) []string {
 	var out []string
 	for i, k := range state.Keys {
@@ -83,20 +83,19 @@ func bookmarksText(v tlc.Value) string {
 	return "{" + strings.Join(parts, " ") + "}"
 }
 
-// recordFields spells out the fields of the records that the trace modules read, by the
-// event's own field names where there is one.
+// recordFields maps the short field names of the trace modules to the names that messages use.
 var recordFields = map[string]string{
 	"op": "op", "r": "replica", "t": "term", "o": "offset", "n": "count", "g": "gen", "f": "front", "l": "last",
 	"b": "boundary", "x": "resetting", "ap": "applied", "st": "start", "en": "end", "q": "requested-gen",
 	"u": "inferred", "ai": "common-incarnation", "ag": "common-gen", "ao": "common-offset",
 }
 
-// nearest formats the action of the specification that the step names, with the values
-// that the trace module reads.
-func (s *step) nearest(j *judge) string {
+// actionText formats the specification's action for a step, with the values that the trace module
+// reads.
+func (s *step) actionText(j *traceModule) string {
 	name, ok := s.action(j)
 	if !ok {
-		name = j.root + "!" + string(s.Action) // of the trace module only
+		name = j.root + "!" + string(s.Action) // the specification has no such action
 	}
 	var parts []string
 	for _, f := range s.reads {
@@ -116,24 +115,23 @@ func (s *step) nearest(j *judge) string {
 	return name + "(" + strings.Join(parts, ", ") + ")"
 }
 
-// shown are the facts after a step, by name.
-var shown = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
+// stateFields maps the fields of a replica's state to their short names.
+var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
 
-// shows tells whether the trace module compares a fact after the step. Of some actions
-// the generation is a parameter and not that of the era.
-func (s *step) shows(fact string) bool {
-	if fact == "gen" {
+// compares reports whether the trace module compares a field of the replica's state after the step.
+// For some actions, gen is a parameter instead.
+func (s *step) compares(name string) bool {
+	if name == "gen" {
 		switch s.Action {
 		case PurgeBegin, PurgeSwitch, PurgeDuplicate, Reclaim, ResetFrontier, Commit:
 			return false
 		}
 	}
-	return slices.Contains(s.reads, shown[fact])
+	return slices.Contains(s.reads, stateFields[name])
 }
 
-// after is what the action of a step leads to from the state before it, if it can
-// happen: most leave the facts as they are.
-func (f facts) after(s step) (out struct{ applied, gen, start, end int64 }) {
+// after returns the state that a step would lead to. Most actions leave it unchanged.
+func (f specState) after(s step) (out struct{ applied, gen, start, end int64 }) {
 	out.applied, out.gen = f.number("now", "applied"), f.number("now", "gen")
 	out.start, out.end = f.number("now", "start"), f.number("now", "end")
 	switch s.Action {
@@ -151,7 +149,7 @@ func (f facts) after(s step) (out struct{ applied, gen, start, end int64 }) {
 		out.applied = int64(s.Op)
 	case PurgeComplete:
 		if f.text("purge", "step") != "" {
-			break // of reset-record: the messages were reset before
+			break // under reset-record, ResetRecord has already reset the offsets
 		}
 		out.applied, out.gen, out.start, out.end = int64(s.Op), int64(s.Generation), 0, 0
 	case ResetRecord:

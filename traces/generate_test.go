@@ -13,10 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// toy is a group of replicas as naive as can be: one agreed log, and replicas
-// that apply it at their own pace and crash between any two durable steps. It
-// knows nothing of how the implementation does things, only what is legal, and
-// serves to try the trace modules.
+// A toy is a minimal replica group that generates valid traces independently of the implementation.
+// Its replicas apply one log at their own pace, and crash between any two durable steps.
 type toy struct {
 	r       *rand.Rand
 	w       *Writer
@@ -80,8 +78,7 @@ func (t *toy) emit(p *toyReplica, e observe.Event) {
 	t.w.Observe(e)
 }
 
-// lead lets a replica begin to lead, in a term of its own, which an op without effect
-// begins.
+// lead makes a replica the leader of a new term, which begins with an empty op.
 func (t *toy) lead(p *toyReplica) {
 	t.term++
 	p.leads = true
@@ -148,7 +145,7 @@ func (t *toy) boot(p *toyReplica) {
 	t.emit(p, e)
 }
 
-// apply takes the next step of replica p: a durable step of a purge is one.
+// apply performs the next step of replica p: one op, or one durable step of a purge.
 func (t *toy) apply(p *toyReplica) {
 	i := int(p.applied) - firstOp
 	if i >= len(t.log) {

@@ -2,8 +2,8 @@ package traces
 
 import "fmt"
 
-// holds tells whether a set of numbers has one.
-func (f facts) holds(set string, n int64) bool {
+// holds reports whether the set in a field of the state contains n.
+func (f specState) holds(set string, n int64) bool {
 	v, _ := f.state.Field(set)
 	for _, x := range v.Items {
 		if x.Text == fmt.Sprint(n) {
@@ -15,11 +15,11 @@ func (f facts) holds(set string, n int64) bool {
 
 // leaderReason describes a violation of the rules in TraceTold.tla: which replica applies
 // an op first, the op's term, and which replica may answer.
-func leaderReason(s step, f facts) string {
+func leaderReason(s step, f specState) string {
 	comes, commit := f.number("comes"), f.number("commit")
 	switch {
 	case s.ended:
-	case s.Action == Commit && s.moved: // told of a later moment
+	case s.Action == Commit && s.moved: // its state belongs to another point of the piece
 	case comes > 0 && comes != int64(s.Replica):
 		return fmt.Sprintf("replica %d reported the Commit of op %d and must apply it next, but this event is from replica %d", comes, commit, s.Replica)
 	case s.Action == Commit && !s.moved && int64(s.Op) == commit+1:
@@ -32,7 +32,7 @@ func leaderReason(s step, f facts) string {
 	return ""
 }
 
-func termReason(s step, f facts) string {
+func termReason(s step, f specState) string {
 	term := f.number("term")
 	switch {
 	case int64(s.Term) < term:

@@ -12,24 +12,22 @@ import (
 // dataModule is the name of the constant module that holds the events.
 const dataModule = "TraceData"
 
-// firstOp is the op that every partition starts with: the bootstrap.
+// firstOp is the number of the bootstrap op, with which every partition starts.
 const firstOp = 1
 
-// writeModule writes the steps of pieces that one module judges as a TLA+ module
-// of constants. What is long in it is text, see encoder, which TLC turns into
-// records when it begins.
-func writeModule(w io.Writer, judge *judge, batch []*job) error {
+// writeModule writes the module TraceData for a batch of jobs that share a trace module.
+func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	b := bufio.NewWriterSize(w, 1<<16)
-	fmt.Fprintf(b, "---- MODULE %s ----\n\\* Written from traces; see %s.\nEXTENDS Integers, Sequences, TLC\nTraceFirst == %d\n", dataModule, judge.root, firstOp)
+	fmt.Fprintf(b, "---- MODULE %s ----\n\\* Written from traces; see %s.\nEXTENDS Integers, Sequences, TLC\nTraceFirst == %d\n", dataModule, module.root, firstOp)
 	fmt.Fprintf(b, "TraceKeys == {%s}\n", strings.Join(quoted(batch[0].kind.keys), ", "))
 	fmt.Fprintf(b, "TraceReplicas == 1 .. %d\n", batch[0].kind.replicas)
-	for _, c := range judge.constants {
-		fmt.Fprintf(b, "%s == %s\n", c.name, truth(batch[0].has(c.variant)))
+	for _, c := range module.constants {
+		fmt.Fprintf(b, "%s == %s\n", c.name, tlaBool(batch[0].hasVariant(c.variant)))
 	}
 	fmt.Fprintf(b, "TraceFrom == <<%s>>\n", strings.Join(reachedOf(batch), ", "))
-	fmt.Fprintf(b, "TraceGoesOn == <<%s>>\n", strings.Join(goesOn(batch), ", "))
+	fmt.Fprintf(b, "TraceGoesOn == <<%s>>\n", strings.Join(continued(batch), ", "))
 	fmt.Fprintf(b, "TracePolicies == <<%s>>\n", strings.Join(policiesOf(batch), ", "))
-	if judge.starts != nil {
+	if module.starts != nil {
 		b.WriteString("TraceStarts == <<")
 		for i, j := range batch {
 			if i > 0 {
@@ -39,12 +37,12 @@ func writeModule(w io.Writer, judge *judge, batch []*job) error {
 		}
 		b.WriteString(">>\n")
 	}
-	encode(batch).write(b, judge.log != nil)
+	encode(batch).write(b)
 	b.WriteString("====\n")
 	return b.Flush()
 }
 
-// reachedOf is, per part, its step from which on states are told.
+// reachedOf returns, for each job, the step of its part from which TLC prints its states.
 func reachedOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -53,16 +51,16 @@ func reachedOf(batch []*job) []string {
 	return out
 }
 
-// goesOn says, per part, whether another one follows.
-func goesOn(batch []*job) []string {
+// continued returns, for each job, whether another part follows the current one.
+func continued(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
-		out[i] = truth(!j.last())
+		out[i] = tlaBool(!j.last())
 	}
 	return out
 }
 
-func truth(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
+func tlaBool(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
 
 // policiesOf returns a record for each job: the durability policies, where writes are buffered,
 // and whether leaders are elected, which they are not when a driver decides what commits.
@@ -74,7 +72,7 @@ func policiesOf(batch []*job) []string {
 			stores = append(stores, strconv.Itoa(r))
 		}
 		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}]",
-			truth(j.messages), truth(j.bookmarks), truth(j.elects()), truth(j.buffered), strings.Join(stores, ", "))
+			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "))
 	}
 	return out
 }
@@ -91,7 +89,7 @@ func quoted(words []string) []string {
 	return out
 }
 
-// keysOf lists the owners of bookmarks that the steps name, sorted.
+// keysOf returns the sorted bookmark keys of all steps.
 func keysOf(batch []*job) []string {
 	seen := map[string]bool{}
 	var out []string
@@ -109,7 +107,7 @@ func keysOf(batch []*job) []string {
 	return out
 }
 
-// number is the value of a field of the record.
+// number returns a numeric field of the step's record, by its short name.
 func (s *step) number(field string) int64 {
 	switch field {
 	case "op":

@@ -25,8 +25,7 @@ var (
 	mutationsPage = flag.String("mutations-page", "", "file for the table")
 )
 
-// mutated are runs whose traces are mutated: good ones, each design, policy and size
-// among them.
+// mutated lists the runs whose traces are mutated. They cover each design, policy and group size.
 var mutated = []run.Settings{
 	{Design: "ordered", Replicas: 1, Faults: "all", Seed: 1},
 	{Design: "ordered", Replicas: 3, Faults: "all", Seed: 5},
@@ -50,11 +49,11 @@ type mutant struct {
 	change string // of a field: from what to what, in which line
 	text   []byte
 	name   string
-	in     *text // that was changed, at line at
+	in     *text // the original trace; the change is at line at
 	at     int
 }
 
-// text is a trace as lines, and as what they say.
+// A text is a trace as raw lines and as decoded JSON objects.
 type text struct {
 	name  string
 	lines [][]byte
@@ -86,8 +85,8 @@ func (x *text) mutant(of, what string, at int, lines [][]byte) mutant {
 	return mutant{of: of, what: what, in: x, at: at, text: append(bytes.Join(lines, []byte("\n")), '\n'), name: fmt.Sprintf("%s:%d: %s of %s", x.name, at+1, of, what)}
 }
 
-// field gives one field of a random event another value: that of another event, or, if
-// all have the same, one beside it.
+// field changes one field of a random event to its value in another event or, if all events agree,
+// to a neighbouring value.
 func (x *text) field(t *testing.T, r *rand.Rand) mutant {
 	i := 1 + r.IntN(len(x.lines)-1)
 	e := maps.Clone(x.said[i])
@@ -119,7 +118,7 @@ func (x *text) field(t *testing.T, r *rand.Rand) mutant {
 	return m
 }
 
-// lost leaves out an event; the header may count the others.
+// lost removes one event. If counted is set, it corrects the count in the header.
 func (x *text) lost(t *testing.T, r *rand.Rand, counted bool) mutant {
 	i := 1 + r.IntN(len(x.lines)-1)
 	lines := slices.Delete(slices.Clone(x.lines), i, i+1)
@@ -128,8 +127,8 @@ func (x *text) lost(t *testing.T, r *rand.Rand, counted bool) mutant {
 	return m
 }
 
-// cut leaves out all events from one on, behind the first op that took effect; the header
-// may count the others.
+// cut truncates the trace somewhere after the first Materialize. If counted is set, it corrects the
+// count in the header.
 func (x *text) cut(t *testing.T, r *rand.Rand, counted bool) mutant {
 	first := 1 + slices.IndexFunc(x.said, func(e map[string]any) bool { return e["action"] == "Materialize" })
 	i := first + r.IntN(len(x.lines)-first)
@@ -172,8 +171,7 @@ func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 	}
 }
 
-// TestMutations: a good trace that is changed in one place is accepted no more, but
-// for changes of which the table says why they are.
+// A valid trace with one mutation is no longer accepted, unless the table unnoticed explains why.
 func TestMutations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: random corruptions of traces; TestSamples covers chosen ones")
@@ -182,7 +180,7 @@ func TestMutations(t *testing.T) {
 	for _, s := range mutated {
 		texts = append(texts, textOf(t, s))
 	}
-	// A kind has draws of its own, so that few changes are the first of many.
+	// Each kind of mutation has its own generator, so a short run is a prefix of a long one.
 	draws := func(kind uint64, change func(*text, *rand.Rand) mutant) func() mutant {
 		r := rand.New(rand.NewPCG(1, kind))
 		return func() mutant { return change(&texts[r.IntN(len(texts))], r) }
@@ -235,7 +233,7 @@ func TestMutations(t *testing.T) {
 	t.Logf("%s", table.page())
 	for of, least := range leastNoticed {
 		if *mutations < 1000 {
-			least -= 15 // few say little of the share
+			least -= 15 // a small sample varies more
 		}
 		caught, count := table.caught(of), table.total(of)
 		require.GreaterOrEqual(t, caught*100, least*count, "%s: %d of %d are noticed", of, caught, count)

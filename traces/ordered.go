@@ -1,11 +1,11 @@
 package traces
 
-// ordered: one replica against Ordered, durable step by durable step; the group
-// against OrderedGroup.
+// ordered validates each durable step of a replica against Ordered, and the group against
+// OrderedGroup.
 var ordered = design{
 	name:  "ordered",
-	local: judge{level: Local, moves: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
-	group: judge{level: Group, moves: "TransferGroup", root: "TraceOrderedGroup", uses: words("TraceTold"), spec: "OrderedGroup", log: groupLogs, reason: groupReason},
+	local: traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
+	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceOrderedGroup", uses: words("TraceTold"), spec: "OrderedGroup", log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n g u ap st en"),

@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPartsSayWhatTheWholeSays: some good and bad samples of every module are judged whole, and
-// with their ends cut into parts of a few steps. Each report is the same.
-func TestPartsSayWhatTheWholeSays(t *testing.T) {
+// Accepted and rejected samples of every module get the same report whether they are validated
+// whole or in short parts.
+func TestPartsGiveTheSameReports(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: starts TLC once per part of every trace module; TestInterruptedBetweenParts covers parts")
 	}
-	const parts = 2 // after a first one that is long: each takes a process
+	const parts = 2 // short parts after a long first one; each costs a TLC process
 	sizes := []int{1, 2, 3, 7}
 	good, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestPartsSayWhatTheWholeSays(t *testing.T) {
 	got, err := Validate(context.Background(), tool, Options{Spec: "../spec", Jobs: 2, Timeout: 5 * time.Minute, cut: func(j *job) int {
 		n := size[j.trace]
 		if j.from > 0 {
-			carried[j.judge.root]++
+			carried[j.module.root]++
 			return min(j.from+n, len(j.steps))
 		}
 		return max(len(j.steps)-parts*n, min(n, len(j.steps)))
@@ -49,13 +49,13 @@ func TestPartsSayWhatTheWholeSays(t *testing.T) {
 		assert.Equal(t, want[r.Trace], r, "%s in parts of %d", r.Trace, size[i])
 	}
 	for _, d := range designs {
-		for _, judge := range d.judges() {
-			require.Greater(t, carried[judge.root], 3, judge.root)
+		for _, module := range d.traceModules() {
+			require.Greater(t, carried[module.root], 3, module.root)
 		}
 	}
 }
 
-// every is every nth of a list.
+// every returns every nth element of a list.
 func every(n int, list []string) (out []string) {
 	for i := 0; i < len(list); i += n {
 		out = append(out, list[i])

@@ -8,37 +8,37 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// job is a piece on its way through TLC. A long one is judged in parts, one after the
-// other: each begins in the states in which TLC ended the one before.
+// A job is the validation of one piece. A long piece is validated in consecutive parts, each of
+// which begins in the states in which TLC ended the previous one.
 type job struct {
-	trace   int
-	judge   *judge
+	trace   int // an index into the list given to Validate
+	module  *traceModule
 	piece   Piece
-	variant string // of the trace
+	variant string
 	// Whether messages and bookmarks are persisted before they are acknowledged.
 	messages, bookmarks bool
 	buffered            bool  // see Header
-	stores              []int // of the piece's replicas
+	stores              []int // the piece's replicas that keep messages in a database
 	steps               []step
-	log                 [][]string // of a group piece: the committed ops, as TLA+, by incarnation
-	starts              string     // what the disks hold at the beginning, as TLA+
-	kind                *kind
+	log                 [][]string // see traceModule.log
+	starts              string     // see traceModule.starts
+	kind                *batchKind
 
-	from, to int         // the part: steps[from:to]
-	carried  []tlc.Value // the states in which it begins; of the first part none
-	left     []tlc.Value // the states in which TLC ended it
-	accepted bool        // the part is
-	done     bool        // and it was the last one
-	reached  int         // the last step that is known to be explained
-	reason   string      // why undecided
+	from, to int         // the current part is steps[from:to]
+	carried  []tlc.Value // the states in which it begins; nil for the first part
+	final    []tlc.Value // the states in which TLC ended it
+	accepted bool        // the current part is accepted
+	done     bool        // the last part is accepted
+	reached  int         // the furthest step that TLC is known to have reached
+	reason   string      // why the job is undecided
 	reject   *Rejection
 }
 
-// last tells whether the part that is judged is the last one.
+// last reports whether the current part is the last one.
 func (j *job) last() bool { return j.to == len(j.steps) }
 
-// ended notes that TLC came to the end of the part, and in which state: as text in a
-// string, for TLC breaks anything else into lines, slowly.
+// ended records that TLC accepted the current part and ended in the given state. The state is
+// printed inside a string, because TLC is slow at wrapping other values into lines.
 func (j *job) ended(state tlc.Value) error {
 	j.accepted = true
 	if j.last() {
@@ -51,38 +51,39 @@ func (j *job) ended(state tlc.Value) error {
 	}
 	v, err := tlc.ParseValue(text)
 	if err == nil {
-		j.left = append(j.left, v)
+		j.final = append(j.final, v)
 	}
 	return err
 }
 
-// kind is what jobs have in common that one module with the same constants judges: the
-// variant and, of a group, how many replicas there are, which is what a majority is of.
-type kind struct {
-	judge    *judge
+// A batchKind holds the jobs that can share a TLC process. They have the same trace module and
+// variant and, at the group level, the same number of replicas.
+type batchKind struct {
+	module   *traceModule
 	variant  string
 	replicas int
-	// keys are the owners of bookmarks in any of them: a state has a value for each, and
-	// who shares a process with whom changes from part to part.
+	// keys are the bookmark keys of all these jobs, not only of one batch. A carried state has a
+	// value for each key, and the next part of a job may be batched with other jobs.
 	keys []string
-	jobs []*job // whose next part may be judged
+	jobs []*job // the jobs whose next part is ready
 }
 
-// kinds sorts jobs by kind. Those of the groups come first: each of their steps costs more.
-func kinds(jobs []*job) []*kind {
-	var out []*kind
+// kinds groups jobs by batchKind. Within a design the group level comes first, because its steps
+// cost more.
+func kinds(jobs []*job) []*batchKind {
+	var out []*batchKind
 	for _, d := range designs {
-		for _, judge := range d.judges() {
+		for _, module := range d.traceModules() {
 			for _, j := range jobs {
-				if j.judge != judge {
+				if j.module != module {
 					continue
 				}
-				k := kind{judge: judge, variant: j.variant}
-				if judge.level == Group {
+				k := batchKind{module: module, variant: j.variant}
+				if module.level == Group {
 					k.replicas = j.piece.Replicas
 				}
-				i := slices.IndexFunc(out, func(o *kind) bool {
-					return o.judge == k.judge && o.variant == k.variant && o.replicas == k.replicas
+				i := slices.IndexFunc(out, func(o *batchKind) bool {
+					return o.module == k.module && o.variant == k.variant && o.replicas == k.replicas
 				})
 				if i < 0 {
 					i = len(out)
@@ -99,16 +100,16 @@ func kinds(jobs []*job) []*kind {
 	return out
 }
 
-// queue hands out what may be judged: the first part of every job, and each later one
-// once the part before was accepted. Parts of many pieces share a process.
+// A queue hands out batches of parts. The first part of every job is ready at once, and each later
+// part once the previous one is accepted.
 type queue struct {
-	kinds []*kind
-	limit int            // steps of a batch
-	cut   func(*job) int // where the part ends that begins at j.from
+	kinds []*batchKind
+	limit int            // the most steps in a batch
+	cut   func(*job) int // returns the end of the part that begins at j.from
 
-	mu    sync.Mutex
-	more  *sync.Cond
-	under int // batches that are judged
+	mu       sync.Mutex
+	more     *sync.Cond
+	inFlight int // the batches that are taken and not finished
 }
 
 func newQueue(jobs []*job, limit int, cut func(*job) int) *queue {
@@ -117,26 +118,26 @@ func newQueue(jobs []*job, limit int, cut func(*job) int) *queue {
 	return q
 }
 
-// take returns parts of one kind, at most limit steps unless a single one has more; nil
-// if nothing is left to do. Who takes a batch has to call judged.
+// take returns a batch of at most limit steps, unless a single part is longer. It returns nil when
+// all jobs are finished. The caller must pass each batch to finish.
 func (q *queue) take() []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for {
 		for _, k := range q.kinds {
 			if len(k.jobs) > 0 {
-				q.under++
+				q.inFlight++
 				return q.batch(k)
 			}
 		}
-		if q.under == 0 {
+		if q.inFlight == 0 {
 			return nil
 		}
 		q.more.Wait()
 	}
 }
 
-func (q *queue) batch(k *kind) []*job {
+func (q *queue) batch(k *batchKind) []*job {
 	n, size := 0, 0
 	for _, j := range k.jobs {
 		j.to = q.cut(j)
@@ -150,19 +151,19 @@ func (q *queue) batch(k *kind) []*job {
 	return batch
 }
 
-// judged takes back a batch and says how many steps nobody has to judge any more. The
-// next part of a job waits only if this one was accepted.
-func (q *queue) judged(batch []*job) (steps int) {
+// finish takes back a batch, and queues the next part of each job whose part was accepted. It
+// returns the number of steps that no longer need validation.
+func (q *queue) finish(batch []*job) (steps int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.under--
+	q.inFlight--
 	for _, j := range batch {
 		if !j.accepted || j.done {
 			steps += len(j.steps) - j.from
 			continue
 		}
 		steps += j.to - j.from
-		j.from, j.carried, j.left, j.accepted = j.to, j.left, nil, false
+		j.from, j.carried, j.final, j.accepted = j.to, j.final, nil, false
 		j.kind.jobs = append(j.kind.jobs, j)
 	}
 	q.more.Broadcast()

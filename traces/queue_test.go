@@ -6,10 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestBatchesAreBounded: a batch holds parts up to the limit, but one that is larger goes
-// alone.
+// A batch holds parts up to the limit. A part that exceeds the limit gets a batch of its own.
 func TestBatchesAreBounded(t *testing.T) {
-	k := new(kind)
+	k := new(batchKind)
 	for _, n := range []int{4, 6, 1, 30, 5, 5} {
 		k.jobs = append(k.jobs, &job{kind: k, steps: make([]step, n)})
 	}

@@ -16,10 +16,10 @@ import (
 	"purgelab/linearizability/strictjson"
 )
 
-// maxInt is the largest integer that TLC knows.
+// maxInt is the largest integer that TLC supports.
 const maxInt = 1<<31 - 1
 
-// LineError is what is wrong with a trace, and where.
+// LineError reports a malformed trace, with the file and line.
 type LineError struct {
 	File string
 	Line int
@@ -39,9 +39,8 @@ func ReadFile(path string) (*Trace, error) {
 	return Read(f, path)
 }
 
-// Read reads a trace and refuses, with a LineError, whatever the schema does
-// not have: an unknown field or action, a missing field, null, a fraction, a
-// number that TLC cannot hold, time that runs backwards.
+// Read reads a trace. It returns a LineError for anything outside the schema: an unknown field or
+// action, a missing field, null, a fraction, a number too large for TLC, or a decreasing time.
 func Read(r io.Reader, name string) (*Trace, error) {
 	in := strictjson.NewLines(r)
 	t := &Trace{Name: name}
@@ -57,7 +56,7 @@ func Read(r io.Reader, name string) (*Trace, error) {
 			continue
 		}
 		var e observe.Event
-		if err := strict(in.Bytes(), &e); err != nil {
+		if err := decodeEvent(in.Bytes(), &e); err != nil {
 			return fail(in.Explain(err))
 		}
 		if err := t.Header.check(e); err != nil {
@@ -82,11 +81,12 @@ func Read(r io.Reader, name string) (*Trace, error) {
 	return t, nil
 }
 
-// behaviourFormat heads the files of traces/behaviours.
+// behaviourFormat is the format name of package behaviours, whose files are easily mistaken for
+// traces.
 const behaviourFormat = "purgelab-behaviour"
 
-// What a header may say there is: each has a place of its own in what is judged.
-const mostReplicas, mostPartitions = 99, 9999
+// Limits on the header, because validation allocates state for each replica and partition.
+const maxReplicas, maxPartitions = 99, 9999
 
 const headerHelp = `the first line must be a header such as {"format":"purgelab-trace","version":1,"design":"ordered","replicas":1,"partitions":1}`
 
@@ -117,10 +117,10 @@ func readHeader(line []byte, h *Header) error {
 		return fmt.Errorf("header: version %d: must be %d", h.Version, Version)
 	case findDesign(h.Design) == nil:
 		return fmt.Errorf("header: design %q: must be one of %s", h.Design, strings.Join(designNames(), ", "))
-	case h.Replicas < 1 || h.Replicas > mostReplicas:
-		return fmt.Errorf("header: replicas %d: must be between 1 and %d", h.Replicas, mostReplicas)
-	case h.Partitions < 1 || h.Partitions > mostPartitions:
-		return fmt.Errorf("header: partitions %d: must be between 1 and %d", h.Partitions, mostPartitions)
+	case h.Replicas < 1 || h.Replicas > maxReplicas:
+		return fmt.Errorf("header: replicas %d: must be between 1 and %d", h.Replicas, maxReplicas)
+	case h.Partitions < 1 || h.Partitions > maxPartitions:
+		return fmt.Errorf("header: partitions %d: must be between 1 and %d", h.Partitions, maxPartitions)
 	case slices.ContainsFunc(h.Stores, func(r int) bool { return r < 1 || r > h.Replicas }):
 		return fmt.Errorf("header: stores %v: each must be a replica between 1 and %d", h.Stores, h.Replicas)
 	case len(h.Stores) > 0 && h.Design == resetRecord.name:
@@ -129,9 +129,9 @@ func readHeader(line []byte, h *Header) error {
 	return nil
 }
 
-// eventFields are the JSON names of the fields of an event and whether each is
-// text. always are those that are never left out.
-var eventFields, always = func() (map[string]bool, []string) {
+// eventFields maps the JSON name of each event field to whether it is a string. requiredFields
+// lists those that every event must have.
+var eventFields, requiredFields = func() (map[string]bool, []string) {
 	text := map[string]bool{}
 	var must []string
 	t := reflect.TypeFor[observe.Event]()
@@ -148,8 +148,8 @@ var eventFields, always = func() (map[string]bool, []string) {
 	return text, must
 }()
 
-// strict decodes one event, and says which field is wrong and why.
-func strict(line []byte, e *observe.Event) error {
+// decodeEvent decodes one event. Its error names the field that is wrong.
+func decodeEvent(line []byte, e *observe.Event) error {
 	if line[0] != '{' {
 		return errNotObject
 	}
@@ -171,9 +171,9 @@ func strict(line []byte, e *observe.Event) error {
 			return err
 		}
 	}
-	for _, name := range always {
+	for _, name := range requiredFields {
 		if _, ok := fields[name]; !ok {
-			return fmt.Errorf("missing field %q; every event has %s, even where they are 0", name, strings.Join(always, ", "))
+			return fmt.Errorf("missing field %q; every event has %s, even where they are 0", name, strings.Join(requiredFields, ", "))
 		}
 	}
 	return json.Unmarshal(line, e)

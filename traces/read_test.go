@@ -72,8 +72,7 @@ func TestMalformedTraces(t *testing.T) {
 	require.Empty(t, Split(tr), "a trace without a materialized op says nothing")
 }
 
-// Whatever legal events are written come back as they were, except that a
-// commit is told once.
+// Valid events are read back as they were written, except that a repeated Commit is written once.
 func TestRoundTrip(t *testing.T) {
 	for _, d := range designs {
 		f := fuzz.NewWithSeed(1).NilChance(0)
@@ -104,14 +103,14 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// legal keeps of a random event what the rule allows.
+// legal zeroes the fields of a random event that the rule does not allow.
 func legal(r Rule, e observe.Event, i int) observe.Event {
 	small := func(n uint64) uint64 { return n%1000 + 1 }
 	out := observe.Event{
 		Time: int64(i), Replica: i%3 + 1, Partition: e.Partition % 2, Action: r.Action, Generation: e.Generation%9 + 1,
 		Applied: e.Applied % 1000, Start: 1, End: 2,
 	}
-	if r.down() {
+	if r.leavesDown() {
 		out.Generation, out.Applied, out.Start, out.End = 0, 0, 0, 0
 	}
 	for _, name := range append(append([]string{}, r.Needs...), r.May...) {
@@ -142,11 +141,11 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 			}
 		}
 	}
-	if r.takesEffect() {
+	if r.hasOpKind() {
 		out.Offset, out.Count = 0, 0
 		switch out.Kind {
 		case "append":
-			if out.Count = 2; !r.asks() {
+			if out.Count = 2; !r.isRequest() {
 				out.Offset = 3
 			}
 		case "store":
@@ -158,8 +157,8 @@ func legal(r Rule, e observe.Event, i int) observe.Event {
 	return out
 }
 
-// A commit that two replicas tell differently is written twice: the
-// specification has to see it.
+// If two replicas report different ops for one number, both Commits are written, so that the
+// specification can reject them.
 func TestDifferingCommitsAreKept(t *testing.T) {
 	var buf bytes.Buffer
 	w := NewWriter(&buf, Header{Design: "ordered", Replicas: 3, Partitions: 1})

@@ -10,10 +10,10 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// facts reads numbers and words out of the state that the specification told.
-type facts struct{ state tlc.Value }
+// specState reads values from a state that TLC printed. A missing value reads as "" or -1.
+type specState struct{ state tlc.Value }
 
-func (f facts) text(path ...string) string {
+func (f specState) text(path ...string) string {
 	v := f.state
 	for _, p := range path {
 		next, ok := v.Field(p)
@@ -25,10 +25,10 @@ func (f facts) text(path ...string) string {
 	return strings.Trim(v.String(), `"`)
 }
 
-// op words an op of the specification, which is a record there.
-func (f facts) op(path string) string {
+// op describes the op record in a field of the state.
+func (f specState) op(path string) string {
 	v, _ := f.state.Field(path)
-	o := facts{v}
+	o := specState{v}
 	return opText(o.text("k"), o.text("key"), o.number("n"), o.number("o"), o.number("g"))
 }
 
@@ -52,7 +52,7 @@ func opText(kind, key string, count, offset, gen int64) string {
 	return kind
 }
 
-func (f facts) number(path ...string) int64 {
+func (f specState) number(path ...string) int64 {
 	n, err := strconv.ParseInt(f.text(path...), 10, 64)
 	if err != nil {
 		return -1
@@ -60,11 +60,10 @@ func (f facts) number(path ...string) int64 {
 	return n
 }
 
-// explain compares the event with the state before it and says in one line what
-// does not fit. It only words TLC's answer: a rejection stands whatever is
-// found here.
-func (j *judge) explain(s step, state tlc.Value) string {
-	why := j.reason(s, facts{state})
+// explain describes in one line why a step is rejected in a state. It only puts the result of TLC
+// into words, and never changes it.
+func (j *traceModule) explain(s step, state tlc.Value) string {
+	why := j.reason(s, specState{state})
 	if s.inferred && s.Incarnation > 0 && (s.Action == NewIncarnation || s.Action == Propose) {
 		return fmt.Sprintf("at the start of incarnation %d: %s", s.Incarnation, why)
 	}
@@ -92,7 +91,7 @@ func takesNextOp(a observe.Action) bool {
 	return slices.Contains([]observe.Action{Commit, Journal, Materialize, Filtered, PurgeBegin, PurgeDuplicate}, a)
 }
 
-func localReason(s step, f facts) string {
+func localReason(s step, f specState) string {
 	down := f.text("up") == "down"
 	next := f.number("now", "applied") + 1
 	switch {
@@ -134,7 +133,7 @@ func localReason(s step, f facts) string {
 	return stateReason(s, f)
 }
 
-// kindOf is the kind of op that the step is an effect of.
+// kindOf returns the kind of op that a step applies.
 func kindOf(s step) string {
 	if s.Action == Materialize {
 		return s.Kind
@@ -142,15 +141,15 @@ func kindOf(s step) string {
 	return "purge"
 }
 
-func bootReason(s step, f facts) string {
+func bootReason(s step, f specState) string {
 	if f.text("marker", "st") != s.Kind || s.Kind != "none" && f.number("marker", "p") != int64(s.Op) {
 		return fmt.Sprintf("the purge marker on disk is %q at op %d, but the event reports %q at op %d", f.text("marker", "st"), f.number("marker", "p"), s.Kind, s.Op)
 	}
-	return foundReason(s, f, int64(len(bookmarks(f, "disk"))))
+	return recoveryReason(s, f, int64(len(bookmarks(f, "disk"))))
 }
 
-// foundReason compares what a boot shows with what the disk holds.
-func foundReason(s step, f facts, marks int64) string {
+// recoveryReason compares the state that a Boot reports with the contents of the disk.
+func recoveryReason(s step, f specState, marks int64) string {
 	for _, c := range []struct {
 		name       string
 		have, want int64
@@ -173,20 +172,20 @@ func foundReason(s step, f facts, marks int64) string {
 	return "the boot does not match the contents of the disk"
 }
 
-// bookmarks are the owners of those that are set in a part of the state.
-func bookmarks(f facts, part string) []string {
+// bookmarks returns the keys that have a bookmark in a field of the state.
+func bookmarks(f specState, part string) []string {
 	now, _ := f.state.Field(part)
 	bm, _ := now.Field("bm")
 	var out []string
 	for i, k := range bm.Keys {
-		if (facts{bm.Items[i]}).number("o") >= 0 {
+		if (specState{bm.Items[i]}).number("o") >= 0 {
 			out = append(out, strings.Trim(k.Text, `"`))
 		}
 	}
 	return out
 }
 
-func purgeReason(s step, f facts) string {
+func purgeReason(s step, f specState) string {
 	st, p, g := f.text("marker", "st"), f.number("marker", "p"), f.number("marker", "g")
 	if st != "begun" {
 		return fmt.Sprintf("%s needs a PurgeBegin first: the purge marker is %q", s.Action, st)
@@ -203,7 +202,7 @@ func purgeReason(s step, f facts) string {
 	return stateReason(s, f)
 }
 
-func effectReason(s step, f facts) string {
+func effectReason(s step, f specState) string {
 	start, end, offset := f.number("now", "start"), f.number("now", "end"), int64(s.Offset)
 	switch {
 	case s.Kind == "append" && offset != end:
@@ -218,8 +217,8 @@ func effectReason(s step, f facts) string {
 	return ""
 }
 
-// answerReason: a read that does not fit the replica that answered it.
-func answerReason(s step, f facts) string {
+// answerReason describes why a reply does not fit the state of the replica that gave it.
+func answerReason(s step, f specState) string {
 	start, end := f.number("now", "start"), f.number("now", "end")
 	if int64(s.Applied) == f.number("now", "applied") && int64(s.Start) == start && int64(s.End) == end {
 		switch s.Kind {
@@ -241,21 +240,21 @@ func answerReason(s step, f facts) string {
 	return stateReason(s, f)
 }
 
-// bookmark is the offset that the specification holds for the step's key.
-func bookmark(s step, f facts) int64 {
+// bookmark returns the specification's bookmark for the step's key, or -1.
+func bookmark(s step, f specState) int64 {
 	now, _ := f.state.Field("now")
 	bm, _ := now.Field("bm")
 	for i, k := range bm.Keys {
 		if strings.Trim(k.Text, `"`) == s.Key {
-			return facts{bm.Items[i]}.number("o")
+			return specState{bm.Items[i]}.number("o")
 		}
 	}
 	return -1
 }
 
-// stateReason: the action could happen, but not lead to what the event shows. Where it
-// is known what it leads to, the first fact that differs is named, with both values.
-func stateReason(s step, f facts) string {
+// stateReason describes a step that is enabled but reports the wrong state. It names the first
+// field that differs, if it can.
+func stateReason(s step, f specState) string {
 	want := f.after(s)
 	for _, c := range []struct {
 		name       string
@@ -266,7 +265,7 @@ func stateReason(s step, f facts) string {
 		{"start", int64(s.Start), want.start},
 		{"end", int64(s.End), want.end},
 	} {
-		if c.want != c.have && s.shows(c.name) {
+		if c.want != c.have && s.compares(c.name) {
 			return wrongValue(s, c.name, c.have, c.want)
 		}
 	}
@@ -282,7 +281,7 @@ func stateText(s step) string {
 	return fmt.Sprintf("applied=%d gen=%d start=%d end=%d", s.Applied, s.Generation, s.Start, s.End)
 }
 
-func groupReason(s step, f facts) string {
+func groupReason(s step, f specState) string {
 	next := f.number("now", "applied") + 1
 	up := f.text("up") == "TRUE"
 	if why := leaderReason(s, f); why != "" {
@@ -292,7 +291,7 @@ func groupReason(s step, f facts) string {
 	case s.ended:
 		return "the event belongs to an incarnation that has ended"
 	case s.Action == NewIncarnation && s.inferred:
-		return beginReason(s, f)
+		return incarnationReason(s, f)
 	case (s.Action == ChangeMembers || s.Action == Joined) && int64(s.Op) < next && up && int64(s.Applied) == next-1:
 		return fmt.Sprintf("op %d cannot change the membership: the replica has already applied op %d", s.Op, next-1)
 	case s.Action == ChangeMembers && f.text("op", "k") != "other" && f.text("op", "k") != "none":
@@ -363,8 +362,8 @@ func groupReason(s step, f facts) string {
 	return stateReason(s, f)
 }
 
-// beginReason: an incarnation that cannot go on as it does.
-func beginReason(s step, f facts) string {
+// incarnationReason describes why a new incarnation cannot start from the log that it claims.
+func incarnationReason(s step, f specState) string {
 	if floor := f.number("floor"); s.Kind != "forced" && int64(s.Last) < floor {
 		return fmt.Sprintf("it keeps its predecessor's ops up to %d, but ops up to %d were persisted", s.Last, floor)
 	}

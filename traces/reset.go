@@ -7,7 +7,7 @@ import (
 	"purgelab/impl/observe"
 )
 
-// Actions of the design reset-record.
+// The actions that only reset-record has.
 const (
 	Journal         observe.Action = "Journal"
 	Filtered        observe.Action = "Filtered"
@@ -27,15 +27,15 @@ const (
 	BeginSequence   observe.Action = "BeginSequence"
 )
 
-// resetRecord: one replica against ResetRecord, whose journal and records are in
-// the trace.
+// resetRecord validates a replica against ResetRecord, including its journal writes, and the group
+// against ResetRecordGroup.
 var resetRecord = design{
 	name:     "reset-record",
 	variants: words("tagged-bookmarks keep-floor retry-sync"),
 	resets:   true,
-	local: judge{level: Local, moves: "TransferReset", root: "TraceResetRecord", spec: "ResetRecord", starts: resetStart, log: resetLocalLogs, reason: resetReason,
+	local: traceModule{level: Local, transfer: "TransferReset", root: "TraceResetRecord", spec: "ResetRecord", starts: resetStart, log: resetLocalLogs, reason: resetReason,
 		constants: []constant{{"TraceTagged", "tagged-bookmarks"}, {"TraceKeepFloor", "keep-floor"}, {"TraceRetrySync", "retry-sync"}}},
-	group: judge{level: Group, moves: "TransferResetGroup", root: "TraceResetRecordGroup", uses: words("TraceTold"), spec: "ResetRecordGroup", starts: resetGroupStart, log: resetGroupLogs, reason: resetGroupReason},
+	group: traceModule{level: Group, transfer: "TransferResetGroup", root: "TraceResetRecordGroup", uses: words("TraceTold"), spec: "ResetRecordGroup", starts: resetGroupStart, log: resetGroupLogs, reason: resetGroupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n u ap st en"),
@@ -119,26 +119,26 @@ var resetRecord = design{
 	}, resetTransferRules()...),
 }
 
-// resetStart is what outlives an op sequence on a replica's disk: the records of its
-// purges, as its first boot shows them.
-func resetStart(p Piece, anew bool) string {
+// resetStart returns the purge records with which a replica's disk starts. If op numbers have
+// restarted, the records of earlier purges survive, and the first Boot shows them.
+func resetStart(p Piece, restarted bool) string {
 	var e observe.Event
-	if anew && len(p.Lines) > 0 && p.Lines[0].Action == Boot {
+	if restarted && len(p.Lines) > 0 && p.Lines[0].Action == Boot {
 		e = p.Lines[0].Event
 	}
 	done := e.Generation
 	if e.Kind == "begun" {
-		done-- // or any that is lower
+		done-- // or any lower generation
 	}
 	return fmt.Sprintf("[g |-> %d, floor |-> %d, done |-> %d]", e.Generation, e.Op, done)
 }
 
-// resetGroupStart is the same of all replicas.
-func resetGroupStart(p Piece, anew bool) string {
+// resetGroupStart is resetStart for all replicas of a group.
+func resetGroupStart(p Piece, restarted bool) string {
 	at := make([]observe.Event, p.Replicas)
 	seen := make([]bool, p.Replicas)
 	for _, l := range p.Lines {
-		if i := l.Replica - 1; anew && !seen[i] && l.Action == Boot {
+		if i := l.Replica - 1; restarted && !seen[i] && l.Action == Boot {
 			at[i], seen[i] = l.Event, true
 		}
 	}

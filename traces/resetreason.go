@@ -2,9 +2,9 @@ package traces
 
 import "fmt"
 
-// resetReason words what is particular to one replica of this design; the rest is
-// as in ordered.
-func resetReason(s step, f facts) string {
+// resetReason describes the local rejections that are specific to reset-record, and leaves the
+// others to localReason.
+func resetReason(s step, f specState) string {
 	if f.text("up") == "down" {
 		if s.Action != Boot {
 			return notRunning
@@ -68,7 +68,7 @@ func resetReason(s step, f facts) string {
 	return localReason(s, f)
 }
 
-func resetBootReason(s step, f facts) string {
+func resetBootReason(s step, f specState) string {
 	d := func(name string) int64 { return f.number("disk", name) }
 	switch {
 	case s.Kind != f.text("disk", "kind"):
@@ -78,11 +78,12 @@ func resetBootReason(s step, f facts) string {
 	case int64(s.Last) != f.number("journal"):
 		return fmt.Sprintf("the boot reports that the journal ends at op %d, but it ends at op %d", s.Last, f.number("journal"))
 	}
-	return foundReason(s, f, d("marks"))
+	return recoveryReason(s, f, d("marks"))
 }
 
-// resetGroupReason words what is particular to a group of this design.
-func resetGroupReason(s step, f facts) string {
+// resetGroupReason describes the group rejections that are specific to reset-record, and leaves the
+// others to groupReason.
+func resetGroupReason(s step, f specState) string {
 	applied, floor := f.number("now", "applied"), f.number("now", "boundary")
 	if why := leaderReason(s, f); why != "" {
 		return why

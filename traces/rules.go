@@ -9,22 +9,23 @@ import (
 	"purgelab/model/op"
 )
 
-// Rule says what an event of one action carries beyond time, replica,
-// partition, action and the state after it (gen, applied, start, end), which
-// all events have. A field that a rule does not name is zero.
+// Rule is the schema of the events of one action. Every event has t, replica, partition, action,
+// and the state after it (gen, applied, start, end). Any other field must be zero unless the rule
+// names it.
 type Rule struct {
 	Action observe.Action
-	// Needs and May name the fields that are, or may be, other than zero.
+	// Needs names the fields that must be nonzero, and May those that may be.
 	Needs, May []string
 	Kinds      []string // legal values of kind, if it has one
-	// Local and Group are the fields of the record that the trace module of that
-	// level reads (record in module.go); nil if the event is not judged there.
+	// Local and Group name the fields that the trace module of each level reads, by the short
+	// names in recordFields. They are nil if the event is not validated at that level.
 	Local, Group []string
 	Spec         string // the specification's action
 	Code         string // where the implementation takes the step
 }
 
-// words splits a list. It is never nil: an event may have no field at all.
+// words splits a list at spaces. It never returns nil, because in a Rule nil means that the event
+// is not validated.
 func words(list string) []string { return append([]string{}, strings.Fields(list)...) }
 
 func (r *Rule) fields(l Level) []string {
@@ -34,14 +35,15 @@ func (r *Rule) fields(l Level) []string {
 	return r.Group
 }
 
-// Kinds of effect, and of ops.
+// The values of kind: for the effect of an op, for a committed op, and for the purge that a Boot
+// finds on the disk.
 var (
 	effectKinds = words("append store delete advance other")
 	opKinds     = words("append store delete advance purge other")
 	bootKinds   = words("none begun complete")
 )
 
-// field is one of the fields that only some actions have.
+// A field is one of the event fields that only some actions use.
 type field struct {
 	name string
 	zero bool
@@ -63,7 +65,7 @@ func fieldsOf(e observe.Event) []field {
 	}
 }
 
-// check holds an event to the header and to the rule of its action.
+// check returns an error if an event does not fit the header or the rule of its action.
 func (h Header) check(e observe.Event) error {
 	if e.Replica < 1 || e.Replica > h.Replicas {
 		return fmt.Errorf("replica %d is out of range: replicas are numbered from 1, and the header declares %d", e.Replica, h.Replicas)
@@ -84,7 +86,7 @@ func (h Header) check(e observe.Event) error {
 			return unusedField(string(e.Action), f.name, f.text)
 		}
 	}
-	if r.down() && (e.Generation != 0 || e.Applied != 0 || e.Start != 0 || e.End != 0) {
+	if r.leavesDown() && (e.Generation != 0 || e.Applied != 0 || e.Start != 0 || e.End != 0) {
 		return fmt.Errorf("%s has gen=%d applied=%d start=%d end=%d, but all must be 0 because the replica is down", e.Action, e.Generation, e.Applied, e.Start, e.End)
 	}
 	if slices.Contains(r.Needs, "gen") && e.Generation == 0 {
@@ -102,9 +104,9 @@ func (h Header) check(e observe.Event) error {
 		}
 	}
 	switch {
-	case r.asks() && e.Kind == "append" && e.Offset != 0:
+	case r.isRequest() && e.Kind == "append" && e.Offset != 0:
 		return fmt.Errorf("%s of kind %s must have offset 0, not %d: Materialize assigns the offset", e.Action, e.Kind, e.Offset)
-	case r.takesEffect():
+	case r.hasOpKind():
 		return checkEffect(e)
 	case e.Action == Answer:
 		return checkAnswer(e)
@@ -130,7 +132,7 @@ func unusedField(event, name, value string) error {
 	return fmt.Errorf("%s does not use the field %q, but it is set to %s", event, name, value)
 }
 
-// refusals are the kinds of an Answer that refuses: the codes of replies.
+// refusals are the error codes of replies, which an Answer may have as its kind.
 var refusals = func() (out []string) {
 	for c := op.OK + 1; c <= op.BadRequest; c++ {
 		out = append(out, c.String())
@@ -138,7 +140,7 @@ var refusals = func() (out []string) {
 	return out
 }()
 
-// checkAnswer holds the fields of an answer to its kind.
+// checkAnswer returns an error if the fields of an Answer do not fit its kind.
 func checkAnswer(e observe.Event) error {
 	switch {
 	case e.Kind == "poll":
@@ -154,20 +156,21 @@ func checkAnswer(e observe.Event) error {
 	return nil
 }
 
-// down tells that there is no state after the event.
-func (r *Rule) down() bool {
+// leavesDown reports whether the replica is down after the event, and so reports no state.
+func (r *Rule) leavesDown() bool {
 	return r.Action == ProcessCrash || r.Action == PowerLoss || r.Action == BeginSequence
 }
 
-// asks tells that the event says what was asked for, and not yet what came of it.
-func (r *Rule) asks() bool {
+// isRequest reports whether the event describes a requested op and not yet its effect.
+func (r *Rule) isRequest() bool {
 	return slices.Contains([]observe.Action{Commit, Hold, Release, Refuse}, r.Action)
 }
 
-// takesEffect tells whether kind says which of the other fields there are.
-func (r *Rule) takesEffect() bool { return len(r.Kinds) > 0 && r.Kinds[0] == effectKinds[0] }
+// hasOpKind reports whether the kind of the event is the kind of an op, which decides its other
+// fields.
+func (r *Rule) hasOpKind() bool { return len(r.Kinds) > 0 && r.Kinds[0] == effectKinds[0] }
 
-// checkEffect holds the fields of an effect to its kind.
+// checkEffect returns an error if an event's offset, count and key do not fit its kind of op.
 func checkEffect(e observe.Event) error {
 	takes := map[string][]string{
 		"append": {"offset", "count"}, "store": {"key", "offset"}, "delete": {"key"}, "advance": {"offset"},

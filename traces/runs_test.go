@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// judged are runs whose traces the specification has to accept: each design, policy,
-// variant and number of replicas, with what breaks there.
+// judged lists runs whose traces the specification must accept. They cover each design, policy,
+// variant and group size, under faults.
 var judged = []run.Settings{
 	{Design: "ordered", Replicas: 1, Faults: "all", Seed: 1},
 	{Design: "ordered", Replicas: 1, Faults: "power-all", Messages: "replicated", Seed: 31},
@@ -23,24 +23,24 @@ var judged = []run.Settings{
 	{Design: "ordered", Replicas: 3, Faults: "storage", Messages: "replicated", Bookmarks: "replicated", Seed: 1980},
 	{Design: "ordered", Replicas: 5, Faults: "all", Messages: "replicated", Bookmarks: "replicated", Partitions: 2, Seed: 90},
 	{Design: "advance", Replicas: 1, Faults: "storage", Messages: "replicated", Seed: 1790},
-	{Design: "advance", Replicas: 1, Faults: "power", Bookmarks: "replicated", Seed: 14, Ops: 60}, // goes on with ops that nobody had told
+	{Design: "advance", Replicas: 1, Faults: "power", Bookmarks: "replicated", Seed: 14, Ops: 60}, // an incarnation inherits ops that were never reported
 	{Design: "advance", Replicas: 3, Faults: "all", Messages: "replicated", Seed: 104},
 	{Design: "advance", Replicas: 3, Faults: "all", Partitions: 2, Seed: 3},
 	{Design: "advance", Replicas: 5, Faults: "power-all", Messages: "replicated", Bookmarks: "replicated", Seed: 211},
 	{Design: "ordered", Replicas: 3, Faults: "all", CompactOps: 4, Seed: 10},
 	{Design: "ordered", Replicas: 3, Faults: "power-all", Messages: "replicated", Bookmarks: "replicated", CompactOps: 4, Seed: 12},
-	{Design: "ordered", Replicas: 3, Faults: "power", Messages: "replicated", CompactOps: 6, Seed: 7, Ops: 60}, // comes back with what it copied
+	{Design: "ordered", Replicas: 3, Faults: "power", Messages: "replicated", CompactOps: 6, Seed: 7, Ops: 60}, // a replica reboots from a copied snapshot
 	{Design: "advance", Replicas: 3, Faults: "memory", CompactOps: 4, Seed: 3},
 	{Design: "reset-record", Replicas: 3, Faults: "all", Seed: 25},
 	{Design: "reset-record", Replicas: 3, Faults: "cleanup", Partitions: 2, Seed: 19},
 	{Design: "reset-record", Replicas: 1, Faults: "storage", Seed: 1},
 	{Design: "reset-record", Replicas: 3, Faults: "power-all", Messages: "replicated", Bookmarks: "replicated", Seed: 1},
-	{Design: "reset-record", Replicas: 5, Faults: "process", Messages: "replicated", CompactOps: 6, Seed: 6, Ops: 60}, // an op told by a leader that crashes then
+	{Design: "reset-record", Replicas: 5, Faults: "process", Messages: "replicated", CompactOps: 6, Seed: 6, Ops: 60}, // an op is reported after its leader has crashed
 	{Design: "reset-record", Replicas: 5, Faults: "power-all", Variant: "keep-floor", Messages: "replicated", Bookmarks: "replicated", Seed: 2},
 	{Design: "reset-record", Replicas: 3, Faults: "cleanup", Variant: "tagged-bookmarks,retry-sync", Seed: 2},
-	{Design: "advance", Replicas: 3, Faults: "all", Seed: 2666, Ops: 60},                     // the disk of who comes first to an op refuses it
+	{Design: "advance", Replicas: 3, Faults: "all", Seed: 2666, Ops: 60},                     // the first replica to apply an op gets a disk error
 	{Design: "reset-record", Replicas: 3, Faults: "all", CompactOps: 6, Seed: 5106, Ops: 60}, // the same
-	{Design: "ordered", Replicas: 3, Faults: "all", Seed: 83, Ops: 60},                       // stops over damage, and joins anew
+	{Design: "ordered", Replicas: 3, Faults: "all", Seed: 83, Ops: 60},                       // a replica stops on corruption and rejoins
 	{Design: "ordered", Replicas: 3, Faults: "process", Tune: "stores=1", Seed: 1, Ops: 150},
 	{Design: "ordered", Replicas: 3, Faults: "process", Tune: "write-buffer=1000", Seed: 12, Ops: 150},
 	{Design: "ordered", Replicas: 3, Faults: "power", Messages: "replicated", Tune: "clean-shutdown=1", Seed: 2, Ops: 100},

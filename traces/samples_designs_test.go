@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// left removes the first event of an action; what its replica does next of the
-// action `then` cannot be explained.
+// left removes the first event of action a. The next event of action then from the same replica
+// must be rejected.
 func left(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -22,7 +22,7 @@ func left(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.E
 	}
 }
 
-// after puts an event behind the first one that the conditions hold for.
+// after inserts an event after the first one that meets the conditions.
 func after(e observe.Event, conditions ...func(observe.Event) bool) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, conditions...)
@@ -36,7 +36,7 @@ func after(e observe.Event, conditions ...func(observe.Event) bool) func(*testin
 	}
 }
 
-// found holds for a boot after a purge.
+// found reports whether an event is a Boot after a purge.
 func found(e observe.Event) bool { return e.Action == Boot && e.Generation > 0 }
 
 var resetCorruptions = []corruption{
@@ -92,7 +92,7 @@ var resetCorruptions = []corruption{
 	}},
 	{"reset-served-while-pending", "reset-record-one-replica", after(observe.Event{Action: Serve}, is(Boot), func(e observe.Event) bool { return e.Resetting > 0 })},
 	{"reset-replicas-disagree", "reset-record-three-replicas", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
-		// Whether an append was executed, all replicas must agree on, whatever their floors.
+		// All replicas must agree on whether an append was executed, whatever their floors.
 		i := first(t, ev, 0, is(Materialize), of("append"))
 		n := ev[i].Op
 		j := first(t, ev, i+1, is(Materialize), func(e observe.Event) bool { return e.Op == n })
@@ -144,8 +144,8 @@ var advanceCorruptions = []corruption{
 	{"advance-bookmark-lost", "advance-three-replicas", changed(func(e *observe.Event) { e.Count = 0 }, is(Boot), func(e observe.Event) bool { return e.Count > 0 })},
 }
 
-// beyond makes every replica delete one message more by op n. The commit, which says
-// something else, is the first event that does not fit.
+// beyond makes every replica delete one more message at op n than was requested. The Commit, which
+// has the requested offset, is the first event to be rejected.
 func beyond(t *testing.T, ev []observe.Event, n op.Number, commit int) int {
 	for k := range ev {
 		if ev[k].Action == Materialize && ev[k].Op == n {
@@ -159,8 +159,8 @@ func beyond(t *testing.T, ev []observe.Event, n op.Number, commit int) int {
 	return commit
 }
 
-// The floors of one generation differ in a trace that is accepted: that is how the
-// design is, and the matrix says what it costs.
+// The specification accepts replicas with different floors in one generation, because the design
+// allows that. The guarantee matrix lists the consequences.
 func TestFloorsThatDifferAreAccepted(t *testing.T) {
 	floors := map[op.Generation]map[op.Number]bool{}
 	for _, l := range readSample(t, "testdata/accepted/reset-record-three-replicas.ndjson").Lines {

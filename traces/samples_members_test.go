@@ -15,8 +15,8 @@ func in(i op.Incarnation) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Incarnation == i }
 }
 
-// begun edits what is told of how an incarnation begins; it is rejected where the
-// first replica boots in it.
+// begun edits the NewIncarnation events. The trace must be rejected at the incarnation's first
+// Boot.
 func begun(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		for i := range ev {
@@ -28,11 +28,11 @@ func begun(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]obser
 	}
 }
 
-// tails are how many events are kept after the one that is rejected, where what is
-// wrong is told later.
+// tails gives the number of events to keep after the rejected one, for samples whose evidence comes
+// later.
 var tails = map[string]int{"incarnation-lacks-a-persisted-op": 50, "incarnation-agrees-too-far": 50, "reset-led-from-another-state": 40}
 
-// What nobody may do whose group changes, or goes on in a new incarnation.
+// memberCorruptions are invalid traces of membership changes and new incarnations.
 var memberCorruptions = []corruption{
 	{"incarnation-lacks-a-persisted-op", "forced-incarnation", begun(func(e *observe.Event) { e.Kind = "" })},
 	{"incarnation-agrees-too-far", "new-incarnation", begun(func(e *observe.Event) { e.Key = "i1:g0:6" })},
@@ -93,8 +93,8 @@ var memberCorruptions = []corruption{
 	{"members-differ", "advance-joined-anew", changed(func(e *observe.Event) { e.Count-- }, is(ChangeMembers), by(2))},
 }
 
-// A machine that was down when its incarnation ended may come back in it: it takes no
-// part until it hears of the next one.
+// A machine that was down when its incarnation ended may boot in that incarnation, as long as it
+// takes no part in the group.
 func TestBootInAnEndedIncarnationIsAccepted(t *testing.T) { lateBoot.RequireAccepted(t) }
 
 var lateBoot = NewTraceSet(func(t *testing.T) []*Trace {

@@ -20,8 +20,8 @@ import (
 // testdata/rejected were made from them by these corruptions, and end a few
 // lines after the one that must be rejected. REWRITE=1 makes them again.
 
-// corruption spoils a trace: it returns the events and the index of the first
-// one that nothing can explain any more.
+// A corruption makes a trace invalid. Its function returns the new events and the index of the
+// first one that must be rejected.
 type corruption struct {
 	name, base string
 	spoil      func(t *testing.T, ev []observe.Event) ([]observe.Event, int)
@@ -53,8 +53,8 @@ func by(replica int) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Replica == replica }
 }
 
-// dropped removes the step of the second purge, which no crash interrupts; what
-// its replica does next of the action `then` cannot be explained.
+// dropped removes step a of the second purge, which no crash interrupts. The next event of action
+// then from the same replica must be rejected.
 func dropped(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, first(t, ev, 0, is(PurgeComplete))+1, is(a))
@@ -189,8 +189,8 @@ func readSample(t *testing.T, path string) *Trace {
 	return tr
 }
 
-// spoiled makes the trace of a corruption and tells the line to be rejected.
-func spoiled(t *testing.T, c corruption) (*Trace, int) {
+// corrupted returns the trace of a corruption and the line that must be rejected.
+func corrupted(t *testing.T, c corruption) (*Trace, int) {
 	base := readSample(t, filepath.Join("testdata", "accepted", c.base+".ndjson"))
 	var ev []observe.Event
 	for _, l := range base.Lines {
@@ -204,7 +204,7 @@ func spoiled(t *testing.T, c corruption) (*Trace, int) {
 	return out, bad + 2
 }
 
-// write is the trace as a file; unlike Writer it keeps repeated commits.
+// write writes the trace to its file. Unlike Writer, it keeps repeated commits.
 func (tr *Trace) write(t *testing.T) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -217,7 +217,7 @@ func (tr *Trace) write(t *testing.T) {
 
 // testedCorruptions returns all corruptions, or under -short every fourth.
 func testedCorruptions() (out []corruption) {
-	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, moveCorruptions, toldCorruptions) {
+	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, transferCorruptions, leaderCorruptions) {
 		if i%4 == 0 || !testing.Short() {
 			out = append(out, c)
 		}
@@ -245,7 +245,7 @@ func TestSamples(t *testing.T) {
 	require.False(t, rewrite && testing.Short(), "REWRITE=1 needs all samples: drop -short")
 	lines := map[string]int{}
 	for _, c := range testedCorruptions() {
-		tr, line := spoiled(t, c)
+		tr, line := corrupted(t, c)
 		if rewrite {
 			require.NoError(t, os.MkdirAll("testdata/rejected", 0o777))
 			tr.write(t)

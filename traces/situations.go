@@ -7,27 +7,27 @@ import (
 	"purgelab/model/op"
 )
 
-// Situations that matter to a purge, by name.
+// The names of the situations that Cover counts.
 const (
-	incarnationBegan  = "a new incarnation"
-	committedLost     = "a new incarnation lacks what was committed"
-	rejoined          = "a suspect member joins anew and votes again"
-	allDown           = "every replica down at once"
-	mixedPolicies     = "messages and bookmarks under different policies"
-	duplicateElected  = "a duplicate purge after a change of leader"
-	settledOnly       = "a purge that expects another position settles its intent only"
-	electedAmid       = "a change of leader while a replica purges"
-	crashedAgain      = "a crash while a purge that a boot found begun is finished"
-	repeatedAcross    = "a repeated append across a purge"
-	repeatedBeyond    = "a repeated append across a deletion of some records"
-	recordOutlives    = "a purge record of an older incarnation"
-	floorOutlives     = "a floor of an older incarnation is kept"
-	heldDuringCleanup = "a change of a bookmark is held and then released"
-	purgeAmidTransfer = "a purge committed while a transfer is under way"
-	deletedAmid       = "a deletion of records committed while a transfer is under way"
-	installEndsPurge  = "an install in the place of a purge that was begun"
-	installCrash      = "a crash while a transfer is under way"
-	offerRefused      = "an offer is refused"
+	incarnationBegan       = "a new incarnation"
+	committedLost          = "a new incarnation lacks what was committed"
+	rejoined               = "a suspect member joins anew and votes again"
+	allDown                = "every replica down at once"
+	mixedPolicies          = "messages and bookmarks under different policies"
+	duplicateElected       = "a duplicate purge after a change of leader"
+	settledOnly            = "a purge that expects another position settles its intent only"
+	electedDuringPurge     = "a change of leader while a replica purges"
+	crashedAgain           = "a crash while a purge that a boot found begun is finished"
+	repeatedAcross         = "a repeated append across a purge"
+	repeatedBeyond         = "a repeated append across a deletion of some records"
+	recordOutlives         = "a purge record of an older incarnation"
+	floorOutlives          = "a floor of an older incarnation is kept"
+	heldDuringCleanup      = "a change of a bookmark is held and then released"
+	purgeDuringTransfer    = "a purge committed while a transfer is under way"
+	deletionDuringTransfer = "a deletion of records committed while a transfer is under way"
+	installEndsPurge       = "an install in the place of a purge that was begun"
+	installCrash           = "a crash while a transfer is under way"
+	offerRefused           = "an offer is refused"
 )
 
 func crashAfter(a observe.Action) string {
@@ -37,14 +37,14 @@ func crashAfter(a observe.Action) string {
 	return "a crash after " + string(a)
 }
 
-// situation is one that traces of some designs can show.
+// A situation is a combination of events that the traces of some designs should contain.
 type situation struct {
 	name    string
 	designs []*design
-	needs   observe.Action // that its traces have to have; empty: no particular one
+	needs   observe.Action // an action that the design's traces must record, or empty
 }
 
-// situations are all, those of crashes between durable steps of a purge first.
+// situations lists all situations, beginning with crashes between the durable steps of a purge.
 var situations = func() []situation {
 	logged, reset := []*design{&ordered, &advance}, []*design{&resetRecord}
 	out := []situation{
@@ -59,7 +59,7 @@ var situations = func() []situation {
 		}
 	}
 	return append(out,
-		situation{electedAmid, []*design{&ordered, &resetRecord}, ""},
+		situation{electedDuringPurge, []*design{&ordered, &resetRecord}, ""},
 		situation{duplicateElected, []*design{&ordered}, ""},
 		situation{settledOnly, []*design{&ordered}, ""},
 		situation{repeatedAcross, designs, ""},
@@ -72,29 +72,29 @@ var situations = func() []situation {
 		situation{committedLost, logged, ""},
 		situation{recordOutlives, reset, ""},
 		situation{floorOutlives, reset, ""},
-		situation{purgeAmidTransfer, []*design{&ordered, &resetRecord}, StageManifest},
-		situation{deletedAmid, logged, StageManifest},
+		situation{purgeDuringTransfer, []*design{&ordered, &resetRecord}, StageManifest},
+		situation{deletionDuringTransfer, logged, StageManifest},
 		situation{installEndsPurge, []*design{&ordered}, StageManifest},
 		situation{installCrash, designs, StageManifest},
 		situation{offerRefused, designs, RefuseTransfer},
 	)
 }()
 
-// in tells whether the situation is one of a design, and why no trace of it can show
-// it, if none can.
+// in reports whether the situation applies to a design. never is the reason if its traces still
+// cannot contain it.
 func (s *situation) in(d *design) (never string, ok bool) {
 	if !slices.Contains(s.designs, d) {
 		return "", false
 	}
-	if s.needs != "" && !d.speaksOf(s.needs) {
+	if s.needs != "" && !d.has(s.needs) {
 		never = "traces of this design do not record state transfer"
 	}
 	return never, true
 }
 
-// shownBy lists the situations that a trace shows, each as often as it does.
-func shownBy(t *Trace) []string {
-	var w watcher
+// situationsIn lists each occurrence of a situation in a trace, except those of crashesIn.
+func situationsIn(t *Trace) []string {
+	var w situationFinder
 	m, b := t.Header.Messages == replicated, t.Header.Bookmarks == replicated
 	if m != b {
 		w.saw(mixedPolicies)
@@ -103,7 +103,7 @@ func shownBy(t *Trace) []string {
 		a := logOf(t, op.Partition(p))
 		w.log(a, t.Header.Design == advance.name)
 		w.commits = a.incarnations[len(a.incarnations)-1].commits
-		w.at = make([]watched, t.Header.Replicas+1)
+		w.at = make([]replicaActivity, t.Header.Replicas+1)
 		for _, l := range t.Lines {
 			if l.Partition == op.Partition(p) {
 				w.line(l.Event, m || b)
@@ -113,46 +113,48 @@ func shownBy(t *Trace) []string {
 	return w.out
 }
 
-// watcher goes through the events of a partition.
-type watcher struct {
-	at      []watched // by replica, from 1
+// A situationFinder scans the events and the log of a partition.
+type situationFinder struct {
+	at      []replicaActivity // by replica, from 1
 	commits map[op.Number]observe.Event
 	out     []string
 }
 
-// watched is what is known of one replica.
-type watched struct {
-	booted, up, joining, moving, held bool
-	amid                              bool // a purge is begun and not complete, as far as is known
-	// Since the boot, under reset-record: the last op at the last reset, and sizes of the
-	// batches appended after it.
+// replicaActivity is what a replica is doing, according to its events so far.
+type replicaActivity struct {
+	booted, up, joining bool
+	receiving           bool // it is receiving a snapshot
+	held                bool // it holds a request until a purge ends
+	purging             bool // it has begun a purge and not completed it
+	// Under reset-record, since the last boot: the applied op at the last reset, and the sizes of
+	// the batches appended after it.
 	reset    op.Number
 	appended map[int]bool
 }
 
-func (w *watcher) saw(what string) { w.out = append(w.out, what) }
+func (w *situationFinder) saw(what string) { w.out = append(w.out, what) }
 
-func (w *watcher) line(e observe.Event, volatile bool) {
+func (w *situationFinder) line(e observe.Event, volatile bool) {
 	r := &w.at[e.Replica]
 	switch e.Action {
 	case ProcessCrash, PowerLoss:
-		if r.up && r.moving {
+		if r.up && r.receiving {
 			w.saw(installCrash)
 		}
 		was := r.up
-		*r = watched{booted: r.booted, joining: r.joining, amid: r.amid}
-		if was && len(w.at) > 2 && !slices.ContainsFunc(w.at, func(x watched) bool { return x.up }) {
+		*r = replicaActivity{booted: r.booted, joining: r.joining, purging: r.purging}
+		if was && len(w.at) > 2 && !slices.ContainsFunc(w.at, func(x replicaActivity) bool { return x.up }) {
 			w.saw(allDown)
 		}
 	case Boot:
 		if !r.booted && e.Generation > 0 && volatile {
-			// Its op numbers are the first, and yet there was a purge.
+			// The first Boot already has a generation, so op numbers have restarted.
 			w.saw(recordOutlives)
 			if e.Op > 0 {
 				w.saw(floorOutlives)
 			}
 		}
-		r.booted, r.up, r.amid = true, true, e.Kind == "begun"
+		r.booted, r.up, r.purging = true, true, e.Kind == "begun"
 	case Rejoin:
 		r.joining = true
 	case Joined:
@@ -161,16 +163,16 @@ func (w *watcher) line(e observe.Event, volatile bool) {
 		}
 		r.joining = false
 	case BecomeLeader:
-		if slices.ContainsFunc(w.at, func(x watched) bool { return x.up && x.amid }) {
-			w.saw(electedAmid)
+		if slices.ContainsFunc(w.at, func(x replicaActivity) bool { return x.up && x.purging }) {
+			w.saw(electedDuringPurge)
 		}
-	case Commit, ResetRecord: // under reset-record no op is one
-		r.amid = r.amid || e.Action == ResetRecord
-		if (e.Kind == "purge" || e.Action == ResetRecord) && slices.ContainsFunc(w.at, func(x watched) bool { return x.moving }) {
-			w.saw(purgeAmidTransfer)
+	case Commit, ResetRecord: // under reset-record a purge is not an op
+		r.purging = r.purging || e.Action == ResetRecord
+		if (e.Kind == "purge" || e.Action == ResetRecord) && slices.ContainsFunc(w.at, func(x replicaActivity) bool { return x.receiving }) {
+			w.saw(purgeDuringTransfer)
 		}
-		if e.Kind == "advance" && slices.ContainsFunc(w.at, func(x watched) bool { return x.moving }) {
-			w.saw(deletedAmid)
+		if e.Kind == "advance" && slices.ContainsFunc(w.at, func(x replicaActivity) bool { return x.receiving }) {
+			w.saw(deletionDuringTransfer)
 		}
 		if e.Action == ResetRecord {
 			r.reset, r.appended = e.Applied, map[int]bool{}
@@ -192,35 +194,34 @@ func (w *watcher) line(e observe.Event, volatile bool) {
 	case Refuse:
 		r.held = false
 	case StageManifest:
-		r.moving = true
+		r.receiving = true
 	case CommitInstall:
-		if r.amid {
+		if r.purging {
 			w.saw(installEndsPurge)
 		}
-		r.moving, r.amid = false, false
+		r.receiving, r.purging = false, false
 	case DropTransfer:
-		r.moving = false
+		r.receiving = false
 	case RefuseTransfer:
 		w.saw(offerRefused)
 	case PurgeComplete:
-		r.amid = false
+		r.purging = false
 	default:
-		r.amid = r.amid || isStage(e.Action)
+		r.purging = r.purging || isPurgeStep(e.Action)
 	}
 }
 
-// isStage tells whether the action is a durable step of a purge that leaves it
-// unfinished.
-func isStage(a observe.Action) bool {
+// isPurgeStep reports whether an action is a durable step of a purge other than the last.
+func isPurgeStep(a observe.Action) bool {
 	_, resets := findResetStep(a)
 	return a == PurgeBegin || a == PurgeSwitch || resets && a != PurgeComplete
 }
 
-// crashesIn lists between which durable steps one replica crashes. Steps that only the
-// next boot tells are among them.
+// crashesIn lists, for each crash in a local piece, the purge step or Boot that it follows.
+// Inferred steps count too.
 func crashesIn(steps []step) []string {
 	var out []string
-	last, found := observe.Action(""), false // found: the last boot found a purge begun, which is not complete
+	last, found := observe.Action(""), false // found: the last Boot found a purge that is still incomplete
 	for i := range steps {
 		switch s := &steps[i]; s.Action {
 		case ProcessCrash, PowerLoss:
@@ -234,7 +235,7 @@ func crashesIn(steps []step) []string {
 		case Serve, PurgeComplete:
 			last, found = s.Action, found && s.Action == Serve
 		default:
-			if isStage(s.Action) {
+			if isPurgeStep(s.Action) {
 				last = s.Action
 			}
 		}
@@ -242,9 +243,9 @@ func crashesIn(steps []step) []string {
 	return out
 }
 
-// log goes through what was agreed on, incarnation by incarnation. Where deleting all is
-// what a purge is, it counts as one.
-func (w *watcher) log(a *partitionLog, deletes bool) {
+// log finds the situations in the committed log of each incarnation. If deletes is set, deleting
+// all records counts as a purge.
+func (w *situationFinder) log(a *partitionLog, deletes bool) {
 	for i := range a.incarnations {
 		l := &a.incarnations[i]
 		if i > 0 {
@@ -254,29 +255,30 @@ func (w *watcher) log(a *partitionLog, deletes bool) {
 			}
 		}
 		var settled op.Generation
-		var carried bool           // the purge that settled it was carried out
-		var term uint64            // of that purge
-		var across string          // what the last op that removed messages makes of a repetition
-		appended := map[int]bool{} // sizes of the batches appended since
+		var executed bool          // the purge op that settled that generation removed the messages
+		var term uint64            // the term of that op
+		var across string          // the situation that a retried append would be, given the last removal
+		appended := map[int]bool{} // the sizes of the batches appended since that removal
 		for n, last := op.Number(firstOp+1), l.last(); n <= last; n++ {
 			c, did := l.commits[n], l.effects[n]
 			switch {
-			case n <= l.kept && i > 0: // counted before
-			case c.Kind == "purge" && c.Generation <= settled && carried && c.Term > term:
+			case n <= l.kept && i > 0: // counted in the previous incarnation
+			case c.Kind == "purge" && c.Generation <= settled && executed && c.Term > term:
 				w.saw(duplicateElected)
 			case c.Kind == "purge" && c.Generation > settled && did.Action == PurgeDuplicate:
 				w.saw(settledOnly)
 			case c.Kind == "append" && did.Kind == "other" && across != "" && !appended[c.Count]:
-				// It has no effect, so it was there before, as large, and not since.
+				// An append without effect is a retry. No batch of its size has been appended since
+				// the removal, so the original came before it.
 				w.saw(across)
 			}
 			if n == l.kept {
-				term = 0 // terms begin anew
+				term = 0 // terms restart in a new incarnation
 			}
 			switch {
 			case c.Kind == "purge" && c.Generation > settled:
-				settled, term, carried = c.Generation, c.Term, did.Action == PurgeComplete
-				if carried {
+				settled, term, executed = c.Generation, c.Term, did.Action == PurgeComplete
+				if executed {
 					across = repeatedAcross
 					clear(appended)
 				}

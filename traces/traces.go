@@ -8,7 +8,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Format and Version head every file.
+// Format and Version identify the file format in the header of every trace.
 const (
 	Format  = "purgelab-trace"
 	Version = 1
@@ -21,8 +21,8 @@ type Header struct {
 	Design     string `json:"design"`
 	Replicas   int    `json:"replicas"`
 	Partitions int    `json:"partitions"`
-	// Variant of the design, a list with commas; Messages and Bookmarks are
-	// durability policies, empty is persisted.
+	// Variant lists the variants of the design, separated by commas. Messages and Bookmarks
+	// are durability policies; empty means persisted.
 	Variant   string `json:"variant,omitempty"`
 	Messages  string `json:"messages,omitempty"`
 	Bookmarks string `json:"bookmarks,omitempty"`
@@ -31,33 +31,31 @@ type Header struct {
 	Buffered bool `json:"buffered,omitempty"`
 	// Stores are the replicas that keep their messages in a database, not in segment files.
 	Stores []int `json:"stores,omitempty"`
-	// Silent are the ways in which a disk wrote or read wrongly and said nothing: no
-	// specification has such a disk, so what it does not explain says nothing of replicas.
+	// Silent lists the kinds of silent disk corruption that the run injected. The specification
+	// does not model them, so a rejected Boot then makes the trace undecided instead of failed.
 	Silent []string `json:"silent,omitempty"`
-	// Events is how many there are, 0 if nobody counted: a file that has fewer lost its
-	// end.
+	// Events is the number of events, which lets Read detect a truncated file. 0 means unknown.
 	Events int `json:"events,omitempty"`
-	// Replay is the line that makes the run again that left the trace.
+	// Replay is the command that repeats the run.
 	Replay string `json:"replay,omitempty"`
-	// Settings are those of the run that left the trace, as it printed them;
-	// nothing here reads them.
+	// Settings are the run's settings. Validation ignores them; Cover reads the seed.
 	Settings json.RawMessage `json:"settings,omitempty"`
 }
 
-// Line is an event with its place in the file.
+// Line is an event with its line number.
 type Line struct {
 	Number int `json:"line"`
 	observe.Event
 }
 
-// Trace is a file, read.
+// Trace is a parsed trace file.
 type Trace struct {
-	Name   string // of the file, for messages
+	Name   string // the file name, for messages
 	Header Header
 	Lines  []Line
 }
 
-// Actions that several designs have; each design has its own besides.
+// The actions that several designs share.
 const (
 	Materialize      observe.Action = "Materialize"
 	PurgeBegin       observe.Action = "PurgeBegin"
@@ -81,7 +79,7 @@ const (
 	NewIncarnation   observe.Action = "NewIncarnation"
 )
 
-// Level is one of the two ways in which events are judged.
+// Level is the scope of a validation: one replica and its disk, or all replicas of a partition.
 type Level string
 
 const (
@@ -89,20 +87,20 @@ const (
 	Group Level = "group"
 )
 
-// Piece is the part of a trace that is judged on its own.
+// Piece holds the events of a trace that one trace module validates independently of the rest.
 type Piece struct {
 	Level     Level
 	Partition op.Partition
-	Replica   int // of a local piece
-	Replicas  int // of the partition
-	// Of a local piece: the incarnation, 0 of the first, and how often the replica had
-	// joined anew in it.
+	Replica   int // 0 for a group piece
+	Replicas  int // the size of the partition's group
+	// For a local piece, Incarnation is the replica's incarnation, or 0 for the first, and Member
+	// counts how often it has rejoined in that incarnation.
 	Incarnation op.Incarnation
 	Member      int
 	Lines       []Line
 }
 
-// MarshalText names the piece in JSON.
+// MarshalText returns the name of the piece, so that JSON omits its events.
 func (p Piece) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 func (p Piece) String() string {

@@ -3,7 +3,7 @@ package traces
 import "fmt"
 
 // transferReason describes why a step of a snapshot transfer is rejected.
-func transferReason(s step, f facts) string {
+func transferReason(s step, f specState) string {
 	held := max(f.number("held"), f.number("now", "applied"), f.number("known"), int64(s.Last))
 	staged := max(f.number("stage", "n"), f.number("pull"))
 	above := int64(s.Op) > held
@@ -45,11 +45,11 @@ func transferReason(s step, f facts) string {
 
 // stagedReason describes why a StageManifest is rejected: no replica offered the snapshot, or
 // the event differs from the offer.
-func stagedReason(s step, f facts) string {
+func stagedReason(s step, f specState) string {
 	offers, group := f.state.Field("offers")
 	was := ""
 	for _, x := range offers.Items {
-		o := facts{x}
+		o := specState{x}
 		if o.number("n") == int64(s.Op) {
 			was = fmt.Sprintf("generation %d with boundary %d", o.number("g"), o.number("b"))
 			if o.number("g") == int64(s.Generation) && o.number("b") == int64(s.Boundary) {

@@ -8,18 +8,18 @@ import (
 	"testing"
 )
 
-// corrected is of a change after which the header counts the events that are left.
+// corrected marks a kind of mutation that also corrects the event count in the header.
 const corrected = ", count corrected"
 
-// prefix is the kind of change that leaves a good trace.
+// prefix is the kind of mutation that leaves a valid prefix of the trace.
 const prefix = "end lost" + corrected
 
-// leastNoticed is how many of a hundred changes of a kind are noticed.
+// leastNoticed is the percentage of each kind of mutation that must be detected.
 var leastNoticed = map[string]int{"field": 95, "event lost" + corrected: 65, "order": 95}
 
-// unnoticed are the changes that a trace may have and still be accepted, and why: by
-// the kind of change, the actions, and the fields; * is any. Of an exchange both are among
-// the actions. Where holds is not nil, it sees in the trace whether that is so.
+// unnoticed lists the mutations that may be accepted, with the reason. A row matches by kind of
+// mutation, action and field; * matches any. If two events are exchanged, both actions must match.
+// holds, if not nil, is a further condition.
 var unnoticed = []struct {
 	of, actions, fields, why string
 	holds                    func(*mutant) bool
@@ -37,7 +37,7 @@ var unnoticed = []struct {
 	{"event lost" + corrected, "Checkpoint Compact Reclaim ReclaimOld RefuseTransfer", "", "checkpoints, compaction and reclaiming are optional unless a boot shows them", nil},
 	{"event lost" + corrected, "Serve", "", "serving is optional; leading and answering are validated at the group level", nil},
 	{"event lost" + corrected, "BecomeLeader", "", "the first leader may lead from the start", (*mutant).first},
-	{"event lost" + corrected, "ChangeMembers", "", "another replica reports the same change", (*mutant).toldTwice},
+	{"event lost" + corrected, "ChangeMembers", "", "another replica reports the same change", (*mutant).reportedTwice},
 	{"event lost" + corrected, "PowerLoss", "", "BeginSequence implies the power loss", next("BeginSequence")},
 	{"event lost" + corrected, "StageState CommitInstall CopyState", "", "the next boot implies the step", next("Boot")},
 	{"event lost" + corrected, "Materialize Commit Journal PurgeBegin PurgeSwitch PurgeComplete Boot Joined ChangeMembers NewIncarnation StageManifest", "",
@@ -46,7 +46,8 @@ var unnoticed = []struct {
 	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
 
-// next tells that the action that comes next of the replica is one of some; "" is none.
+// next returns a condition: the replica's next action is one of some. "" stands for the end of the
+// trace.
 func next(some ...string) func(*mutant) bool {
 	return func(m *mutant) bool {
 		for _, e := range m.in.said[m.at+1:] {
@@ -58,20 +59,20 @@ func next(some ...string) func(*mutant) bool {
 	}
 }
 
-// first tells that the action was never taken before.
+// first reports whether the mutated event is the first of its action.
 func (m *mutant) first() bool {
 	return !slices.ContainsFunc(m.in.said[1:m.at], func(e map[string]any) bool { return e["action"] == m.in.said[m.at]["action"] })
 }
 
-// toldTwice tells that another event is of the same action and op.
-func (m *mutant) toldTwice() bool {
+// reportedTwice reports whether another replica has an event with the same action and op.
+func (m *mutant) reportedTwice() bool {
 	is := m.in.said[m.at]
 	return slices.ContainsFunc(m.in.said, func(e map[string]any) bool {
 		return e["action"] == is["action"] && e["op"] == is["op"] && e["replica"] != is["replica"]
 	})
 }
 
-// why is the row that says why a change is not noticed, or -1.
+// why returns the index of the row of unnoticed that matches a mutant, or -1.
 func (m *mutant) why() int {
 	actions, field, _ := strings.Cut(m.what, ".")
 	for i, u := range unnoticed {
@@ -115,10 +116,10 @@ func (o *outcomes) add(t *testing.T, m *mutant, outcome string) {
 	}
 }
 
-// caught are the changes of a kind that are noticed.
+// caught counts the detected mutations of a kind.
 func (o *outcomes) caught(of string) int { return o.counts[of]["refused"] + o.counts[of]["rejected"] }
 
-// total are all changes of a kind.
+// total counts all mutations of a kind.
 func (o *outcomes) total(of string) (n int) {
 	for _, count := range o.counts[of] {
 		n += count

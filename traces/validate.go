@@ -21,23 +21,23 @@ import (
 //go:embed tla/*.tla tla/*.cfg
 var modules embed.FS
 
-// Options say how traces are judged.
+// Options configure Validate.
 type Options struct {
-	Spec    string        // folder of the specification
-	Modules fs.FS         // the trace modules; nil: those of the program
-	Jobs    int           // TLC processes at once; 0: one
-	Timeout time.Duration // per TLC process; 0: none
-	Keep    string        // folder for the modules written and TLC's output
-	Batch   int           // steps per TLC process at most; 0: a size that fits in memory
-	Part    int           // steps of a piece per TLC process at most; 0: see defaultPart
-	// Progress is told how many steps of all are judged, one call at a time.
+	Spec    string        // the directory of the specification
+	Modules fs.FS         // the trace modules; nil means the embedded ones
+	Jobs    int           // concurrent TLC processes; 0 means one
+	Timeout time.Duration // for each TLC process; 0 means none
+	Keep    string        // if set, a directory that keeps the generated modules and TLC's output
+	Batch   int           // the most steps for one TLC process; 0 means 100,000
+	Part    int           // the most steps of one piece for one TLC process; 0 means 16,384
+	// Progress, if set, receives the number of finished steps and the total. Calls do not overlap.
 	Progress func(done, all int)
 
-	cut func(j *job) int // where the part of a piece ends that is judged next; nil: as Part says
+	cut func(j *job) int // lets tests choose where the next part ends, in place of Part
 }
 
-// defaultBatch is as many steps as TLC judges in half a minute and in 1 GiB: enough
-// that its start, which takes as long as some thousand steps, counts for little.
+// defaultBatch is about as many steps as TLC validates in half a minute and 1 GiB. Its startup,
+// which costs as much as a few thousand steps, is then negligible.
 const defaultBatch = 100000
 
 // defaultPart is the number of steps of one piece that TLC validates at once. The next part
@@ -45,40 +45,40 @@ const defaultBatch = 100000
 // the report is the same as for the whole.
 const defaultPart = 16384
 
-// Limit is how long one TLC process may take where nobody says otherwise.
+// Limit is the default timeout that the commands give one TLC process.
 const Limit = 10 * time.Minute
 
-// Report is the judgement of one trace.
+// Report is the result of validating one trace.
 type Report struct {
 	Trace   string      `json:"trace"`
 	Verdict tlc.Verdict `json:"verdict"`
 	// Reason says why the trace is undecided.
 	Reason     string      `json:"reason,omitempty"`
-	Events     int         `json:"events"` // of the file
-	Steps      int         `json:"steps"`  // over all pieces
-	Judged     int         `json:"judged"` // of those: explained, or the first of a piece that nothing explains
+	Events     int         `json:"events"` // in the file
+	Steps      int         `json:"steps"`  // in all pieces
+	Judged     int         `json:"judged"` // the steps that were accepted or rejected
 	Pieces     int         `json:"pieces"`
-	Rejections []Rejection `json:"rejections,omitempty"` // by line
+	Rejections []Rejection `json:"rejections,omitempty"` // sorted by line
 }
 
-// Rejection is a piece that no behaviour of the specification explains.
+// Rejection describes the first step of a piece that the specification does not allow.
 type Rejection struct {
 	Piece   Piece         `json:"piece"`
-	Spec    string        `json:"spec"`  // the specification's module
-	Line    int           `json:"line"`  // of the file: the first that no action explains
-	Event   observe.Event `json:"event"` // on that line, or, if Unseen, before the crash on it
-	Unseen  bool          `json:"unseen,omitempty"`
-	Matched int           `json:"matched"`       // steps explained before it: the longest prefix that is accepted
-	Last    Line          `json:"last,omitzero"` // the last of those
-	Nearest string        `json:"nearest"`       // the specification's action that the event names, with its parameters
-	State   tlc.Value     `json:"state"`         // the specification's state there
-	Enabled []string      `json:"enabled"`       // actions that could happen instead
-	Reason  string        `json:"reason"`        // one line: which condition fails, with both values
+	Spec    string        `json:"spec"`             // the specification's module
+	Line    int           `json:"line"`             // the line number of the rejected event
+	Event   observe.Event `json:"event"`            // the rejected event
+	Unseen  bool          `json:"unseen,omitempty"` // Event was inferred, and Line is that of the crash or boot that implies it
+	Matched int           `json:"matched"`          // the number of steps accepted before it
+	Last    Line          `json:"last,omitzero"`    // the last accepted step
+	Nearest string        `json:"nearest"`          // the specification's action that the event names, with its parameters
+	State   tlc.Value     `json:"state"`            // the specification's state before the event
+	Enabled []string      `json:"enabled"`          // the actions that it allows in that state
+	Reason  string        `json:"reason"`           // one line: which condition fails, with both values
 	Replay  string        `json:"replay,omitempty"`
 }
 
-// Validate judges traces. An error means that nothing could be judged at all;
-// whatever goes wrong with one trace makes that one undecided.
+// Validate validates traces and returns a report for each. An error means that validation could not
+// run at all. A problem with one trace, such as a timeout, makes only that trace undecided.
 func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]Report, error) {
 	if o.Modules == nil {
 		own, err := fs.Sub(modules, "tla")
@@ -92,7 +92,7 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	for i, t := range list {
 		out[i] = Report{Trace: t.Name, Events: len(t.Lines)}
 		d := findDesign(t.Header.Design)
-		if why := d.uncovered(t); why != "" {
+		if why := d.unsupported(t); why != "" {
 			out[i].Reason = "not validated: " + why
 			continue
 		}
@@ -127,11 +127,11 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	return out, nil
 }
 
-// conclude turns what the pieces said into the verdict of the trace. No specification has
-// a disk that writes or reads wrongly and says nothing. A boot may take what such a one spoiled
-// for torn, so nobody can tell whose fault it is if it finds less; all else is judged as ever.
+// conclude sets the verdict from the results of the pieces. After silent disk corruption, a boot
+// may mistake corrupt data for a torn write and recover less than the specification expects. If
+// only Boot events are rejected, the trace is therefore undecided.
 func (r *Report) conclude(silent []string) {
-	// On the same line the local level says more.
+	// For the same line, the local level gives the more precise reason.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), -cmp.Compare(a.Piece.Level, b.Piece.Level))
 	})
@@ -159,7 +159,7 @@ type validator struct {
 	runs int
 }
 
-// run judges all jobs, part by part, a few TLC processes at a time.
+// run validates all jobs with Options.Jobs concurrent TLC processes.
 func (v *validator) run(ctx context.Context, jobs []*job) error {
 	q := newQueue(jobs, cmp.Or(v.o.Batch, defaultBatch), v.cut)
 	errs := make([]error, max(1, v.o.Jobs))
@@ -175,7 +175,7 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 					errs[w] = v.batch(ctx, batch)
 				}
 				v.mu.Lock()
-				if done += q.judged(batch); v.o.Progress != nil {
+				if done += q.finish(batch); v.o.Progress != nil {
 					v.o.Progress(done, all)
 				}
 				v.mu.Unlock()
@@ -186,7 +186,7 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 	return errors.Join(errs...)
 }
 
-// cut says where the part of a piece ends that begins at j.from.
+// cut returns the end of the part that begins at j.from.
 func (v *validator) cut(j *job) int {
 	if v.o.cut != nil {
 		return v.o.cut(j)
@@ -194,9 +194,8 @@ func (v *validator) cut(j *job) int {
 	return min(j.from+cmp.Or(v.o.Part, defaultPart), len(j.steps))
 }
 
-// batch judges parts of pieces of one kind in one TLC process. If that ends without an
-// answer, because one piece made TLC stop or because there were too many, each
-// half is judged on its own. Rejected parts are run again to see where they stop.
+// batch validates one part of each job in a single TLC process. If TLC reaches no verdict, for
+// example because one piece stops it or the batch is too large, it retries each half separately.
 func (v *validator) batch(ctx context.Context, batch []*job) error {
 	res, err := v.tlc(ctx, batch, "Consumed")
 	if err != nil {
@@ -230,7 +229,7 @@ func (v *validator) batch(ctx context.Context, batch []*job) error {
 	var rejected []*job
 	for _, j := range batch {
 		if !j.accepted {
-			j.reject = &Rejection{Piece: j.piece, Spec: j.judge.spec, Reason: "the specification rejects the trace, but TLC could not locate the event"}
+			j.reject = &Rejection{Piece: j.piece, Spec: j.module.spec, Reason: "the specification rejects the trace, but TLC could not locate the event"}
 			j.stopsAt(max(j.reached, j.from+1))
 			rejected = append(rejected, j)
 		}
@@ -241,7 +240,7 @@ func (v *validator) batch(ctx context.Context, batch []*job) error {
 	return v.explain(ctx, rejected)
 }
 
-// judged is how many of its steps are, when all is over.
+// judged returns how many steps of a finished job were accepted or rejected.
 func (j *job) judged() int {
 	switch {
 	case j.done:
@@ -252,8 +251,8 @@ func (j *job) judged() int {
 	return j.from
 }
 
-// readPrinted reads <<"DONE", piece, state>>, <<"STEP", piece, cursor>> and
-// <<"AT", piece, cursor, state, enabled>>. The cursor is one of the part.
+// readPrinted parses <<"DONE", piece, state>>, <<"STEP", piece, cursor>> or <<"AT", piece, cursor,
+// state, enabled>>. The cursor counts the steps of the current part.
 func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	if v.Shape != tlc.Tuple || len(v.Items) < 3 {
 		return "", nil, 0
@@ -267,20 +266,19 @@ func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	return strings.Trim(v.Items[0].Text, `"`), batch[piece-1], cursor
 }
 
-// stopsAt notes the step, counted from 1 in the whole piece, that nothing explains.
+// stopsAt records the rejected step, counted from 1 in the whole piece.
 func (j *job) stopsAt(cursor int) {
 	cursor = min(cursor, len(j.steps))
 	s := j.steps[cursor-1]
 	j.reject.Line, j.reject.Event, j.reject.Unseen, j.reject.Matched = s.Number, s.Event, s.inferred, cursor-1
-	j.reject.Nearest = s.nearest(j.judge)
+	j.reject.Nearest = s.actionText(j.module)
 	if cursor > 1 {
 		j.reject.Last = j.steps[cursor-2].Line
 	}
 }
 
-// explain runs rejected parts again and finds the furthest state of each: the
-// event after it is the first one that nothing explains. They stay rejected if
-// that goes wrong.
+// explain runs rejected parts again to find the furthest state that each reaches. The next step is
+// the rejected one. If this run fails, the parts stay rejected without an explanation.
 func (v *validator) explain(ctx context.Context, rejected []*job) error {
 	res, err := v.tlc(ctx, rejected, "Told")
 	if err != nil {
@@ -307,12 +305,12 @@ func (v *validator) explain(ctx context.Context, rejected []*job) error {
 		j.reject.State, j.reject.Enabled = p.Items[3].Sorted(), enabledIn(p)
 		s := j.steps[j.from+cursor-1]
 		s.elects = j.elects()
-		j.reject.Reason = j.judge.explain(s, j.reject.State)
+		j.reject.Reason = j.module.explain(s, j.reject.State)
 	}
 	return nil
 }
 
-// enabledIn are the actions that <<"AT", …>> lists, sorted.
+// enabledIn returns the sorted actions that an AT tuple lists as enabled.
 func enabledIn(at tlc.Value) []string {
 	var out []string
 	for _, a := range at.Items[4].Items {
@@ -322,8 +320,7 @@ func enabledIn(at tlc.Value) []string {
 	return out
 }
 
-// printedValues reads what the specification printed, which TLC breaks into
-// lines as it likes.
+// printedValues parses the values that the module printed. TLC may wrap each over several lines.
 func printedValues(lines []string) ([]tlc.Value, error) {
 	out, err := tlc.ParseValues(strings.Join(lines, "\n"))
 	if err != nil {
@@ -332,22 +329,22 @@ func printedValues(lines []string) ([]tlc.Value, error) {
 	return out, nil
 }
 
-// tlc writes the modules into a folder of their own and runs TLC there.
+// tlc writes a batch's modules to a new directory and runs TLC there.
 func (v *validator) tlc(ctx context.Context, batch []*job, invariant string) (*tlc.Result, error) {
-	judge := batch[0].judge
+	module := batch[0].module
 	v.mu.Lock()
 	v.runs++
-	name := fmt.Sprintf("%s-%d", judge.root, v.runs)
+	name := fmt.Sprintf("%s-%d", module.root, v.runs)
 	v.mu.Unlock()
 
-	dir, err := v.folder(name)
+	dir, err := v.directory(name)
 	if err != nil {
 		return nil, err
 	}
 	if v.o.Keep == "" {
 		defer os.RemoveAll(dir)
 	}
-	if err := writeModules(dir, v.o.Modules, judge, invariant, batch); err != nil {
+	if err := writeModules(dir, v.o.Modules, module, invariant, batch); err != nil {
 		return nil, fmt.Errorf("traces: %w", err)
 	}
 	spec, err := filepath.Abs(v.o.Spec)
@@ -355,12 +352,12 @@ func (v *validator) tlc(ctx context.Context, batch []*job, invariant string) (*t
 		return nil, fmt.Errorf("traces: %w", err)
 	}
 	return tlc.Run(ctx, v.tool, tlc.Options{
-		Dir: dir, Module: judge.root + ".tla", Config: judge.root + ".cfg", Library: []string{spec},
+		Dir: dir, Module: module.root + ".tla", Config: module.root + ".cfg", Library: []string{spec},
 		Timeout: v.o.Timeout, Keep: v.o.Keep, Name: name, Short: true,
 	})
 }
 
-func (v *validator) folder(name string) (string, error) {
+func (v *validator) directory(name string) (string, error) {
 	if v.o.Keep == "" {
 		return os.MkdirTemp("", "purgelab-trace-")
 	}
@@ -368,11 +365,10 @@ func (v *validator) folder(name string) (string, error) {
 	return dir, os.MkdirAll(dir, 0o777)
 }
 
-// writeModules writes the trace module, its configuration with the invariant
-// asked for, and the events.
-func writeModules(dir string, modules fs.FS, judge *judge, invariant string, batch []*job) error {
-	files := []string{judge.root + ".tla", judge.root + ".cfg"}
-	for _, m := range judge.uses {
+// writeModules writes the trace modules, the configuration with the given invariant, and TraceData.
+func writeModules(dir string, modules fs.FS, module *traceModule, invariant string, batch []*job) error {
+	files := []string{module.root + ".tla", module.root + ".cfg"}
+	for _, m := range module.uses {
 		files = append(files, m+".tla")
 	}
 	for _, name := range files {
@@ -390,7 +386,7 @@ func writeModules(dir string, modules fs.FS, judge *judge, invariant string, bat
 		return err
 	}
 	defer f.Close()
-	if err := writeModule(f, judge, batch); err != nil {
+	if err := writeModule(f, module, batch); err != nil {
 		return err
 	}
 	return f.Close()

@@ -55,7 +55,7 @@ func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
 	require.Less(t, out[1].Judged, out[1].Steps) // those behind that line are not
 }
 
-// What was judged before an interrupt is kept, and the rest is undecided.
+// After an interrupt, finished results are kept and the rest is undecided.
 func TestInterruptedValidation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts TLC once per piece; TestInterruptedBetweenParts covers interrupts")
@@ -80,7 +80,7 @@ func TestInterruptedValidation(t *testing.T) {
 	require.Less(t, out[1].Judged, out[1].Steps)
 }
 
-// The lines of a rejection have in JSON the keys that they have in a trace, and the number.
+// In JSON, a rejection's lines have the keys of a trace event, plus the line number.
 func TestRejectionInJSON(t *testing.T) {
 	text, err := json.Marshal(Rejection{Line: 9, Last: Line{Number: 8, Event: observe.Event{Action: Boot, Replica: 2}}})
 	require.NoError(t, err)
@@ -90,7 +90,8 @@ func TestRejectionInJSON(t *testing.T) {
 	require.NotContains(t, string(text), `"last"`) // nothing was explained before it
 }
 
-// Progress goes on part by part, and an interrupt says how far a piece is explained.
+// Progress advances part by part, and after an interrupt the reason says how many steps were
+// accepted.
 func TestInterruptedBetweenParts(t *testing.T) {
 	tool := FindTLC(t)
 	ctx, stop := context.WithCancel(context.Background())
@@ -108,6 +109,6 @@ func TestInterruptedBetweenParts(t *testing.T) {
 	require.Equal(t, want, told[:len(want)])
 	require.Equal(t, tlc.Undecided, out[0].Verdict)
 	require.Regexp(t, `partition 0, all replicas: .*context canceled.* \(\d+ of its \d+ steps were accepted\)`, out[0].Reason)
-	require.Equal(t, out[0].Steps, told[len(told)-1]) // of which nobody has to judge any more
+	require.Equal(t, out[0].Steps, told[len(told)-1]) // interrupted steps count as finished
 	require.Equal(t, want[len(want)-1], out[0].Judged)
 }

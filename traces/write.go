@@ -11,20 +11,18 @@ import (
 	"purgelab/model/op"
 )
 
-// Writer writes a trace. It is an observe.Sink, so it can be handed to a
-// replica or a simulator as it is; the first error is kept and returned by
-// Close.
+// Writer writes a trace. It is an observe.Sink, so a replica or a simulator can write to it
+// directly. Close returns the first error.
 //
-// Every replica reports an op as committed when it comes to it, after each
-// boot again. What the group agreed on is said once, so a Commit is written
-// only if it differs from what was written of that op.
+// Every replica reports a Commit when it reaches the op, and again after each boot. Writer omits
+// a Commit that equals the last one that it wrote for that op.
 type Writer struct {
-	out  *bufio.Writer
-	enc  *json.Encoder
-	seen map[committed]observe.Event
-	in   map[op.Partition]int // the incarnation that it is in
-	n    int
-	err  error
+	out         *bufio.Writer
+	enc         *json.Encoder
+	seen        map[committed]observe.Event
+	incarnation map[op.Partition]int // the current incarnation of each partition
+	n           int
+	err         error
 }
 
 type committed struct {
@@ -32,13 +30,13 @@ type committed struct {
 	op        op.Number
 }
 
-// NewWriter writes the header and is ready for events.
+// NewWriter writes the header h and returns a Writer for the events.
 func NewWriter(w io.Writer, h Header) *Writer {
 	h.Format, h.Version = Format, Version
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
-	t := &Writer{out: out, enc: enc, seen: map[committed]observe.Event{}, in: map[op.Partition]int{}}
+	t := &Writer{out: out, enc: enc, seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
 	t.err = enc.Encode(h)
 	return t
 }
@@ -58,9 +56,9 @@ func (t *Writer) Observe(e observe.Event) {
 	if t.err != nil {
 		return
 	}
-	if e.Action == NewIncarnation && e.Count > t.in[e.Partition] {
-		// What comes now is agreed on anew, whatever had these numbers before.
-		t.in[e.Partition] = e.Count
+	if e.Action == NewIncarnation && e.Count > t.incarnation[e.Partition] {
+		// The new incarnation reuses the op numbers above its base.
+		t.incarnation[e.Partition] = e.Count
 		maps.DeleteFunc(t.seen, func(c committed, _ observe.Event) bool { return c.partition == e.Partition && c.op > e.Op })
 	}
 	if e.Action == Commit {
@@ -75,13 +73,13 @@ func (t *Writer) Observe(e observe.Event) {
 	}
 }
 
-// commitIdentity is the part of a Commit that every replica must agree on.
+// commitIdentity returns the fields of a Commit on which all replicas must agree.
 func commitIdentity(e observe.Event) observe.Event {
 	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count}
 }
 
-// commitGeneration is the generation that a purge asks for; of other ops the
-// field tells the era that the reporting replica was in.
+// commitGeneration returns the generation that a purge op requests. For any other op it returns 0,
+// because gen is then the reporting replica's own generation.
 func commitGeneration(e observe.Event) op.Generation {
 	if e.Kind == "purge" {
 		return e.Generation
@@ -89,7 +87,7 @@ func commitGeneration(e observe.Event) op.Generation {
 	return 0
 }
 
-// Count is how many of the events a Writer writes.
+// Count returns how many of the events a Writer would write.
 func Count(events []observe.Event) int {
 	w := NewWriter(io.Discard, Header{})
 	for _, e := range events {

@@ -17,9 +17,9 @@ type Options struct {
 	Workers  int           // of TLC, per model; 0: one
 	Jobs     int           // models at once; 0: as many as the processors allow
 	Timeout  time.Duration // per model; 0: none
-	Keep     string        // folder for TLC's output
+	Keep     string        // a directory that keeps TLC's output
 	Enough   bool          // compare state counts even of modified models, and stop one that exceeds its count
-	Coverage bool          // of models that must pass: count how often each action is taken
+	Coverage bool          // count how often each action is taken, in models that must pass
 	Observer Observer      // receives interim reports; may be nil
 }
 
@@ -28,10 +28,10 @@ type Observer interface {
 	Progress(Model, tlc.Progress)
 }
 
-// shortSeconds is up to how long a model counts as a short one.
+// shortSeconds is the longest running time for which TLC is tuned for a fast start.
 const shortSeconds = 10
 
-// Outcome is one model with what TLC said of it.
+// Outcome is the result of checking one model.
 type Outcome struct {
 	Model  Model
 	Result *tlc.Result
@@ -45,7 +45,7 @@ type Outcome struct {
 	Modified bool
 }
 
-// Got is what TLC found, in the words of the manifest.
+// Got returns the result in the terms of Model.Expect.
 func (o Outcome) Got() string {
 	switch {
 	case o.Result == nil || o.Result.Verdict == tlc.Undecided:
@@ -56,9 +56,8 @@ func (o Outcome) Got() string {
 	return o.Result.Property
 }
 
-// Check runs the models and hands each outcome to done, in the order of the
-// list. Long models start first, so that the last one does not run alone for
-// long. Outcomes that an ended context prevented are undecided.
+// Check runs the models and calls done with each outcome, in the order of the list. It starts long
+// models first, to keep all jobs busy. If ctx ends, the remaining outcomes are undecided.
 func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done func(Outcome)) []Outcome {
 	jobs := o.Jobs
 	if jobs <= 0 {

@@ -38,8 +38,8 @@ func Actions(dir string) (map[string][]string, error) {
 	return out, nil
 }
 
-// Taken counts, by module and action as "Ordered!PurgeBegin", how many states
-// the passing models among the outcomes reached through it.
+// Taken counts the states that each action generated in the passing models. Its keys have the form
+// "Ordered!PurgeBegin".
 func Taken(outcomes []Outcome) map[string]int64 {
 	out := map[string]int64{}
 	for _, o := range outcomes {

@@ -24,13 +24,13 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Tiers in the order in which they hold each other.
+// Tiers lists the tiers. Each includes those before it.
 var Tiers = []string{"demo", "smoke", "full", "nightly"}
 
-// ExpectPass is what a manifest expects of a model that holds.
+// ExpectPass is the Expect of a model that must satisfy all its properties.
 const ExpectPass = "pass"
 
-// Manifest is the file's name within the folder of the specification.
+// Manifest is the name of the manifest file in the specification's directory.
 const Manifest = "manifest.json"
 
 // Model is one entry of the manifest. tlc.Locate finds Module and Cfg in the directory
@@ -102,7 +102,7 @@ func Load(dir string) ([]Model, error) {
 	return list, nil
 }
 
-// errorOffset is the place of a decoding error, as exactly as it is known.
+// errorOffset returns the byte offset of a decoding error, as precisely as it is known.
 func errorOffset(err error, dec *json.Decoder) int64 {
 	var syntax *json.SyntaxError
 	var typ *json.UnmarshalTypeError
@@ -143,7 +143,7 @@ func (m Model) check(dir string) error {
 	return nil
 }
 
-// Within tells whether a model of tier own belongs to tier wanted.
+// Within reports whether the tier wanted includes a model of the tier own.
 func Within(own, wanted string) bool {
 	return slices.Index(Tiers, own) <= slices.Index(Tiers, wanted)
 }

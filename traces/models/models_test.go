@@ -15,8 +15,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// lamps lays out a specification of which every answer is known, with the
-// manifest given.
+// lamps writes a small specification with known results, and the given manifest.
 func lamps(t *testing.T, manifest string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -86,8 +86,8 @@ func TestEverythingIsEmbedded(t *testing.T) {
 	}
 }
 
-// Every model says why it is there, every defect's model expects a violation,
-// and every configuration in the folder is in the manifest.
+// Every model states its purpose, every defect's model expects a violation,
+// and every configuration in the directory is in the manifest.
 func TestManifestIsComplete(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)

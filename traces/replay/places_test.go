@@ -14,7 +14,7 @@ import (
 
 // Every function, method or type that a table names exists.
 func TestCodePlacesAreThere(t *testing.T) {
-	known := map[string]map[string]bool{} // by folder
+	known := map[string]map[string]bool{} // by directory
 	places := 0
 	for module, rows := range replayed {
 		for _, r := range rows {

@@ -13,10 +13,9 @@ import (
 	"time"
 )
 
-// Most of a short run of TLC goes into loading its classes. Java can keep them in an
-// archive, as they are once loaded (class data sharing); it is written once, from a run
-// of a small model, into the tool folder. TLC's jar stays as it is. An archive that
-// Java does not accept is as good as none: it loads the jar, and says nothing.
+// A short run of TLC spends most of its time loading classes. Java can load them faster from a
+// class data sharing archive, which this file writes once into the tool directory, from a run of a
+// small model. If Java cannot use the archive, it silently loads TLC's jar instead.
 
 // archiveLimit bounds the run that writes an archive.
 const archiveLimit = time.Minute
@@ -48,14 +47,15 @@ PROPERTIES
 CHECK_DEADLOCK FALSE
 `
 
-// archive finds the archive for a tool, or writes it. Empty: there is none. An empty
-// file says that this Java writes none, so that it is not asked again.
+// archive returns the path of the archive for a tool, and writes it if necessary. It returns "" if
+// there is none. An empty file records that this Java cannot write one, so that it is not tried
+// again.
 func archive(ctx context.Context, tool Tool, version []byte, tools string, log io.Writer) string {
 	jar, err := os.Stat(tool.path())
 	if err != nil {
 		return ""
 	}
-	// Java accepts it only together with the very jar and build that it was made of.
+	// An archive is valid only for the jar and the Java build that wrote it.
 	of := sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s\n%d\n%d\n", tool.Java, version, tool.path(), jar.Size(), jar.ModTime().UnixNano()))
 	path := filepath.Join(tools, "tlc-"+hex.EncodeToString(of[:6])+".jsa")
 	if have, err := os.Stat(path); err == nil {
@@ -76,7 +76,7 @@ func archive(ctx context.Context, tool Tool, version []byte, tools string, log i
 	made := filepath.Join(into, "made.jsa")
 	err = writeArchive(ctx, tool, into, made)
 	if ctx.Err() != nil {
-		return "" // another time
+		return "" // a later call tries again
 	}
 	if err != nil {
 		_ = os.WriteFile(made, nil, 0o666)
@@ -87,7 +87,8 @@ func archive(ctx context.Context, tool Tool, version []byte, tools string, log i
 	return path
 }
 
-// path is the jar without symbolic links: Java compares it with that of the archive.
+// path returns the path of the jar without symbolic links, because Java compares it with the path
+// recorded in the archive.
 func (t Tool) path() string {
 	if path, err := filepath.EvalSymlinks(t.Jar); err == nil {
 		return path
@@ -95,7 +96,7 @@ func (t Tool) path() string {
 	return t.Jar
 }
 
-// writeArchive lets TLC check the small model, and Java write down what it loaded.
+// writeArchive runs TLC on archiveModel and has Java write the loaded classes to the file made.
 func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 	for name, text := range map[string]string{"Archive.tla": archiveModel, "Archive.cfg": archiveConfig} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {

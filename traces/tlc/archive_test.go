@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestArchive: Java loads TLC from the archive, an archive that is none changes no
-// answer, and one that cannot be written is not asked for again.
+// Java loads TLC from the archive. An invalid archive changes no result, and one that cannot be
+// written is not attempted again.
 func TestArchive(t *testing.T) {
 	found := tool(t)
 	require.NotEmpty(t, found.Archive)

@@ -52,11 +52,10 @@ func parseConfig(text string) Config {
 	return c
 }
 
-// violated names the property that a violation message speaks of. TLC names
-// an invariant, but says only "line 6, col 17 … of module Toggle" of a
-// refinement and nothing at all of a temporal property; then the name is that
-// of the one property of the configuration. With several it stays open, as
-// text that equals no property's name.
+// violated returns the name of the property that a violation message refers to. TLC names an
+// invariant, but gives only a source position for a refinement, and nothing for a temporal
+// property. In those cases the name is that of the configuration's only property. If it has
+// several, the result is text that matches none of them.
 func (c Config) violated(m Message) string {
 	switch m.Number {
 	case msgDeadlock:

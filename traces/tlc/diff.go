@@ -18,9 +18,8 @@ func (c Change) String() string {
 	return c.Path + ": " + c.What
 }
 
-// Diff lists what differs between two states, in the order of the second
-// one's variables, down to the parts that changed. Fields of records are in the
-// order of their names.
+// Diff lists the innermost values that differ between two states. Variables are in the order of
+// after, and record fields are sorted by name.
 func Diff(before, after Step) []Change {
 	var out []Change
 	for _, b := range after.State {

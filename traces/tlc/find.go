@@ -21,14 +21,14 @@ type Tool struct {
 	Java   string // the java program
 	Jar    string
 	Build  string // "TLC 2.18 of 20 March 2023"
-	Source string // where the jar came from, for the reader of the output
-	// Archive, if not empty, is a file that makes Java start TLC quicker.
+	Source string // where the jar came from, for messages
+	// Archive, if not empty, is a class data sharing archive that makes TLC start faster.
 	Archive string
 }
 
 func (t Tool) String() string { return t.Build + " (" + t.Source + ")" }
 
-// build is a TLC that this project was tried with.
+// A build is a supported build of TLC, with its file name and checksum.
 type build struct{ file, sum, name string }
 
 var (
@@ -45,11 +45,11 @@ const (
 	envSum        = "TLA2TOOLS_SHA256"
 )
 
-// ErrMissing marks errors that say that a tool has to be installed. Whoever
-// wanted a verdict from TLC has none: undecided.
+// ErrMissing is wrapped by errors that mean that a tool must be installed. Callers report the check
+// as undecided.
 var ErrMissing = errors.New("tool missing")
 
-// ChecksumError says that a jar is not the one it should be.
+// ChecksumError reports a jar with an unexpected checksum.
 type ChecksumError struct{ File, Want, Have string }
 
 func (e *ChecksumError) Error() string {
@@ -87,14 +87,14 @@ func Find(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 	return tool, nil
 }
 
-// unknownBuild is a jar that is none of builds, until it is asked.
+// unknownBuild is the name of a jar that is not a supported build, until ask finds its version.
 const unknownBuild = "TLC of unknown version"
 
-// banner is what TLC calls itself before all else.
+// banner matches the version line that TLC prints first.
 var banner = regexp.MustCompile(`(?m)^TLC2 Version (.+?)\s*$`)
 
-// ask lets a jar say which TLC it is: started without a module it says so, and that
-// there is none.
+// ask returns the version of a jar. It starts TLC without a module, which prints the version before
+// it fails.
 func ask(ctx context.Context, tool Tool) string {
 	out, _ := exec.CommandContext(ctx, tool.Java, "-cp", tool.path(), "tlc2.TLC").CombinedOutput()
 	if m := banner.FindSubmatch(out); m != nil {
@@ -153,15 +153,15 @@ func findJava() (string, error) {
 	return java, nil
 }
 
-// oldestJava is the oldest release of Java that the project was tried with.
+// oldestJava is the oldest supported release of Java.
 const oldestJava = 17
 
-// javaVersion is how java -version names its release: "17.0.15", or "1.8.0" of
-// old.
+// javaVersion matches the release in the output of java -version: "17.0.15", or "1.8.0" before Java
+// 9.
 var javaVersion = regexp.MustCompile(`version "(?:1\.)?(\d+)`)
 
-// tryJava runs java once: a file of that name need not work, nor be new enough. It
-// returns what Java says of itself.
+// tryJava runs java -version to check that the program works and is new enough, and returns its
+// output.
 func tryJava(ctx context.Context, java string) ([]byte, error) {
 	out, err := exec.CommandContext(ctx, java, "-version").CombinedOutput()
 	if ctx.Err() != nil {
@@ -177,8 +177,8 @@ func tryJava(ctx context.Context, java string) ([]byte, error) {
 	return out, nil
 }
 
-// verify compares the checksum of a file with those allowed and says which
-// build it is.
+// verify checks the checksum of a jar against the allowed builds and the checksum extra, and
+// returns the name of the build.
 func verify(jar, extra string, allowed ...build) (name string, err error) {
 	f, err := os.Open(jar)
 	if err != nil {
@@ -209,12 +209,11 @@ func verify(jar, extra string, allowed ...build) (name string, err error) {
 	return "", &ChecksumError{File: jar, Want: want, Have: have}
 }
 
-// Maven colours what it says; its own words are shown when it fails.
+// This matches the colour codes in the output of Maven, which an error message quotes.
 var reColour = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-// download lets Maven copy the artifact into the tool folder. It arrives in a
-// folder of its own and is renamed into place, so that two processes may do
-// this at once and nobody sees half a jar.
+// download has Maven copy TLC into the directory tools. The jar arrives in a temporary directory
+// and is then renamed, so concurrent downloads are safe and never expose a partial file.
 func download(ctx context.Context, tools string, log io.Writer) error {
 	mvn, err := exec.LookPath("mvn")
 	if err != nil {
@@ -230,7 +229,7 @@ func download(ctx context.Context, tools string, log io.Writer) error {
 	defer os.RemoveAll(into)
 	fmt.Fprintf(log, "downloading TLC: mvn dependency:copy %s\n", mavenArtifact)
 	cmd := exec.CommandContext(ctx, mvn, "-B", "-q", "dependency:copy", "-Dartifact="+mavenArtifact, "-DoutputDirectory="+into)
-	cmd.Dir = into // no project file of the caller's is read
+	cmd.Dir = into // so that Maven reads no pom.xml of the caller
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		words := bytes.TrimSpace(reColour.ReplaceAll(out, nil))

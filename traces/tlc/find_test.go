@@ -121,8 +121,7 @@ func TestJarNamedByTheEnvironmentMustExist(t *testing.T) {
 	require.ErrorContains(t, err, envJar)
 }
 
-// A jar of a build that nobody knew says itself which TLC it is; one that is no TLC
-// stays unknown.
+// An unsupported build of TLC is asked for its version. A jar that is not TLC stays unknown.
 func TestJarSaysItsVersion(t *testing.T) {
 	tool, err := Find(context.Background(), "../../.tools", io.Discard)
 	require.NoError(t, err)

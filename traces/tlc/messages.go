@@ -18,7 +18,7 @@ type Message struct {
 
 const classError = 1
 
-// Message numbers that carry meaning here; tlc2.output.EC lists them all.
+// The message numbers that this package interprets; tlc2.output.EC lists them all.
 const (
 	msgErrorPosition      = 2103 // the expressions that TLC was evaluating
 	msgAssumptionFalse    = 2104
@@ -49,9 +49,8 @@ const (
 	maxLine               = 64 << 20
 )
 
-// readMessages hands every framed message to message, and every line outside
-// of a frame to line. A frame that the end of the output cuts is dropped: the
-// process was killed while writing it.
+// readMessages passes every framed message to message, and every line outside a frame to line. It
+// drops an unfinished last frame, which a killed process leaves.
 func readMessages(r io.Reader, message func(Message), line func(string)) error {
 	in := bufio.NewScanner(r)
 	in.Buffer(make([]byte, 64<<10), maxLine)
@@ -64,8 +63,8 @@ func readMessages(r io.Reader, message func(Message), line func(string)) error {
 		case strings.HasPrefix(text, frameStart):
 			number, class, ok := frameHeader(text)
 			if !ok {
-				// Cut, or mixed with other output: an error message, so that
-				// no verdict comes out of it.
+				// The frame is truncated or mixed with other output. Treat it as an error, so that
+				// it yields no verdict.
 				message(Message{Class: classError, Text: fmt.Sprintf("malformed frame %q", text)})
 				continue
 			}
@@ -158,7 +157,7 @@ func (r *reader) message(m Message) {
 	case msgState, msgStuttering, msgBackToState:
 		r.state(m)
 	case msgCoverageStart:
-		// Coverage is printed again and again during a run: the last block counts.
+		// TLC prints coverage periodically; only the last block counts.
 		res.Coverage = nil
 	case msgActionCoverage:
 		if f := reCoverage.FindStringSubmatch(m.Text); f != nil {

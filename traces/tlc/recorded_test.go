@@ -23,7 +23,7 @@ func readRecorded(t *testing.T, name string, code int, simulated bool) *Result {
 	return res
 }
 
-// A run is stopped when TLC tells, on its way, of more states than are asked for.
+// A run is stopped as soon as TLC reports more distinct states than the limit.
 func TestMoreStatesAreEnough(t *testing.T) {
 	for _, c := range []struct {
 		most  int64

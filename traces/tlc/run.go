@@ -24,13 +24,13 @@ type Options struct {
 	Workers  int           // 0: one; a liveness check always has one
 	Timeout  time.Duration // 0: none beyond the context's
 	Heap     string        // Java heap, "4g" by default
-	Short    bool          // expected to end within seconds: compile quickly, not well
-	Deadlock bool          // a state without a successor is fine
+	Short    bool          // the run takes seconds, so tune the JVM for startup
+	Deadlock bool          // allow states without a successor
 	Coverage bool          // count how often each action is taken
-	Simulate int           // > 0: that many random behaviours instead of all states
-	Depth    int           // of a simulated behaviour; 0: TLC's default
+	Simulate int           // if positive, check this many random behaviours instead of all states
+	Depth    int           // the length of a simulated behaviour; 0 means TLC's default
 	Seed     int64         // of a simulation
-	Most     int64         // > 0: end, undecided, when there are more distinct states
+	Most     int64         // if positive, stop as undecided beyond this many distinct states
 
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
 	// Result.Output.
@@ -42,17 +42,16 @@ type Options struct {
 
 	// Keep, if set, is a directory that receives TLC's output as <Name>.txt.
 	Keep string
-	Name string // of the kept file; the configuration's by default
+	Name string // the name of that file; the default is the configuration's name
 }
 
-// Exit codes that say that the modules or the configuration are wrong, and not
-// what is checked.
+// The exit codes for an invalid module or configuration.
 const (
 	CodeParse  = 150
 	CodeConfig = 151
 )
 
-// exit codes of TLC that go with a violation, by the message that names it.
+// These are the exit codes that TLC may return for each kind of violation message.
 var codeOf = map[int][]int{
 	msgAssumptionFalse:  {10},
 	msgDeadlock:         {11},
@@ -66,9 +65,8 @@ var codeOf = map[int][]int{
 	msgAssertion: {14, 10, 75, 76, 77},
 }
 
-// Run starts TLC and waits for its answer. An error means that it could not be
-// started or that its output made no sense; a run that ends without a verdict
-// is a Result that is Undecided and says why.
+// Run runs TLC to completion. It returns an error if TLC cannot be started or its output cannot be
+// parsed. A run that ends without a verdict returns an Undecided result with the reason.
 func Run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	res, err := run(ctx, tool, o)
 	if errors.Is(err, errLiveness) {
@@ -92,9 +90,9 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tlc: %w", err)
 	}
-	// A metadir of its own, because two runs within one second in one folder
-	// would share TLC's default; it serves as Java's temporary folder too,
-	// where TLC unpacks its standard modules.
+	// Each run gets its own metadir, because two runs that start in the same second and directory
+	// would share TLC's default. It is also Java's temporary directory, where TLC unpacks its
+	// standard modules.
 	meta, err := os.MkdirTemp("", "purgelab-tlc-")
 	if err != nil {
 		return nil, fmt.Errorf("tlc: %w", err)
@@ -159,7 +157,7 @@ func (o Options) arguments(tool Tool, meta string) []string {
 		heap = "4g"
 	}
 	workers := max(o.Workers, 1)
-	// A second thread for the collector does not pay below several workers.
+	// A second garbage collector thread only pays off with several workers.
 	collector := "-XX:+UseParallelGC"
 	if workers == 1 {
 		collector = "-XX:+UseSerialGC"
@@ -167,7 +165,7 @@ func (o Options) arguments(tool Tool, meta string) []string {
 	// Recursive operators of the specification go as deep as a trace has ops.
 	args := []string{collector, "-Xmx" + heap, "-Xss16m", "-Djava.io.tmpdir=" + meta}
 	if tool.Archive != "" {
-		// Java's own remarks would stand among TLC's messages.
+		// Keep the JVM's warnings out of TLC's output.
 		args = append(args, "-XX:SharedArchiveFile="+tool.Archive, "-Xlog:disable")
 	}
 	if o.Short {
@@ -211,8 +209,8 @@ func (o Options) keepFile() (io.WriteCloser, error) {
 	return os.Create(filepath.Join(o.Keep, name+".txt"))
 }
 
-// decide turns the messages and the exit code into a verdict. simulated says
-// that TLC prints no "no error has been found", since it cannot know.
+// decide derives the verdict from the messages and the exit code. A simulation is not exhaustive,
+// so TLC does not print that it found no error.
 func (r *reader) decide(c Config, simulated bool, stderr string) {
 	res := r.result
 	undecided := func(why string) { res.Verdict, res.Reason = Undecided, why }

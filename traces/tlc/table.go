@@ -48,8 +48,8 @@ func Table(steps []Step) string {
 	return b.String()
 }
 
-// stepChanges is what step i shows: all variables of the first step, later
-// those that changed.
+// stepChanges returns the rows of step i: all variables for the first step, and the changed ones
+// for any other.
 func stepChanges(steps []Step, i int) []Change {
 	var before Step
 	if i > 0 {

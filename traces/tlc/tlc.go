@@ -1,4 +1,4 @@
-// Package tlc runs the TLC model checker and says what it found.
+// Package tlc runs the TLC model checker and parses its output.
 //
 // TLC is a Java program and is used as it is. Find looks for it, and for the
 // Java to run it with; Run starts it on one module and one configuration and
@@ -24,8 +24,8 @@ import "fmt"
 type Verdict int
 
 const (
-	// Undecided: TLC did not reach an answer. The zero value, so that a result
-	// that nobody filled in is not a pass.
+	// Undecided means that TLC did not reach an answer. It is the zero value, so that an empty
+	// result is not a pass.
 	Undecided Verdict = iota
 	// Pass: the whole bounded state space (or every behaviour of a simulation)
 	// satisfies the properties.
@@ -44,10 +44,10 @@ func (v Verdict) String() string {
 	return "undecided"
 }
 
-// MarshalText makes verdicts words in JSON.
+// MarshalText returns the name of the verdict.
 func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText parses the name of a verdict.
 func (v *Verdict) UnmarshalText(b []byte) error {
 	for _, w := range []Verdict{Undecided, Pass, Fail} {
 		if w.String() == string(b) {
@@ -77,20 +77,20 @@ type Progress struct {
 type Result struct {
 	Verdict  Verdict
 	Property string // what is violated, if Verdict is Fail
-	Reason   string // one line: why undecided, or what TLC said of the violation
+	Reason   string // one line: why the run is undecided, or TLC's violation message
 
 	Generated int64 // states generated
 	Distinct  int64 // distinct states; of a simulation, 0
-	Depth     int   // of the complete state graph; 0 if TLC did not say
+	Depth     int   // the depth of the state graph; 0 if TLC did not report it
 	Seconds   float64
-	Workers   int    // that TLC ran with
+	Workers   int    // the number of worker threads
 	Code      int    // exit code of the process
-	Version   string // what TLC calls itself
+	Version   string // TLC's version line
 
 	Trace    []Step        // the counterexample, if there is one
 	Coverage []ActionCount // per action, if asked for
 	Output   []string      // lines printed by the specification (PrintT)
-	Errors   []string      // error messages, whole
+	Errors   []string      // the complete error messages
 }
 
 // Step is one state of a counterexample with the action that led to it.
@@ -118,10 +118,10 @@ func (s Step) Lookup(name string) (Value, bool) {
 	return Value{}, false
 }
 
-// ActionCount tells how often an action was taken.
+// ActionCount counts how often an action was taken.
 type ActionCount struct {
 	Action   string
 	Module   string
-	Distinct int64 // distinct states that it led to first
-	Total    int64 // states that it led to
+	Distinct int64 // the new states that it generated
+	Total    int64 // all states that it generated
 }

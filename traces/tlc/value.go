@@ -18,8 +18,7 @@ const (
 	Function              // (k :> a @@ l :> b)
 )
 
-// Value is a TLA+ value as TLC prints it, taken apart far enough to say which
-// part of it changed. Atoms keep their text.
+// Value is a parsed TLA+ value. An atom keeps the text that TLC printed.
 type Value struct {
 	Shape Shape
 	Text  string  // of an Atom, as printed
@@ -62,7 +61,7 @@ func (f byField) Swap(i, j int) {
 	f.Items[i], f.Items[j] = f.Items[j], f.Items[i]
 }
 
-// MarshalText puts the value into JSON as TLC prints it.
+// MarshalText returns the value in TLA+ syntax.
 func (v Value) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
 // String prints the value as TLC does, on one line.
@@ -106,7 +105,7 @@ func ParseValue(s string) (Value, error) {
 	return v, nil
 }
 
-// ParseValues reads values that follow each other, as PrintT leaves them.
+// ParseValues parses a sequence of values, such as the output of PrintT.
 func ParseValues(s string) ([]Value, error) {
 	p := &valueParser{text: s}
 	var out []Value

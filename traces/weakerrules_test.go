@@ -12,18 +12,18 @@ import (
 	"purgelab/impl/observe"
 )
 
-// under are actions of the specification that trace modules take under another name:
-// with the home that is opened, with what was left, or folded.
+// under maps actions of the specification to the operator through which a trace module takes them,
+// where the names differ.
 var under = map[observe.Action]string{
 	Boot: "Boot|OpenHome", ProcessCrash: "ProcessCrash|CrashLeaving", PowerLoss: "PowerLoss|PowerLossLeaving",
 	Materialize: "Materialize|Apply", Filtered: "Filtered|Apply", ResetRecord: "ResetRecord|PurgeLocally",
 }
 
-// A trace module takes the action of the specification that an event names, but for
-// those that are listed.
+// For each event, a trace module takes the specification's action of the same name, unless
+// weakerRules lists the event.
 func TestTraceModulesTakeTheActions(t *testing.T) {
 	for _, d := range designs {
-		for _, j := range d.judges() {
+		for _, j := range d.traceModules() {
 			text, err := os.ReadFile("tla/" + j.root + ".tla")
 			require.NoError(t, err)
 			calls := map[observe.Action]bool{} // by event: whether a definition that takes it calls the action
@@ -38,7 +38,7 @@ func TestTraceModulesTakeTheActions(t *testing.T) {
 				calls[a] = calls[a] || action.MatchString(body)
 			}
 			for a, ok := range calls {
-				require.Equal(t, bounded[j.root][a] == "", ok, "%s, %s: a step of the specification's action, or in the list", j.root, a)
+				require.Equal(t, weakerRules[j.root][a] == "", ok, "%s, %s: a step of the specification's action, or in the list", j.root, a)
 			}
 			if j.root != "TraceAdvanceGroup" { // TraceOrderedGroup without purges
 				require.Greater(t, len(calls), 10, j.root)

@@ -11,19 +11,19 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Took is how many states TLC reached by each action of a model, as
-// "Ordered!PurgeBegin".
+// Took holds the number of states that each action of a model generated. The keys of Actions have
+// the form "Ordered!PurgeBegin".
 type Took struct {
 	Model   string           `json:"model"`
 	Actions map[string]int64 `json:"actions"`
 }
 
-// Count says of models that must pass which actions TLC takes in each. Answers are
-// kept in the folder kept, in files that are named after all that TLC reads, and are
-// used as long as that is the same. It is an error if one does not pass.
-func Count(ctx context.Context, tool tlc.Tool, list []Model, kept string, o Options, done func()) ([]Took, error) {
+// Count returns the actions that TLC takes in each model, and an error if a model does not pass. It
+// caches results in the directory cache, under a hash of everything that TLC reads. It calls done
+// once for each model.
+func Count(ctx context.Context, tool tlc.Tool, list []Model, cache string, o Options, done func()) ([]Took, error) {
 	out := make([]Took, len(list))
-	var ask []Model
+	var uncached []Model
 	var at []int
 	files := make([]string, len(list))
 	for i := range list {
@@ -32,10 +32,10 @@ func Count(ctx context.Context, tool tlc.Tool, list []Model, kept string, o Opti
 		if err != nil {
 			return nil, err
 		}
-		files[i] = filepath.Join(kept, "took-"+hash+".json")
+		files[i] = filepath.Join(cache, "took-"+hash+".json")
 		text, err := os.ReadFile(files[i])
 		if errors.Is(err, os.ErrNotExist) {
-			ask, at = append(ask, *m), append(at, i)
+			uncached, at = append(uncached, *m), append(at, i)
 			continue
 		}
 		if err == nil {
@@ -50,7 +50,7 @@ func Count(ctx context.Context, tool tlc.Tool, list []Model, kept string, o Opti
 	o.Coverage = true
 	var problems []error
 	next := 0
-	Check(ctx, tool, ask, o, func(c Outcome) {
+	Check(ctx, tool, uncached, o, func(c Outcome) {
 		i := at[next]
 		next++
 		done()

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// refusedWrite has a disk refuse the op that lies so many below the first append, so many events
-// after that is told.
+// refusedWrite inserts a MaterializeFails near the Commit of the first append. below is subtracted
+// from its op, and after is added to its index.
 func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit), of("append"))
@@ -19,9 +19,9 @@ func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) 
 	}
 }
 
-// toldCorruptions are of what the group tells besides its specification: who comes to
-// an op first, in which term, who leads.
-var toldCorruptions = []corruption{
+// leaderCorruptions violate the rules of TraceTold.tla on terms, leaders, and which replica applies
+// an op first.
+var leaderCorruptions = []corruption{
 	{"told-by-another", "three-replicas", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit)) // all replicas are alike
 		ev[i].Replica = ev[i].Replica%3 + 1

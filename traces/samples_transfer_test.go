@@ -7,13 +7,13 @@ import (
 	"purgelab/impl/observe"
 )
 
-// installed is the first boot after the first install.
+// installed returns the index of the Boot after the first install.
 func installed(t *testing.T, ev []observe.Event) int {
 	i := first(t, ev, 0, is(CommitInstall))
 	return first(t, ev, i, is(Boot), by(ev[i].Replica))
 }
 
-// bootsWith edits what the boot of an install shows.
+// bootsWith edits the Boot that follows an install.
 func bootsWith(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := installed(t, ev)
@@ -22,8 +22,7 @@ func bootsWith(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]o
 	}
 }
 
-// without removes the first event of an action; what comes next of another one has
-// nothing to go on.
+// without removes the first event of action a. The next event of action then must be rejected.
 func without(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -32,8 +31,8 @@ func without(a, then observe.Action) func(*testing.T, []observe.Event) ([]observ
 	}
 }
 
-// What nobody may do who offers a state, or takes one.
-var moveCorruptions = []corruption{
+// transferCorruptions are invalid traces of snapshot transfers.
+var transferCorruptions = []corruption{
 	{"compacted-past-the-checkpoint", "state-taken", changed(func(e *observe.Event) { e.Op = e.Applied + 1 }, is(Compact))},
 	{"offered-while-behind", "state-taken", changed(func(e *observe.Event) { e.Last = e.Applied + 1 }, is(OfferTransfer))},
 	{"staged-what-nobody-offered", "state-taken", without(OfferTransfer, StageManifest)},
@@ -83,9 +82,9 @@ var moveCorruptions = []corruption{
 	}},
 }
 
-// A crash may come right after the record of an install, before anybody tells it: the
-// next boot shows it.
-func TestInstallThatNobodyToldIsAccepted(t *testing.T) { unreportedInstalls.RequireAccepted(t) }
+// A crash may fall between the commit of an install and its event. The next Boot then implies the
+// install.
+func TestUnreportedInstallIsAccepted(t *testing.T) { unreportedInstalls.RequireAccepted(t) }
 
 var unreportedInstalls = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	tr := readSample(t, "testdata/accepted/state-taken.ndjson")

@@ -2,10 +2,9 @@ package traces
 
 import "purgelab/impl/observe"
 
-// bounded are the events that a trace module judges without the action of the
-// specification that they name, by module and event, and what they are held to instead.
-// Of all others the step is the action.
-var bounded = map[string]map[observe.Action]string{
+// weakerRules lists, by trace module, the events that are not checked against the specification's
+// action of the same name, and what they are checked against instead.
+var weakerRules = map[string]map[observe.Action]string{
 	"TraceOrdered": {
 		StageState: allChunks,
 		CopyState:  "the result of applying the ops up to there to an empty disk (no such action is specified)",
