@@ -103,7 +103,7 @@ type stageState struct {
 	X      snapshotPoint `tla:",optional"`
 	Got    int           // the chunks that have arrived
 	Synced bool          // all of them are durable
-	State  string        // yes once the snapshot's records are written, otherwise no
+	State  string        // whether its records are written: yes, no or, with a defect, unsynced
 }
 
 // stageView is what is compared of a staged snapshot.
