@@ -56,7 +56,7 @@ func differValues(want, got reflect.Value) *Difference {
 		}
 		return nil
 	case kind == reflect.Map:
-		keys := append(want.MapKeys(), got.MapKeys()...)
+		keys := append(want.MapKeys(), got.MapKeys()...) //purgelab:unordered the next line sorts them
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(keyText(a), keyText(b)) })
 		for _, key := range slices.CompactFunc(keys, reflect.Value.Equal) {
 			if d := differValues(want.MapIndex(key), got.MapIndex(key)); d != nil {
