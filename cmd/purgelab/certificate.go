@@ -14,7 +14,7 @@ import (
 	"purgelab/model/op"
 )
 
-// needsCertificates refuses a contract that has none.
+// needsCertificates returns an error if the contract does not support certificates.
 func needsCertificates(c *contract.Contract, h *contract.History) error {
 	if !c.HasCertificates() {
 		return usageError("%s: certificates are supported for --semantics restart, continue, kafka and iggy, but not for %s", h.Path, c.Name)

@@ -117,9 +117,9 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	return exitWith(code)
 }
 
-// Reading makes little garbage, and a short history needs little memory, so the collector
-// runs often only while a history of more than longHistory operations is checked. The search
-// leaves it a core of its own. With hugeGCPercent, a million operations fit in 1 GiB.
+// Garbage collector settings for check. Reading and short histories use readingGCPercent. Above
+// longHistory operations the collector runs more often, and above hugeHistory so often that a
+// million operations fit in 1 GiB.
 const (
 	readingGCPercent = 150
 	hugeGCPercent    = 16

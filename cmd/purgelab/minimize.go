@@ -157,7 +157,7 @@ func recordedRun(dir string) (run.Settings, error) {
 	return s, nil
 }
 
-// claim prepares the output directory. It keeps the state of an interrupted search.
+// claim prepares the output directory, and keeps the saved state of an interrupted search.
 func (f *minimizeFlags) claim(out, dir string) error {
 	if filepath.Clean(out) == filepath.Clean(dir) {
 		return usageError("--out %s: must differ from the directory of the run", out)

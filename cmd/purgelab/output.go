@@ -110,7 +110,7 @@ func (b *bar) done() {
 	}
 }
 
-// Shorthands for the commands.
+// Short aliases for helpers that the commands share.
 var (
 	plural = text.Plural
 	why    = text.Reason

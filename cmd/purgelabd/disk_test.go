@@ -162,7 +162,7 @@ func smallDisk(t *testing.T) string {
 	return dir
 }
 
-// takeAllSpace is another program that fills a disk.
+// takeAllSpace fills the disk, as another program might.
 func takeAllSpace(t *testing.T, dir string) {
 	f, err := os.CreateTemp(dir, "other")
 	require.NoError(t, err)

@@ -64,7 +64,7 @@ func TestRunReportsAnInterrupt(t *testing.T) {
 	require.Equal(t, 1, collected)
 }
 
-// A crash can cut the file at any byte after its header.
+// A store resumes from a file that a crash has truncated at any byte after its header.
 func TestStoreResumesAfterEveryTruncation(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "new", "results")
 	open := func() *Store[int] {

@@ -35,8 +35,8 @@ func loses(l op.Losses, k op.Kind) bool {
 	return l&op.LosesMessages != 0
 }
 
-// named sets the request's incarnation to the one that the client last saw. A client learns
-// of a new incarnation after a random delay.
+// named addresses a request to the incarnation that its client last saw. A client learns of a new
+// incarnation after a random delay.
 func (g *generator) named(x *client, r *op.Request) *op.Request {
 	if g.shape.begins == 0 {
 		return r

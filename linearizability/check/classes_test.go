@@ -108,7 +108,7 @@ func TestRetriesHideNothing(t *testing.T) {
 	)
 }
 
-// Only a new incarnation loses data.
+// Data loss is a violation unless a new incarnation declares it.
 func TestLossesAroundIncarnations(t *testing.T) {
 	a, b := in(1, appended(1, 2, pos(0, 0), "a")), in(1, appended(3, 4, pos(0, 1), "b"))
 	begin := begun(5, 6, 2, pos(0, 0), 1)
@@ -145,7 +145,7 @@ func TestLossesAroundIncarnations(t *testing.T) {
 	explained(t, broker.RetriedTwice, []int64{1, 7}, []model.Operation{begun(0, 1, 2, pos(0, 0), 0), again, expired}, []model.Operation{open, begun(5, 6, 2, pos(0, 0), 0), expired})
 }
 
-// The start and the generation move only on request.
+// It is a violation if the start offset or the generation moves without a request.
 func TestUnrequestedChanges(t *testing.T) {
 	abc := appended(1, 2, pos(0, 0), "a", "b", "c")
 	explained(t, broker.LostAppend, []int64{1, 3, 5},
@@ -166,7 +166,8 @@ func TestUnrequestedChanges(t *testing.T) {
 	)
 }
 
-// A reply can show that a bookmark exists without showing its value.
+// The checker uses replies that imply a bookmark without showing its value, such as a successful
+// delete.
 func TestImpliedBookmarks(t *testing.T) {
 	a, set := appended(1, 2, pos(0, 0), "a"), stored(3, 4, pos(0, 0))
 	explained(t, broker.OldBookmark, []int64{3, 5, 7},
@@ -200,7 +201,7 @@ func TestImpliedBookmarks(t *testing.T) {
 	)
 }
 
-// Similar histories can break different guarantees.
+// Similar histories that break different guarantees get different classes of violation.
 func TestSimilarViolations(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a", "b")
 	twice := first(3, 4, pos(0, 0), "a", "b", "a")
@@ -221,7 +222,7 @@ func TestSimilarViolations(t *testing.T) {
 		[]model.Operation{a, newest(3, 4, pos(0, 4)), first(5, 6, pos(0, 0), "a", "b")}, right)
 }
 
-// Every message and every offset comes from an append.
+// It is a violation if a reply shows a message or an offset that no append produced.
 func TestMessagesNeedAppends(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a")
 	x := unknown(2, op.Request{Kind: op.Append, Payloads: []op.Payload{"x"}})
@@ -246,7 +247,8 @@ func TestMessagesNeedAppends(t *testing.T) {
 	)
 }
 
-// All replies name one incarnation until a new one begins.
+// It is a violation if replies name different incarnations without a new-incarnation operation
+// between them.
 func TestOneIncarnation(t *testing.T) {
 	a := in(1, appended(1, 2, pos(0, 0), "a"))
 	explained(t, broker.StaleRead, []int64{1, 5},
@@ -256,7 +258,7 @@ func TestOneIncarnation(t *testing.T) {
 	)
 }
 
-// A sequence number is stale only after a higher one was executed.
+// The reply stale-sequence is valid only after the session has executed a higher sequence number.
 func TestRefusedNumbers(t *testing.T) {
 	refused := numbered(2, operation(5, 6, op.Request{Kind: op.Append, Payloads: []op.Payload{"b"}}, op.Reply{Code: op.StaleSequence}))
 	explained(t, broker.WrongRefusal, []int64{1, 5},
@@ -292,7 +294,7 @@ func TestUnansweredDeletions(t *testing.T) {
 	)
 }
 
-// Reset latest applies only to a bookmark below the start.
+// A poll with reset=latest may jump to the end only if its bookmark is below the start.
 func TestPollsThatBeginAtTheEnd(t *testing.T) {
 	abcd, set := appended(1, 2, pos(0, 0), "a", "b", "c", "d"), stored(3, 4, pos(0, 1))
 	late := operation(20, 21, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 4)})

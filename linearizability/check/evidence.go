@@ -9,7 +9,7 @@ import (
 	"purgelab/model/broker"
 )
 
-// Evidence is what a pass rests on, in the order that the fast search found.
+// Evidence counts what a passing history exercised, along the order that the fast search found.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int `json:"messages_read"`

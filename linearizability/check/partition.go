@@ -15,8 +15,9 @@ import (
 // reference model, which needs a second copy of them. Check replays every order.
 const ReplayLimit = 250_000
 
-// Partition checks one partition of any system; package contract builds its model. A pass
-// that rests on nothing is undecided. The order is nil unless the fast search found one.
+// Partition checks one partition of any system; package contract builds its model. A history that
+// records too little to show a violation is undecided. The order is nil unless the fast search
+// found one.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()

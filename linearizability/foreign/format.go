@@ -55,7 +55,8 @@ func head(b *bufio.Reader) []byte {
 	return bytes.TrimLeft(text, " \t\r\n"+byteOrderMark)
 }
 
-// detectJSON looks for the first event that only one of the JSON formats can have.
+// detectJSON inspects JSON events until one shows whether the file is in purgelab's or Jepsen's
+// format.
 func detectJSON(text []byte) Format {
 	guess := Purgelab
 	if text[0] == '[' {

@@ -9,9 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// workload turns the operations of Jepsen's kafka workload into Ops: one for each
-// send and for each key of a poll, all with the interval of the whole operation.
-// Consumers are tracked as by the checker in jepsen.tests.kafka.
+// workload converts the operations of Jepsen's kafka workload into Ops: one for each send and for
+// each key of a poll, all with the interval of the whole operation. It tracks consumers as the
+// checker in jepsen.tests.kafka does.
 type workload struct {
 	*Reader
 	ops       []Op
@@ -23,7 +23,7 @@ type workload struct {
 // assignment, because a subscriber can be rebalanced between any two operations.
 type consumer map[int]cursor
 
-// cursor is the zero value if the next poll may begin anywhere.
+// cursor is where a consumer's next poll of a key must begin. The zero value allows any position.
 type cursor struct {
 	after   *Position
 	atStart bool
@@ -101,7 +101,8 @@ func (w *workload) order(marks []*mark) error {
 	return nil
 }
 
-// sortByIndex does so if every event has an index of its own.
+// sortByIndex sorts the events by their :index, and returns false if they do not all have a
+// distinct one.
 func (w *workload) sortByIndex(marks []*mark) bool {
 	if slices.ContainsFunc(marks, func(m *mark) bool { return w.event(m).index == nil }) {
 		return false
@@ -127,7 +128,8 @@ func (w *workload) findFailedSends(spans []span) {
 	}
 }
 
-// assign keeps the cursors of the keys that stay assigned, unless it rewinds them.
+// assign handles Jepsen's assign operation. Keys that stay assigned keep their position, unless
+// the operation seeks to the beginning.
 func (w *workload) assign(s span) {
 	e, old := w.event(s.call), w.consumers[s.call.process]
 	done := s.outcome() == history.OK

@@ -36,14 +36,15 @@ type microOp struct {
 	batches []batch
 }
 
-// batch is at least one record of a key.
+// batch holds one or more records of one key.
 type batch struct {
 	key     int
 	records []Record
 }
 
-// isNemesis also recognizes a nemesis of another name: it logs only info events,
-// of functions that clients do not have.
+// isNemesis reports whether a Jepsen event comes from the nemesis (the fault injector). That is
+// the process named nemesis, or any named process that logs an info event with a function that
+// clients do not have.
 func isNemesis(event *form.Value) bool {
 	name, named := fields.Where(event, "process").Name()
 	return name == nemesis ||

@@ -103,7 +103,7 @@ func (r *Reader) finishLines() ([]Op, error) {
 	return ops, nil
 }
 
-// join adds its completion to an invocation.
+// join merges a completion event into the operation of its invocation.
 func (r *Reader) join(o *Op, call, end *mark) error {
 	switch misplaced := end.request &^ call.request; {
 	case end.partition != o.Partition:

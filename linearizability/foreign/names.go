@@ -26,7 +26,8 @@ type numberedName struct {
 // newScope makes the names that follow distinct from equal names before.
 func (n *names) newScope(scope string) { n.scope, n.indexes = scope, nil }
 
-// index registers a name. One that is a number from lowest to highest asks for that number.
+// index registers a name and returns its index. A name that is a number from lowest to highest
+// will keep that number if it is free.
 func (n *names) index(text string, lowest, highest int64) int {
 	if i, ok := n.indexes[text]; ok {
 		return i

@@ -94,8 +94,8 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 	return first
 }
 
-// useTimesAsInstants does so if the sorted times are distinct positive integers,
-// so that a file has the same instants here as in package history.
+// useTimesAsInstants uses the file's times as instants if they are distinct positive integers, so
+// that the instants match those of package history.
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {
@@ -110,8 +110,8 @@ func useTimesAsInstants(marks []*mark) bool {
 // span is an invocation with its completion, or nil if it has none.
 type span struct{ call, end *mark }
 
-// pair joins sorted events and returns them in the order of the calls' instants;
-// function gives the f of an event.
+// pair matches invocations with completions, and returns them in call order. function returns the
+// f of an event.
 func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error) {
 	spans := make([]span, 0, len(marks)/2)
 	open := make([]int, len(r.processes.all)) // 1 + index in spans; 0: idle

@@ -60,7 +60,8 @@ func TestDecimalOrder(t *testing.T) {
 	}
 }
 
-// TestEqualTimes: instants keep every order that times give, and add only that of a process.
+// Ranking events with equal times keeps every order that the times imply, and adds only the order
+// within a process.
 func TestEqualTimes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 300 {

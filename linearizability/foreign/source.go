@@ -22,7 +22,8 @@ type Source struct {
 	untimed               bool    // instants only count events
 }
 
-// sourceFile has the lines above base, up to the base of the next file.
+// sourceFile is one file of a merged history. It owns the line numbers above base, up to the base
+// of the next file.
 type sourceFile struct {
 	name string
 	base int

@@ -163,8 +163,8 @@ func TestGenerationThatNoStepReached(t *testing.T) {
 	require.Equal(t, []string{"NoErrorNoAdvance"}, r.found())
 }
 
-// A bookmark covers the messages that clients saw, not whatever the leader holds at those
-// offsets.
+// A stored bookmark is checked against the messages that clients saw at those offsets, and not
+// against those that the leader holds.
 func TestNextPassesOverWhatNobodyWasToldOf(t *testing.T) {
 	next := &op.Request{Kind: op.Poll, Strategy: op.Next, Key: op.Key{ID: 1}}
 	for _, tc := range []struct {

@@ -55,7 +55,8 @@ func TestRunBecomesSmall(t *testing.T) {
 	}
 }
 
-// Neither the result nor the number of runs depends on the number of jobs.
+// The minimizer's result, and the number of runs that it tries, do not depend on the number of
+// jobs.
 func TestJobsChangeNothing(t *testing.T) {
 	one, three := small(t, failingRun, Options{Jobs: 1}), small(t, failingRun, Options{Jobs: 3})
 	require.Equal(t, one.Runs, three.Runs)

@@ -58,7 +58,8 @@ func shortPayload(n int) op.Payload {
 	return op.Payload(s)
 }
 
-// stepChanges simplify a step. Each reports whether it changed anything.
+// stepChanges lists the simplifications of a workload step. Each reports whether it changed
+// anything.
 var stepChanges = []func(s *workload.Step, r *op.Request) bool{
 	func(_ *workload.Step, r *op.Request) bool { return shorten(r, 1) },
 	func(_ *workload.Step, r *op.Request) bool { return shorten(r, len(r.Payloads)/2) },
@@ -110,7 +111,7 @@ func changedStep(c *runCase, i int, change func(*workload.Step, *op.Request) boo
 	return c.withSteps(steps)
 }
 
-// faultChanges simplify a fault. Each reports whether it changed anything.
+// faultChanges lists the simplifications of a fault. Each reports whether it changed anything.
 var faultChanges = []func(f *faults.Fault) bool{
 	func(f *faults.Fault) bool { was := f.Again; f.Again = 0; return was != 0 },
 	func(f *faults.Fault) bool { was := f.Call; f.Call = min(was, 1); return was > 1 },

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// No simplification applies to its own result for ever, so minimization terminates.
+// Each simplification stops applying after finitely many repeats, so minimization terminates.
 func TestChangesEnd(t *testing.T) {
 	for _, class := range []faults.Class{faults.All, faults.Storage, faults.Swarm} {
 		r, err := run.Run(context.Background(), run.Settings{Seed: 7, Faults: string(class), PurgeAck: "mixed", Partitions: 2, CompactOps: 40})

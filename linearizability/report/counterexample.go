@@ -100,8 +100,8 @@ func replicaNames(s tlc.Step) []string {
 	return names
 }
 
-// splitState assigns each variable to the replicas, if it is a function of them, or to
-// the shared cells.
+// splitState splits a model's state into cells: a variable indexed by replica goes to the
+// replicas' columns, and any other to the shared cells.
 func (c *collector) splitState(s tlc.Step) modelState {
 	d := &c.data
 	state := modelState{map[string]map[string]string{}, map[string]string{}}
@@ -152,7 +152,7 @@ func (c *collector) splitState(s tlc.Step) modelState {
 
 var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "replay": "recovering", "FALSE": "down"}
 
-// replicaCell words one field of a replica as a trace would.
+// replicaCell formats one field of a model's replica in the same way as for a trace.
 func replicaCell(field string, v tlc.Value) (row, text string) {
 	row, text = field, plain(v)
 	for _, f := range fieldRows {
@@ -221,7 +221,7 @@ func plain(v tlc.Value) string {
 	return "{" + text + "}"
 }
 
-// parameterWords name the fields of the variable last.
+// parameterWords gives readable names to the fields of the specification's variable last.
 var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
 
 func (c *collector) modelStep(number int, s tlc.Step) (step, int) {

@@ -143,7 +143,8 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 	}
 }
 
-// An invariant reports only a replica and a millisecond. Its reason tells more of what to highlight.
+// An invariant violation names only a replica and a millisecond, so these patterns extract
+// further hints on what to highlight from its reason.
 var (
 	opNumber   = regexp.MustCompile(`\bop (\d{1,9})\b`)
 	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
@@ -227,7 +228,8 @@ func (v *Violation) concerns(partition int) bool {
 	return v.Partition == partition || v.Partition == AnyPartition
 }
 
-// involvement returns opData.Involved.
+// involvement maps each violation that cites an operation to that operation's row in the
+// violation's table; see opData.Involved.
 func (c *collector) involvement(o *Operation) (rows map[int]int) {
 	for i := range c.run.Violations {
 		v, row := &c.run.Violations[i], -1

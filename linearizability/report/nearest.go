@@ -10,7 +10,7 @@ import (
 // anchors are the times, in ascending order, around which a page shows detail.
 type anchors []int64
 
-// pinned is the distance of an item that is kept in preference to all others.
+// pinned is the distance given to an item that must be kept in preference to all others.
 const pinned = -1
 
 // distance is how far the interval [from, to] is from the nearest anchor.

@@ -85,8 +85,8 @@ var terms = []term{
 	{"i1:g2:5", "a position: incarnation 1, generation 2, offset 5", regexp.MustCompile(`\bi\d+:g\d+`)},
 }
 
-// termsOf returns the terms that occur in the description of a violation, and those that
-// every simulated run's purges show.
+// termsOf returns the glossary entries to show with a violation: those whose terms occur in its
+// description, and those about purges that every simulated run needs.
 func termsOf(v Violation, simulated bool) []term {
 	const searched = 300 // bytes per text
 	text := shorten(v.Promise, searched) + " " + shorten(v.Reason, searched)

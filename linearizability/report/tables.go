@@ -78,7 +78,7 @@ func (l layer) Verdict() string {
 	return Pass
 }
 
-// Words counts the layer's verdicts.
+// Words summarizes how many checks of the layer have each verdict.
 func (l layer) Words() string {
 	var parts []string
 	for _, p := range []struct {

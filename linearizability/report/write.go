@@ -16,7 +16,8 @@ import (
 // MaxBytes is the largest size of a page.
 const MaxBytes = 5_000_000
 
-// The shares of MaxBytes: the markup with scripts and styles, and the JSON of all runs.
+// The parts of MaxBytes that the HTML, with scripts and styles, and the JSON of all runs may
+// take.
 const (
 	markupBytes = 1_500_000
 	dataBytes   = 3_400_000
@@ -40,7 +41,7 @@ func (l limits) halved() limits {
 //go:embed assets
 var assets embed.FS
 
-// scripts share one scope, in this order.
+// scripts lists the page's JavaScript files, which are concatenated in this order into one scope.
 var scripts = []string{"dom.js", "timeline.js", "overview.js", "stepper.js", "viewer.js"}
 
 func asset(names ...string) string {

@@ -13,15 +13,10 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// BenchmarkAgainstBare measures simulated client operations per second, with
-// three replicas, all faults, full history and trace, beside a bare loop of
-// three raft nodes in memory, one proposal at a time. Both work in turns in the
-// same process, so that their ratio says more than either figure: run it with
-// -cpu 1, for both are of one thread.
-//
-// heap-B/op is the memory per operation at the end of a run: history, trace, the journals
-// on the simulated disks, and the state of the invariant checker. It must not grow with
-// the length of the run.
+// BenchmarkAgainstBare compares the simulator's client operations per second (three replicas, all
+// faults, full history and trace) with a bare loop of three in-memory raft nodes. The two
+// alternate in one process and are single-threaded, so run it with -cpu 1. heap-B/op is the
+// memory per operation at the end of a run, which must not grow with the run's length.
 func BenchmarkAgainstBare(b *testing.B) {
 	for _, ops := range []int{5_000, 20_000} {
 		b.Run(fmt.Sprintf("ops=%d", ops), func(b *testing.B) { againstBare(b, ops) })

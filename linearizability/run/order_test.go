@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The checker finds a linearization for runs in which a majority lost its state,
-// independently of the search. Seed 528 has more outcomes than the search can enumerate.
+// The checker finds a linearization for runs in which a majority lost its state. Seed 528 has too
+// many unknown outcomes to enumerate.
 func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 	begun := 0
 	for _, s := range []Settings{{Seed: 528, CompactOps: 6}, {Seed: 1021}, {Seed: 1033, Replicas: 1}, {Seed: 1035, CompactOps: 6}} {

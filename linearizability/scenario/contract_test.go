@@ -13,7 +13,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// tour makes the contract take the listed steps, and then violates Unfinished.
+// tour is a TLA+ module that makes the contract take the listed steps and then violate the
+// invariant Unfinished, so that TLC prints the behaviour.
 const tour = `VARIABLE n
 Put(b) == [f |-> "append", batch |-> b, t |-> 0]
 Ask(q) == Mutate(q.f, NoSession, q)

@@ -105,8 +105,8 @@ func inImplementation(name string) string {
 	return ""
 }
 
-// reached starts the manifest's description of a reachability model, and nothing ends the
-// description of its scenario.
+// reached is the prefix of the manifest's description of a reachability model. nothing is the
+// suffix of the description of its scenario.
 const (
 	reached = "can be reached: "
 	nothing = ", and nothing is violated"

@@ -25,8 +25,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Decode reads one JSON value into v. Every error is an *Error.
 func Decode(text []byte, v any) error { return decode(text, v, true) }
 
-// DecodeOwn is Decode for what another version of this program may have written:
-// fields that are unknown are passed over, as is a leading byte order mark.
+// DecodeOwn is Decode for files that another version of this program may have written. It ignores
+// unknown fields and a leading byte order mark.
 func DecodeOwn(text []byte, v any) error {
 	return decode(bytes.TrimPrefix(text, []byte(textfile.BOM)), v, false)
 }

@@ -2,9 +2,8 @@ package teeth
 
 import "regexp"
 
-// conditions holds, for each defect, the pattern that the reason for rejecting its trace
-// must match. It describes the rule of the specification that the defect breaks. A
-// rejection for any other reason is unexplained.
+// conditions holds, for each defect, a pattern for the specification's rule that it breaks. If
+// the defect's trace is rejected for any other reason, that does not count as a catch.
 var conditions = compiled(map[string]string{
 	"apply-past-purge":                     `(does not match the agreed log), which has a purge`,
 	"bookmark-generation-ignored":          `bookmarks, but the disk holds`,

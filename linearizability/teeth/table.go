@@ -2,9 +2,9 @@ package teeth
 
 import "purgelab/linearizability/faults"
 
-// Sets of layers. A defect is exempt from spec if it has no model, from history if clients
-// rarely observe it, from trace if traces do not record it, and from boot if all replicas
-// make the same mistake.
+// The sets of layers that must catch a defect. The spec layer is left out if the defect has no
+// model, history if clients rarely observe it, trace if traces do not record it, and boot if all
+// replicas make the same mistake.
 var (
 	specHistoryTraceBoot = []Layer{Spec, History, Trace, Boot}
 	specTraceBoot        = []Layer{Spec, Trace, Boot}

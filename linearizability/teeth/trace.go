@@ -16,9 +16,9 @@ import (
 // traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// failingRounds is the number of traces per defect that are taken from runs which another
-// layer found failing. The specification may allow what those runs did, so as many rounds
-// of the lowest seeds follow: a trace can show a defect that no other layer sees.
+// failingRounds is how many traces per defect come from runs that another layer found failing. As
+// many traces of the lowest seeds follow, because a trace can show a defect that no other layer
+// sees.
 const failingRounds = 6
 
 // validateFunc validates a batch of traces, as traces.Validate does.

@@ -78,7 +78,8 @@ func TestUndecidedTraceIsNoEvidence(t *testing.T) {
 	require.Equal(t, Undecided, control(tlc.Pass, 0), "there is no substitute")
 }
 
-// This defect shows only in a boot, and its runs inject silent corruption.
+// The trace layer catches a defect that shows only at startup, although its runs inject silent
+// corruption.
 func TestBootDefectIsCaughtDespiteCorruption(t *testing.T) {
 	if testing.Short() {
 		t.Skip("repeats TestUndecidedTraceIsNoEvidence with TLC")

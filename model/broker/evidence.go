@@ -8,7 +8,7 @@ import (
 	"purgelab/model/search"
 )
 
-// Evidence is what an order of a partition rests on.
+// Evidence counts what a passing history exercised, along the order that the search found.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int
@@ -22,8 +22,8 @@ type Evidence struct {
 	Excused map[Allowance][]int32
 }
 
-// Evidence examines an order, which may be nil. It counts the excuses of the given
-// allowances and of late purges.
+// Evidence collects the evidence along an order, which may be nil. It counts the replies that are
+// valid only because of one of the given allowances, or of a late purge.
 func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
 	var e Evidence
 	for _, m := range p.all {

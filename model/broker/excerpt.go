@@ -120,8 +120,8 @@ func (p *Partition) window(ops []int32) (first, last int64) {
 	return first, last
 }
 
-// concerns returns a test for the operations that can bear on some others: all but those of
-// other consumers, and those that had no effect.
+// concerns returns a filter for the operations that can affect the given ones. It excludes those
+// of other consumers and those that had no effect.
 func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	keys := map[string]bool{"": true}
 	for _, i := range ops {
@@ -133,8 +133,8 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	}
 }
 
-// Between lists the other operations that may have changed the state among some operations
-// in a way that an excerpt of them does not allow for.
+// Between lists the other operations, such as purges, that may have changed the state between the
+// given ones, and that an excerpt of those would not account for.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)

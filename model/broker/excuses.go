@@ -32,7 +32,8 @@ type excuseWatch struct {
 	counted   map[*message]bool // dropped messages of a queue
 }
 
-// floatingRead is a claim of a reply that may hold at any instant of its operation.
+// floatingRead is a claim of a reply that has no step of its own, and may hold at any instant
+// between its call and return.
 type floatingRead struct {
 	execution
 	excuse Allowance // that explains it in the first state in which it was tried
@@ -96,7 +97,7 @@ func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	return len(w.model.apply(s, x, nil)) > 0
 }
 
-// excuse returns the allowance that explains a step that the strict contract rejects.
+// excuse returns the allowance that makes a step valid although the strict contract rejects it.
 func (w *excuseWatch) excuse(s search.State, x execution) Allowance {
 	for _, a := range w.allowances {
 		if w.fits(w.strict.With(true, a), s, x) {
@@ -117,7 +118,7 @@ func (w *excuseWatch) add(a Allowance, i int32) {
 	}
 }
 
-// step examines a step at its place in the order.
+// step checks whether the next step of the order needs an allowance.
 func (w *excuseWatch) step(step int32, before, after search.State) {
 	x := w.execution(step)
 	if x.isInstant() {
@@ -161,8 +162,8 @@ func sameContents(a, b *logState) bool {
 	return a.end == b.end && a.start == b.start && (a.generation == b.generation || !a.model.tagged)
 }
 
-// stateExcuse finds the allowances that a state records, so that other rules do not
-// switch them off.
+// stateExcuse finds the allowances whose effects are stored in the state, and which therefore
+// cannot be detected by checking the step under stricter rules.
 func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allowance {
 	switch s := before.(type) {
 	case *logState:
@@ -220,7 +221,7 @@ func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
 	return ""
 }
 
-// advance tries the floating reads in the state that the order has reached.
+// advance checks which pending reads are valid under the strict contract in the current state.
 func (w *excuseWatch) advance(s search.State) {
 	if w.latest == nil {
 		return

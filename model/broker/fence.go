@@ -40,7 +40,8 @@ func unfenced(s search.State) search.State {
 	return s
 }
 
-// addFences adds one step for each deadline of an Optional step.
+// addFences adds a search step for each fence, after which the requests of unknown outcome that
+// it covers can no longer take effect.
 func (p *Partition) addFences() {
 	added := map[int64]bool{}
 	for _, s := range slices.Clip(p.Steps) {

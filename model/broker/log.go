@@ -19,7 +19,8 @@ type logModel struct {
 	tagged bool
 	// concrete says that every state knows its generation, its start and its end exactly.
 	concrete bool
-	// tracksPeak marks the keys that have a blind poll with a split auto-commit.
+	// tracksPeak marks the consumers that have an auto-commit poll with unrecorded results, whose
+	// commit is a separate step.
 	tracksPeak map[search.Key]bool
 	// written is the highest end that the leader's log may have, and confirmed the highest
 	// that a reply has shown.
@@ -99,7 +100,7 @@ func (s *logState) Hash(key search.Key) uint64 {
 	return h
 }
 
-// selected returns the element of a key, or all elements.
+// selected returns the element of one consumer's key, or all elements for search.All.
 func selected[T any](byKey []T, key search.Key) []T {
 	if key == search.All {
 		return byKey
@@ -184,7 +185,7 @@ func (m *logModel) deletes(o *foreign.Op) bool {
 
 func deletesAll(o *foreign.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
-// ranged reports whether a poll whose records are gone tells which ones it had read.
+// ranged reports whether a poll that was answered gone says which offsets it had read.
 func (m *logModel) ranged(o *foreign.Op) bool {
 	a := &o.Answer
 	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
@@ -217,7 +218,8 @@ func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	return m.keys[o.Ask.Key]
 }
 
-// classSuffix is what tells requests of unknown outcome apart besides their arguments.
+// classSuffix returns what distinguishes requests of unknown outcome, apart from their arguments.
+// Requests that differ in neither are interchangeable.
 func (m *logModel) classSuffix(o *foreign.Op) string {
 	if !m.Protocol {
 		return ""
@@ -275,8 +277,8 @@ func (m *logModel) add(i int32) {
 	}
 }
 
-// pushWithRetries adds the step of a request, and those of its copies. A step that changes
-// a session or enables a retry is no mere observation.
+// pushWithRetries adds the search step of a request, and those of its resent copies. A step that
+// changes a session or enables a retry does not count as a pure read.
 func (m *logModel) pushWithRetries(s search.Step, x part) int32 {
 	if m.addRetries(&s) {
 		x.role = resent

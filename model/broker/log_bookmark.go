@@ -80,7 +80,8 @@ func (x *logStep) bookmarkIn(shown span) bool {
 		x.model.describeBookmark(shown), foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span))
 }
 
-// earlierCommit finds the latest operation that may have set the bookmark before the purge.
+// earlierCommit finds the latest operation that may have set the bookmark before the purge, for
+// an explanation.
 func (x *logStep) earlierCommit() int32 {
 	found, ops := int32(noOp), x.model.Ops
 	for i := range int32(len(ops)) {
@@ -100,14 +101,15 @@ func (x *logStep) setBookmark(to span) {
 	}
 }
 
-// commit is an auto-commit, which never lowers the bookmark.
+// commit applies an auto-commit, which never lowers the bookmark.
 func (x *logStep) commit(last span) {
 	if last.raise(x.mark.span); last != x.mark.span {
 		x.setBookmark(last)
 	}
 }
 
-// lateCommit is an auto-commit after its read. A purge in between cancels it.
+// lateCommit applies an auto-commit that is a separate step after its read. A purge in between
+// cancels it.
 func (x *logStep) lateCommit() bool {
 	if i := x.locate(len(x.Answer.Records) - 1); i >= 0 {
 		x.commit(exactly(x.entries[i].offset))
@@ -115,7 +117,7 @@ func (x *logStep) lateCommit() bool {
 	return true
 }
 
-// lowering is the activity of the requests that can lower a consumer's bookmark.
+// lowering returns the periods in which some request may lower a consumer's bookmark.
 func (m *logModel) lowering(key string) activity {
 	a, known := m.lowerings[key]
 	if !known {

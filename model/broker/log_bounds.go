@@ -12,7 +12,7 @@ import (
 
 func isTagged(at *foreign.Position) bool { return at != nil && at.Incarnation != 0 }
 
-// neededEnd is the range in which the end lies when an operation takes effect.
+// neededEnd returns the range in which the log's end must lie when an operation takes effect.
 func (m *logModel) neededEnd(i int32) span {
 	o := &m.Ops[i]
 	at, asked := offsetOf(o.Answer.Position), offsetOf(o.Ask.At)
@@ -64,7 +64,7 @@ func (m *logModel) neededEnd(i int32) span {
 	return atLeast(0)
 }
 
-// neededStart is the range in which the start lies when an operation takes effect.
+// neededStart returns the range in which the log's start must lie when an operation takes effect.
 func (m *logModel) neededStart(i int32) span {
 	o := &m.Ops[i]
 	at, isStart := offsetOf(o.Answer.Position), false
@@ -93,8 +93,9 @@ func (m *logModel) neededStart(i int32) span {
 	return span{0, at}
 }
 
-// canWait reports that an append that nobody read can wait if the required
-// step does not need a longer log, directly or through another unknown outcome.
+// canWait reports whether an append of unknown outcome, which nobody read, can be postponed past
+// the required step. It can if that step does not need a longer log, directly or through another
+// unknown outcome.
 func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	if m.endMatters || m.compacts() || !m.Steps[optional].Is(search.Forced) {
 		return false
@@ -116,7 +117,7 @@ func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	return need.lo > 0 && (o.Ask.Strategy == op.Next || !o.Ask.AutoCommit)
 }
 
-// highWater is an end that rises with time.
+// highWater is an upper bound on the log's end as a function of time.
 type highWater []timedEnd
 
 type timedEnd struct{ time, end int64 }
@@ -128,8 +129,9 @@ func (h highWater) at(time int64) int64 {
 	return 0
 }
 
-// findWritten bounds the leader's log by the appends that were called. An append without a
-// position may lie above all others, and so may one that failed before it was replicated.
+// findWritten computes, for each time, an upper bound on the end of the leader's log from the
+// appends called so far. An append without a position may lie above all others, and so may one
+// that failed before it was replicated.
 func (m *logModel) findWritten() {
 	var appends []int32
 	for i := range int32(len(m.Ops)) {
@@ -183,8 +185,8 @@ func (m *logModel) findNamed() {
 	m.named = slices.Compact(m.named)
 }
 
-// namedAbove lists the offsets, besides the end, at which an append without a position may
-// follow a hole. Offsets that no operation names are equivalent to the next lower one.
+// namedAbove lists the offsets beyond the end at which an append without a recorded position may
+// have been stored, after a hole. Only offsets that some operation mentions need to be tried.
 func (m *logModel) namedAbove(end int64) []int64 {
 	first, _ := slices.BinarySearch(m.named, end+1)
 	last := len(m.named)

@@ -8,7 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// The dimensions of the clock of a log or a stream, besides timeClock.
+// The dimensions of the search's clock (quantities that never decrease) for a log or a stream,
+// besides timeClock.
 const (
 	endClock   = 0
 	startClock = 1
@@ -23,8 +24,8 @@ const (
 
 const anyGeneration = math.MaxUint32
 
-// pack keeps the lexicographic order of (era, major, minor). Values that are too large
-// saturate, which makes a bound weaker but not wrong.
+// pack combines (era, major, minor) into one number with the same lexicographic order. Values
+// that are too large saturate, which makes a bound weaker but not wrong.
 func (e era) pack(major, minor int64) int64 {
 	const eraMax, majorMax, minorMax = 1<<9 - 1, 1<<22 - 1, 1<<32 - 1
 	switch {
@@ -50,7 +51,7 @@ func (e era) first() logPoint                   { return e.at(0, 0, 0) }
 func (e era) through(generation int64) logPoint { return e.at(generation, infinite, infinite) }
 func (e era) last() logPoint                    { return e.through(anyGeneration) }
 
-// clock returns the dimensions of the end and the start.
+// clock returns the state's values of the clock dimensions for the end and the start.
 func (m *logModel) clock(p logPoint) (end, start int64) {
 	if m.monotone {
 		return p.end, p.start
@@ -69,8 +70,8 @@ func (s *logState) Clock() search.Clock {
 	return c
 }
 
-// between sets the bounds of a step. A reply narrows what a state leaves open, so a lower
-// bound holds only for what all states know exactly.
+// between sets the lower and upper clock bounds of a step. A state may leave offsets open until a
+// reply narrows them, so a lower bound is set only for values that every state knows exactly.
 func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 	s.Lo, s.Hi = search.Clock{}, search.Unbounded
 	if !m.monotone && !m.tagged {

@@ -58,8 +58,9 @@ func (x *logStep) readCompacted(read func() bool) bool {
 	return ok
 }
 
-// passed is the range of offsets in which a read has shown all messages for good. Each replica
-// compacts by itself, so there is none if another replica may serve a later read.
+// passed returns the range of offsets whose missing messages a read proves to be compacted for
+// good. The range is empty if another replica may serve a later read, because each replica
+// compacts independently.
 func (x *logStep) passed() span {
 	n := len(x.Answer.Records)
 	if n == 0 || x.model.UndoneCuts || x.model.StaleReads {
@@ -88,7 +89,8 @@ func withoutEntries(entries, removed []entry) []entry {
 	return out
 }
 
-// compactedBy finds, for an explanation, an earlier poll that passed a message without it.
+// compactedBy finds an earlier poll that skipped a message, which proves it compacted. It is used
+// only for explanations.
 func (x *logStep) compactedBy(m *message) int32 {
 	for i := range int32(len(x.model.Ops)) {
 		earlier := logStep{execution: execution{Op: &x.model.Ops[i]}, logState: logState{model: x.model}}

@@ -74,7 +74,7 @@ func (s *logState) incarnation() op.Incarnation {
 	return s.model.successions[s.era/2-1].Answer.Position.Incarnation
 }
 
-// incarnationBy is the operation that shows the current incarnation, or noOp.
+// incarnationBy returns the operation that shows the current incarnation, or noOp.
 func (s *logState) incarnationBy() int32 {
 	if s.era < 2 {
 		return s.model.bornBy
@@ -82,8 +82,8 @@ func (s *logState) incarnationBy() int32 {
 	return s.model.successions[s.era/2-1].index
 }
 
-// survives reports whether a position is valid as far as its incarnation is concerned. One
-// of an older incarnation is if every later one began in its generation, above it.
+// survives reports whether a position is still valid after the new incarnations since its own. It
+// is if each of them began in the position's generation, above its offset.
 func (s *logState) survives(at *foreign.Position) bool {
 	if at.Incarnation > s.incarnation() || at.Incarnation < s.model.born && s.model.BeginsEmpty {
 		return false
@@ -145,7 +145,7 @@ func mayLose(l op.Losses, f string) bool {
 
 func (s *succession) overlaps(o *foreign.Op) bool { return s.Call < o.Return && o.Call < s.Return }
 
-// unanswered returns an operation as a copy of it appears whose reply nobody got.
+// unanswered returns a copy of an operation without its reply, to stand for a resent request.
 func (p *Partition) unanswered(i int32) *foreign.Op {
 	if p.copies[i] == nil {
 		o := p.Ops[i]

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/search"
 )
 
-// purgeFacts are what a whole history shows of the purges that restart its offsets.
+// purgeFacts summarize what the whole history shows about the purges that restart offsets.
 type purgeFacts struct {
 	// firstSeen is the earliest return of a reply that shows a generation, and generations
 	// lists its keys in order.
@@ -71,8 +71,8 @@ func (p *Partition) late(o *foreign.Op) bool {
 	return o.F == foreign.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == history.Accepted)
 }
 
-// delay extends the step of a request that may apply late. Without a deadline it may apply
-// after the history ends, so it is Optional.
+// delay extends the interval of a purge or deletion that may take effect after its reply. Without
+// a deadline it may do so after the history ends, so its step becomes Optional.
 func (m *logModel) delay(s *search.Step) {
 	o := &m.Ops[s.Op]
 	if !m.late(o) {
@@ -88,8 +88,8 @@ func (m *logModel) delay(s *search.Step) {
 	}
 }
 
-// promised reports whether a late purge must succeed. The intent of a higher, conditional
-// purge must therefore not be settled before it.
+// promised reports whether a purge that applies after its reply is bound to succeed. If so, a
+// higher conditional purge must not be settled before it.
 func (m *logModel) promised(o *foreign.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
@@ -124,7 +124,7 @@ func (m *logModel) settledApart(o *foreign.Op) bool {
 	return false
 }
 
-// addRestart adds a purge that restarts the offsets.
+// addRestart adds the search steps of a purge that restarts offsets.
 func (m *logModel) addRestart(s search.Step) {
 	o := &m.Ops[s.Op]
 	if m.hasIntent(o) && (len(m.successions) > 0 || m.settledApart(o)) {

@@ -54,8 +54,8 @@ func (x *logStep) gone() bool {
 	return true
 }
 
-// poll finds the offsets from which a read returns the recorded messages, and then checks
-// that the strategy selects one of them.
+// poll checks a poll: it finds the offsets from which a read would return the recorded messages,
+// and requires the poll's strategy to select one of them.
 func (x *logStep) poll() bool {
 	if x.Answer.Code == op.Gone {
 		return x.gone()
@@ -92,7 +92,8 @@ func (x *logStep) remaining(offset int64) int64 {
 	return x.end - offset
 }
 
-// lowestEquivalent is the lowest offset from which only holes lead to the given one.
+// lowestEquivalent returns the lowest offset from which a read returns the same as from the given
+// one, because only holes lie between them.
 func (x *logStep) lowestEquivalent(offset int64) int64 {
 	if !x.model.hasGaps() {
 		return offset
@@ -208,7 +209,7 @@ func (x *logStep) highestReadable() int64 {
 	return max(x.end, x.model.written.at(x.Return))
 }
 
-// beginsIn checks that the strategy of a poll selects an offset in a range.
+// beginsIn checks that a poll's strategy selects a first offset within the given range.
 func (x *logStep) beginsIn(from span) bool {
 	switch x.Ask.Strategy {
 	case op.Next:
@@ -234,7 +235,7 @@ func (x *logStep) beginsIn(from span) bool {
 	}
 }
 
-// lastBeginsIn checks a poll for the newest messages.
+// lastBeginsIn is beginsIn for a poll of the newest messages.
 func (x *logStep) lastBeginsIn(from span) bool {
 	switch wanted := int64(limit(x.Op)); {
 	case x.Ask.Max == nil || x.model.stale(x.Op):

@@ -64,7 +64,8 @@ func (x *logStep) otherGeneration(at *foreign.Position) bool {
 	return isTagged(at) && x.generation != exactly(int64(at.Generation))
 }
 
-// unexpected reports whether the condition of a purge or a deletion may be false.
+// unexpected reports whether the expected position of a conditional purge or deletion may differ
+// from the log's.
 func (x *logStep) unexpected() bool {
 	at := x.Ask.Expected
 	return at != nil && (x.otherGeneration(at) || at.Offset != x.end || x.model.Protocol && isTagged(at) && at.Incarnation != x.incarnation())

@@ -9,16 +9,16 @@ import (
 	"purgelab/model/search"
 )
 
-// sessionUse says what a history needs of the session table. A session that sends one
-// request at a time under rising numbers, and nothing after an unknown outcome, makes no
-// difference to an unbounded table, so the state omits it.
+// sessionUse records which sessions can affect a history's replies. The search omits the others
+// from its state: with an unbounded table, a session does not matter if it sends one request at a
+// time, with rising numbers and none after an unknown outcome.
 type sessionUse struct {
 	// kept are the sessions that the state holds. The sequence numbers of the sequenced ones
 	// matter; of the others, only that they exist.
 	kept, sequenced map[op.Session]bool
 	// copies counts the requests of sequenced sessions by number.
 	copies map[requestNumber]int
-	// early, sorted, are the kept sessions that the history uses and does not open.
+	// early lists, sorted, the tracked sessions that the history uses without registering them.
 	early []session
 }
 
@@ -31,7 +31,7 @@ type requestNumber struct {
 type session struct {
 	id   op.Session
 	last op.Sequence // 0 before its first request
-	// by executed the last sequence number, or else opened the session.
+	// by is the operation that executed the last sequence number, or else opened the session.
 	by int32
 	// If another request has the same number, before is the state in which it was executed
 	// and timestamp that of an append. Together they determine the first reply.
@@ -41,7 +41,7 @@ type session struct {
 	reply uint64
 }
 
-// numbered reports whether the session table decides about a request.
+// numbered reports whether the session table deduplicates a request.
 func (p *Partition) numbered(o *foreign.Op) bool {
 	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
 }
@@ -180,7 +180,8 @@ func (x *logStep) inSession() bool {
 	return true
 }
 
-// repeats reports whether a retry has the first reply. The records of a poll are read again.
+// repeats reports whether a retry got the same reply as the first attempt. The records of a poll
+// are read again.
 func (x *logStep) repeats(s session) bool {
 	first := x.model.Ops[s.by]
 	first.Ask.Incarnation = x.Ask.Incarnation

@@ -134,7 +134,7 @@ func (x *logStep) execute() bool {
 	return x.deleteRecords()
 }
 
-// showsPosition reports whether a reply has a position that says something of the state.
+// showsPosition reports whether a reply has a position that constrains the state.
 func showsPosition(o *foreign.Op) bool {
 	if o.Answer.Position == nil || refused(o) {
 		return o.Answer.Position != nil && hasBounds(o)
@@ -167,13 +167,14 @@ func (x *logStep) wrongGeneration(at *foreign.Position) bool {
 	return x.reject(StaleRead, by(x.purgeBy, x.endBy), "the operation shows generation %d, but the generation is %s", g, x.generation)
 }
 
-// names checks that the position of a request belongs to the current log.
+// names checks that a request's position belongs to the current incarnation and generation.
 func (x *logStep) names(at *foreign.Position) bool {
 	return x.inGeneration(at) && (!x.model.Protocol || !isTagged(at) || x.survives(at) ||
 		x.reject(StaleRead, by(x.incarnationBy()), "position %s was accepted, but it is not valid in incarnation %d", at, x.incarnation()))
 }
 
-// reaches reports whether the end is at least an offset. Holes extend the log as needed.
+// reaches reports whether the log's end is at least the given offset. If holes are allowed, it
+// extends the log as needed.
 func (x *logStep) reaches(offset int64) bool {
 	if x.model.Holes && offset > x.end {
 		x.end, x.endBy = offset, x.index
@@ -194,7 +195,7 @@ func (x *logStep) endIs(offset int64) bool {
 		x.reject(class, by(x.endBy, x.purgeBy), "the reply shows the end at %d, but the log had reached %d", offset, x.end)
 }
 
-// startFits narrows the start to a range.
+// startFits narrows the possible start offsets to a range, and reports whether any remains.
 func (x *logStep) startFits(shown span) bool {
 	if x.model.stale(x.Op) {
 		shown.hi = infinite
@@ -214,8 +215,8 @@ func (x *logStep) startFits(shown span) bool {
 	return true
 }
 
-// undoable is the highest start that a reply may show and a later one may contradict. Each
-// replica enforces the limits by itself, so a new leader may be behind in that too.
+// undoable returns the highest start offset that a reply may show and a leader change may later
+// undo. Each replica enforces retention by itself, so a new leader may be behind in that too.
 func (x *logStep) undoable() int64 {
 	if x.model.UndoneCuts && x.model.Limits.isSet() && !x.Settled() {
 		return max(x.unsure, min(x.expirable, x.end))
@@ -256,7 +257,7 @@ func (x *logStep) startShownBy() int32 {
 	return noOp
 }
 
-// missing rejects a reply that lacks the first message at or above an offset.
+// missing rejects a reply because it lacks the first message at or above an offset.
 func (x *logStep) missing(offset int64) bool {
 	if i := seek(x.entries, offset); i < len(x.entries) {
 		e := x.entries[i]
@@ -299,8 +300,8 @@ func (x *logStep) append() bool {
 	return true
 }
 
-// follows checks that a message without a recorded position is stored beside the
-// neighbours that polls show. Those polls would reject any other order, but much later.
+// follows checks that a message without a recorded position is stored next to the neighbours that
+// polls show for it. Those polls would reject any other order too, but much later in the search.
 func (x *logStep) follows(m *message) bool {
 	var last *message
 	if n := len(x.entries); n > 0 && (x.model.Holes || x.entries[n-1].offset == x.end-1) {

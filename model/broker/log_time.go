@@ -30,7 +30,8 @@ func (p *Partition) askedTime(o *foreign.Op) int64 {
 	return int64(*o.Ask.Timestamp)
 }
 
-// timeFacts are what a complete history shows of the appends that have no reply.
+// timeFacts summarize what a complete history shows about the timestamps of appends that have no
+// reply.
 type timeFacts struct {
 	// ends is the highest end that any operation may need in a generation, or in anyGeneration.
 	ends map[int64]int64
@@ -109,10 +110,9 @@ func (m *logModel) batchTime(x *execution) int64 {
 	return unknown
 }
 
-// timestampsOf lists the timestamps that an append may get in a complete history, as far as
-// a reply can tell them apart. The lowest one serves unless an operation names another.
-// There is none if the offsets belong to an acknowledged append, or if no operation needs a
-// longer log.
+// timestampsOf lists the timestamps worth trying for an append of unknown outcome: the lowest
+// possible one, and those that an operation mentions. It returns none if the offsets belong to an
+// acknowledged append, or if no operation needs a longer log.
 func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
 	f, g, batch := &m.times, s.generation.lo, m.of[x.index]
 	latest := int64(infinite)

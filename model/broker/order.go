@@ -16,7 +16,7 @@ type Entry struct {
 	Kind  EntryKind
 }
 
-// EntryKind has the values of model.As.
+// EntryKind is the kind of a certificate's entry, with the same values as model.As.
 type EntryKind uint8
 
 const (
@@ -70,9 +70,9 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 	})
 }
 
-// Chain returns a copy of a log's partition in which each operation of an order follows the
-// previous one. The copies of requests and the new incarnations stay free. It also reports
-// whether the order omits a reply.
+// Chain returns a copy of a log's partition whose operations are constrained to the given order.
+// Resent requests and new incarnations stay unconstrained. It also reports whether the order
+// omits an operation that has a reply.
 func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err error) {
 	c := *p
 	c.Model, c.Steps, c.parts = &c, nil, nil

@@ -132,8 +132,8 @@ func (m *queueModel) add(i int32) {
 	}
 }
 
-// enqueuedBy is the instant by which a publish or a return has enqueued its messages, if it
-// ever does. A fence does not bound a return: the broker also requeues when a channel closes.
+// enqueuedBy returns the time by which a publish or a nack has enqueued its messages, if it ever
+// does. A fence does not bound a nack, because the broker also requeues when a channel closes.
 func enqueuedBy(o *foreign.Op) int64 {
 	if o.F == foreign.Append {
 		return min(o.Return, o.Under().Fence)
@@ -141,7 +141,8 @@ func enqueuedBy(o *foreign.Op) int64 {
 	return o.Return
 }
 
-// addLanding adds the step at that instant.
+// addLanding adds the step at which an operation's messages are enqueued, at the time that
+// enqueuedBy gives.
 func (m *queueModel) addLanding(i, after int32) {
 	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != foreign.Settle {
 		s := search.Step{Op: i, Call: enqueuedBy(o), Return: enqueuedBy(o), After: after, Hi: search.Unbounded}
@@ -162,9 +163,9 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 	return false
 }
 
-// contested reports whether another operation may take the turn of a delivery, a settle or
-// a return of a message. If none can, the step commutes: it only moves the message out of
-// the way of the others, and no purge may remove a message that is still to be named.
+// contested reports whether the order of a message's delivery, ack or nack may matter to another
+// operation. If not, the search can take that step at once, because it only moves the message out
+// of the others' way.
 func (m *queueModel) contested(i int32, named *message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
 	if m.releasedBlindly(named) {
@@ -178,8 +179,8 @@ func (m *queueModel) contested(i int32, named *message) bool {
 	return slices.ContainsFunc(rivals, func(j int32) bool { return j != i && m.Ops[j].Call <= o.Return && o.Call <= m.Ops[j].Return })
 }
 
-// releasedBlindly reports whether a consumer settles or returns a message more often than
-// its polls had reported it by then, so that a blind poll may have delivered it.
+// releasedBlindly reports whether a consumer acks or nacks a message more often than its recorded
+// polls had delivered it, so that a poll with unrecorded results may have.
 func (m *queueModel) releasedBlindly(named *message) bool {
 	return slices.ContainsFunc(m.releases[named], func(i int32) bool {
 		o, held := &m.Ops[i], 0
@@ -200,8 +201,9 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether a blind delivery can follow a step. It only unblocks the queue, so
-// it need not precede a step that fits, except a purge, from which it saves its message.
+// canWait reports whether the delivery of a poll with unrecorded results can be postponed past a
+// step. It only unblocks the queue, so it need not precede any step that fits, except a purge,
+// from which it saves its message.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
 	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
 }

@@ -65,7 +65,7 @@ func (x queueStep) neverPublished(out []search.State) []search.State {
 	return x.appendTo(out)
 }
 
-// newItem is a message of a publish or a return.
+// newItem returns the queue item for a message that is published or returned.
 func (x *queueStep) newItem(k int) item {
 	messages := x.model.of[x.index]
 	it := item{message: messages[k], op: x.index, call: x.Call, done: enqueuedBy(x.Op)}
@@ -75,8 +75,8 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// classified prepares an item that nothing names later. Retention may remove it, so it
-// stays in flight, and once in flight for ever it can only add to the count of a purge.
+// classified prepares a queue item that no later operation mentions. Retention may have removed
+// it, so it is left in flight, where it can only add to the count of a purge.
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
@@ -152,7 +152,8 @@ func (x *queueStep) mayRelease(i int32) bool {
 	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
 }
 
-// anyBlindKey holds a message that a blind poll took.
+// anyBlindKey is the stand-in consumer that holds a message taken by a poll with unrecorded
+// results.
 const anyBlindKey = search.All
 
 // blindDelivery delivers a message to a client that never sees it. The client cannot name
@@ -172,9 +173,9 @@ func (x *queueStep) blindDelivery(out []search.State) []search.State {
 	return out
 }
 
-// worthHiding lists the messages whose blind delivery can explain a reply: the head, which
-// blocks the most; one that must outlive a purge, since all such must and any can go first;
-// one that blocks the rest of its batch; and one that its consumer names without a delivery.
+// worthHiding lists the messages whose unrecorded delivery could explain a reply: the head of the
+// queue, one that must survive a purge, one that blocks the rest of its batch, and one that its
+// consumer acks without a recorded delivery.
 func (x *queueStep) worthHiding(p *pool) []item {
 	var out []item
 	head, _ := p.head()

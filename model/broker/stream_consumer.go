@@ -8,7 +8,7 @@ import (
 
 // A consumer exists when the history begins, unless its first request creates it.
 
-// existence is what a state knows of a consumer.
+// existence says whether a consumer is known to exist in a state.
 type existence int64
 
 const (

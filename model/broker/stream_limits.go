@@ -20,8 +20,8 @@ func (m *streamModel) addAppend(s search.Step) {
 	}
 }
 
-// excess returns the position below which the messages exceed a limit of the whole stream,
-// once the superseded ones are gone, or 0.
+// excess returns the position below which messages must be removed to satisfy the stream's
+// retention limits, or 0. Superseded messages do not count.
 func (x *streamStep) excess(superseded []entry) int64 {
 	var newer volume
 	for _, e := range slices.Backward(x.live) {
@@ -34,7 +34,7 @@ func (x *streamStep) excess(superseded []entry) int64 {
 	return 0
 }
 
-// exceedLimits follows the storing of an append.
+// exceedLimits applies the stream's retention limits after an append is stored.
 func (x *streamStep) exceedLimits() {
 	if !x.model.Limits.bySize() {
 		return

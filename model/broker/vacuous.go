@@ -7,7 +7,8 @@ import (
 	"purgelab/linearizability/foreign"
 )
 
-// Blank says why the replies of a partition can show no violation of a purge, or returns "".
+// Blank returns the reason why a partition's replies record too little to show any violation of a
+// purge, or "".
 func (p *Partition) Blank() string {
 	var polls, recordedPolls, reads, recordedReads int
 	for i := range p.Ops {
@@ -40,7 +41,8 @@ func (p *Partition) exists(m *message) bool {
 	return len(m.readers) > 0 || m.recurs || m.append != noOp && granted(&p.Ops[m.append])
 }
 
-// Hollow is an allowance that may be all that a pass rests on.
+// Hollow is an allowance without which the history might show nothing, so that its pass may be
+// meaningless.
 type Hollow struct {
 	Allowance Allowance
 	Reason    string

@@ -2,13 +2,11 @@ package search
 
 import "slices"
 
-// attempt is a depth-first search for a way past one rank.
-//
-// Consumers are independent of each other, so a plain search would retry every
-// combination of their orders before it corrected the one that is wrong. An attempt
-// therefore checks each node against projections: the Shared steps with the steps of a few
-// keys. By the claim of Key, a node whose projection cannot pass the goal cannot pass it
-// either. Projections are small, and many nodes share one.
+// attempt is a depth-first search for an order that gets past one step, the goal. Consumers are
+// independent of each other, so a plain search would retry every combination of their orders
+// before correcting the wrong one. An attempt therefore also checks each node in projections,
+// which hold only the shared steps and those of a few consumers. A node whose projection cannot
+// pass the goal cannot pass it either. Projections are small, and many nodes share one.
 type attempt struct {
 	*graph
 	supply *supply
@@ -53,8 +51,8 @@ func (a *attempt) diagnose(n *node) {
 	a.culprit = All
 }
 
-// viable reports whether n can pass the goal in all suspects that are smaller than a view
-// and hold the key that changed.
+// viable reports whether node n can still pass the goal in each suspect projection that is
+// smaller than the current view and includes the consumer that changed.
 func (a *attempt) viable(n *node, within view, changed Key) bool {
 	if within.key() != All {
 		return true

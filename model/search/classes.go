@@ -50,8 +50,9 @@ func (c *classes) calledIn(from, to int64) []int32 {
 	return c.byCall[first:last]
 }
 
-// relevant keeps the classes that belong to a projection and that a clock has not passed.
-// Forgetting the others merges states that differ only in steps that can never fit again.
+// relevant keeps the classes of Optional steps that belong to a projection and can still fit at
+// the given clock. Dropping the others merges states that differ only in steps that can never be
+// taken.
 func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	irrelevant := func(class int32) bool {
 		s := c.sample(class)

@@ -34,7 +34,8 @@ func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) R
 	return Result{Err: f.err, Steps: f.steps, Reached: f.deadlineAt(int(f.tip().progress())), Key: f.culprit}
 }
 
-// expensiveLevel is the first level of repair that valid histories rarely need.
+// expensiveLevel is the first effort level of a repair (a local backtracking search) that valid
+// histories rarely reach.
 const expensiveLevel = 2
 
 type fast struct {
@@ -91,7 +92,7 @@ func (f *fast) run() bool {
 	return true
 }
 
-// extend adds a node to the order.
+// extend appends a node to the order that is being built.
 func (f *fast) extend(n *node) {
 	f.spend(f.classesIn(n.taken), 1)
 	f.order.Taken = append(f.order.Taken, n.taken...)

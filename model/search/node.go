@@ -47,7 +47,8 @@ func (g *graph) waits(n *node, x *Step) bool {
 	return x.After > 0 && slices.Contains(n.open, g.rankOf[x.After-1])
 }
 
-// ceiling is the highest clock at which all remaining steps but one can still fit.
+// ceiling returns the highest clock at which all remaining steps except one can still take
+// effect.
 func (g *graph) ceiling(n *node, except int32) Clock {
 	hi := g.futureHi[n.called]
 	for _, rank := range n.open {
@@ -95,7 +96,7 @@ func (g *graph) project(n *node, v view) *node {
 	return p
 }
 
-// settle opens the steps that have been called, and takes those that need no choice.
+// settle marks the steps that have been called as available, and takes those that need no choice.
 func (g *graph) settle(n *node, v view) {
 	for checked := State(nil); checked != n.state; {
 		checked = n.state
@@ -148,9 +149,9 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 	return false
 }
 
-// cursor enumerates the children of a node in passes over its open steps. Steps that can
-// help the step with the first deadline come first, then chains, and last the Barriers
-// that are not yet due.
+// cursor enumerates the children of a node, in passes over its available steps: first those that
+// can help the step with the earliest deadline, then chains of Optional steps, and last the
+// Barriers that are not yet due.
 type cursor struct {
 	*node
 	pass    int

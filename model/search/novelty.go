@@ -1,9 +1,9 @@
 package search
 
-// novelty prunes a narrow attempt. With n concurrent writes, up to 2^n nodes share one state
-// and one first deadline. After some of them have failed, a narrow attempt enters another
-// only if it has taken a step that none of them took, or kept one open that all of them
-// took. That leaves at most 2n. It can miss an order, so it never supports a refutation.
+// novelty prunes a heuristic (narrow) attempt. With n concurrent writes, up to 2^n nodes share
+// one state and one first deadline. After some of them have failed, another is entered only if it
+// has taken a step that none of them took, or left out one that all of them took. That leaves at
+// most 2n. Pruning can miss an order, so it is never used to prove a violation.
 type novelty map[uint64]openSets
 
 // openSets are the ranks that were open in any, and in all, of the failed nodes.
@@ -27,7 +27,7 @@ func (s openSets) with(open rankSet) openSets {
 	return s
 }
 
-// admits is always true for a nil novelty.
+// admits reports whether a node is novel enough to be explored. A nil novelty admits every node.
 func (f novelty) admits(n *node, v view) bool {
 	if f == nil {
 		return true

@@ -11,7 +11,7 @@ import "slices"
 // same resulting state. The step then remains available, because it has no deadline, so
 // the shorter chain can do everything that the longer one can.
 
-// supply is the set of Optional steps that a search may use.
+// supply is the set of Optional steps (those of unknown outcome) that a search may use.
 type supply struct {
 	*meter
 	*classes
@@ -34,14 +34,14 @@ type supply struct {
 // noQuota lets a search use any number of Optional steps.
 const noQuota = 1 << 30
 
-// move is a chain, usually followed by a required step.
+// move is one edge of the search: a chain of Optional steps, usually followed by a required step.
 type move struct {
 	state State
 	used  multiset // classes used since the search began
 	taken []Taken
 }
 
-// site is the point of an order at which chains are tried.
+// site is the point of an order at which chains of Optional steps are tried.
 type site struct {
 	state State
 	used  multiset
@@ -89,9 +89,9 @@ func (s *supply) chains(at *site, x int32) []move {
 	return moves
 }
 
-// candidates selects the classes that may have to precede x. The steps of another key can
-// be postponed, unless x is a Barrier, or the shared state is about to change under a Timed
-// step of that key.
+// candidates selects the classes of Optional steps that may have to precede step x. Those of
+// another consumer can be postponed, unless x is a Barrier, or they are Timed and the shared
+// state is about to change.
 func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	clock := at.state.Clock()
 	var out []int32
@@ -192,8 +192,8 @@ func (s *supply) chainID(chain []Taken) uint64 {
 	return id
 }
 
-// canWait reports whether the state with the given hash is also reached when one step of
-// the chain follows the required step.
+// canWait reports whether the same state is also reached when one Optional step of the chain is
+// moved after the required step, which makes the chain redundant.
 func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash uint64) bool {
 	id := s.chainID(chain)
 	for i, t := range slices.Backward(chain) {

@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// effort describes one attempt.
+// effort holds the limits and heuristics of one attempt to get past a dead end.
 type effort struct {
 	distance    int // in ranks before the dead end, at which the attempt begins
 	age         int // in ranks before the dead end, within which Optional steps were called
@@ -19,9 +19,9 @@ type effort struct {
 	unlimited bool
 }
 
-// efforts lists the attempts of a level. An Optional step that is used without need may
-// be missing much later, so a longer search without such steps precedes a shorter one with
-// them. Recent ones come first, because a timed-out request rarely takes effect late.
+// efforts lists the attempts of a repair level. An Optional step that is used needlessly may be
+// missing much later, so a longer search without such steps comes before a shorter one with them.
+// Recent steps are tried first, because a timed-out request rarely takes effect late.
 func efforts(level int) []effort {
 	d := 8 << (2 * level)
 	if level == 0 {
@@ -102,7 +102,8 @@ func (e effort) within(other effort) bool {
 		(other.speculative || !e.speculative) && (e.narrow || !other.narrow)
 }
 
-// try makes one attempt. Unless that is a probe, it adopts the path that it finds.
+// try makes one attempt to get past the dead end, and adopts the path that it finds, unless the
+// attempt is only a probe.
 func (f *fast) try(e effort) bool {
 	goal := f.tip().progress()
 	kept := sort.Search(len(f.checkpoints), func(i int) bool { return int(f.checkpoints[i].progress()) > int(goal)-e.distance })

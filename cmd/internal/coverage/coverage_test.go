@@ -44,8 +44,8 @@ func TestCoverageGate(t *testing.T) {
 	require.Equal(t, string(want), got, "go test ./cmd/internal/coverage -update rewrites it")
 }
 
-// A situation is no longer counted when the events of any one kind that it consists of are
-// removed from the first trace that contains it.
+// For each situation, removing any one kind of event that it consists of from its first trace
+// makes it no longer count.
 func TestSituationsNeedTheirEvents(t *testing.T) {
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {
@@ -108,7 +108,7 @@ func TestSituationsNeedTheirEvents(t *testing.T) {
 	require.Empty(t, left, "situations that no trace of the fixed set shows")
 }
 
-// outline reduces a page to its headings, the subject of each row, and its exemption.
+// outline reduces the coverage page to its headings, and each row to its subject and exemption.
 func outline(page string) string {
 	var b strings.Builder
 	for _, line := range strings.Split(page, "\n") {

@@ -188,7 +188,8 @@ func TestOnlyVerifiedModelsAndTracesAddCoverage(t *testing.T) {
 	require.Equal(t, counts{transfer: 1}, d.inTraces)
 }
 
-// The samples must contain every topic, or the installed demo ends undecided.
+// The demo's sample runs must cover purge, retry, recovery and transfer; otherwise the demo ends
+// undecided.
 func TestRunsAndSamplesShowEveryTopic(t *testing.T) {
 	o := testOptions(t)
 	o.Runs = 16

@@ -140,8 +140,8 @@ func (d *demo) checkRuns(ctx context.Context) error {
 	return nil
 }
 
-// searches say where to look for a topic that no sample shows. This is usual for retry:
-// the metadata plane absorbs most retries, so few traces have one.
+// searches lists the runs to search for a topic that no sample shows. Retry usually needs this,
+// because the metadata plane absorbs most retries.
 var searches = [numTopics]struct {
 	faults     faults.Class
 	compactOps int

@@ -90,7 +90,8 @@ func (q *Queue) owner(ctx context.Context) (string, error) {
 	return metadata[sweepKey], nil
 }
 
-// announce makes coordinated true for other connections.
+// announce subscribes to the queue's liveness subject, so that other coordinators can see that
+// the queue is in use.
 func (q *Queue) announce() (*nats.Subscription, error) {
 	return q.conn.Subscribe(q.subject("coordinator"), func(m *nats.Msg) { _ = m.Respond(nil) })
 }

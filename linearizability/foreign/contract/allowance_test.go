@@ -91,7 +91,7 @@ func dropConsumers(_ *Contract, o *foreign.Op) {
 	}
 }
 
-// claimNoEnd makes a poll say nothing about further messages.
+// claimNoEnd edits a poll so that it no longer implies that no further messages were available.
 func claimNoEnd(o *foreign.Op) {
 	if o.F == foreign.Poll && o.Ask.Strategy != op.Last {
 		o.Ask.Max = nil
@@ -115,7 +115,7 @@ func forgetStart(_ *Contract, o *foreign.Op) {
 	}
 }
 
-// damageAny is damage, or else moves a position that a reply shows.
+// damageAny corrupts a history like damage, or else changes a position in a reply.
 func damageAny(ops []foreign.Op, r *rand.Rand) {
 	o := &ops[r.IntN(len(ops))]
 	if at := o.Answer.Position; at == nil || r.IntN(2) == 0 {

@@ -29,7 +29,7 @@ var (
 	figuresDir  = flag.String("figures-dir", "", "folder that keeps the simulated histories between measurements")
 )
 
-// The checker table stands between these marks in docs/benchmarks.md.
+// The generated checker table is between these markers in docs/benchmarks.md.
 const (
 	beginMark = "<!-- begin: make benchmarks -->\n"
 	endMark   = "<!-- end: make benchmarks -->\n"

@@ -100,7 +100,7 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 	return rep, err
 }
 
-// acceptorTimeout bounds each check of Acceptors.
+// acceptorTimeout limits the time of each check that Acceptors makes.
 const acceptorTimeout = 2 * time.Second
 
 // Acceptors lists the other contracts that accept a history without any allowance.

@@ -29,7 +29,7 @@ func (c *Contract) given() []NotJudged {
 	return out
 }
 
-// survey says what the replies of a history record.
+// survey notes which optional fields the replies of a history record.
 type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
 	pollsWithoutMax, purgesWithoutCount                            bool
@@ -59,7 +59,7 @@ func surveyOf(ops []foreign.Op) survey {
 	return s
 }
 
-// missing lists the promises that a history cannot show.
+// missing lists the guarantees that cannot be checked, because the history lacks the data.
 func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	out := []NotJudged{}
 	add := func(applies bool, promise, why string) {

@@ -15,8 +15,9 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestSamples: the samples have the verdicts that their README lists, and it
-// lists all of them, and a right and a wrong one of every contract and format. The folder of a sample names the contract.
+// Each sample history gets the verdict that the README in testdata lists. The README lists all
+// samples, with a passing and a failing one for every contract and format. A sample's directory
+// names its contract.
 func TestSamples(t *testing.T) {
 	text, err := os.ReadFile("../testdata/README.md")
 	require.NoError(t, err)
@@ -76,8 +77,7 @@ func formatOf(t *testing.T, name string) foreign.Format {
 	return format
 }
 
-// TestDocumentedContracts: docs/checking.md names every contract with its weaker
-// promises.
+// The manual lists every contract with its allowances.
 func TestDocumentedContracts(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/checking.md")
 	require.NoError(t, err)
@@ -91,7 +91,7 @@ func TestDocumentedContracts(t *testing.T) {
 	}
 }
 
-// TestDocumentedTable: the table that docs/history.md shows is a right history.
+// The CSV example in docs/history.md passes the check.
 func TestDocumentedTable(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/history.md")
 	require.NoError(t, err)

@@ -276,8 +276,9 @@ func (w *queueWorld) does(o *foreign.Op, _ *rand.Rand) {
 
 func newQueueWorld() world { return &queueWorld{held: map[string][]op.Payload{}} }
 
-// logWorld is package model with bare offsets and refusals without bounds. If unchecked,
-// a store that the model would refuse is made a read, since Kafka refuses none.
+// logWorld is a simulated broker built on package model, with plain offsets and refusals without
+// bounds. If unchecked is set, a bookmark store that the model would refuse becomes a read,
+// because Kafka refuses none.
 type logWorld struct {
 	sem       model.Semantics
 	state     *model.State

@@ -44,7 +44,8 @@ func natural(s string) bool {
 	return len(s) == 1 || len(s) > 1 && s[0] != '0'
 }
 
-// badWord blames the end of the stream if that cut the word short.
+// badWord returns the error for an invalid token. If the end of the input cut the token short, it
+// reports that instead.
 func (r *Reader) badWord(v *Value, want string) error {
 	if _, err := r.peek(); err != nil && (r.depth > 1 || err != io.EOF) {
 		return r.torn(err)

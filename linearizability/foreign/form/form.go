@@ -1,13 +1,11 @@
-// Package form reads the trees that histories of other systems are written in:
-// EDN, as Jepsen prints it, and JSON. One form is read at a time, from a stream,
-// and every value knows its line and column, so that whoever finds it wrong can
-// say where it stands.
+// Package form parses EDN, as Jepsen prints it, and JSON. It reads one value at a time from a
+// stream, and each value has its line and column for error messages.
 //
-// Of EDN it knows what Clojure prints of data: nil, booleans, numbers (with N, M
-// and ratios), strings, characters, keywords, symbols, lists, vectors, maps,
-// sets, tagged values (whose tag is passed over), comments and #_, and what
-// printed exceptions contain: hexadecimal numbers, regular expressions, vars and
-// namespaced maps. JSON is read strictly. Byte order marks between values are skipped.
+// The EDN parser accepts the data that Clojure prints: nil, booleans, numbers (with N, M and
+// ratios), strings, characters, keywords, symbols, lists, vectors, maps, sets, tagged values
+// (ignoring the tag), comments and #_. It also accepts what printed exceptions contain:
+// hexadecimal numbers, regular expressions, vars and namespaced maps. JSON is parsed strictly.
+// Byte order marks between values are skipped.
 package form
 
 import (

@@ -98,7 +98,7 @@ func TestErrorsNameThePlace(t *testing.T) {
 	}
 }
 
-// TestWindowBoundary: a form reads the same wherever a refill divides it.
+// A value parses the same wherever a refill of the read buffer splits it.
 func TestWindowBoundary(t *testing.T) {
 	const text = "\ufeff" + `{:name "a\"b" #_ 1 :n [12345 "plain"]}`
 	for i := range len(text) + 1 {

@@ -126,7 +126,7 @@ func ExplainLimits(p *search.Problem) search.Limits {
 // locateGrace lets a verdict that came just before the time limit get its explanation.
 const locateGrace = 3 * time.Second
 
-// Locate finds the step to blame in a problem that has no order.
+// Locate finds the first step that no order explains, in a problem that is not linearizable.
 func Locate(parent context.Context, p *search.Problem, o Outcome, limits search.Limits) (search.DeadEnd, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	defer cancel()

@@ -45,7 +45,8 @@ func TestOutcomeNamesTheChecker(t *testing.T) {
 	}
 }
 
-// A wrong bound misleads only the fast search.
+// A wrong clock bound misleads only the fast search, and its disagreement with porcupine is
+// reported as an internal error.
 func TestDisagreementIsAnInternalError(t *testing.T) {
 	p := concurrent(counter{0, 1})
 	p.Steps[1].Hi[0] = 0

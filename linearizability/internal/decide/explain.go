@@ -172,8 +172,9 @@ func isKnown(ops []foreign.Op, list []Violation, v *broker.Violation) bool {
 	})
 }
 
-// withoutRepliesLike erases what replies like a wrong one claim. It reports false if the
-// wrong operation changes the shared state, which is unknown from there on.
+// withoutRepliesLike returns the operations without the results of replies that resemble the
+// wrong one, so that the search can look for other violations. It returns false if the wrong
+// operation changes the shared state, which is unknown from there on.
 func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, bool) {
 	keyed := p.Kind != broker.Queue && wrong.Ask.Key != ""
 	counted := wrong.F == foreign.Purge && wrong.Answer.Count != nil

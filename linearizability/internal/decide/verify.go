@@ -21,7 +21,8 @@ import (
 // Violation is an explanation that has been verified, or else has no class.
 type Violation struct {
 	broker.Violation
-	// Support lists operations that fail in the same way as an excerpt of the given kind.
+	// Support lists the operations that reproduce the violation when they are checked alone, as
+	// an excerpt of the given kind.
 	Support []int32
 	Excerpt broker.Excerpt
 }
@@ -31,7 +32,7 @@ func decisive(v *broker.Violation) int32 { return v.Ops[len(v.Ops)-1] }
 const (
 	// maxCited bounds the operations of an explanation.
 	maxCited = 16
-	// maxContext bounds the operations from which further ones are cited.
+	// maxContext limits the operations that are considered for adding to an explanation.
 	maxContext = 512
 	// excerptSteps bounds the check of one excerpt, and verifierSteps all checks for one violation.
 	excerptSteps  = 20_000
@@ -56,8 +57,8 @@ func newVerifier(p *broker.Partition, found broker.Violation) *verifier {
 	return v
 }
 
-// asCited verifies the violation with the operations that the model cites. If strict, no
-// request between them may explain them.
+// asCited checks that the operations which the model cites fail by themselves. If strict is set,
+// they must also fail when the requests between them are included.
 func (v *verifier) asCited(strict bool) (Violation, bool) {
 	if v.found.Class == broker.MalformedReply { // the reply is wrong by itself
 		return Violation{Violation: v.found}, true
@@ -71,9 +72,9 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 	return Violation{}, false
 }
 
-// withMore verifies the violation with further operations that were called up to an instant.
-// If it finds none, the cited operations may do although a request between them could explain
-// them: the history has no order, so other replies rule that out.
+// withMore tries to verify the violation by adding operations that were called up to horizon.
+// Failing that, it accepts the cited ones even if a request between them could explain them,
+// because the whole history is known to have no order.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
 		v.steps = 0
@@ -137,8 +138,9 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	return verdict.Fail, found
 }
 
-// shows reports whether some operations have no order because of the decisive reply. A
-// contiguous excerpt easily fails for what it lacks, so there the class must agree too.
+// shows reports whether the given operations are not linearizable, and the decisive reply is the
+// cause. A contiguous excerpt can also fail because of what it omits, so there the class must
+// match too.
 func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, bool) {
 	_, found := v.check(v.Support(cited, kind), kind, nil)
 	for _, f := range found {
@@ -149,7 +151,8 @@ func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, 
 	return broker.Violation{}, false
 }
 
-// effect is what the requests between some operations, such as purges, do to their violation.
+// effect says how the requests between the cited operations, such as purges, affect the
+// violation.
 type effect uint8
 
 const (
@@ -246,8 +249,8 @@ func citing(cited []int32, more ...int32) []int32 {
 // maxCandidates bounds the purges that bothOrders and refusedRemoval try.
 const maxCandidates = 3
 
-// bothOrders words a read that may come before or after a purge, and is wrong in each case
-// for another reason.
+// bothOrders explains a read that overlaps a purge and is wrong in both orders, giving the reason
+// for each.
 func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Violation {
 	last := decisive(&f)
 	candidates := slices.DeleteFunc(slices.Concat(v.Between([]int32{last}, kind), f.Ops), func(i int32) bool {

@@ -44,7 +44,7 @@ func Text[T ~string](v *form.Value, to *T) error {
 	return nil
 }
 
-// Truth reads true or false.
+// Truth reads a Boolean.
 func Truth(v *form.Value, to *bool) (err error) {
 	if *to, err = strconv.ParseBool(v.Text); err != nil {
 		return v.Errorf("expected true or false, got %s", v)
@@ -75,7 +75,7 @@ func Signed[T ~int64](v *form.Value, to *T) error {
 	return nil
 }
 
-// named reads a word, in any case, that stands for a value. An empty one is left out.
+// named parses a word, ignoring case, into *to. An empty word leaves *to unset.
 func named[T any](v *form.Value, parse func(string) (T, error), to *T) (err error) {
 	word, ok := v.Name()
 	if !ok {

@@ -24,7 +24,8 @@ var (
 
 	// The first requiredLineFields of lineFields must be present.
 	lineFields = [...]string{"process", "type", "f", "time", "value", "partition", textfile.VersionField}
-	// valueOnly are fields of a value that no logger adds to an event for its own purposes.
+	// valueOnly lists the fields that belong inside "value". Beside it they are an error, because
+	// no logger adds them for other purposes.
 	valueOnly = []string{"payloads", "records", "position", "code", "strategy", "auto_commit", "accepted", "keep"}
 )
 

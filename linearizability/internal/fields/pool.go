@@ -69,7 +69,7 @@ func (t *texts) of(s string) string {
 	return *known
 }
 
-// shared is Text for strings that recur.
+// shared reads a string like Text, but reuses the memory of strings that recur.
 func shared[T ~string](d *Decoder, v *form.Value, to *T) error {
 	if v.Kind != form.String && v.Kind != form.Number {
 		return Text(v, to)

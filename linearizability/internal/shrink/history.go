@@ -77,7 +77,7 @@ func (e *NotWrongError) Error() string {
 	return "only a failing history can be minimized, but the verdict is " + e.Result.String()
 }
 
-// left holds the indexes of the remaining operations.
+// left is a candidate of the minimizer: the indexes of the remaining operations.
 type left struct{ ops []int }
 
 func (l *left) Key() string {
@@ -227,7 +227,7 @@ func (w *wrong) beginning(ctx context.Context) *left {
 	return &left{ops}
 }
 
-// alone returns the cited operations, or nil.
+// alone returns a candidate with only the operations that the violation cites, or nil.
 func (w *wrong) alone() *left {
 	l := &left{}
 	for _, s := range w.shown {
@@ -273,7 +273,7 @@ func (w *wrong) fails(ctx context.Context, l *left) (bool, error) {
 	return r.Verdict == verdict.Pass, err
 }
 
-// closed reports whether the remaining operations append the messages that they read.
+// closed reports whether ops includes the append of every message that they read.
 func (w *wrong) closed(ops []int) bool {
 	there := map[op.Payload]bool{}
 	for _, i := range ops {

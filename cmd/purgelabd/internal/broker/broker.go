@@ -245,7 +245,7 @@ func await[T any](ctx context.Context, b *Broker, c <-chan T) (v T, err error) {
 	}
 }
 
-// signal leaves one token in a channel of capacity 1.
+// signal wakes the receiver of a channel of capacity 1, without blocking.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

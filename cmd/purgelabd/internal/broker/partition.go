@@ -122,7 +122,8 @@ func (p *partition) supervise() {
 	p.b.fail(p.stop())
 }
 
-// tend brings the replica in line with its target.
+// tend starts, seals or replaces the replica so that it matches what the metadata plane has
+// decided.
 func (p *partition) tend(t *target) {
 	if p.decisions.Outdated(&t.Partition) {
 		p.failed(p.stop())

@@ -253,7 +253,7 @@ func (p *plane) stands(l meta.Local) {
 	}
 }
 
-// forget drops the standing of a deleted partition.
+// forget drops the replica report of a deleted partition.
 func (p *plane) forget(id op.Partition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

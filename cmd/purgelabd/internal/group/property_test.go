@@ -23,7 +23,8 @@ type consumer struct {
 	waiting    Ticket
 }
 
-// world is a group of consumers, and what their answers imply.
+// world simulates a group of consumers, and tracks what the coordinator's answers imply about its
+// state.
 type world struct {
 	*driver
 	random     *rand.Rand

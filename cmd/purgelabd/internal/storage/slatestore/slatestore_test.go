@@ -73,7 +73,7 @@ func size(dir string) (bytes int64) {
 	return bytes
 }
 
-// hurry shortens every wait from minutes to seconds.
+// hurry shortens the store's waits from minutes to seconds, for tests.
 func hurry(t *testing.T) {
 	oldSettings, oldEvery := settings, reclaimEvery
 	t.Cleanup(func() { settings, reclaimEvery = oldSettings, oldEvery })
