@@ -117,10 +117,11 @@ func (j *Journal) Below(bytes int64) op.Number {
 }
 
 // BytesUpTo returns the size of the files that hold no op above n, and of those that wait for
-// Reclaim, which count as full. It leaves out the file that is being written.
+// Reclaim, which count as full. It leaves out the file that is being written. Files without ops
+// count only once an op can be dropped, because nothing removes them before that.
 func (j *Journal) BytesUpTo(n op.Number) int64 {
 	bytes := int64(len(j.below)) * int64(j.o.FileBytes)
-	for i := 1; i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {
+	for i := 1; n >= j.First() && i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {
 		bytes += j.files[i-1].bytes
 	}
 	return bytes

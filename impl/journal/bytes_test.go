@@ -1,0 +1,20 @@
+package journal
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/raftlog"
+	"purgelab/impl/vfs/crashfs"
+)
+
+// A replica reports these bytes as waiting for removal, but compacts only to drop an op.
+func TestBytesUpToWaitsForAnOpToDrop(t *testing.T) {
+	j, _, err := Open(Options{FS: crashfs.New().FS(), Dir: "journal", FileBytes: 256})
+	require.NoError(t, err)
+	require.NoError(t, j.Append(&raftlog.State{Term: 2, Vote: 1, Commit: Bootstrap}, nil))
+	require.NoError(t, j.Append(nil, []raftlog.Entry{{Op: 2, Term: 2, Data: make([]byte, 300)}}))
+	require.Zero(t, j.BytesUpTo(Bootstrap))
+	require.Positive(t, j.BytesUpTo(2))
+}
