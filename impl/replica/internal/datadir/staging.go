@@ -124,7 +124,8 @@ func (d *Dir) SwitchToStaged() (Dir, error) {
 
 // Leftovers is what earlier state transfers left on the disk.
 type Leftovers struct {
-	// Any is true if a transfer created any directory that is still there.
+	// Any is true if a transfer created any directory that is still there, or if a crash has left
+	// files that MarkJoined was to remove.
 	Any bool
 	// Manifest, if not nil, describes the snapshot in the latest unfinished transfer,
 	// whose directory is Name.
@@ -142,7 +143,7 @@ func (d *Dir) FindLeftovers() (found Leftovers, err error) {
 	for _, entry := range entries {
 		name := strings.TrimSuffix(entry, "/")
 		n, ok := transferNumber(name)
-		found.Any = found.Any || ok
+		found.Any = found.Any || ok || !d.Member.Joining && !d.inUse(entry)
 		if ok && n > last && name != d.Member.DataDir && name != d.Member.Kept {
 			found.Name, last = name, n
 		}
