@@ -136,14 +136,17 @@ func (n *Node[R]) FollowIntents(p *meta.Partition) error {
 
 // Report passes the standing of the running replica to the plane's replica on the same
 // machine, if it has changed since the last report.
-func (n *Node[R]) Report(to *meta.Machine) {
+func (n *Node[R]) Report(to *meta.Machine) { n.ReportAs(to, n.group.Partition) }
+
+// ReportAs is Report for a partition that has the number id in the plane.
+func (n *Node[R]) ReportAs(to *meta.Machine, id op.Partition) {
 	r, ok := any(n.Replica).(interface{ Standing() replica.Standing })
 	if !ok || !n.Up() {
 		return
 	}
 	if now := Standing(r.Standing()); n.reported == nil || *n.reported != now {
 		n.reported = new(now)
-		to.Stands(meta.Local{Partition: n.group.Partition, Incarnation: n.Incarnation, Standing: now})
+		to.Stands(meta.Local{Partition: id, Incarnation: n.Incarnation, Standing: now})
 	}
 }
 

@@ -65,6 +65,8 @@ type Config struct {
 	// Initial are the partitions that exist from the beginning; the same on all
 	// members. Their serial numbers are their indexes.
 	Initial []Placement
+	// InitialName, if not empty, names the first of their topics, so that DeleteTopic can remove it.
+	InitialName string
 	// Sessions bounds the session table; the least recently used one goes.
 	Sessions int
 	// GapEvery, if not 0, leaves out a generation at every intent whose op number
@@ -78,6 +80,9 @@ type Config struct {
 	Defects                       defect.Set
 	// Damaged, if not nil, is why the replica before this one stopped: it met damage.
 	Damaged error
+	// Executed, if not nil, is called after each command that this replica applies, with the
+	// state that it leaves.
+	Executed func(n op.Number, r *Request, reply Reply, s *State)
 
 	member memberRecord // that this replica is, as found on the disk
 }
@@ -194,6 +199,9 @@ func openMember(cfg Config) (*Machine, error) {
 	m := &Machine{cfg: cfg, applied: journal.Bootstrap, waiting: map[uint64]uint64{}, deleting: map[string]bool{}, origin: cfg.Rand.Uint64()}
 	m.state = newState(cfg.Initial, cfg.Members, cfg.Sessions, cfg.GapEvery)
 	m.state.defects = cfg.Defects
+	if len(cfg.Initial) > 0 {
+		m.state.topics[0].Name = cfg.InitialName
+	}
 	var err error
 	if m.jr, _, err = journal.Open(journal.Options{FS: cfg.FS, Dir: cfg.home() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes}); err != nil {
 		return nil, err
@@ -354,6 +362,9 @@ func (m *Machine) apply(e *raftlog.Entry) error {
 	}
 	reply, changed := m.state.execute(e.Op, &c.Request)
 	m.out.Changed = m.out.Changed || changed
+	if m.cfg.Executed != nil {
+		m.cfg.Executed(e.Op, &c.Request, reply, &m.state)
+	}
 	if c.Origin == m.origin {
 		m.resolve(c.Number, reply, e.Op)
 	}
@@ -404,4 +415,10 @@ type View struct {
 func (m *Machine) View() View {
 	st := m.node.Status()
 	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending, Leader: machineOf(st.Leader)}
+}
+
+// Vote returns the term and the vote that the journal holds. The vote is a member ID, or 0.
+func (m *Machine) Vote() (term, member uint64) {
+	s := m.jr.State()
+	return s.Term, s.Vote
 }

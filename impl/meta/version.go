@@ -8,6 +8,9 @@ import "purgelab/model/op"
 // another state. The leader uses version 2 only where the rules may differ, so that old and new
 // replicas can otherwise run together.
 
+// Version2 reports whether a logged command is of version 2.
+func (r *Request) Version2() bool { return r.version2 }
+
 // needsVersion2 reports whether a command may meet a rule that version 1 lacks.
 func (m *Machine) needsVersion2(r *Request) bool {
 	switch r.Kind {

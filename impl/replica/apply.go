@@ -120,7 +120,7 @@ func (r *Replica) apply(e *raftlog.Entry) (blocked bool, err error) {
 		if err := r.skip(n, route); err != nil {
 			return false, err
 		}
-		r.reply(n, c, op.Reply{Session: r.sessions.Register(c.Request.Incarnation, n)})
+		r.finish(n, c, op.Reply{Session: r.sessions.Register(c.Request.Incarnation, n)})
 		return false, nil
 	default:
 		return false, r.applyMutation(n, c, route)
@@ -212,6 +212,9 @@ func (r *Replica) checkServing() {
 
 // finish completes the mutation of op n. An auto-commit poll still has to read its records.
 func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
+	if r.cfg.Executed != nil {
+		r.cfg.Executed(n, &c.Request, reply)
+	}
 	if c.Request.Kind != op.Poll || reply.Code != op.OK || reply.Count == 0 {
 		r.reply(n, c, reply)
 	} else if token, ok := r.proposer.takeWaiter(c); ok {

@@ -84,6 +84,10 @@ type Config struct {
 	// before a checkpoint rewrites it; 0 selects the default.
 	BookmarkSlack int
 
+	// Executed, if not nil, is called with the reply to each request that this replica applies,
+	// whether or not a client waits for it, except for purges that have an intent.
+	Executed func(n op.Number, req *op.Request, reply op.Reply)
+
 	Rand    *rand.Rand // for election timeouts and the IDs of this run
 	Sink    observe.Sink
 	Defects defect.Set

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"purgelab/impl/consensus"
+	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )
 
@@ -28,4 +29,25 @@ func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.
 		each(e.ID, e.Sequence, &e.Reply, e.LastUsed)
 	}
 	return len(entries) >= r.cfg.Sessions
+}
+
+// ProducerBatch is one of the batches that the session table remembers of a Kafka producer.
+type ProducerBatch = session.Batch
+
+// Producers calls each for every idempotent producer as of the last applied op, with its recent
+// batches, oldest first, and the op of the last one. Sessions lists a producer as session 0.
+func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerBatch, used op.Number)) {
+	if r.running() {
+		r.sessions.Producers(each)
+	}
+}
+
+// Intents returns the purge intents that the replica knows and has not settled.
+func (r *Replica) Intents() (list []Intent) {
+	if r.running() {
+		for _, in := range r.purger.Intents() {
+			list = append(list, Intent(in))
+		}
+	}
+	return list
 }

@@ -32,6 +32,8 @@ type View struct {
 	Leader int
 	// Offers is the op of the oldest snapshot on offer, or 0.
 	Offers op.Number
+	// Staging is the name of the directory that holds a partly received snapshot, or "".
+	Staging string
 	// Kept is the last op in the kept log of the renounced member, or 0.
 	Kept op.Number
 	// Agreeing is true if consensus has work to do, and Syncing if that work is an fsync.
@@ -58,6 +60,7 @@ func (r *Replica) View() View {
 	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
 	v.Leader = datadir.MachineOf(st.Leader)
 	v.Offers, _ = r.offers.lowest()
+	v.Staging = r.dir.Staging
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
 		v.Kept = r.lineage.opOf(e.Last)
 	}

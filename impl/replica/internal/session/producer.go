@@ -15,11 +15,11 @@ type producer struct {
 	_       struct{} `cbor:",toarray"`
 	ID      int64
 	Epoch   int16
-	Batches []batch // the last 1 to window batches of Epoch, oldest first
+	Batches []Batch // the last 1 to window batches of Epoch, oldest first
 }
 
-// batch is an appended batch.
-type batch struct {
+// Batch is an appended batch.
+type Batch struct {
 	_         struct{} `cbor:",toarray"`
 	Sequence  int32
 	Count     int32
@@ -77,6 +77,15 @@ func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 	if len(p.Batches) >= window {
 		p.Batches = slices.Delete(p.Batches, 0, 1)
 	}
-	p.Batches = append(p.Batches, batch{Sequence: b.Sequence, Count: int32(len(req.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp})
+	p.Batches = append(p.Batches, Batch{Sequence: b.Sequence, Count: int32(len(req.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp})
 	t.touch(e, n)
+}
+
+// Producers calls each for every producer. The caller must not modify the batches.
+func (t *Table) Producers(each func(id int64, epoch int16, batches []Batch, used op.Number)) {
+	for _, e := range t.entries {
+		if p := e.producer; p != nil {
+			each(p.ID, p.Epoch, p.Batches, e.LastUsed)
+		}
+	}
 }
