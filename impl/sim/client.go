@@ -8,84 +8,6 @@ import (
 	"purgelab/model/op"
 )
 
-// Script chooses the requests of clients and receives their outcomes.
-type Script interface {
-	// Next returns a client's next operation, or false if the client is finished. The
-	// simulator fills in Session, Sequence and Intent.
-	Next(client int, at int64) (o Order, ok bool)
-	// Invoked is called before the call is first sent.
-	Invoked(at int64, call *Call)
-	// Returned is called once for each call invoked. reply is zero unless the
-	// outcome is Answered.
-	Returned(at int64, call *Call, o Outcome, reply op.Reply)
-}
-
-// Order is a client's next operation.
-type Order struct {
-	Request *op.Request
-	// Think is the delay before it starts, in microseconds.
-	Think int64
-	// Patience is the time after which the client gives up, in microseconds; 0 means
-	// never.
-	Patience int64
-	// Accepted ends a purge when its intent is committed, without waiting for it to be
-	// applied. Topic purges every partition in that way, with one call for each.
-	Accepted, Topic bool
-	// Renew recreates the request's partition instead of sending the request.
-	Renew Renewal
-	// NoAck: the request is sent once, unnumbered, and its answer is not awaited
-	// (ack=none), so the call ends at once with an unknown outcome.
-	NoAck bool
-}
-
-// Renewal is a way to recreate a partition.
-type Renewal uint8
-
-const (
-	NoRenewal     Renewal = iota
-	Recreate              // in one command
-	DeleteAndMake         // in two consecutive commands
-)
-
-// Mover is a Script that is notified when a partition is recreated. Histories give the new
-// partition a new number.
-type Mover interface {
-	// Moved is called whenever a client learns of it, so possibly more than once.
-	Moved(from, to op.Partition, incarnation op.Incarnation)
-}
-
-// Call is one operation of one process, as a history records it.
-type Call struct {
-	Client  int
-	Process int
-	Request *op.Request
-	// Asked is the highest op known to be committed when the call began.
-	Asked op.Number
-	// MetaSession and MetaSequence identify the command with which a purge requested its
-	// intent, or are zero if none was sent.
-	MetaSession  op.Session
-	MetaSequence op.Sequence
-	// Sibling marks the additional calls of a topic purge.
-	Sibling bool
-}
-
-// Outcome is what a client knows at the end of a call.
-type Outcome uint8
-
-const (
-	// Answered: the reply says what happened.
-	Answered Outcome = iota
-	// NoEffect: every copy of the request was refused, or the request has no observable
-	// effect, like a read or a registration whose reply was lost.
-	NoEffect
-	// Unknown: it may have taken effect, or may later, or never will.
-	Unknown
-	// Accepted: the intent of a purge is committed, so it takes effect once, at some later
-	// time. The reply is the one that it will have, unless its expected position does not
-	// match.
-	Accepted
-)
-
 // Times of a client, in microseconds.
 const (
 	answerWait    = 80 * Millisecond // before it resends a request
@@ -104,6 +26,9 @@ type client struct {
 	sequence     []op.Sequence    // by shard: the last number used
 	leader       []int            // by shard: the machine to ask first
 	incarnations []op.Incarnation // by shard: the last one seen; 0 means the first
+
+	producers    []producer    // by shard
+	acknowledged []*op.Request // its latest mutations; see stray.go
 
 	metaLeader   int // where to ask the metadata plane first
 	metaSession  op.Session
@@ -159,6 +84,7 @@ func (c *Cluster) initClients() {
 		cl.sessions = make([]op.Session, len(c.shards))
 		cl.incarnations = make([]op.Incarnation, len(c.shards))
 		cl.sequence = make([]op.Sequence, len(c.shards))
+		cl.producers = make([]producer, len(c.shards))
 		c.next(cl)
 	}
 }
@@ -206,13 +132,15 @@ func (c *Cluster) begin(cl *client) {
 		c.sendWithoutAck(cl)
 		return
 	}
+	c.maybeSendStray(cl)
+	c.maybeBatch(cl, r)
 	if c.numbered(r) && cl.sessions[p] == 0 {
 		cl.register = &Call{Client: cl.id, Process: cl.process, Request: &op.Request{Kind: op.Register, Partition: p}}
 		c.invoke(cl, cl.register)
 		return
 	}
 	if c.numbered(r) {
-		cl.sequence[p]++
+		cl.sequence[p] += 1 + c.sequenceGap()
 		r.Session, r.Sequence = cl.sessions[p], cl.sequence[p]
 	}
 	cl.call = &Call{Client: cl.id, Process: cl.process, Request: r}
@@ -224,9 +152,9 @@ func (c *Cluster) begin(cl *client) {
 }
 
 // numbered reports whether a request carries a session and a sequence number. A purge with
-// an intent does not, because the intent makes it idempotent.
+// an intent does not, because the intent makes it idempotent, and a producer has its own.
 func (c *Cluster) numbered(r *op.Request) bool {
-	return r.Mutates() && r.Kind != op.Register && !c.byIntent(r)
+	return r.Mutates() && r.Kind != op.Register && !c.byIntent(r) && !ofProducer(r)
 }
 
 // byIntent reports whether the request needs an intent from the metadata plane first.
@@ -261,7 +189,7 @@ func (cl *client) current() *Call {
 func (c *Cluster) attempt(cl *client) {
 	call := cl.current()
 	r := call.Request
-	if c.expired(cl) {
+	if c.expired(cl) || c.abandonsBatch(cl, r) {
 		c.giveUp(cl)
 		return
 	}
@@ -290,7 +218,7 @@ func (c *Cluster) attempt(cl *client) {
 	cl.state = waiting
 	cl.sent++
 	cl.copies++
-	first, second := c.net.route(0, to, r.Kind != op.Register, &c.Effects)
+	first, second := c.net.route(0, to, r.Kind != op.Register && !c.mayRepeat(r), &c.Effects)
 	if first != lostInTransit {
 		c.schedule(first, event{kind: evRequest, who: uint16(to), slot: c.requests.put(requestPacket{cl.token, r})})
 	}
@@ -361,6 +289,12 @@ func (c *Cluster) deliverRequest(to int, slot int32) {
 
 // answer sends a replica's reply to its client.
 func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
+	if c.o.Audit != nil {
+		c.o.Audit.Replied(c.now/Millisecond, from, op.Partition(p), a)
+	}
+	if a.Token&noClient != 0 {
+		return
+	}
 	id := int(a.Token % uint64(c.o.Clients))
 	cl := &c.clients[id]
 	if a.Op > 0 && a.Reply.Code == op.OK && c.mayLoseWrites() {
@@ -408,10 +342,14 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 		c.abandon(cl, call, &a.reply)
 		return
 	}
-	lostSession := a.reply.Code == op.SessionExpired || a.reply.Code == op.StaleSequence
+	lostSession := a.reply.Code == op.SessionExpired || a.reply.Code == op.StaleSequence || ofProducer(r) && a.reply.Code == op.Mismatch
 	if lostSession && (cl.sent > 1 || cl.copies > 0) {
 		// Another copy, resent or duplicated, may have been executed before the session expired.
 		c.finish(cl, call, Unknown, op.Reply{})
+		return
+	}
+	if lostSession && ofProducer(r) {
+		c.finish(cl, call, NoEffect, op.Reply{}) // the history has no producers; the auditor checks the refusal
 		return
 	}
 	if lostSession {
@@ -423,6 +361,10 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 		c.script.Returned(c.now, call, Answered, a.reply)
 		c.begin(cl)
 		return
+	}
+	if a.reply.Code == op.OK {
+		cl.batchAppended(r, &a.reply)
+		c.rememberForStrays(cl, r)
 	}
 	c.finish(cl, call, Answered, a.reply)
 }

@@ -81,7 +81,7 @@ func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
-	m.rotten, m.of = true, op.Partition(h)
+	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
 	c.Effects.Rotten++
 	switch x.of {
 	case corrupt.Journal:
@@ -124,7 +124,7 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	if m.Disk.Put(to.file, to.at, p) != nil || m.Disk.Put(from.file, from.at, make([]byte, n)) != nil {
 		return ""
 	}
-	m.rotten, m.of = true, op.Partition(h)
+	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
 	c.Effects.Misdirected++
 	return fmt.Sprintf("the write to %s byte %d landed at %s byte %d", from.file, from.at, to.file, to.at)
 }
@@ -160,7 +160,7 @@ func (c *Cluster) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()
 	m.of = op.Partition(h)
 	m.doubts++
 	drop := c.BreakDisk(id, rule, func() {
-		m.rotten = true
+		m.rotten, m.rottenAt = true, c.now
 		if hit != nil {
 			hit()
 		}

@@ -185,7 +185,5 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 // tookForeign fails the run because a replica accepted a foreign disk.
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].Stop()
-	c.Refusals = append(c.Refusals, Refusal{
-		At: c.now / Millisecond, Replica: m.ID, Partition: op.Partition(h), Err: errors.New("the replica started on another replica's disk instead of rejecting it"),
-	})
+	c.fail(m.ID, op.Partition(h), errors.New("the replica started on another replica's disk instead of rejecting it"))
 }

@@ -27,11 +27,17 @@ type Incarnations interface {
 // lineage tracks the incarnations of a shard.
 type lineage struct {
 	host.Lineage
-	acked []op.Number // acknowledged mutations, for Effects.LostAcked
+	// sealed is the latest incarnation that the operator has asked to seal, and forced the latest
+	// that the operator may end by force.
+	sealed, forced op.Incarnation
+	acked          []op.Number // acknowledged mutations, for Effects.LostAcked
 }
 
 // mayLoseWrites reports whether the policy lets replicas lose acknowledged writes.
 func (c *Cluster) mayLoseWrites() bool { return c.o.Policy != (replica.Policy{}) }
+
+// mayIncarnate reports whether a shard can have several incarnations.
+func (c *Cluster) mayIncarnate() bool { return c.mayLoseWrites() || c.o.Repairs > 0 }
 
 // runningShard returns shard h in the incarnation that a machine runs, or ran last.
 func (c *Cluster) runningShard(m *machine, h int) shard {
@@ -46,7 +52,7 @@ func (c *Cluster) runningShard(m *machine, h int) shard {
 func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 	for ended := range c.lines[h].NewlyEnded(p) {
 		lose := host.MayLose(c.o.Policy)
-		if p.Source.Forced && ended < p.Incarnation {
+		if p.Source.Forced && ended < p.Incarnation || ended == c.lines[h].forced {
 			lose |= op.LosesSynced
 		}
 		if s, ok := c.script.(Incarnations); ok {
@@ -108,7 +114,7 @@ func (c *Cluster) cachedIncarnation(cl *client, p op.Partition) op.Incarnation {
 // setIncarnation binds a request to the client's incarnation, in runs that can have
 // several.
 func (c *Cluster) setIncarnation(cl *client, r *op.Request) {
-	if c.mayLoseWrites() && !c.volatile() {
+	if c.mayIncarnate() && !c.volatile() {
 		r.Incarnation = c.cachedIncarnation(cl, r.Partition)
 	}
 }
@@ -147,8 +153,11 @@ func (c *Cluster) reopen(m *machine, h int, err error) {
 // settling reports whether a shard is changing incarnation or has replicas that may cause
 // it to. A single copy of its log may then be the only base that it has.
 func (c *Cluster) settling(h int) bool {
-	if !c.mayLoseWrites() {
+	if !c.mayIncarnate() {
 		return false
+	}
+	if l := &c.lines[h]; l.sealed > 0 && l.sealed >= l.Begun {
+		return true
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
 		if s := &c.machines[id].members[h]; s.Replica != nil {

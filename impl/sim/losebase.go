@@ -50,7 +50,7 @@ func (c *Cluster) baseHolder() *machine {
 		return nil
 	}
 	for _, h := range c.Live() {
-		p := plane.Partition(c.shards[h].partition)
+		p := c.planned(plane, c.shards[h].partition)
 		if p.Incarnation == p.First || p.Sealed || p.Source.Machine == 0 {
 			continue
 		}
@@ -86,7 +86,7 @@ func (c *Cluster) othersIntact(m *machine, plane *meta.State) bool {
 			return false
 		}
 		for _, h := range c.Live() {
-			s, p := &x.members[h], plane.Partition(c.shards[h].partition)
+			s, p := &x.members[h], c.planned(plane, c.shards[h].partition)
 			if s.Replica == nil || s.Incarnation != p.Incarnation {
 				return false
 			}

@@ -65,6 +65,8 @@ type slot struct {
 	exists    bool
 	unsettled bool  // it was joining, sealed or copying when it was last inspected
 	damaged   error // the corruption that stopped it
+	bootedAt  int64
+	intents   []meta.Intent // those that the plane has had for it since then
 }
 
 // metaSlotNumber stands for the metadata plane's replica in place of a shard number.
@@ -112,8 +114,12 @@ func (c *Cluster) initMachines() error {
 		if err := fs.SyncDir("sim.mkdir.dirsync", "."); err != nil {
 			return err
 		}
-		if err := meta.Format(c.metaConfig(m)); err != nil {
+		plane := c.metaConfig(m)
+		if err := meta.Format(plane); err != nil {
 			return err
+		}
+		if c.o.Audit != nil && id == 1 {
+			c.o.Audit.PlaneCreated(&plane)
 		}
 		c.boot(m)
 		c.schedule(phase.Int64N(Tick), event{kind: evTick, who: uint16(id), epoch: m.epoch})
@@ -242,9 +248,13 @@ func (c *Cluster) tick(id int, epoch uint32) {
 	c.schedule(m.clock.tick, event{kind: evTick, who: uint16(id), epoch: epoch})
 	c.stepMeta(id, meta.Input{Tick: true})
 	for p := range m.members {
+		dropped := c.Effects.Dropped
 		c.step(id, p, replica.Input{Tick: true})
 		if m.meta.plane != nil {
-			m.members[p].Report(m.meta.plane)
+			m.members[p].ReportAs(m.meta.plane, c.planeID(p))
+		}
+		if c.o.Audit != nil {
+			c.auditTick(m, p, c.Effects.Dropped > dropped)
 		}
 		c.checkLivelock(id, p)
 	}
@@ -268,7 +278,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	}
 	c.Steps++
 	in.Now = (c.now + m.clock.ahead) / Millisecond
-	c.trace.changed = false
+	c.trace.changed, c.stalls.due = false, false
 	join, was := in.Message != nil && in.Message.Join != 0, uint64(0)
 	if join {
 		was = s.Replica.View().Member
@@ -310,7 +320,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	}
 	if out.Work && !s.working {
 		s.working = true
-		c.schedule(c.diskDelay(out.Synced), event{kind: evWork, who: uint16(id), partition: uint16(p), epoch: m.epoch})
+		c.schedule(c.diskDelay(out.Synced)+c.stall(), event{kind: evWork, who: uint16(id), partition: uint16(p), epoch: m.epoch})
 	}
 	if probed {
 		c.probeStep(m, p, &out)

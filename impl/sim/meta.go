@@ -15,7 +15,7 @@ import (
 
 const (
 	metaDir = "meta"
-	// topic is the topic of all partitions.
+	// topic is the topic of the initial partitions.
 	topic meta.Topic = 0
 	// gapEvery makes the plane skip one generation in eight.
 	gapEvery = 8
@@ -48,6 +48,14 @@ func (c *Cluster) metaConfig(m *machine) meta.Config {
 		ID: m.ID, Members: host.Members(c.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
 		Sessions: c.o.PlaneSessions, GapEvery: gapEvery, HeartbeatTicks: 10, ElectionTicks: 40, JournalBytes: c.o.JournalBytes,
 		Rand: Split(c.o.Seed, fmt.Sprintf("meta-%d-%d", m.ID, m.meta.boots)), Defects: c.o.Defects,
+	}
+	if c.o.Topics {
+		cfg.InitialName = topicName
+	}
+	if c.o.Audit != nil {
+		cfg.Executed = func(n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
+			c.planeExecuted(m.ID, n, r, reply, s)
+		}
 	}
 	for p := 0; p < c.o.Partitions; p++ {
 		cfg.Initial = append(cfg.Initial, meta.Placement{Topic: topic, Partition: op.Partition(p)})
@@ -83,10 +91,17 @@ func (c *Cluster) stepMeta(id int, in meta.Input) {
 		return
 	}
 	c.Steps++
+	if c.o.Audit != nil {
+		c.o.Audit.PlaneInput(id, in.Call, s.plane)
+	}
 	out, err := stepMetaSafely(s.plane, in)
 	if err != nil {
 		c.stopped(m, metaSlotNumber, err)
 		return
+	}
+	if c.o.Audit != nil {
+		c.o.Audit.PlaneOutput(c.now/Millisecond, id, out.Answers, out.Changed)
+		c.probePlane(m, &out)
 	}
 	for _, x := range out.Messages {
 		first, second := c.net.route(x.From, x.To, true, &c.Effects)
@@ -99,10 +114,15 @@ func (c *Cluster) stepMeta(id int, in meta.Input) {
 	}
 	for i := range out.Answers {
 		a := &out.Answers[i]
+		if a.Token&noClient != 0 {
+			c.adminAnswered(&a.Reply)
+			continue
+		}
+		a.Reply.Results = c.byIndex(a.Reply.Results)
 		if a.Reply.Code == op.OK && len(a.Reply.Results) > 1 {
 			c.topics = append(c.topics, a.Reply.Results)
 		}
-		if c.o.Watch != nil {
+		if c.o.Watch != nil && !c.o.Topics {
 			c.o.Watch.Planned(c.now/Millisecond, a.Token, &a.Reply, s.plane.State())
 		}
 		if d, _ := c.net.route(id, 0, false, &c.Effects); d != lostInTransit {
@@ -152,18 +172,20 @@ func (c *Cluster) sendCommand(cl *client) {
 	} else if cl.asked == nil {
 		c.newToken(cl)
 		cl.metaSequence++
-		r, at := cl.call.Request, c.shards[cl.call.Request.Partition]
+		r := cl.call.Request
 		cl.asked = &meta.Request{
-			Kind: meta.PurgePartition, Topic: topic, Partition: at.partition, Incarnation: c.cachedIncarnation(cl, r.Partition),
+			Kind: meta.PurgePartition, Topic: c.topicOf(int(r.Partition)), Partition: c.planeID(int(r.Partition)), Incarnation: c.cachedIncarnation(cl, r.Partition),
 			Session: cl.metaSession, Sequence: cl.metaSequence, Expected: r.Expected,
 		}
 		switch {
 		case cl.siblings != nil:
 			cl.asked.Kind, cl.asked.Incarnation = meta.PurgeTopic, 0
 			for _, call := range append(cl.siblings, cl.call) {
-				at := c.shards[call.Request.Partition]
-				cl.asked.Believed = append(cl.asked.Believed, meta.Belief{Partition: at.partition, Incarnation: c.cachedIncarnation(cl, call.Request.Partition)})
+				h := call.Request.Partition
+				cl.asked.Believed = append(cl.asked.Believed, meta.Belief{Partition: c.planeID(int(h)), Incarnation: c.cachedIncarnation(cl, h)})
 			}
+		case cl.order.Renew != NoRenewal && c.o.Topics:
+			cl.asked = c.topicCommand(cl)
 		case cl.order.Renew != NoRenewal:
 			cl.asked.Kind = cl.renewal()
 			if cl.asked.Kind == meta.CreatePartition {
@@ -238,15 +260,19 @@ func (c *Cluster) deliverMetaReply(id int, slot int32) {
 		c.attempt(cl)
 		return
 	}
+	if c.o.Topics && cl.order.Renew != NoRenewal && g.reply.Code != op.SessionExpired {
+		c.topicRenewed(cl, g.reply.Code)
+		return
+	}
 	if g.reply.Code != op.OK {
 		// The session expired, possibly after an earlier copy was executed.
 		cl.metaSession = 0
 		if cl.order.Renew != NoRenewal {
-			c.attempt(cl) // the command names the incarnation, so a retry is safe
+			c.attempt(cl) // the command names the incarnation, or is the only renewal, so a retry is safe
 			return
 		}
 		o := NoEffect
-		if cl.sent > 1 {
+		if cl.sent > 1 || cl.copies > 1 {
 			o = Unknown
 		}
 		c.finish(cl, cl.call, o, op.Reply{})
@@ -358,6 +384,9 @@ func (c *Cluster) MetaLeader() int {
 // Granted returns the intent of a purge whose client gave up before the plane replied, or
 // 0 if it has none. Call it when the cluster is at rest.
 func (c *Cluster) Granted(call *Call) op.Generation {
+	if c.o.Audit != nil { // the plane may have evicted the session
+		return c.resultOf(c.outcomes[command{call.MetaSession, call.MetaSequence}], call.Request.Partition).Generation
+	}
 	leader := c.MetaLeader()
 	if leader == 0 || call.MetaSession == 0 {
 		return 0

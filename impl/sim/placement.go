@@ -43,8 +43,19 @@ const (
 	removeLabel = "sim.retire.remove"
 )
 
+// Shards returns the number of shards that a run can have.
+func (o *Options) Shards() int { return o.creatable() + o.Partitions*o.Losses }
+
+// creatable returns the number of shards that the plane can create.
+func (o *Options) creatable() int {
+	if o.Topics || o.PlaneCommands > 0 {
+		return o.Partitions * (1 + o.Recreations)
+	}
+	return o.Partitions + o.Recreations
+}
+
 func (c *Cluster) initShards() {
-	c.shards = make([]shard, c.o.Partitions+c.o.Recreations+c.o.Partitions*c.o.Losses)
+	c.shards = make([]shard, c.o.Shards())
 	c.after = make([]int, len(c.shards))
 	c.lines = make([]lineage, len(c.shards))
 	for p := 0; p < c.o.Partitions; p++ {
@@ -57,7 +68,7 @@ func (c *Cluster) initShards() {
 // returns false if the run has no room for that many shards.
 func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	h := int(p.Serial)
-	if h >= c.o.Partitions+c.o.Recreations {
+	if h >= c.o.creatable() {
 		return 0, false
 	}
 	if p.Incarnation > c.shards[h].incarnation { // another machine may know of a later one
@@ -75,11 +86,12 @@ func (c *Cluster) Live() []int {
 		return nil
 	}
 	var out []int
-	plane.Each(func(p *meta.Partition) {
+	for i := range c.o.Partitions {
+		p := c.planned(plane, op.Partition(i))
 		if h, ok := c.shardOf(p); ok && !p.Deleted {
 			out = append(out, h)
 		}
-	})
+	}
 	return out
 }
 
@@ -154,10 +166,11 @@ func (c *Cluster) followPlane(m *machine) {
 			continue
 		}
 		// These calls return no error, because Cluster.step handles all of them.
-		s, p := &m.members[h], state.Partition(op.Partition(partition))
+		s, p := &m.members[h], c.planned(state, op.Partition(partition))
 		_ = s.FollowSeal(p)
 		if c.latestOf(int(p.Serial)) == h {
 			_ = s.FollowIntents(p)
+			s.intents = p.Intents
 		}
 		if !m.up {
 			return
@@ -171,7 +184,9 @@ func (c *Cluster) placeReplicas(m *machine) {
 		return
 	}
 	var all []meta.Partition
-	m.meta.plane.State().Each(func(p *meta.Partition) { all = append(all, *p) })
+	for i := range c.o.Partitions {
+		all = append(all, *c.planned(m.meta.plane.State(), op.Partition(i)))
+	}
 	for i := range all {
 		p := &all[i]
 		h, ok := c.shardOf(p)
@@ -257,7 +272,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		c.stopped(m, metaSlotNumber, err)
 		return
 	}
-	s.exists = true
+	s.exists, s.intents, s.bootedAt = true, nil, c.now
 	err = s.Boot(at.incarnation)
 	s.damaged = nil
 	if err != nil {
@@ -284,9 +299,10 @@ func (c *Cluster) bootConfig(m *machine, h int) replica.Config {
 	s, at := &m.members[h], c.runningShard(m, h)
 	cfg := c.config(m, at)
 	cfg.FS, cfg.SyncBeside = c.buffered(cfg.FS), c.o.SyncBeside
-	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(m.meta.plane.State().Partition(at.partition)), s.damaged, &c.trace.of[m.ID][h]
+	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(c.planned(m.meta.plane.State(), at.partition)), s.damaged, &c.trace.of[m.ID][h]
 	cfg.Rand = Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.ID, h, s.Boots))
 	cfg.Defects, cfg.Plane, cfg.Hold, cfg.Compact, cfg.Transfer = c.o.Defects, true, c.o.Hold, c.o.Compact, c.o.Transfer
+	cfg.Executed = c.executedBy(m.ID, h, at.incarnation)
 	s.config = &cfg
 	return cfg
 }
@@ -314,6 +330,9 @@ func (c *Cluster) serve(m *machine, q requestPacket) {
 			asked.incarnation = q.req.Incarnation
 		}
 		c.inRequest = replica.Request{Token: q.token, Incarnation: asked.incarnation, Op: q.req}
+		if r := m.members[h].Replica; c.o.Audit != nil && r != nil {
+			c.o.Audit.Delivered(m.ID, op.Partition(h), &c.inRequest, r)
+		}
 		c.step(m.ID, h, replica.Input{Request: &c.inRequest})
 		return
 	}

@@ -21,7 +21,7 @@ func (c *Cluster) Unsettled() string {
 			continue
 		}
 		v, at := c.machines[id].members[h].Replica.View(), c.shards[h]
-		intended := plane.Partition(at.partition).Highest()
+		intended := c.planned(plane, at.partition).Highest()
 		if v.Idle && v.Facts.Applied == v.Committed && v.Facts.Settled < intended {
 			return fmt.Sprintf("partition %d: leader %d is idle but has completed purge intents only up to generation %d of %d", at.partition, id, v.Facts.Settled, intended)
 		}

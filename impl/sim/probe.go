@@ -2,11 +2,13 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/host"
+	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -34,11 +36,12 @@ type Recovery struct {
 
 // prober chooses the moments of probes.
 type prober struct {
-	rand    *rand.Rand
-	calls   map[vfs.Label]int // disk calls so far, by label
-	changes int               // checkpoints, purges and installs so far
-	image   *crashfs.Disk     // copy taken in the current step; nil if none
-	due     bool              // a copy is to be taken after the current step
+	rand     *rand.Rand
+	calls    map[vfs.Label]int // disk calls so far, by label
+	changes  int               // checkpoints, purges and installs so far
+	image    *crashfs.Disk     // copy taken in the current step; nil if none
+	promises int               // that replicas of the plane have made so far
+	due      bool              // a copy is to be taken after the current step
 }
 
 const (
@@ -82,7 +85,7 @@ func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 }
 
 // probeStep follows a step and its messages. It probes every vote, and a falling share of the
-// checkpoints, purges and installs.
+// checkpoints and purges. Options.TransferCrashes makes every install due.
 func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	p := &c.prober
 	due := p.due
@@ -102,7 +105,7 @@ func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
 	s, rand := &m.members[h], c.prober.rand
 	cfg := *s.config
-	cfg.Rand, cfg.Sink, cfg.Damaged, cfg.SyncBeside = rand, nil, nil, false
+	cfg.Rand, cfg.Sink, cfg.Executed, cfg.Damaged, cfg.SyncBeside = rand, nil, nil, nil, false
 	r := Recovery{Live: s.Replica.View()}
 	report := func() {
 		r.Err = exportPanic(r.Err)
@@ -171,4 +174,51 @@ func (c *Cluster) workAlone(m Member) error {
 		}
 	}
 	return nil
+}
+
+// probePlane follows a step of the plane. It probes each vote, and a falling share of the
+// acknowledgements and replies: a copy of the disk that loses all unsynced writes must hold them.
+func (c *Cluster) probePlane(m *machine, out *meta.Output) {
+	if !c.o.PowerProbes || m.mayBeCorrupt() {
+		return
+	}
+	var want struct {
+		term, vote uint64
+		last       op.Number
+	}
+	for _, x := range out.Messages {
+		if index, ok := host.Acknowledges(x.Raft); ok {
+			want.term, want.last = x.Raft.GetTerm(), index
+		} else if x.Raft.GetType() == raftpb.MsgVoteResp && !x.Raft.GetReject() {
+			want.term, want.vote = x.Raft.GetTerm(), x.Raft.GetTo()
+		}
+	}
+	if c.o.Replicas == 1 && len(out.Answers) > 0 {
+		want.last = out.Answers[len(out.Answers)-1].Op
+	}
+	if p := &c.prober; want.vote == 0 {
+		if want.last == 0 {
+			return
+		}
+		if p.promises++; p.rand.IntN(p.promises) > 0 {
+			return
+		}
+	}
+	cfg, disk := c.metaConfig(m), m.Disk.Clone()
+	disk.PowerLossAs(nil)
+	cfg.FS, cfg.Executed = disk.FS(), nil
+	x, err := openMeta(cfg)
+	if err == nil {
+		switch term, vote := x.Vote(); {
+		case x.Suspect() != nil:
+			err = x.Suspect()
+		case term < want.term || term == want.term && want.vote != 0 && vote != want.vote:
+			err = fmt.Errorf("it has term %d and vote %d after sending term %d and vote %d", term, vote, want.term, want.vote)
+		case (term == want.term || want.term == 0) && x.View().Last < want.last:
+			err = fmt.Errorf("its log ends at op %d after acknowledging op %d", x.View().Last, want.last)
+		}
+	}
+	if err != nil {
+		c.fail(m.ID, meta.OwnPartition, fmt.Errorf("would not recover from a power loss at this point: %w", exportPanic(err)))
+	}
 }

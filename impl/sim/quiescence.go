@@ -32,7 +32,7 @@ func (c *Cluster) AtRest() (bool, string) {
 			return false, fmt.Sprintf("partition %d has no leader", p)
 		}
 		lead := c.machines[leader].members[p].Replica.View()
-		intended := plane.Partition(c.shards[p].partition).Highest()
+		intended := c.planned(plane, c.shards[p].partition).Highest()
 		for id := 1; id <= c.o.Replicas; id++ {
 			if c.Missing(id, p) || c.machines[id].left {
 				continue
@@ -40,8 +40,8 @@ func (c *Cluster) AtRest() (bool, string) {
 			v := c.machines[id].members[p].Replica.View()
 			f := v.Facts
 			switch {
-			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != plane.Partition(c.shards[p].partition).Incarnation:
-				return false, fmt.Sprintf("replica %d of partition %d has not reached incarnation %d", id, p, plane.Partition(c.shards[p].partition).Incarnation)
+			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != c.planned(plane, c.shards[p].partition).Incarnation:
+				return false, fmt.Sprintf("replica %d of partition %d has not reached incarnation %d", id, p, c.planned(plane, c.shards[p].partition).Incarnation)
 			case v.Joining:
 				return false, fmt.Sprintf("replica %d of partition %d has not rejoined its group", id, p)
 			case !v.Serving:

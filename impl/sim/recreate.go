@@ -8,9 +8,10 @@ import (
 // A client recreates a partition through the metadata plane, and that is not an operation
 // of the history. Other clients find out from the replies to their requests.
 
-// renew starts a recreation, unless the run has reached Options.Recreations.
+// renew starts a recreation, unless the run has reached Options.Recreations. A topic is
+// deleted by its name, so only one client at a time recreates it.
 func (c *Cluster) renew(cl *client) {
-	if c.renewals == c.o.Recreations {
+	if c.renewals == c.o.Recreations || c.o.Topics && c.renewing() {
 		c.next(cl)
 		return
 	}

@@ -12,9 +12,15 @@ import (
 // committed op is lost. It reports whether it was allowed.
 func (c *Cluster) ReplaceDisk(id int, down int64) bool {
 	m := &c.machines[id]
-	if !m.up || c.o.Replicas == 1 || !c.mayCorrupt(m, int(m.of)) {
+	if !m.up || c.o.Replicas == 1 || !c.mayCorrupt(m, int(m.of)) || !c.healthy() {
 		return false
 	}
+	c.loseDisk(m, down)
+	return true
+}
+
+// healthy reports whether every replica is running as a voter.
+func (c *Cluster) healthy() bool {
 	for i := 1; i <= c.o.Replicas; i++ {
 		x := &c.machines[i]
 		if !x.up || !x.meta.trusted() {
@@ -30,7 +36,6 @@ func (c *Cluster) ReplaceDisk(id int, down int64) bool {
 			}
 		}
 	}
-	c.loseDisk(m, down)
 	return true
 }
 

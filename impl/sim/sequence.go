@@ -50,7 +50,7 @@ func (c *Cluster) checkAllOff() {
 }
 
 func (c *Cluster) beginSequence(h int) {
-	to := c.o.Partitions + c.o.Recreations + c.sequences
+	to := c.o.creatable() + c.sequences
 	if to >= len(c.shards) {
 		panic(fmt.Sprintf("sim: more cluster-wide power losses than Options.Losses allows (%d)", c.o.Losses))
 	}

@@ -22,6 +22,7 @@
 //	at a call Either crash can occur before or after the nth disk call whose label has a
 //	          given prefix, including during recovery.
 //	disk      Each piece of disk work takes a random time, which is longer with an fsync.
+//	          It may hang for longer than an election; see stall.go.
 //	storage   Disk calls fail according to rules (package faultfs). If that stops a replica,
 //	          its machine reboots through a power loss. A minority of machines may also
 //	          suffer bit rot, misdirected writes and bad reads; see corruption.go.
@@ -32,6 +33,10 @@
 //	memory    A replica that may have lost writes rejoins its group, or the partition starts a
 //	          new incarnation. A disk can be replaced by an empty one or by that of another
 //	          replica; see replace.go, foreign.go and plane.go.
+//
+// Besides the clients' requests, a run may have Kafka batches (producer.go), requests that must
+// have no effect (stray.go), commands on topics that no machine runs (admin.go) and an operator's
+// repairs (operator.go). A history cannot describe those, so an Auditor checks them (audit.go).
 //
 // Memory corruption and Byzantine faults are not modelled.
 //
@@ -130,6 +135,20 @@ type Options struct {
 	Policy replica.Policy
 	// Watch, if not nil, inspects the replicas. It must not change them.
 	Watch Watch
+	// Audit, if not nil, sees every request, command and reply. The five options after it need one.
+	Audit Auditor
+	// Producers is the percentage of appends that are sent as Kafka batches, and Strays the
+	// percentage of operations that a stray request precedes.
+	Producers, Strays int
+	// Topics recreates all partitions at once, by DeleteTopic and CreateTopic, as a server does.
+	Topics bool
+	// PlaneCommands is the number of commands on other topics; it implies Topics. Repairs is the
+	// number of an operator's commands.
+	PlaneCommands, Repairs int
+	// TransferCrashes is the number of snapshot transfers that a process crash may interrupt.
+	TransferCrashes int
+	// Stalls is the number of times that a replica's work may hang; see stall.go.
+	Stalls int
 	// DiskFaults lets disks fail: see BreakDisk and Rot.
 	DiskFaults bool
 	// Stores replace segment files on some machines; not in the reset-record design.
@@ -205,6 +224,14 @@ type Cluster struct {
 
 	prober prober
 
+	producers producers
+	strays    strays
+	stalls    stalls
+	admin     admin
+	operator  operator
+	creations []creation                // of the topic, with Options.Topics
+	outcomes  map[command][]meta.Result // with Options.Audit; see Granted
+
 	diskRand, powerRand *rand.Rand
 	processes           int // next process identity
 	patient             bool
@@ -260,6 +287,10 @@ func New(o Options, s Script) (*Cluster, error) {
 	def(&o.PlaneSessions, o.Sessions)
 	def(&o.SegmentBytes, 2<<10)
 	def(&o.JournalBytes, 16<<10)
+	o.Topics = o.Topics || o.PlaneCommands > 0
+	if o.Audit == nil && (o.Topics || o.Producers > 0 || o.Strays > 0 || o.Repairs > 0) {
+		return nil, errors.New("sim: Topics, Producers, Strays, PlaneCommands and Repairs need Options.Audit")
+	}
 	o.Network.defaults()
 	o.Disk.defaults()
 	if o.Open == nil {
@@ -283,6 +314,8 @@ func New(o Options, s Script) (*Cluster, error) {
 	c.trace.init(c, o.Sink)
 	c.net.init(o.Network, o.Replicas, o.Seed)
 	c.spoil.rand = Split(o.Seed, "spoil")
+	c.initAudit()
+	c.initStalls()
 	if err := c.initMachines(); err != nil {
 		return nil, err
 	}

@@ -14,11 +14,12 @@ import (
 
 // storage is the state of a machine's injected disk faults.
 type storage struct {
-	armed  []armedRule
-	rotten bool         // some bytes were corrupted on the medium or in a read
-	doubts int          // armed rules that may corrupt bytes
-	of     op.Partition // the shard that the corruption affects
-	gone   bool         // its replica has stopped on the corruption
+	armed    []armedRule
+	rotten   bool         // some bytes were corrupted on the medium or in a read
+	rottenAt int64        // when that last happened to a shard
+	doubts   int          // armed rules that may corrupt bytes
+	of       op.Partition // the shard that the corruption affects
+	gone     bool         // its replica has stopped on the corruption
 	// foreign, if not nil, holds the machine's own disk while a foreign one is in its place.
 	foreign *crashfs.Disk
 }

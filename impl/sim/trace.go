@@ -71,6 +71,12 @@ func (s *source) Observe(e observe.Event) {
 	case "PurgeComplete", "PurgeDuplicate", "Serve", "Checkpoint", "CommitInstall":
 		r.changed = true
 	}
+	if r.c.o.Stalls > 0 {
+		r.c.noteStallPoint(&e)
+	}
+	if r.c.o.TransferCrashes > 0 {
+		r.c.followTransfer(&e)
+	}
 	if r.c.o.Compact.On() {
 		r.c.Effects.Moves.note(&e, &r.pulling[e.Partition], r.c.o.Design)
 	}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 )
 
@@ -21,8 +22,9 @@ type Spoil struct {
 
 type transferFaults struct {
 	Spoil
-	rand *rand.Rand
-	late []latePacket // at most one per kind of message and pair of replicas
+	rand    *rand.Rand
+	crashes int          // armed so far
+	late    []latePacket // at most one per kind of message and pair of replicas
 }
 
 // A latePacket is a retained duplicate. Requests and offers are delivered twice after each
@@ -153,4 +155,18 @@ func (c *Cluster) deliverLateAfterBoot(id, h int) {
 func (c *Cluster) deliverLate(p packet, d int64) {
 	c.Effects.Moves.Late++
 	c.schedule(d+1, event{kind: evMessage, slot: c.messages.put(p)})
+}
+
+// followTransfer crashes the receivers of some transfers just before an fsync, and restarts them
+// while the snapshot is still on offer. A probe after the install shows whether the resumed
+// transfer made the earlier files durable.
+func (c *Cluster) followTransfer(e *observe.Event) {
+	s, m := &c.spoil, &c.machines[e.Replica]
+	switch {
+	case e.Action == "CommitInstall":
+		c.prober.due = true
+	case e.Action == "StageManifest" && e.Count > 0 && s.crashes < c.o.TransferCrashes && m.aim == nil && !c.patient && s.rand.IntN(2) == 0:
+		s.crashes++
+		c.arm(m, &Aim{Label: "transfer.chunk.sync", Nth: 1 + s.rand.IntN(2), Down: Millisecond})
+	}
 }

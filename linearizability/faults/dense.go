@@ -72,6 +72,23 @@ func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: pickReplicas(n, crashCount(n, r), r), Rule: rule.String()}}
 }
 
+// FailSteps adds errors throughout the plan to the given number of steps that a replica retries,
+// if the plan has disk errors. Pass a separate generator.
+func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
+	if !slices.Contains(p.Kinds(), DiskFault) {
+		return
+	}
+	const period = 400
+	for range steps {
+		rule := faultfs.New(faultfs.FailBefore)
+		rule.Label, rule.Times = retriedSteps[r.IntN(len(retriedSteps))], 1
+		for at := int64(warmUp); at < span; at += period {
+			rule.Nth = 1 + r.IntN(4)
+			p.Faults = append(p.Faults, Fault{At: at, For: period - 1, Kind: DiskFault, Replicas: []int{r.IntN(2) * r.IntN(n+1)}, Rule: rule.String()})
+		}
+	}
+}
+
 // drawDeposal takes the leader away while it has proposals that it cannot commit.
 func drawDeposal(_ int, at int64, r *rand.Rand) []Fault {
 	deaf := Fault{At: at, For: 40, Kind: Partition, Replicas: []int{0}, OneWay: []string{"in", "in", "out"}[r.IntN(3)]}

@@ -126,6 +126,9 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 		c.resetCheckGeneration(p, id, v)
 	}
 	c.sameDigest(p, id, m, v)
+	if c.audit != nil {
+		c.audit.checkTable(p, id, m, f.Applied)
+	}
 	bookmarks := m.Bookmarks()
 	for _, b := range bookmarks {
 		at := b.Position

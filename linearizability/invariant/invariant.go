@@ -16,11 +16,15 @@
 //	client.go       replies agree with each other; bounds.go checks their offsets
 //	progress.go     bookmarks belong to their generation and skip no message
 //	plane.go        replies of the metadata plane
+//	audit.go        answers, refusals and purge intents that a replica owes
+//	sessions.go     a model of the session table
+//	planeaudit.go   the metadata plane against planemodel.go, a model of its commands
 //	reset.go        the reset-record design
 //
 // For each partition the checker builds a reference log: the content of each op, and the
 // state and bookmarks after it. The first replica to report an op defines it. The checker
-// therefore cannot see a mistake that all replicas share; the linearizability check can.
+// therefore cannot see a mistake that all replicas share. The linearizability check can, and
+// so can the two models, which only a run with an Audit uses.
 package invariant
 
 import (
@@ -68,6 +72,7 @@ type Checker struct {
 	evicted  map[session]bool
 	policy   replica.Policy
 	sound    bool
+	audit    *Audit // nil if the run has none
 	list     []Violation
 	now      int64
 	quiet    bool // the workload has ended
@@ -96,6 +101,9 @@ type reference struct {
 	stores    storeLog
 	sessions  map[op.Session][]sessionUse // oldest first
 	digests   map[op.Number]*digest
+	// With an Audit: the session table, and the highest intent that a replica has settled.
+	table   tableModel
+	settled op.Generation
 }
 
 // opRecord is what is known about one op number.
@@ -105,7 +113,8 @@ type opRecord struct {
 	asks  op.Kind // kind of client request, or 0
 	did   effect
 	// after is the state when the op was materialized.
-	after state
+	after    state
+	executed *executed // with an Audit
 }
 
 // request describes what an op asks for, and effect what it did. An empty kind means

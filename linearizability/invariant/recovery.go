@@ -189,7 +189,7 @@ func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Rep
 		p.sessions[reply.Session] = []sessionUse{{after: reply.Session.Op() - 1, by: applied}}
 	case reply.Code == op.OK && r.Session != 0 && (len(uses) == 0 || uses[len(uses)-1].sequence < r.Sequence):
 		p.sessions[r.Session] = append(uses[max(0, len(uses)-usesKept):], sessionUse{asked, applied, r.Sequence, reply.Position})
-	case reply.Code == op.SessionExpired:
+	case reply.Code == op.SessionExpired && r.Session != 0:
 		m, ok := c.promised[p.id][id].subject.(inspectable)
 		if !ok {
 			return

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,21 @@ func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 			return false, why
 		}
 		return m.cluster.Idle(), "a client request is still unanswered"
+	})
+}
+
+// finishAlone lets a quiescent cluster with an auditor run without requests, until it has answered
+// those that clients gave up and has completed its background work.
+func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
+	if m.audit == nil {
+		return "", nil
+	}
+	return m.within(ctx, RestTicks, func() (bool, string) {
+		if ok, why := m.cluster.AtRest(); !ok {
+			return false, why
+		}
+		why := cmp.Or(m.audit.Unanswered(m.cluster.Member), m.cluster.Unfinished())
+		return why == "", why
 	})
 }
 

@@ -90,6 +90,7 @@ func run(ctx context.Context, s Settings, open func(replica.Config) (sim.Member,
 type simulation struct {
 	plan    *faults.Plan
 	watch   *invariant.Checker
+	audit   *invariant.Audit // nil if the run has none
 	trace   *tracer
 	script  *script
 	cluster *sim.Cluster
@@ -134,7 +135,12 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 	if s.volatile() {
 		m.plan, losses = m.plan.Together(s.Replicas)
 	}
-	shards := s.Partitions*(1+losses) + s.Recreate
+	o := sim.Options{
+		Seed: s.Seed, Replicas: s.Replicas, Partitions: s.Partitions, Recreations: s.Recreate, Losses: losses, Clients: s.Clients, Design: design,
+		Sessions: sessionTable, Variants: variants, Policy: policy, Hold: s.Hold, Defects: defects, Open: open, DiskFaults: m.plan.Storage(),
+	}
+	s.shape(&o)
+	shards := o.Shards()
 	m.watch = invariant.New(s.Replicas, shards, s.Clients)
 	m.watch.Promises(s.Messages == "persisted", s.Bookmarks == "persisted")
 	if !m.plan.Storage() {
@@ -167,11 +173,11 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 	if design == replica.ResetRecord {
 		m.script.work.WithoutConditions()
 	}
-	o := sim.Options{
-		Seed: s.Seed, Replicas: s.Replicas, Partitions: s.Partitions, Recreations: s.Recreate, Losses: losses, Clients: s.Clients, Design: design,
-		Sessions: sessionTable, Variants: variants, Policy: policy, Hold: s.Hold, Defects: defects, Sink: m.trace, Watch: m.watch, Open: open, DiskFaults: m.plan.Storage(),
+	o.Sink, o.Watch = m.trace, m.watch
+	if design.Agrees() && s.tuning().audited() {
+		m.audit = m.watch.Audit(design, o.Sessions)
+		o.Audit = m.audit
 	}
-	s.shape(&o)
 	m.cluster, err = sim.New(o, m.script)
 	if err != nil {
 		return nil, fmt.Errorf("run: %w", err)
@@ -259,13 +265,20 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 		return stuck, err
 	}
 	m.rested = ticksSince(begun, c)
+	if stuck, err = m.finishAlone(ctx); stuck != "" || err != nil {
+		return stuck, err
+	}
 	m.script.resolveAbandoned(c)
 	m.script.startFinalReads()
 	c.Resume()
 	if stuck, err = m.quiesce(ctx); stuck != "" || err != nil {
 		return stuck, err
 	}
-	m.watch.Promised(c.Now()/sim.Millisecond, c.Plane())
+	if m.audit != nil {
+		m.audit.Rest(c.Now()/sim.Millisecond, c.Plane())
+	} else {
+		m.watch.Promised(c.Now()/sim.Millisecond, c.Plane())
+	}
 	for _, p := range c.Live() {
 		if c.Lost(p) {
 			continue

@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
 	"purgelab/linearizability/workload"
 )
 
@@ -45,6 +46,16 @@ var parameters = []parameter{
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
 	{"prompt-removal", 1, 1, []int{0, 1}},
 	{"full-disks", 1, 60, []int{0, 0, 0, 0, 10, 30}},
+	{"failing-steps", 1, 20, []int{0, 3}},
+	{"stalls", 1, 100, []int{0, 0, 3}},
+	{"transfer-crashes", 1, 100, []int{0, 3}},
+	{"audit", 1, 1, []int{0, 1}},
+	{"producers", 1, 100, []int{0, 30, 70, 100}},
+	{"stray-requests", 1, 100, []int{0, 5, 15, 30}},
+	{"topic-commands", 1, 1, []int{0, 1, 1}},
+	{"plane-sessions", 1, sessionTable, []int{0, 0, 2, 4, 8}},
+	{"plane-commands", 1, 10_000, []int{0, 0, 50, 150}},
+	{"repairs", 1, 100, []int{0, 0, 0, 1, 3}},
 }
 
 // TuningNames lists the parameters that Settings.Tune accepts.
@@ -127,7 +138,7 @@ func (t tuning) drawn(s *Settings) tuning {
 	out := tuning{}
 	for _, p := range parameters {
 		n, fixed := t[p.name]
-		if !fixed && (p.name != "compact-bytes" || s.CompactOps > 0) {
+		if !fixed && s.mayDraw(p.name) {
 			choose(s, p.name, &n, p.varied...)
 		}
 		if n != 0 {
@@ -137,17 +148,40 @@ func (t tuning) drawn(s *Settings) tuning {
 	return out
 }
 
+// mayDraw reports whether a parameter suits the other settings.
+func (s *Settings) mayDraw(name string) bool {
+	faulty := s.Faults != string(faults.None)
+	switch name {
+	case "compact-bytes":
+		return s.CompactOps > 0
+	case "failing-steps", "stalls":
+		return faulty
+	case "transfer-crashes":
+		return faulty && s.CompactOps > 0
+	case "repairs":
+		return faulty && s.Clients <= maxClientsWithIncarnations
+	}
+	return true
+}
+
+// audited reports whether the run has an auditor, which all parameters after "audit" need.
+func (t tuning) audited() bool {
+	return t["audit"]+t["producers"]+t["stray-requests"]+t["topic-commands"]+t["plane-sessions"]+t["plane-commands"]+t["repairs"] > 0
+}
+
 // apply overrides the options of the simulator.
 func (t tuning) apply(o *sim.Options) {
 	o.SyncBeside, o.WriteBuffer, o.JournalRoom = t["async-fsync"] == 1, t["write-buffer"], t["preallocate"] == 1
 	o.Disk.MaxSync, o.Disk.Work = int64(t["fsync-ms"])*sim.Millisecond, int64(t["disk-work-ms"])*sim.Millisecond
 	o.CleanShutdowns, o.PowerProbes = t["clean-shutdown"] == 1, t["power-probes"] == 1
 	o.ClockSkew, o.ClockDrift = int64(t["clock-skew-ms"])*sim.Millisecond, t["clock-drift"]
+	o.ElectionTicks, o.BookmarkSlack, o.Stalls = t["election-ticks"], t["bookmark-slack"], t["stalls"]
+	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
 	if o.Design.Agrees() {
 		o.Stores = sim.Stores{Every: t["stores"], Failures: t["store-failures"]}
+		o.Producers, o.Strays, o.Repairs, o.TransferCrashes = t["producers"], t["stray-requests"], t["repairs"], t["transfer-crashes"]
+		o.Topics, o.PlaneCommands, o.PlaneSessions = t["topic-commands"] == 1, t["plane-commands"], cmp.Or(t["plane-sessions"], o.PlaneSessions)
 	}
-	o.ElectionTicks, o.BookmarkSlack = t["election-ticks"], t["bookmark-slack"]
-	o.Sessions, o.PlaneSessions = cmp.Or(t["sessions"], o.Sessions), o.Sessions
 	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)
 	o.SegmentBytes = cmp.Or(t["segment-bytes"], o.SegmentBytes)
 	o.JournalBytes = cmp.Or(t["journal-bytes"], o.JournalBytes)

@@ -18,6 +18,11 @@ var variedFaults = []faults.Class{
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
 }
 
+// maxClientsWithIncarnations limits the runs that may have several incarnations. A new one leaves
+// every client's request with an unknown outcome, and the checkers' work grows exponentially with
+// their number.
+const maxClientsWithIncarnations = 4
+
 // Draw completes the settings of one run. If Vary is set, the seed chooses every open
 // setting and Vary is cleared, so the result no longer depends on how settings are drawn.
 func (s *Settings) Draw() error {
@@ -86,9 +91,7 @@ func (s *Settings) drawn() Settings {
 	choose(s, "partitions", &d.Partitions, 1, 1, 1, 1, 1, 1, 2, 3)
 	if d.Script == nil {
 		if d.Messages == "replicated" || d.Bookmarks == "replicated" {
-			// A new incarnation leaves every client's request with an unknown outcome, and
-			// the checkers' work grows exponentially with their number.
-			choose(s, "clients", &d.Clients, 1, 2, 3, 3, 4)
+			choose(s, "clients", &d.Clients, 1, 2, 3, 3, maxClientsWithIncarnations)
 		}
 		choose(s, "clients", &d.Clients, 1, 2, 3, 4, 4, 6, 6, 8)
 		choose(s, "ops", &d.Ops, 60, 100, 150, 150, 200, 200, 300, 500)

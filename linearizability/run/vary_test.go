@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -108,6 +109,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 			messages = "replicated"
 		}
 		before := plain[messages]
+		if slices.Contains([]string{"audit", "failing-steps", "stalls", "topic-commands", "plane-sessions", "transfer-crashes"}, p.name) {
+			continue // this run has nothing for them to change; see audit_test.go
+		}
 		if p.name == "store-failures" {
 			tune["stores"], before = 1, outcome(messages, "stores=1")
 		}
@@ -191,6 +195,11 @@ func TestRegressions(t *testing.T) {
 			Seed: 97302, Replicas: 1, Design: "advance", Messages: "replicated", Positions: "bare", Clients: 1, Ops: 500, Faults: "mixed", CompactOps: 40,
 			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,disk-work-ms=3,clean-shutdown=1,election-ticks=15,sessions=8," +
 				"segment-bytes=65536,bookmark-slack=1,store-failures=5,keys=1",
+		},
+		"a power loss restores the directory of a renounced member, and nothing is compacted": {
+			Seed: 576, Clients: 1, Ops: 100, Faults: "mixed", PurgeAck: "accepted",
+			Tune: "preallocate=1,disk-work-ms=3,clock-skew-ms=30,clock-drift=5,election-ticks=10,sessions=5,journal-bytes=256," +
+				"bookmark-slack=1,stores=2,keys=1,full-disks=10,audit=1,plane-sessions=8,plane-commands=150",
 		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,

@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"purgelab/impl/meta"
+	"purgelab/model/op"
+)
+
+// With Options.PlaneCommands, an administrator creates and deletes spare topics, whose partitions
+// no machine runs, and sends every other command about them. It invents the reports of their
+// replicas, so a short run brings the plane to decisions that real faults would cause only rarely.
+// The administrator awaits no reply, so its commands overlap and overtake each other.
+
+// admin is the state of the administrator.
+type admin struct {
+	rand     *rand.Rand
+	tokens   uint64
+	sessions []command        // each with the last sequence number used
+	sent     []*meta.Request  // the commands on spare topics so far
+	seen     []meta.Partition // spare partitions, some of them deleted since
+}
+
+// maxCommandPause is the longest time between two commands on spare topics.
+const maxCommandPause = 30 * Millisecond
+
+var spareNames = []string{"a", "b"}
+
+// scheduleCommand sends the next command on a spare topic after a pause, or at once.
+func (c *Cluster) scheduleCommand() {
+	a := &c.admin
+	if len(a.sent) == c.o.PlaneCommands || c.patient {
+		return
+	}
+	c.After(a.rand.Int64N(maxCommandPause)*min(1, a.rand.Int64N(4)), func() {
+		if s := c.Plane(); s != nil && !c.patient {
+			r := c.drawCommand(s)
+			a.sent = append(a.sent, r)
+			c.sendAsAdmin(r)
+		}
+		c.scheduleCommand()
+	})
+}
+
+// sendAsAdmin sends a command to the plane's leader. A barrier goes to every machine, because a
+// deposed leader must not answer it.
+func (c *Cluster) sendAsAdmin(r *meta.Request) {
+	leader := c.MetaLeader()
+	for id := 1; id <= c.o.Replicas; id++ {
+		if id != leader && r.Kind != meta.Barrier {
+			continue
+		}
+		c.admin.tokens++
+		if d, _ := c.net.route(0, id, false, &c.Effects); d != lostInTransit {
+			c.asking++
+			c.schedule(d, event{kind: evMetaRequest, who: uint16(id), slot: c.asks.put(metaRequest{noClient | c.admin.tokens, r})})
+		}
+	}
+}
+
+// adminAnswered handles the reply to a command of the administrator or the operator.
+func (c *Cluster) adminAnswered(reply *meta.Reply) {
+	if reply.Session != 0 {
+		c.admin.sessions = append(c.admin.sessions, command{session: reply.Session})
+	}
+}
+
+// numbered returns r as the next command of a session, usually the latest. Without any session it
+// returns a registration instead.
+func (a *admin) numbered(r meta.Request) *meta.Request {
+	if len(a.sessions) == 0 {
+		return &meta.Request{Kind: meta.Register}
+	}
+	s := &a.sessions[len(a.sessions)-1]
+	if a.rand.IntN(4) == 0 {
+		s = &a.sessions[a.rand.IntN(len(a.sessions))]
+	}
+	s.sequence += 1 + op.Sequence(a.rand.IntN(2))
+	r.Session, r.Sequence = s.session, s.sequence
+	return &r
+}
+
+// drawCommand returns a command that suits the state s, or nearly does.
+func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
+	a := &c.admin
+	p, found := a.target(s)
+	r := meta.Request{Topic: p.Topic, Partition: p.ID, Incarnation: p.Incarnation}
+	if a.rand.IntN(8) == 0 {
+		r.Incarnation += op.Incarnation(a.rand.IntN(3)) - 1
+	}
+	name := spareNames[a.rand.IntN(len(spareNames))]
+	switch n := a.rand.IntN(100); {
+	case n < 8:
+		return &meta.Request{Kind: meta.Register}
+	case n < 14:
+		return &meta.Request{Kind: meta.Barrier}
+	case n < 21 && len(a.sent) > 0:
+		return a.sent[max(0, len(a.sent)-1-a.rand.IntN(8))]
+	case n < 29 || !found:
+		return a.numbered(meta.Request{Kind: meta.CreateTopic, Name: name, Spec: a.drawSpec(s)})
+	case n < 34:
+		return a.numbered(meta.Request{Kind: meta.DeleteTopic, Name: name})
+	case n < 36: // malformed: a session or an argument is missing
+		r.Kind = meta.CreatePartition + meta.Kind(a.rand.IntN(int(meta.Barrier-meta.CreatePartition)))
+		if r.Name = name; r.Kind == meta.SealPartition {
+			r.Incarnation = 0
+		}
+		r.Session = op.Session(a.rand.IntN(2))
+		r.Sequence = 1 - op.Sequence(r.Session)
+		return &r
+	case p.Deleted && n < 70:
+		r.Kind = meta.CreatePartition
+	case n < 40:
+		r.Kind = meta.CreatePartition + meta.Kind(a.rand.IntN(3))
+	case n < 46:
+		if r.Kind = meta.PurgePartition; a.rand.IntN(2) == 0 {
+			r.Expected = &op.Position{Offset: op.Offset(n)}
+		}
+	case n < 50:
+		if r.Kind, r.Believed = meta.PurgeTopic, []meta.Belief{{Partition: p.ID, Incarnation: r.Incarnation}}; n == 49 {
+			r.Sessions = []op.Session{1, 2, 3}
+		}
+	case n < 56:
+		r.Kind = meta.ForceIncarnation
+	case n < 60 || n < 72 && !p.Sealed:
+		r.Kind = meta.SealPartition
+		return &r
+	default:
+		r.Kind, r.Standing = meta.ReportStanding, a.drawStanding(&p, c.o.Replicas)
+		return &r
+	}
+	return a.numbered(r)
+}
+
+// target returns a spare partition: usually the oldest that exists, so that its reports add up.
+func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
+	for _, t := range s.Topics() {
+		if !slices.Contains(spareNames, t.Name) || found && a.rand.IntN(8) > 0 {
+			continue
+		}
+		if p, found = t.Partitions[0], true; a.rand.IntN(8) == 0 {
+			p = t.Partitions[len(t.Partitions)-1]
+		}
+	}
+	if found {
+		a.seen = append(a.seen, p)
+	}
+	if found && a.rand.IntN(12) == 0 {
+		p = a.seen[a.rand.IntN(len(a.seen))]
+	}
+	return p, found
+}
+
+// drawSpec returns a small topic, or now and then one that just fits or just does not.
+func (a *admin) drawSpec(s *meta.State) *meta.TopicSpec {
+	spec := &meta.TopicSpec{Partitions: 1 + a.rand.IntN(3), Design: uint8(a.rand.IntN(3)), Internal: a.rand.IntN(4) == 0}
+	if a.rand.IntN(16) == 0 {
+		spec.Partitions = max(1, s.Room()+a.rand.IntN(2))
+	}
+	return spec
+}
+
+// drawStanding invents a report. Logs differ little, so that a choice between them often
+// depends on the last rule.
+func (a *admin) drawStanding(p *meta.Partition, machines int) *meta.Standing {
+	oneIn := func(n int) bool { return a.rand.IntN(n) == 0 }
+	x := &meta.Standing{Machine: 1 + a.rand.IntN(machines), Suspect: oneIn(2), Sealed: p.Sealed != oneIn(8), Copied: oneIn(5), Baseless: oneIn(12)}
+	if !oneIn(5) {
+		x.Evidence = meta.Evidence{Intact: true, Term: 1 + a.rand.Uint64N(3), Last: 1 + op.Number(a.rand.IntN(4))}
+	}
+	if p.Incarnation > 1 && oneIn(3) {
+		x.Of = p.Incarnation - 1 - op.Incarnation(a.rand.IntN(min(2, int(p.Incarnation-1))))
+	}
+	return x
+}

@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"purgelab/impl/meta"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// Auditor sees what neither a history nor a trace records: every copy of a request, the reply
+// that each replica computes for an op, and the commands of the metadata plane. It must not change
+// its arguments. Times are in milliseconds.
+type Auditor interface {
+	// Delivered is called before a replica gets a request, and Replied with each of its answers.
+	Delivered(id int, p op.Partition, q *replica.Request, m Member)
+	Replied(at int64, id int, p op.Partition, a *replica.Answer)
+	// Executed is called as replica.Config.Executed, for a replica of incarnation i.
+	Executed(id int, p op.Partition, i op.Incarnation, n op.Number, r *op.Request, reply op.Reply)
+	// Ticked is called after a tick of a replica, with the intents that the plane has had for it.
+	// hindered is true if it waits for an fsync, or if a fault has just dropped its proposal.
+	Ticked(at int64, id int, p op.Partition, m Member, intents []meta.Intent, hindered bool)
+
+	// Forced is called when an operator ends an incarnation by force, and Rebuilt before an
+	// operator replaces a replica with a new member.
+	Forced(p op.Partition)
+	Rebuilt()
+
+	// PlaneCreated is called first, with the configuration of one of the plane's replicas.
+	PlaneCreated(cfg *meta.Config)
+	// PlaneInput precedes each step of a replica of the plane; call is nil for other inputs.
+	// PlaneOutput follows the step, unless it failed.
+	PlaneInput(id int, call *meta.Call, m *meta.Machine)
+	PlaneOutput(at int64, id int, answers []meta.Answer, changed bool)
+	// PlaneExecuted is called as meta.Config.Executed.
+	PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State)
+}
+
+// noClient marks the tokens of requests and commands whose reply no client awaits.
+const noClient uint64 = 1 << 63
+
+// command identifies a command of a session of the plane.
+type command struct {
+	session  op.Session
+	sequence op.Sequence
+}
+
+func (c *Cluster) initAudit() {
+	if c.o.Audit == nil {
+		return
+	}
+	c.outcomes = map[command][]meta.Result{}
+	c.creations = []creation{{topic, 0}}
+	c.producers.rand, c.strays.rand = Split(c.o.Seed, "producers"), Split(c.o.Seed, "strays")
+	c.admin.rand, c.operator.rand = Split(c.o.Seed, "admin"), Split(c.o.Seed, "operator")
+	c.scheduleCommand()
+	c.scheduleRepair()
+}
+
+// executedBy returns the replica.Config.Executed of a replica.
+func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Request, op.Reply) {
+	if c.o.Audit == nil {
+		return nil
+	}
+	return func(n op.Number, r *op.Request, reply op.Reply) {
+		c.o.Audit.Executed(id, op.Partition(h), i, n, r, reply)
+	}
+}
+
+// planeExecuted follows each command that a replica of the plane applies, also during a boot.
+func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
+	c.o.Audit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
+	if reply.Code != op.OK || len(reply.Results) == 0 {
+		return
+	}
+	if r.Kind == meta.CreateTopic && r.Name == topicName {
+		c.topicCreated(reply.Results, s)
+	}
+	key := command{r.Session, r.Sequence}
+	if _, again := c.outcomes[key]; again || r.Session == 0 {
+		return
+	}
+	c.outcomes[key] = c.byIndex(reply.Results)
+	if h, ok := c.shardWithID(r.Partition, reply.Results[0].Serial); ok && r.Kind == meta.ForceIncarnation && reply.Results[0].Code == op.OK {
+		c.o.Audit.Forced(op.Partition(h))
+	}
+}
+
+// auditTick follows a tick of a machine's replica of a shard.
+func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
+	s := &m.members[h]
+	if s.Replica == nil {
+		return
+	}
+	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
+	v := s.Replica.View()
+	if err := c.checkStaging(m, h, &v); err != nil {
+		c.fail(m.ID, op.Partition(h), err)
+	}
+	c.pollDuringPurge(h, &v)
+}

@@ -1,0 +1,87 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"purgelab/impl/replica"
+)
+
+// Unfinished describes background work that some replica has not completed, or returns "". No
+// reply depends on that work, and later requests often trigger it again, so call Unfinished on a
+// cluster that is at rest and gets none.
+func (c *Cluster) Unfinished() string {
+	for _, h := range c.Live() {
+		for id := 1; id <= c.o.Replicas; id++ {
+			if m := &c.machines[id]; m.members[h].Replica != nil && !c.Lost(h) {
+				if why := c.unfinishedBy(m, h); why != "" {
+					return fmt.Sprintf("replica %d of partition %d %s", id, h, why)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+func (c *Cluster) unfinishedBy(m *machine, h int) string {
+	s := &m.members[h]
+	switch v := s.Replica.View(); {
+	case !v.Idle:
+		return "does not become idle"
+	case v.Offers != 0:
+		return fmt.Sprintf("still offers the snapshot of op %d", v.Offers)
+	case v.Staging != "":
+		return "keeps a snapshot that it no longer needs"
+	case c.o.PromptRemoval && v.Removal.Bytes > 0:
+		return fmt.Sprintf("has not freed %d bytes of deleted messages", v.Removal.Bytes)
+	case m.rottenAt < s.bootedAt && c.Unreadable(m.ID, h):
+		return "has not found the corrupt messages that it started with"
+	default:
+		if name := c.leftover(m, c.runningShard(m, h).dir(), &v); name != "" {
+			return "has not removed " + name
+		}
+		return ""
+	}
+}
+
+// leftover returns a file or directory that a replica no longer needs, or "".
+func (c *Cluster) leftover(m *machine, dir string, v *replica.View) string {
+	for _, name := range slices.Concat(m.list(dir, "h"), m.list(dir, "m"), m.list(dir, "journal")) {
+		if isDir := strings.HasSuffix(name, "/"); isDir && name != v.Home+"/" && (name != "journal/" || v.Home != ".") {
+			return path.Join(dir, name)
+		}
+	}
+	home, current := path.Join(dir, v.Home), fmt.Sprintf("gen-%d/", v.Facts.Generation)
+	for _, name := range m.list(home, "gen-") {
+		if name != current {
+			return path.Join(home, name)
+		}
+	}
+	generation := path.Join(home, current)
+	if logs := m.list(generation, "bookmarks-"); len(logs) > 1 {
+		return path.Join(generation, logs[0])
+	}
+	// A segment ends where the next one begins.
+	segments, start := m.list(generation, "seg-"), fmt.Sprintf("seg-%020d.log", v.Facts.Start)
+	if c.o.PromptRemoval && (len(segments) > 1 && segments[1] <= start || len(segments) == 1 && v.Facts.Start == v.Facts.End) {
+		return path.Join(generation, segments[0])
+	}
+	return ""
+}
+
+// checkStaging returns an error if cleanup has removed a snapshot that the replica is receiving.
+func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
+	if v.Staging != "" && !slices.Contains(m.list(path.Join(c.runningShard(m, h).dir(), v.Staging), "offer"), "offer") {
+		return errors.New("the snapshot that it is receiving was removed from " + v.Staging)
+	}
+	return nil
+}
+
+// list returns the entries of a directory that have a prefix, bypassing injected faults.
+func (m *machine) list(dir, prefix string) []string {
+	names, _ := m.Disk.FS().List(dir) // a directory that does not exist has none
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
+}

@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/meta"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// With Options.Repairs, an operator uses the server's repair commands on running partitions:
+//
+//	seal     ends an incarnation; the next one begins without loss when all replicas have reported
+//	force    follows a seal, and begins the next incarnation from the reports so far
+//	rebuild  replaces one replica with a new member
+
+// operator is the state of the operator.
+type operator struct {
+	rand    *rand.Rand
+	repairs int // so far
+}
+
+const (
+	// maxRepairPause is the longest time between two repairs.
+	maxRepairPause = Second
+	// forceAttempts are made after a seal, forcePause apart, until a replica has reported.
+	forceAttempts = 100
+	forcePause    = 2 * Millisecond
+)
+
+func (c *Cluster) scheduleRepair() {
+	o := &c.operator
+	if o.repairs == c.o.Repairs || c.patient {
+		return
+	}
+	c.After(o.rand.Int64N(maxRepairPause), func() {
+		if live := c.Live(); len(live) > 0 && !c.patient && c.repair(live[o.rand.IntN(len(live))]) {
+			o.repairs++
+		}
+		c.scheduleRepair()
+	})
+}
+
+// repair starts a repair of a shard, unless it could need a second one to become available again.
+func (c *Cluster) repair(h int) bool {
+	rand := c.operator.rand
+	m := &c.machines[1+rand.IntN(c.o.Replicas)]
+	if c.settling(h) || c.o.Replicas == 1 && m.mayBeCorrupt() {
+		return false
+	}
+	n, l := rand.IntN(3), &c.lines[h]
+	if n == 0 {
+		return c.rebuild(m, h)
+	}
+	l.sealed = c.shards[h].incarnation
+	if n == 1 && l.Ended < l.sealed { // the history must know of the possible loss when the incarnation ends
+		l.forced = l.sealed
+		c.sendAsAdmin(&meta.Request{Kind: meta.Register})
+		c.force(h, forceAttempts)
+	}
+	c.sendAsAdmin(&meta.Request{Kind: meta.SealPartition, Partition: c.planeID(h), Incarnation: l.sealed})
+	return true
+}
+
+// force waits for the first report after a seal, and then forces the next incarnation.
+func (c *Cluster) force(h, attempts int) {
+	c.After(forcePause, func() {
+		s, ending := c.Plane(), c.lines[h].forced
+		if c.patient || attempts == 0 || c.shards[h].incarnation != ending {
+			return
+		}
+		if s != nil {
+			if p := c.planned(s, c.shards[h].partition); p.Sealed && len(p.Standings) > 0 {
+				c.sendAsAdmin(c.admin.numbered(meta.Request{Kind: meta.ForceIncarnation, Partition: c.planeID(h), Incarnation: ending}))
+				return
+			}
+		}
+		c.force(h, attempts-1)
+	})
+}
+
+// rebuild replaces a machine's replica of a shard. That counts as a corruption of the machine, so
+// it happens only to a minority.
+func (c *Cluster) rebuild(m *machine, h int) bool {
+	s := &m.members[h]
+	if c.o.Replicas == 1 || s.Replica == nil || !c.healthy() || !c.mayCorrupt(m, h) {
+		return false
+	}
+	c.o.Audit.Rebuilt()
+	m.rotten, m.of = true, op.Partition(h)
+	s.Stop()
+	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
+	s.damaged = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)
+	m.current[c.shards[h].partition] = noShard
+	c.followPlane(m)
+	return true
+}

@@ -1,0 +1,97 @@
+package sim
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"purgelab/model/op"
+)
+
+// With Options.Producers, clients send some appends as Kafka batches. Each client has one idempotent
+// producer per shard, which begins again after any outcome but success, and now and then without
+// cause. It then takes a new ID or a higher epoch, and may resume at any sequence number.
+//
+// A batch that an unknown producer may send is appended again if a copy arrives after the producer
+// was evicted. Kafka allows that and a history does not, so such a batch is sent only once.
+
+// producers is the state of all producers.
+type producers struct {
+	rand      *rand.Rand
+	ids       int64 // used so far
+	abandoned int   // batches that could not be sent again
+}
+
+// producer is the state of one of them.
+type producer struct {
+	id    int64
+	epoch int16 // even; stray batches use the odd ones
+	next  int32
+	begun bool // it has an ID
+	open  bool // its last batch was appended
+}
+
+const (
+	// maxAbandoned bounds the unknown outcomes that batches add to a history.
+	maxAbandoned = 3
+	// neverEvicts is the size of a session table that no run fills.
+	neverEvicts = 1 << 16
+	// maxBatchSkew bounds the difference between a batch's timestamp and the time, in milliseconds.
+	maxBatchSkew = 100
+)
+
+// ofProducer reports whether r is a batch of an idempotent producer.
+func ofProducer(r *op.Request) bool { return r.Batch != nil && r.Batch.Producer >= 0 }
+
+// mayRepeat reports whether two copies of r could both be appended.
+func (c *Cluster) mayRepeat(r *op.Request) bool {
+	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && c.o.Sessions < neverEvicts
+}
+
+// maybeBatch turns some appends into batches.
+func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
+	rand := c.producers.rand
+	if c.o.Producers == 0 || c.patient || r.Kind != op.Append || r.Batch != nil || rand.IntN(100) >= c.o.Producers {
+		return
+	}
+	r.Batch = &op.Batch{Producer: -1, Timestamp: op.Timestamp(max(0, c.now/Millisecond-maxBatchSkew+rand.Int64N(2*maxBatchSkew)))}
+	p := &cl.producers[r.Partition]
+	begin := !p.open || rand.IntN(16) == 0
+	if rand.IntN(10) == 0 || begin && c.producers.abandoned >= maxAbandoned {
+		return // not idempotent, so it takes the client's session
+	}
+	if begin {
+		if p.epoch, p.next = p.epoch+2, 0; !p.begun || p.epoch < 0 || rand.IntN(3) == 0 {
+			*p = producer{id: c.producers.ids, begun: true}
+			c.producers.ids++
+		}
+		if r.Batch.Resume = rand.IntN(3) == 0; r.Batch.Resume {
+			p.next = math.MaxInt32 - rand.Int32N(12) // it wraps soon
+		}
+	}
+	r.Batch.Producer, r.Batch.Epoch, r.Batch.Sequence, p.open = p.id, p.epoch, p.next, false
+}
+
+// abandonsBatch reports whether a client must give up r instead of sending another copy.
+func (c *Cluster) abandonsBatch(cl *client, r *op.Request) bool {
+	if cl.copies == 0 || !c.mayRepeat(r) {
+		return false
+	}
+	c.producers.abandoned++
+	return true
+}
+
+// batchAppended follows a successful request. It removes from the reply what histories lack.
+func (cl *client) batchAppended(r *op.Request, reply *op.Reply) {
+	if r.Batch != nil {
+		reply.Start = 0
+	}
+	if ofProducer(r) {
+		p := &cl.producers[r.Partition]
+		p.next, p.open = sequenceAfter(r), true
+	}
+}
+
+// sequenceAfter returns the sequence number that follows a batch.
+func sequenceAfter(r *op.Request) int32 {
+	return (r.Batch.Sequence + int32(len(r.Payloads))) & math.MaxInt32
+}

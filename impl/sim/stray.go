@@ -1,0 +1,126 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// A stray request must have no effect, whenever it arrives. It is no part of the history, and only
+// the Auditor sees its reply. With Options.Strays, clients send:
+//
+//   - copies of mutations that succeeded long ago
+//   - batches with a gap, a wrong epoch, a wrong length or an unknown producer
+//   - malformed requests
+//   - polls with a size limit, also to a leader in the middle of a purge
+
+// strays is the state of the stray requests.
+type strays struct {
+	rand *rand.Rand
+	sent uint64
+}
+
+// remembered is how many mutations a client keeps: more than the batches that a replica keeps.
+const remembered = 12
+
+// sequenceGap returns how many sequence numbers a client skips.
+func (c *Cluster) sequenceGap() op.Sequence {
+	if c.o.Strays == 0 {
+		return 0
+	}
+	return op.Sequence(c.strays.rand.IntN(5) / 4)
+}
+
+// rememberForStrays follows a successful request.
+func (c *Cluster) rememberForStrays(cl *client, r *op.Request) {
+	if c.o.Strays > 0 && (r.Session != 0 || ofProducer(r)) {
+		cl.acknowledged = append(cl.acknowledged[max(0, len(cl.acknowledged)+1-remembered):], r)
+	}
+}
+
+// maybeSendStray precedes an operation of a client.
+func (c *Cluster) maybeSendStray(cl *client) {
+	rand := c.strays.rand
+	if c.o.Strays == 0 || c.patient || len(cl.acknowledged) == 0 || rand.IntN(100) >= c.o.Strays {
+		return
+	}
+	r := *cl.acknowledged[rand.IntN(len(cl.acknowledged))]
+	switch n := rand.IntN(10); {
+	case n == 0:
+		r = c.malformed(&r)
+	case n == 1:
+		r = c.boundedPoll(r.Partition, r.Incarnation)
+	case n < 6 && ofProducer(&r):
+		c.misnumber(&r)
+	}
+	if !c.mayRepeat(&r) {
+		c.sendStray(max(1, cl.leader[r.Partition]), &r)
+	}
+}
+
+// pollDuringPurge polls a leader between the steps of a purge. Clients rarely do: most are then
+// waiting for mutations.
+func (c *Cluster) pollDuringPurge(h int, v *replica.View) {
+	if c.o.Strays > 0 && !c.patient && v.Purging && v.Role == consensus.Leader {
+		c.sendStray(v.ID, new(c.boundedPoll(op.Partition(h), v.Incarnation)))
+	}
+}
+
+func (c *Cluster) sendStray(to int, r *op.Request) {
+	c.strays.sent++
+	if d, _ := c.net.route(0, to, false, &c.Effects); d != lostInTransit {
+		c.schedule(d, event{kind: evRequest, who: uint16(to), slot: c.requests.put(requestPacket{noClient | c.strays.sent, r})})
+	}
+}
+
+func (c *Cluster) strayPayload() op.Payload {
+	return op.Payload(fmt.Sprintf("stray-%d", c.strays.sent))
+}
+
+func (c *Cluster) boundedPoll(p op.Partition, i op.Incarnation) op.Request {
+	rand := c.strays.rand
+	return op.Request{Kind: op.Poll, Partition: p, Incarnation: i, Strategy: op.First, Max: 1 + rand.Uint32N(20), MaxBytes: 1 + rand.Uint32N(120)}
+}
+
+// malformed returns a malformed request for the partition of another.
+func (c *Cluster) malformed(like *op.Request) op.Request {
+	one := []op.Payload{c.strayPayload()}
+	list := []op.Request{
+		{Kind: op.Append},
+		{Kind: op.Append, Payloads: one, Sequence: 1},
+		{Kind: op.Append, Payloads: one, Session: max(1, like.Session)},
+		{Kind: op.Poll, AutoCommit: true},
+		{Kind: op.NewIncarnation},
+	}
+	if c.o.Design.Intents() {
+		list = append(list, op.Request{Kind: op.Purge})
+	}
+	r := list[c.strays.rand.IntN(len(list))]
+	r.Partition, r.Incarnation = like.Partition, like.Incarnation
+	return r
+}
+
+// misnumber turns an appended batch into one that its producer can never have next.
+func (c *Cluster) misnumber(r *op.Request) {
+	b, next := *r.Batch, max(1, sequenceAfter(r))
+	r.Batch, r.Payloads = &b, slices.Repeat([]op.Payload{c.strayPayload()}, len(r.Payloads))
+	switch c.strays.rand.IntN(6) {
+	case 0:
+		b.Sequence = (next + 1<<29) & math.MaxInt32
+	case 1:
+		b.Epoch, b.Sequence = b.Epoch+1, next
+	case 2:
+		b.Epoch, b.Sequence = b.Epoch-1, next
+	case 3:
+		b.Epoch, b.Sequence = b.Epoch-1, 0
+	case 4:
+		r.Payloads = append(r.Payloads, c.strayPayload())
+	case 5:
+		b.Producer, b.Sequence, b.Resume = math.MaxInt64, next, false
+	}
+}

@@ -1,0 +1,127 @@
+package sim
+
+import (
+	"slices"
+
+	"purgelab/impl/meta"
+	"purgelab/model/op"
+)
+
+// With Options.Topics, a recreation deletes the run's topic and creates it again, as a server does.
+// The plane then gives the topic and its partitions new numbers. The machines go on numbering the
+// partitions by their index in the topic, so a predecessor's late messages reach its successor,
+// and this file translates. The nth creation has the shards from n*Options.Partitions on.
+
+const topicName = "run"
+
+// creation holds the plane's numbers for the topic and for the first of its partitions.
+type creation struct {
+	topic meta.Topic
+	first op.Partition
+}
+
+// topicOf returns the plane's number for the topic of a shard.
+func (c *Cluster) topicOf(h int) meta.Topic {
+	if !c.o.Topics {
+		return topic
+	}
+	return c.creations[h/c.o.Partitions].topic
+}
+
+// planeID returns the plane's number for the partition of a shard.
+func (c *Cluster) planeID(h int) op.Partition {
+	if n := h / c.o.Partitions; c.o.Topics && n < len(c.creations) {
+		return c.creations[n].first + c.shards[h].partition
+	}
+	return c.shards[h].partition
+}
+
+// shardWithID returns the shard of a partition of the plane, or false if no machine runs it.
+func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
+	if !c.o.Topics {
+		return int(serial), true
+	}
+	for n, x := range c.creations {
+		if id >= x.first && int(id-x.first) < c.o.Partitions {
+			return n*c.o.Partitions + int(id-x.first), true
+		}
+	}
+	return 0, false
+}
+
+// planned returns what a state of the plane says about the partition with an index. Its ID is that
+// index, and its Serial is its shard.
+func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
+	if !c.o.Topics {
+		return s.Partition(index)
+	}
+	n := len(c.creations) - 1
+	for n > 0 && c.creations[n].first >= s.NextPartition() {
+		n--
+	}
+	h := n*c.o.Partitions + int(index)
+	p := meta.Partition{Deleted: true, First: c.lines[h].First, Incarnation: c.shards[h].incarnation}
+	if found := s.Partition(c.planeID(h)); found != nil {
+		p = *found
+	}
+	p.ID, p.Serial = index, meta.Serial(h)
+	return &p
+}
+
+// byIndex returns results with the index of each partition in place of its number.
+func (c *Cluster) byIndex(results []meta.Result) []meta.Result {
+	if !c.o.Topics {
+		return results
+	}
+	results = slices.Clone(results)
+	for i := range results {
+		if h, ok := c.shardWithID(results[i].Partition, 0); ok {
+			results[i].Partition = c.shards[h].partition
+		}
+	}
+	return results
+}
+
+// topicCreated adds the shards of a creation when the first replica of the plane applies it.
+func (c *Cluster) topicCreated(results []meta.Result, s *meta.State) {
+	n, first := len(c.creations), s.Partition(results[0].Partition)
+	if first == nil || first.ID <= c.creations[n-1].first || n > c.o.Recreations {
+		return
+	}
+	c.creations = append(c.creations, creation{first.Topic, first.ID})
+	c.Effects.Recreated += len(results)
+	for i, r := range results {
+		h := n*c.o.Partitions + i
+		c.shards[h], c.lines[h].First = shard{op.Partition(i), r.Incarnation}, r.Incarnation
+	}
+}
+
+// renewing reports whether a client is recreating the topic.
+func (c *Cluster) renewing() bool {
+	return slices.ContainsFunc(c.clients, func(cl client) bool { return cl.order.Renew != NoRenewal && cl.call != nil })
+}
+
+// topicCommand returns the next command of a recreation.
+func (c *Cluster) topicCommand(cl *client) *meta.Request {
+	r := &meta.Request{Kind: meta.DeleteTopic, Name: topicName, Session: cl.metaSession, Sequence: cl.metaSequence}
+	if cl.deleted {
+		// As an internal topic, it fits however many partitions the other topics have.
+		r.Kind, r.Spec = meta.CreateTopic, &meta.TopicSpec{Partitions: c.o.Partitions, Internal: true}
+	}
+	return r
+}
+
+// topicRenewed handles the reply to such a command. NotFound and Mismatch mean that a copy took
+// effect before its session expired.
+func (c *Cluster) topicRenewed(cl *client, code op.Code) {
+	if !cl.deleted || code == op.PolicyViolation {
+		cl.deleted, cl.sent, cl.copies = true, 0, 0
+		c.attempt(cl)
+		return
+	}
+	cl.deleted = false
+	for h := range (len(c.creations) - 1) * c.o.Partitions {
+		c.moved(op.Partition(h), c.lines[c.Latest(int(c.shards[h].partition))].First)
+	}
+	c.next(cl)
+}

@@ -1,0 +1,249 @@
+package invariant
+
+import (
+	"slices"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/meta"
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
+	"purgelab/model/op"
+)
+
+// This file checks what a replica owes: an answer to each request that it accepted as leader, no
+// effect of a request that it refused, and every purge intent that it was given. A client's retry
+// or a later purge would make up for an omission, so these checks do not wait for the end of a run.
+
+// Audit implements sim.Auditor. It reports through its Checker.
+type Audit struct {
+	c        *Checker
+	sessions int                    // size of a session table
+	intents  bool                   // the design purges by intents
+	requests map[uint64]*op.Request // by token
+	copies   map[mutation]*copies
+	owed     [][]obligations // by partition and replica
+	plane    planeAudit
+}
+
+var _ sim.Auditor = (*Audit)(nil)
+
+// mutation identifies a numbered request or a batch, whichever copy of it.
+type mutation struct {
+	part     op.Partition
+	session  op.Session
+	sequence op.Sequence
+	batch    op.Batch
+}
+
+// copies counts the copies of a request that were delivered and not refused, and lists the ops
+// that hold one.
+type copies struct {
+	accepted int
+	ops      []op.Number
+}
+
+// executedAs notes an op, and reports whether the accepted copies account for all ops.
+func (x *copies) executedAs(n op.Number) bool {
+	if !slices.Contains(x.ops, n) {
+		x.ops = append(x.ops, n)
+	}
+	return len(x.ops) <= x.accepted
+}
+
+// refused notes a refusal, and reports the same.
+func (x *copies) refused() bool {
+	x.accepted--
+	return len(x.ops) <= x.accepted
+}
+
+// obligations are those of one replica while it leads one term.
+type obligations struct {
+	leader     Subject
+	term       uint64
+	unanswered []delivery
+	idleTicks  int // at which it had an intent and nothing to do
+}
+
+// delivery is a request that a leader got, with the state in which it got it.
+type delivery struct {
+	token uint64
+	req   *op.Request
+	then  state
+}
+
+// maxIdleTicks is how often a leader may be idle although it has an intent to propose.
+const maxIdleTicks = 5
+
+// Audit returns the auditor of a run of the ordered or the advance design, whose session tables
+// have the given size. Call it once.
+func (c *Checker) Audit(d replica.Design, sessions int) *Audit {
+	a := &Audit{c: c, sessions: sessions, intents: d.Intents(), requests: map[uint64]*op.Request{}, copies: map[mutation]*copies{}}
+	for _, p := range c.parts {
+		a.owed = append(a.owed, make([]obligations, len(p.replicas)))
+	}
+	c.audit = a
+	return a
+}
+
+// copiesOf returns nil for a request that has no identity.
+func (a *Audit) copiesOf(part op.Partition, r *op.Request) *copies {
+	key := mutation{part: part, session: r.Session, sequence: r.Sequence}
+	if r.Batch != nil {
+		key.batch = *r.Batch
+	} else if r.Session == 0 {
+		return nil
+	}
+	if a.copies[key] == nil {
+		a.copies[key] = &copies{}
+	}
+	return a.copies[key]
+}
+
+// follow returns a replica's obligations, which end with its term as leader.
+func (a *Audit) follow(id int, part op.Partition, m Subject, v *replica.View) *obligations {
+	o := &a.owed[part][id]
+	if v.Role != consensus.Leader {
+		*o = obligations{}
+	} else if o.leader != m || o.term != v.Term {
+		*o = obligations{leader: m, term: v.Term}
+	}
+	return o
+}
+
+// Delivered implements sim.Auditor.
+func (a *Audit) Delivered(id int, part op.Partition, q *replica.Request, m Subject) {
+	a.requests[q.Token] = q.Op
+	if x := a.copiesOf(q.Op.Partition, q.Op); x != nil {
+		x.accepted++
+	}
+	// After a read error, an auto-commit poll is left to the client's retry.
+	v := m.View()
+	if o := a.follow(id, part, m, &v); o.leader != nil && !q.Op.AutoCommit {
+		o.unanswered = append(o.unanswered, delivery{q.Token, q.Op, state{v.Facts.Generation, v.Facts.Start, v.Facts.End}})
+	}
+}
+
+// Replied implements sim.Auditor.
+func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Answer) {
+	c, p, r, code := a.c, a.c.parts[part], a.requests[answer.Token], answer.Reply.Code
+	c.now = at
+	if r == nil {
+		c.report(p, id, "SessionOnce", "answered %v to a request that nobody sent", code)
+		return
+	}
+	o := &a.owed[part][id]
+	if i := slices.IndexFunc(o.unanswered, func(d delivery) bool { return d.token == answer.Token }); i >= 0 {
+		if r.MaxBytes > 0 && code == op.OK {
+			a.checkBoundedPoll(p, id, &o.unanswered[i], &answer.Reply)
+		}
+		o.unanswered = slices.Delete(o.unanswered, i, i+1)
+	}
+	if x := a.copiesOf(r.Partition, r); x != nil && (code.Retriable() || code == op.StorageError) && !x.refused() {
+		c.report(p, id, "SessionOnce", "refused a request with %v after it took effect as op %d", code, x.ops[len(x.ops)-1])
+	}
+	if code == op.BadRequest && a.wellFormed(r) {
+		c.report(p, id, "NoStuckReplica", "refused a well-formed %v request as malformed", r.Kind)
+	}
+}
+
+// checkBoundedPoll checks that a poll ends with the record that reaches its size limit.
+func (a *Audit) checkBoundedPoll(p *reference, id int, d *delivery, reply *op.Reply) {
+	size, at := 0, reply.Position
+	for i, record := range reply.Records {
+		if size >= int(d.req.MaxBytes) || i == int(d.req.Max) {
+			a.c.report(p, id, "NoHiddenFresh", "a poll of at most %d records and %d bytes went on after %d records and %d bytes", d.req.Max, d.req.MaxBytes, i, size)
+			return
+		}
+		if p.incarnation == 0 || p.incarnation == at.Incarnation {
+			a.c.checkPayload(p, id, at, record.Payload)
+		}
+		size += len(record.Payload)
+		at.Offset++
+	}
+	short := size < int(d.req.MaxBytes) && reply.Count < d.req.Max && at.Generation == d.then.gen && at.Offset < d.then.end
+	if short || int(reply.Count) != len(reply.Records) {
+		a.c.report(p, id, "NoHiddenFresh", "a poll of at most %d records and %d bytes counted %d and returned %d records of %d bytes from %v", d.req.Max, d.req.MaxBytes, reply.Count, len(reply.Records), size, d.then)
+	}
+}
+
+func (a *Audit) wellFormed(r *op.Request) bool {
+	switch {
+	case r.Kind == op.Purge && a.intents:
+		return r.Intent > 0
+	case r.Kind == op.NewIncarnation, r.Kind == op.Append && len(r.Payloads) == 0, r.Kind == op.Poll && r.Max == 0:
+		return false
+	}
+	return (r.Session == 0) == (r.Sequence == 0)
+}
+
+// Ticked implements sim.Auditor.
+func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents []meta.Intent, hindered bool) {
+	c, p, v := a.c, a.c.parts[part], m.View()
+	c.now = at
+	o := a.follow(id, part, m, &v)
+	if !p.concerns(&v) {
+		return
+	}
+	pending := a.checkIntents(p, id, m, &v, intents)
+	if o.leader == nil || hindered || !v.Idle || v.Facts.Applied != v.Last {
+		return
+	}
+	if pending == 0 {
+		o.idleTicks = 0
+	} else if o.idleTicks++; o.idleTicks == maxIdleTicks {
+		c.report(p, id, "PurgeEventuallyApplied", "leads and is idle, but does not propose the purge of intent %d", pending)
+	}
+	for _, d := range o.unanswered {
+		if r := d.req; r.Mutates() && r.Intent <= v.Facts.Settled && (r.Incarnation == 0 || r.Incarnation == v.Incarnation) && r.Partition == part {
+			c.report(p, id, "NoStuckReplica", "leads and is idle, but has not answered a %v request of its term", r.Kind)
+		}
+	}
+}
+
+// checkIntents checks that a replica knows the unsettled intents that it was given, whatever it has
+// installed or rejoined since. It returns the highest of them, or 0.
+func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, given []meta.Intent) (pending op.Generation) {
+	x, ok := m.(interface{ Intents() []replica.Intent })
+	settled := v.Facts.Settled
+	if p.settled = max(p.settled, settled); v.Member != uint64(id) {
+		settled = p.settled // its predecessor may have settled more
+	}
+	if !ok || len(given) == 0 || given[len(given)-1].Generation <= settled {
+		return 0
+	}
+	known := x.Intents()
+	for _, want := range given {
+		same := func(in replica.Intent) bool {
+			return in.Generation == want.Generation && sameCondition(in.Expected, want.Expected) && (in.Expected == nil || in.Previous == want.Previous)
+		}
+		if want.Generation > settled && !slices.ContainsFunc(known, same) {
+			a.c.report(p, id, "PurgeEventuallyApplied", "has forgotten or changed the purge intent %d, and has settled only %d", want.Generation, v.Facts.Settled)
+		}
+	}
+	return given[len(given)-1].Generation
+}
+
+func sameCondition(a, b *op.Position) bool { return a == b || a != nil && b != nil && *a == *b }
+
+// Unanswered describes a request that a leader has accepted in its current term and not answered,
+// or returns "". live returns the running replica of a machine, or nil.
+func (a *Audit) Unanswered(live func(id, part int) Subject) string {
+	for part, list := range a.owed {
+		for id, o := range list {
+			if len(o.unanswered) > 0 && o.leader == live(id, part) {
+				return "a leader has not answered a " + o.unanswered[0].req.Kind.String() + " request of its term"
+			}
+		}
+	}
+	return ""
+}
+
+// Forced implements sim.Auditor. If the incarnation never started, its predecessor may lose data.
+func (a *Audit) Forced(part op.Partition) {
+	if a.c.Forced(part); a.c.parts[part].before != nil {
+		a.c.parts[part].before.forced = true
+	}
+}
+
+// Rebuilt implements sim.Auditor.
+func (a *Audit) Rebuilt() { a.c.sound = false }

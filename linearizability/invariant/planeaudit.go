@@ -1,0 +1,217 @@
+package invariant
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/impl/meta"
+	"purgelab/model/op"
+)
+
+// This file compares the replicas of the metadata plane with planeModel, and their answers with
+// their log. Violations are reported for partition 0.
+
+// planeAudit is the auditor's state for the plane.
+type planeAudit struct {
+	model    *planeModel
+	log      map[op.Number]loggedCommand
+	last     op.Number // of the log
+	answered op.Number // the highest op in any answer
+	commands map[commandID]*deliveredCommand
+	calls    map[uint64]planeCall // by token
+	changed  []bool               // by replica: its current step has changed a topic
+}
+
+// commandID identifies a command, whichever copy of it.
+type commandID struct {
+	kind        meta.Kind
+	session     op.Session
+	sequence    op.Sequence
+	partition   op.Partition
+	incarnation op.Incarnation
+	standing    meta.Standing
+}
+
+func idOf(r *meta.Request) commandID {
+	id := commandID{kind: r.Kind, session: r.Session, sequence: r.Sequence, partition: r.Partition, incarnation: r.Incarnation}
+	if r.Standing != nil {
+		id.standing = *r.Standing
+	}
+	return id
+}
+
+type loggedCommand struct {
+	id      commandID
+	reply   meta.Reply
+	changed bool
+}
+
+// deliveredCommand is a command that a client sent. Every replica that got a copy had applied known.
+type deliveredCommand struct {
+	copies
+	known op.Number
+}
+
+// planeCall is a command, with the highest op that any answer had when it was delivered.
+type planeCall struct {
+	req      *meta.Request
+	answered op.Number
+}
+
+func (a *Audit) reportPlane(id int, property, format string, args ...any) {
+	a.c.report(a.c.parts[0], id, property, "the metadata plane "+format, args...)
+}
+
+// PlaneCreated implements sim.Auditor.
+func (a *Audit) PlaneCreated(cfg *meta.Config) {
+	a.plane = planeAudit{
+		model: newPlaneModel(cfg), log: map[op.Number]loggedCommand{}, commands: map[commandID]*deliveredCommand{},
+		calls: map[uint64]planeCall{}, changed: make([]bool, len(cfg.Members)+1),
+	}
+}
+
+// PlaneInput implements sim.Auditor.
+func (a *Audit) PlaneInput(id int, call *meta.Call, m *meta.Machine) {
+	s := &a.plane
+	if s.changed[id] = false; call == nil {
+		return
+	}
+	s.calls[call.Token] = planeCall{call.Request, s.answered}
+	key, applied := idOf(call.Request), m.View().Applied
+	if s.commands[key] == nil {
+		s.commands[key] = &deliveredCommand{known: applied}
+	}
+	d := s.commands[key]
+	d.accepted, d.known = d.accepted+1, min(d.known, applied)
+}
+
+// PlaneExecuted implements sim.Auditor.
+func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, reply meta.Reply, state *meta.State) {
+	s, key := &a.plane, idOf(r)
+	a.c.now = at
+	if n > s.last {
+		// A leader chooses the version from the state that it has applied. If that was still
+		// current, the command must have the effect of version 2 whichever it chose.
+		d := s.commands[key]
+		want := s.model.execute(n, r, r.Version2() || d != nil && d.known >= s.model.changed)
+		s.log[n], s.last = loggedCommand{key, want, s.model.changed == n}, n
+		if !wellFormedCommand(r) || r.Session != 0 && (d == nil || !d.executedAs(n)) {
+			a.reportPlane(id, "RetryIdempotent", "has a %v command as op %d that was malformed or refused", r.Kind, n)
+		}
+	}
+	want := s.log[n]
+	s.changed[id] = s.changed[id] || want.changed
+	switch {
+	case want.id != key:
+		a.reportPlane(id, "CommittedPrefixSafe", "has different commands as op %d: %v here and %v before", n, r.Kind, want.id.kind)
+	case !sameCommandReply(&reply, &want.reply):
+		a.reportPlane(id, "HistoryAgreement", "replied %+v to op %d, a %v command, but its rules give %+v", brief(reply), n, r.Kind, brief(want.reply))
+	case n == s.last:
+		if diff := s.model.difference(state); diff != "" {
+			a.reportPlane(id, "HistoryAgreement", "differs from its rules after op %d, a %v command: %s", n, r.Kind, diff)
+		}
+	}
+}
+
+// brief shortens the reply about a large topic.
+func brief(r meta.Reply) meta.Reply {
+	r.Results = r.Results[:min(len(r.Results), 4)]
+	return r
+}
+
+func sameCommandReply(a, b *meta.Reply) bool {
+	return a.Code == b.Code && a.Session == b.Session && slices.Equal(a.Results, b.Results)
+}
+
+// PlaneOutput implements sim.Auditor.
+func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed bool) {
+	s := &a.plane
+	a.c.now = at
+	if s.changed[id] && !changed {
+		a.reportPlane(id, "PurgeEventuallyApplied", "changed a topic without telling its machine")
+	}
+	for i := range answers {
+		x := &answers[i]
+		call, ok := s.calls[x.Token]
+		if !ok {
+			a.reportPlane(id, "RetryIdempotent", "answered a command that nobody sent")
+			continue
+		}
+		key, logged := idOf(call.req), s.log[x.Op]
+		switch code := x.Reply.Code; {
+		case code.Retriable():
+			if !s.commands[key].refused() {
+				a.reportPlane(id, "RetryIdempotent", "refused a %v command after it took effect", key.kind)
+			}
+		case code == op.BadRequest && !wellFormedCommand(call.req):
+		case key.kind == meta.Barrier:
+			if code != op.OK || x.Op < call.answered {
+				a.reportPlane(id, "NoHiddenFresh", "answered a barrier with %v at op %d after it had answered op %d", code, x.Op, call.answered)
+			}
+		case logged.id != key || !sameCommandReply(&logged.reply, &x.Reply):
+			a.reportPlane(id, "RetryIdempotent", "answered a %v command with %+v as op %d, which is a %v command with the reply %+v", key.kind, brief(x.Reply), x.Op, logged.id.kind, brief(logged.reply))
+		}
+		s.answered = max(s.answered, x.Op)
+	}
+}
+
+// Rest checks that the quiescent plane has every command that any of its replicas applied.
+func (a *Audit) Rest(at int64, state *meta.State) {
+	a.c.now = at
+	if diff := a.plane.model.difference(state); diff != "" {
+		a.reportPlane(0, "AckDurable", "differs from its committed commands: %s", diff)
+	}
+}
+
+// difference describes how a state differs from the model, or returns "".
+func (m *planeModel) difference(s *meta.State) string {
+	topics := s.Topics()
+	if len(topics) != len(m.topics) || s.NextPartition() != m.partitions || s.Room() != meta.MaxPartitions-m.count(false) {
+		return fmt.Sprintf("it has %d topics, next partition %d and room for %d; expected %d, %d and %d",
+			len(topics), s.NextPartition(), s.Room(), len(m.topics), m.partitions, meta.MaxPartitions-m.count(false))
+	}
+	for i, want := range m.topics {
+		got := &topics[i]
+		if got.Topic != want.Topic || got.Name != want.Name || got.Spec != want.Spec || len(got.Partitions) != len(want.Partitions) {
+			return fmt.Sprintf("topic %d is %q with %d partitions; expected topic %d, %q with %d", got.Topic, got.Name, len(got.Partitions), want.Topic, want.Name, len(want.Partitions))
+		}
+		for j := range want.Partitions {
+			if diff := m.partitionDifference(s, &got.Partitions[j], &want.Partitions[j]); diff != "" {
+				return diff
+			}
+		}
+	}
+	for _, id := range []op.Partition{0, m.partitions - 1, m.partitions} {
+		if want := id < m.partitions && m.partition(id) == nil; s.Retired(id) != want {
+			return fmt.Sprintf("partition %d is retired: %t; expected %t", id, !want, want)
+		}
+	}
+	for _, x := range m.sessions {
+		if reply, ok := s.Outcome(x.id, x.last); !ok || !sameCommandReply(&reply, &x.reply) {
+			return fmt.Sprintf("it lacks the reply to sequence %d of session %d", x.last, x.id)
+		}
+	}
+	return ""
+}
+
+func (m *planeModel) partitionDifference(s *meta.State, got, want *meta.Partition) string {
+	same := got.Topic == want.Topic && got.ID == want.ID && got.Incarnation == want.Incarnation && got.Serial == want.Serial &&
+		got.Deleted == want.Deleted && got.First == want.First && got.Source == want.Source && got.Forced == want.Forced && got.Sealed == want.Sealed &&
+		len(got.Standings) == len(want.Standings) &&
+		!slices.ContainsFunc(want.Standings, func(x meta.Standing) bool { return !slices.Contains(got.Standings, x) }) &&
+		slices.EqualFunc(got.Intents, want.Intents, func(a, b meta.Intent) bool {
+			return a.Generation == b.Generation && a.Previous == b.Previous && sameCondition(a.Expected, b.Expected)
+		})
+	if !same {
+		return fmt.Sprintf("a partition is %+v; expected %+v", *got, *want)
+	}
+	if want.Standings == nil {
+		return ""
+	}
+	source, safe := s.Choose(got)
+	if best, enough := m.choose(want); source != best || safe != enough || s.MajoritySuspect(got) != m.lacksQuorum(want) {
+		return fmt.Sprintf("it would continue from %+v (safe: %t, without quorum: %t) given the reports %+v; expected %+v (%t, %t)",
+			source, safe, s.MajoritySuspect(got), want.Standings, best, enough, m.lacksQuorum(want))
+	}
+	return ""
+}

@@ -1,0 +1,248 @@
+package invariant
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// This file is a model of the session table. It follows the committed ops, predicts which of them
+// are executed and what the others are answered, and keeps every version of each entry. It thus
+// finds a mistake that all replicas share, and one that no client happens to run into.
+
+// batchWindow is the number of batches that a replica remembers of each producer.
+const batchWindow = 5
+
+// executed is an op's request, and the reply that the first replica computed.
+type executed struct {
+	req   *op.Request
+	reply op.Reply
+}
+
+// owner names an entry: a session, or a producer if session is 0.
+type owner struct {
+	session  op.Session
+	producer int64
+}
+
+func (o owner) String() string {
+	if o.session == 0 {
+		return fmt.Sprintf("producer %d", o.producer)
+	}
+	return fmt.Sprintf("session %d", o.session)
+}
+
+// entry is the state of an owner from op used on.
+type entry struct {
+	used     op.Number
+	evicted  bool
+	sequence op.Sequence
+	reply    op.Reply
+	epoch    int16
+	batches  []replica.ProducerBatch
+}
+
+func (e entry) String() string {
+	if e.batches != nil {
+		return fmt.Sprintf("(epoch %d, batches %v, last used by op %d)", e.epoch, e.batches, e.used)
+	}
+	return fmt.Sprintf("(sequence %d, reply %s, last used by op %d)", e.sequence, describe(&e.reply), e.used)
+}
+
+func describe(r *op.Reply) string {
+	return fmt.Sprintf("%v at %v, timestamp %d, count %d, offsets [%d, %d)", r.Code, r.Position, r.Timestamp, r.Count, r.Start, r.End)
+}
+
+func sameReply(a, b *op.Reply) bool {
+	return a.Code == b.Code && a.Position == b.Position && a.Timestamp == b.Timestamp && a.Count == b.Count &&
+		a.Start == b.Start && a.End == b.End && a.Session == b.Session
+}
+
+// tableModel is the session table of one reference log, up to op len(sizes)-1.
+type tableModel struct {
+	versions  map[owner][]entry
+	recency   []owner // of the current entries, least recently used first
+	sizes     []int   // by op
+	timestamp op.Timestamp
+}
+
+// at returns the entry of an owner after op n.
+func (t *tableModel) at(o owner, n op.Number) (entry, bool) {
+	list := t.versions[o]
+	i := sort.Search(len(list), func(i int) bool { return list[i].used > n })
+	if i == 0 || list[i-1].evicted {
+		return entry{}, false
+	}
+	return list[i-1], true
+}
+
+func (t *tableModel) put(o owner, e entry, limit int) {
+	t.recency = append(slices.DeleteFunc(t.recency, func(x owner) bool { return x == o }), o)
+	t.versions[o] = append(t.versions[o], e)
+	if len(t.recency) > limit {
+		oldest := t.recency[0]
+		t.recency, t.versions[oldest] = t.recency[1:], append(t.versions[oldest], entry{used: e.used, evicted: true})
+	}
+}
+
+// predict returns the reply to a request that op n must not execute, or nil.
+func (t *tableModel) predict(n op.Number, r *op.Request) *op.Reply {
+	if b := r.Batch; b != nil && b.Producer >= 0 {
+		e, known := t.at(owner{producer: b.Producer}, n)
+		return predictBatch(b, len(r.Payloads), &e, known)
+	}
+	e, known := t.at(owner{session: r.Session}, n)
+	refusal := op.Reply{Code: op.SessionExpired}
+	switch {
+	case r.Session == 0 || known && r.Sequence > e.sequence:
+		return nil
+	case known && r.Sequence == e.sequence:
+		return &e.reply
+	case known:
+		refusal.Code = op.StaleSequence
+	}
+	if r.Kind == op.DeleteRecords {
+		refusal.Position.Offset = -1
+	}
+	return &refusal
+}
+
+// predictBatch follows the comment of op.Batch.
+func predictBatch(b *op.Batch, count int, e *entry, known bool) *op.Reply {
+	switch {
+	case !known && (b.Sequence == 0 || b.Resume), known && b.Epoch > e.epoch && b.Sequence == 0:
+		return nil
+	case !known:
+		return &op.Reply{Code: op.SessionExpired}
+	case b.Epoch < e.epoch:
+		return &op.Reply{Code: op.StaleSequence}
+	case b.Epoch > e.epoch:
+		return &op.Reply{Code: op.Mismatch}
+	}
+	var next int64
+	for _, old := range e.batches {
+		if old.Sequence == b.Sequence && int(old.Count) == count {
+			return &op.Reply{Position: old.Position, Timestamp: old.Timestamp, Start: -1}
+		}
+		next = (int64(old.Sequence) + int64(old.Count)) % (math.MaxInt32 + 1)
+	}
+	if int64(b.Sequence) == next {
+		return nil
+	}
+	return &op.Reply{Code: op.Mismatch}
+}
+
+// Executed implements sim.Auditor.
+func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Number, r *op.Request, reply op.Reply) {
+	c, p := a.c, a.c.parts[part]
+	if p.incarnation != 0 && p.incarnation != i {
+		return
+	}
+	f := p.opRecord(n)
+	if f.executed != nil {
+		if !sameReply(&f.executed.reply, &reply) {
+			c.report(p, id, "HistoryAgreement", "the reply to op %d is %s on this replica and %s on another", n, describe(&reply), describe(&f.executed.reply))
+		}
+		return
+	}
+	f.executed = &executed{new(*r), reply}
+	if !a.wellFormed(r) {
+		c.report(p, id, "SessionOnce", "op %d is a malformed %v request", n, r.Kind)
+	}
+	if x := a.copiesOf(part, r); x != nil && !x.executedAs(n) {
+		c.report(p, id, "SessionOnce", "op %d is a request that was refused", n)
+	}
+	a.advance(p, id)
+}
+
+// advance takes the model through the ops that some replica has applied. It stops for good at an op
+// that only replicas of an ended incarnation applied.
+func (a *Audit) advance(p *reference, id int) {
+	t := &p.table
+	if t.versions == nil {
+		t.versions, t.sizes = map[owner][]entry{}, []int{0, 0}
+	}
+	for n := op.Number(len(t.sizes)); int(n) < len(p.ops); n++ {
+		f := &p.ops[n]
+		if f.executed != nil {
+			a.execute(p, id, n, f)
+		} else if f.term == 0 || f.asks != 0 && !(f.asks == op.Purge && a.intents) {
+			return
+		}
+		t.sizes = append(t.sizes, len(t.recency))
+	}
+}
+
+// execute compares what op n did with the model, and updates the model.
+func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
+	c, t, r, reply := a.c, &p.table, f.executed.req, f.executed.reply
+	if r.Kind == op.Register {
+		if _, used := t.versions[owner{session: reply.Session}]; used || reply.Session.Op() != n {
+			c.report(p, id, "SessionOnce", "op %d registered session %d", n, reply.Session)
+		}
+		t.put(owner{session: reply.Session}, entry{used: n}, a.sessions)
+		return
+	}
+	if want := t.predict(n, r); want != nil {
+		if !sameReply(want, &reply) || f.did.kind != "other" {
+			c.report(p, id, "SessionOnce", "op %d must have no effect and the reply %s, but had the effect %v and the reply %s", n, describe(want), f.did, describe(&reply))
+		}
+		return
+	}
+	if reply.Code == op.SessionExpired || reply.Code == op.StaleSequence || r.Kind == op.Append && f.did.kind != "append" {
+		c.report(p, id, "SessionOnce", "op %d was not executed, although it was next in its sequence; the reply was %s", n, describe(&reply))
+		return
+	}
+	b := r.Batch
+	if b != nil && (reply.Timestamp != max(b.Timestamp, t.timestamp) || reply.Start != f.after.start) {
+		c.report(p, id, "HistoryAgreement", "op %d, a batch with timestamp %d after timestamp %d and with start offset %d, had the reply %s", n, b.Timestamp, t.timestamp, f.after.start, describe(&reply))
+	}
+	if r.Kind == op.Append {
+		t.timestamp = reply.Timestamp
+	}
+	switch {
+	case b != nil && b.Producer >= 0:
+		var kept []replica.ProducerBatch
+		if old, _ := t.at(owner{producer: b.Producer}, n); old.epoch == b.Epoch {
+			kept = old.batches[max(0, len(old.batches)+1-batchWindow):]
+		}
+		added := replica.ProducerBatch{Sequence: b.Sequence, Count: int32(len(r.Payloads)), Position: reply.Position, Timestamp: reply.Timestamp}
+		t.put(owner{producer: b.Producer}, entry{used: n, epoch: b.Epoch, batches: append(slices.Clip(kept), added)}, a.sessions)
+	case r.Session != 0:
+		t.put(owner{session: r.Session}, entry{used: n, sequence: r.Sequence, reply: reply}, a.sessions)
+	}
+}
+
+// checkTable compares a replica's session table with the model's after the op that it has applied.
+func (a *Audit) checkTable(p *reference, id int, m Subject, n op.Number) {
+	a.advance(p, id)
+	x, ok := m.(*replica.Replica)
+	if !ok || int(n) >= len(p.table.sizes) {
+		return
+	}
+	size := 0
+	compare := func(o owner, got entry) {
+		size++
+		switch want, ok := p.table.at(o, n); {
+		case !ok:
+			a.c.report(p, id, "SessionOnce", "after op %d the session table has %v, which was evicted or never added", n, o)
+		case got.used != want.used || got.sequence != want.sequence || got.epoch != want.epoch || !sameReply(&got.reply, &want.reply) || !slices.Equal(got.batches, want.batches):
+			a.c.report(p, id, "SessionOnce", "after op %d the session table has %v as %v, but the ops leave it as %v", n, o, got, want)
+		}
+	}
+	x.Sessions(func(s op.Session, last op.Sequence, reply *op.Reply, used op.Number) {
+		if s != 0 {
+			compare(owner{session: s}, entry{used: used, sequence: last, reply: *reply})
+		}
+	})
+	x.Producers(func(producer int64, epoch int16, batches []replica.ProducerBatch, used op.Number) {
+		compare(owner{producer: producer}, entry{used: used, epoch: epoch, batches: batches})
+	})
+	if want := p.table.sizes[n]; size != want {
+		a.c.report(p, id, "SessionOnce", "after op %d the session table has %d entries, but the ops leave %d", n, size, want)
+	}
+}
