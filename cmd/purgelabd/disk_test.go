@@ -131,7 +131,8 @@ func TestPurgeFreesTheDataDirectory(t *testing.T) {
 	}
 }
 
-// The reserve is a little larger than the free space, so that this test needs no privileges.
+// A node whose disk is down to its reserve refuses only appends. The test sets a reserve slightly
+// above the free space, so that it needs no privileges.
 func TestReserveRefusesOnlyAppends(t *testing.T) {
 	c := servertest.Start(t, servertest.Options{})
 	n := c.Nodes[0]

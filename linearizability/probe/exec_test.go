@@ -139,7 +139,8 @@ func TestMaxPurgeDelayNeedsALatePurge(t *testing.T) {
 	require.ErrorContains(t, err, "under continue a purge applies before its reply")
 }
 
-// The nodes only log their placeholders; the example adapter keeps its own database.
+// With --node-command the probe starts the nodes and can inject faults. Here the nodes only log
+// their placeholders, and the example adapter keeps its own database.
 func TestNodeCommandStartsNodesForFaults(t *testing.T) {
 	o := exampleAdapter(t)
 	spaced := filepath.Join(t.TempDir(), "it's data")

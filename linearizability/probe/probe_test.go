@@ -102,7 +102,8 @@ func TestNATSPassesUnderPauses(t *testing.T) {
 	require.Equal(t, *r, stored)
 }
 
-// The verdict depends on the broker's bugs, so these cases require only that there is one.
+// Each kind of fault takes effect on a real broker. Pass or fail depends on the broker's bugs, so
+// these cases require only a verdict.
 func TestFaultsTakeEffect(t *testing.T) {
 	for _, c := range []struct {
 		fault string

@@ -83,7 +83,8 @@ func TestTopics(t *testing.T) {
 	}
 }
 
-// The replicas of a majority could otherwise acknowledge an append to the deleted topic.
+// A deletion is answered only after a majority has dropped the topic's replicas, which could
+// otherwise still acknowledge an append to it.
 func TestMajorityHasDroppedADeletedTopic(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	for i := range 5 {

@@ -106,7 +106,8 @@ func TestForceKeepsWhatItDiscards(t *testing.T) {
 	c.eventually("deleting the topic removes the rest", func() bool { return len(d.dump("-p0-")) == 0 })
 }
 
-// The volume of the partitions is not mounted, for example.
+// If the partitions' directories are missing, as when their volume is not mounted, no log is
+// dropped from the database.
 func TestMissingDirectoriesCostNoLog(t *testing.T) {
 	c, d := startOnDatabase(t, 3)
 	c.create(1, TopicConfig{Name: "a"})

@@ -212,8 +212,8 @@ func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	}
 }
 
-// judge stops the node if err, from a raise or a verification while it runs, is beyond repair.
-// Its result is no error that a replica would take for a loss of data.
+// judge stops the node if err, from raising or verifying the store's stamp, cannot be repaired.
+// It returns an error that no replica will take for data loss.
 func (p *pairing) judge(err error) error {
 	if err == nil || tolerable(err) {
 		return nil

@@ -197,7 +197,8 @@ func TestReplacementDirectoryTakesOverTheStore(t *testing.T) {
 	c.mismatch(3, d, "belongs to another data directory")
 }
 
-// Without stamps, as after an upgrade, the logs themselves are compared.
+// If neither the data directory nor the database has a stamp yet, as after an upgrade, the first
+// start compares their logs.
 func TestFirstPairingComparesLogs(t *testing.T) {
 	c, d := startOnDatabase(t, 1)
 	unstamp := func(dir string) string {

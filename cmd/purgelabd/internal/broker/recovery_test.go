@@ -44,7 +44,8 @@ func TestLostDiskRejoinsBySnapshot(t *testing.T) {
 	require.EqualValues(t, 1, c.member(1, "later"))
 }
 
-// A snapshot cannot be explained without the events of its sender.
+// A node's trace ends before it installs a snapshot, which cannot be validated without the
+// sender's events.
 func TestTraceEndsBeforeASnapshot(t *testing.T) {
 	c := startCluster(t, 3, func(c *Config) { c.Compact = replica.Compaction{Ops: 20} })
 	c.stop(3)
@@ -226,7 +227,8 @@ func TestFailedPartitionSparesItsSibling(t *testing.T) {
 	require.Equal(t, []string{"kept"}, c.read("a", 0))
 }
 
-// After a power loss the plane's journal may not show that its last ops were committed.
+// A node does not act on stale metadata after a power loss, when its journal may not show that
+// the last ops were committed.
 func TestStaleStateIsNotUsed(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	c.create(1, TopicConfig{Name: "a"})

@@ -20,7 +20,8 @@ func version1(origin, offset string) op.Payload {
 
 const original = "\xff\xff\xff\xff\xff\xff\xff\xff"
 
-// Two compactions overlapped, and the copy of the first arrived last.
+// The coordinator reads offset records of version 1, including those of two overlapping
+// compactions in which the first one's copy arrived last.
 func TestVersion1IsRead(t *testing.T) {
 	log := []op.Payload{version1(original, "\x0a"), version1(original, "\x14"), version1(".......\x01", "\x14"), version1("........", "\x0a")}
 	for start := range 3 {
@@ -59,7 +60,8 @@ func TestRecordFormat(t *testing.T) {
 	}
 }
 
-// The deposed coordinator has not seen the generation that removed the member.
+// A late record of a deposed coordinator has no effect: it had not seen the generation that
+// removed the member.
 func TestLateRecordIsVoid(t *testing.T) {
 	d := newDriver(t)
 	a, b := d.pair()

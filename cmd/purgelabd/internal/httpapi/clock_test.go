@@ -35,7 +35,7 @@ func TestProducerDoesNotMoveTheClockOfAppends(t *testing.T) {
 	appendNow("i1:g0:3")
 }
 
-// The plain message stands for one that a leader with a fast clock appended.
+// The timestamps of appends never decrease, even after a message from a leader with a fast clock.
 func TestTimestampsOfAppendsDoNotFall(t *testing.T) {
 	n := servertest.Start(t, servertest.Options{}).Nodes[0]
 	c, future := client{t, n.HTTP}, time.Now().Add(50*time.Minute).UnixMilli()

@@ -84,7 +84,7 @@ func (g *groupTest) deleteRecords(cutoff int64) {
 	require.NoError(g.t, errors.Join(err, deleted.Error()))
 }
 
-// await is eventually at a pace that leaves the clients some CPU time.
+// await waits until done returns true, polling slowly enough to leave the clients some CPU time.
 func (g *groupTest) await(what string, done func() bool) {
 	g.t.Helper()
 	eventually(g.t, g.name+": "+what, func() bool {

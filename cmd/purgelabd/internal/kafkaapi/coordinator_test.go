@@ -19,7 +19,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Two servers of one node stand for a coordinator and its successor.
+// A deposed group coordinator's writes have no effect. Two servers on one node play the
+// coordinator and its successor.
 func TestDeposedCoordinatorIsFenced(t *testing.T) {
 	addr, node := serve(t, kafkaapi.Config{Budget: listen.NewBudget(64 << 20)})
 	deposed, successor := dial(t, addr), dial(t, node.Kafka)

@@ -9,7 +9,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// The reserve is larger than any disk, so that this test needs no privileges.
+// Deletions work while the disk counts as full. The test sets a reserve larger than any disk, so
+// that it needs no privileges.
 func TestDeletionsWorkOnAFullDisk(t *testing.T) {
 	n := servertest.Start(t, servertest.Options{}).Nodes[0]
 	w := dial(t, n.Kafka)

@@ -112,7 +112,8 @@ func sequenced(sequence int32, size int) *kmsg.ProduceRequest {
 	return produceRequest("t", b)
 }
 
-// The producer's state comes from a checkpoint in one case and from the journal in the other.
+// A producer's retry is still recognized after a restart, whether its state comes from a
+// checkpoint or from the journal.
 func TestRetryAfterRestart(t *testing.T) {
 	for _, compactOps := range []string{"2", "1000"} {
 		c := servertest.Start(t, servertest.Options{Args: func(int) []string { return []string{"--compact-ops", compactOps} }})
@@ -221,7 +222,8 @@ func TestRetryOnTheNextLeader(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2}, []int64{produce(0), produce(1), produce(2)})
 }
 
-// 1,024 short-lived producers displace one, which then sends five batches at once.
+// A producer that 1,024 others have evicted from the table can continue, even with five batches
+// in flight.
 func TestEvictedProducerContinues(t *testing.T) {
 	w := dial(t, servertest.Start(t, servertest.Options{}).Nodes[0].Kafka)
 	w.create("t", 1)
@@ -248,7 +250,8 @@ func TestEvictedProducerContinues(t *testing.T) {
 	}
 }
 
-// The new topic does not know the producer.
+// An idempotent producer keeps working after its topic is deleted and created again, although the
+// new topic does not know it.
 func TestProducerOutlivesItsTopic(t *testing.T) {
 	ctx, client := newClient(t, servertest.Start(t, servertest.Options{}).KafkaAddrs(), kgo.DefaultProduceTopic("t"))
 	admin := kadm.NewClient(client)

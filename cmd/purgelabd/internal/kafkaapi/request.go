@@ -189,7 +189,8 @@ func (f *frame) take(n int) bool {
 	return true
 }
 
-// bytes reads a field. It charges what the field can expand to only after it has arrived.
+// bytes reads a field of n bytes. The memory that decoding it may take is charged to the budget
+// only after it has arrived.
 func (f *frame) bytes(n int) (b []byte) {
 	if !f.take(n) {
 		return nil

@@ -43,7 +43,8 @@ func TestSuccessorStartsAfresh(t *testing.T) {
 	require.EqualValues(t, 1, w.listOffset("t", 0, -1).Offset)
 }
 
-// The member has read and committed three records, and the successor already has five.
+// A group member that has committed offset 3 of a deleted topic still reads all five records of
+// the re-created one.
 func TestGroupReadsAllOfTheSuccessor(t *testing.T) {
 	addrs := servertest.Start(t, servertest.Options{}).KafkaAddrs()
 	w := dial(t, addrs[0])

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Check opens no socket, so these addresses are only classified.
+// TestCheck tests the security rules for listen addresses. Check opens no socket, so nothing is
+// bound to these addresses.
 func TestCheck(t *testing.T) {
 	mutual := Security{TLS: &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}}
 	for _, addr := range []string{"127.0.0.1:1", "127.8.9.10:0", "[::1]:65535", "localhost:1", "LocalHost:1", "[::ffff:127.0.0.1]:1"} {

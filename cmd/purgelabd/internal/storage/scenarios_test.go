@@ -135,7 +135,7 @@ func restart(f *fixture) {
 	f.expectAll(20, 24)
 }
 
-// idle lets so much time pass that the next append waits for the database.
+// idle waits long enough that the next append has to wait for the database.
 func (f *fixture) idle() {
 	if f.db != nil {
 		time.Sleep(time.Second)

@@ -22,7 +22,8 @@ func TestSystemPrefix(t *testing.T) {
 	}
 }
 
-// The server imitates 0.9.0, which has a purge and refuses enforce_fsync.
+// If the server refuses the topic option enforce_fsync, as Iggy 0.9.0 does, the adapter falls
+// back to the option durability.
 func TestCreateFallsBackToDurability(t *testing.T) {
 	created := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -114,7 +114,8 @@ func (c *client) superseded(r *reply) bool {
 	return true
 }
 
-// refusal returns the error of a valid request. It is a violation if the server decided so.
+// refusal returns the error for a valid request that failed. If the server itself refused the
+// request, that is a violation.
 func refusal(what string, r *reply, err error) error {
 	if !r.final() {
 		return err
@@ -185,7 +186,8 @@ func fieldsOf(o *foreign.Op) map[string]any {
 	return fields
 }
 
-// answer keeps everything that the server reported, so that all of it is checked.
+// answer converts a reply for the history. It keeps every field that the server reported, so that
+// all are checked.
 func (r *reply) answer(code op.Code) (foreign.Answer, error) {
 	a := foreign.Answer{Code: code, Found: r.Found, Timestamp: r.Timestamp, Start: r.Start, End: r.End, Count: r.Count}
 	if r.Position == "" {

@@ -21,7 +21,8 @@ func TestLoadRefusesAnotherFile(t *testing.T) {
 	require.ErrorContains(t, Load(file), "SlateDB "+Version)
 }
 
-// The test takes every path that creates a native object, including those that fail.
+// Every object of the native library is freed, on every path that creates one, including those
+// that fail.
 func TestEveryHandleIsFreed(t *testing.T) {
 	if *libraryPath == "" {
 		t.Skip("needs -library; make engines runs it")

@@ -106,8 +106,8 @@ func (s *Store) replace(old *session, r *reopening) {
 	close(r.done)
 }
 
-// reopen looks before it opens, because opening would create a database that seems to be
-// missing, and would fence a process that has taken over meanwhile.
+// reopen checks the database before it reopens it, because opening would create one that seems to
+// be missing, and would fence a process that has taken over meanwhile.
 func (s *Store) reopen() (*slatedb.DB, error) {
 	ctx, cancel := context.WithTimeout(s.life, reopenTimeout)
 	defer cancel()
