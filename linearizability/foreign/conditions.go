@@ -63,7 +63,7 @@ type fence struct{ calledBy, at int64 }
 func (t *timeline) annotate(ops []Op) {
 	writes := map[op.Partition][]*Op{}
 	for i := range ops {
-		if o := &ops[i]; (o.F == Append || o.Removes()) && o.Outcome != history.NoEffect {
+		if o := &ops[i]; (o.F == Append || o.Removes() || o.Repositions()) && o.Outcome != history.NoEffect {
 			writes[o.Partition] = append(writes[o.Partition], o)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Limits are the settings of a topic under which the broker removes messages without a
-// request. A field that is zero or empty sets no limit.
+// Limits are the settings of a topic under which the broker removes or redelivers messages
+// without a request. A field that is zero or empty sets no limit.
 type Limits struct {
 	Messages uint32 `json:"messages,omitempty"`
 	Bytes    uint32 `json:"bytes,omitempty"`
@@ -18,8 +18,9 @@ type Limits struct {
 	AppendOverhead  uint32 `json:"append_overhead,omitempty"`
 	// PerSubject is the number of messages that each subject keeps. Compaction keeps 1.
 	PerSubject uint32 `json:"per_subject,omitempty"`
-	// Age is a number in the history's time unit, or a duration for ISO-8601 times.
-	Age string `json:"age,omitempty"`
+	// Age and AckWait are numbers in the history's time unit, or durations for ISO-8601 times.
+	Age     string `json:"age,omitempty"`
+	AckWait string `json:"ack_wait,omitempty"`
 }
 
 // limitField is a field of Limits: a count or a time.
@@ -38,6 +39,7 @@ func (l *Limits) fields() []limitField {
 		{name: "append_overhead", count: &l.AppendOverhead},
 		{name: "per_subject", count: &l.PerSubject},
 		{name: "age", time: &l.Age},
+		{name: "ack_wait", time: &l.AckWait},
 	}
 }
 

@@ -60,7 +60,7 @@ func (p *probe) decide(ctx context.Context, incomplete error) error {
 func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 	faults, evidence := p.result.Faults, p.result.Evidence
 	exit := slices.IndexFunc(faults, func(f Fault) bool { return f.Fault == nemesis.Exit })
-	purges := p.script == nil || len(p.script.Purges()) > 0
+	purges := !p.refusesPurges && (p.script == nil || len(p.script.Purges()) > 0)
 	switch {
 	case ctx.Err() != nil:
 		return "interrupted"
@@ -75,7 +75,9 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 	// A file may lack these, but each settle of a probe reads live messages after a purge.
 	case evidence != nil && evidence.Messages == 0:
 		return "no message was read back"
-	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
+	case evidence != nil && evidence.Expiries == 0 && p.refusesPurges && p.script == nil:
+		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
+	case evidence != nil && evidence.PurgesSeen+evidence.Expiries == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
 		return "no reply shows that a purge took effect"
 	}
 	return ""

@@ -72,11 +72,11 @@ func probeMock(t *testing.T, profile target.Profile, quirks string, changes ...f
 	m, b := mock{Profile: profile, quirks: strings.Fields(quirks)}, &mockBroker{profile: profile}
 	switch profile.Semantics {
 	case "nats", "pulsar":
-		b.do = (&mockStream{mock: m}).do
+		b.do = (&livingStream{mockStream: mockStream{mock: m}}).do
 	case "rabbitmq":
 		b.do = (&mockQueue{mock: m}).do
 	default:
-		b.do = (&mockLog{mock: m}).do
+		b.do = (&livingLog{mockLog: mockLog{mock: m}}).do
 	}
 	o := Defaults("exec")
 	o.Command, o.Out, o.Clients = []string{"true"}, t.TempDir(), 1

@@ -196,7 +196,8 @@ type probe struct {
 	// wantsScript, if not nil, is asked after a violation whether to shrink the workload.
 	wantsScript func() bool
 	// leftovers are the warnings that name something to clean up.
-	leftovers []string
+	leftovers     []string
+	refusesPurges bool // see target.Profile
 
 	// output guards Log, Progress and the warnings, which several goroutines use.
 	output sync.Mutex

@@ -125,7 +125,11 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	if err == nil {
 		p.contract, err = c.Weaken(r.Allow)
 	}
-	p.contract.DeliveryLimit = profile.DeliveryLimit
+	p.contract.DeliveryLimit, p.refusesPurges = profile.DeliveryLimit, profile.RefusesPurges
+	p.contract.Limits = profile.DeclaredLimits(target.Settings(p.Settings).Int(target.PayloadBytes.Name))
+	if err == nil {
+		err = p.contract.Validate(&contract.History{})
+	}
 	if err == nil && p.MaxPurgeDelay > 0 {
 		p.contract.MaxPurgeDelay = strconv.FormatInt(p.MaxPurgeDelay.Microseconds(), 10)
 		if !profile.LatePurges() {

@@ -71,7 +71,7 @@ func (o *Options) draw(r *rand.Rand) {
 	}
 	settings := map[string]string{}
 	for _, s := range o.settings() {
-		if r.IntN(2) == 0 && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
+		if r.IntN(2) == 0 && (!s.Rare || r.IntN(4) == 0) && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
 			settings[s.Name] = pick(r, s.Values[1:]...)
 		}
 	}

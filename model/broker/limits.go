@@ -23,6 +23,9 @@ type Limits struct {
 	// Aged maps the call of an append to the last instant at which its messages are not
 	// older than the limit.
 	Aged func(called int64) int64
+	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
+	// nothing; see stream_ackwait.go.
+	AckDeadline func(delivered int64) int64
 }
 
 // bySize reports whether an append can cause the removal of other messages.

@@ -153,6 +153,9 @@ func newStream(p *Partition) *streamModel {
 	if !p.Cursors {
 		m.checkPurges()
 	}
+	if p.Limits.AckDeadline != nil {
+		m.checkAckWait()
+	}
 	if !p.Cursors && !p.Retention {
 		m.checkSurvivors()
 	}

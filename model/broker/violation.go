@@ -47,6 +47,7 @@ const (
 	MalformedReply   Class = "malformed reply"
 	Oversized        Class = "too many records"
 	LimitExceeded    Class = "limit not enforced"
+	NotRedelivered   Class = "missing redelivery"
 	DeletedConsumer  Class = "deleted consumer served"
 )
 
@@ -80,6 +81,7 @@ var promises = map[Class]string{
 	"":               "every reply is the one that the contract gives at some instant between its call and its return",
 	LimitExceeded:    "a stream is within its limits on size when it acknowledges an append",
 	DeletedConsumer:  "a deleted consumer gets no message until it is created again",
+	NotRedelivered:   "a stored message that is not acknowledged is delivered again after its ack wait",
 	Oversized:        "a poll returns at most the requested number of messages",
 }
 

@@ -106,12 +106,17 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	case c.Limits == history.Limits{}:
 	case !c.limited:
 		err = fmt.Errorf("only nats and kafka define them; under %s, use --allow retention", c.Name)
-	case c.allows(retention):
+	case c.Limits.AckWait != "" && c.base.Kind != broker.Stream:
+		err = fmt.Errorf("%s has no ack_wait", c.Name)
+	case c.allows(retention) && c.Limits != history.Limits{AckWait: c.Limits.AckWait}:
 		err = errors.New("the allowance retention excuses every removal, so use one or the other")
 	case l.Bytes == 0 && l.PaddedTo+l.MessageOverhead+l.AppendOverhead > 0:
 		err = errors.New("padded_to and the overheads need the limit bytes")
 	case c.Limits.Age != "":
 		l.Aged, err = h.delayed(c.Limits.Age)
+	}
+	if err == nil && c.Limits.AckWait != "" {
+		l.AckDeadline, err = h.delayed(c.Limits.AckWait)
 	}
 	return l, err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,7 +51,7 @@ func open(config target.Config) (target.Broker, error) {
 // dial returns a client that starts at one node.
 func (b *broker) dial(node int) (*client, error) {
 	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addrs[node%len(b.Addrs)])}, b.options...)...)
-	return &client{kafka: kafka, topic: b.Topic, coordinators: map[string]*kgo.Broker{}}, err
+	return &client{broker: b, kafka: kafka, topic: b.Topic, coordinators: map[string]*kgo.Broker{}}, err
 }
 
 // with calls f with a client of each node until f succeeds.
@@ -125,6 +124,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		// the followers, so an unacknowledged deletion can be seen and lost (deleteRecordsOnLeader).
 		p.Allow = []string{"short-polls", "undone-cuts"}
 	}
+	b.describeSettings(&p)
 	err := b.with(func(c *client) error {
 		apis, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
 		if err != nil {
@@ -150,21 +150,6 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		}
 	}
 	return p, err
-}
-
-// topicConfig returns the configuration of the topic.
-func (b *broker) topicConfig() map[string]string {
-	config := map[string]string{}
-	if b.Replicas > 1 {
-		config["min.insync.replicas"] = strconv.Itoa(b.Replicas/2 + 1)
-	}
-	if size := b.Settings.Int("segment-bytes"); size > 0 {
-		// Kafka refuses a batch that is larger than a segment, and a segment.bytes below 1 MiB.
-		const batchMessages, overhead = 16, 100
-		size = max(size, batchMessages*(b.Settings.Int(target.PayloadBytes.Name)+overhead))
-		config["internal.segment.bytes"] = strconv.Itoa(size)
-	}
-	return config
 }
 
 func (c *client) createTopic(ctx context.Context, replicas int, config map[string]string) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 
 // client works on partition 0. It keeps its leader and coordinators until it is closed.
 type client struct {
+	broker       *broker
 	kafka        *kgo.Client
 	topic        string
 	topicID      [16]byte
@@ -52,7 +54,9 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
 	switch ask := &o.Ask; o.F {
 	case foreign.Append:
-		return c.produce(ctx, ask.Payloads)
+		return c.produce(ctx, ask)
+	case foreign.RecreateTopic:
+		return foreign.Answer{}, c.broker.recreate(ctx, c.topicID)
 	case foreign.Poll:
 		return c.fetch(ctx, ask.At.Offset, int(*ask.Max))
 	case foreign.ListOffsets:
@@ -77,13 +81,16 @@ func outcome(answer foreign.Answer, code int16) (foreign.Answer, error) {
 	}
 }
 
-func (c *client) produce(ctx context.Context, payloads []op.Payload) (foreign.Answer, error) {
+func (c *client) produce(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
 	timestamp := time.Now().UnixMilli()
+	if ask.Timestamp != nil {
+		timestamp = int64(*ask.Timestamp)
+	}
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, timeoutMillis
 	req.Topics = []kmsg.ProduceRequestTopic{{
 		Topic: c.topic, TopicID: c.topicID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(payloads, timestamp)}},
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(ask.Subject, ask.Payloads, timestamp)}},
 	}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
@@ -101,8 +108,8 @@ func (c *client) produce(ctx context.Context, payloads []op.Payload) (foreign.An
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// encodeBatch builds an uncompressed record batch without a producer id.
-func encodeBatch(payloads []op.Payload, timestamp int64) []byte {
+// encodeBatch builds an uncompressed record batch without a producer id. The key may be empty.
+func encodeBatch(key string, payloads []op.Payload, timestamp int64) []byte {
 	batch := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 		FirstTimestamp: timestamp, MaxTimestamp: timestamp,
@@ -110,6 +117,9 @@ func encodeBatch(payloads []op.Payload, timestamp int64) []byte {
 	}
 	for i, p := range payloads {
 		r := kmsg.Record{OffsetDelta: int32(i), Value: []byte(p)}
+		if key != "" {
+			r.Key = []byte(key)
+		}
 		r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
 		batch.Records = r.AppendTo(batch.Records)
 	}
@@ -120,7 +130,30 @@ func encodeBatch(payloads []op.Payload, timestamp int64) []byte {
 	return batch.AppendTo(raw[:0])
 }
 
+var errChanged = errors.New("the log changed between the fetches of one poll")
+
+// fetch reads up to the high watermark of its first response. A response holds one segment at
+// most, so that may take several requests. The poll takes effect at the first: the records below
+// that high watermark never change, unless they are deleted or a later append supersedes them.
 func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.Answer, error) {
+	answer, first, err := c.fetchSegment(ctx, offset)
+	for last := first; err == nil && len(answer.Records) < limit && offset < last.next && last.next < first.end; {
+		var more foreign.Answer
+		offset = last.next
+		more, last, err = c.fetchSegment(ctx, offset)
+		if err == nil && (more.Code != op.OK || last.end != first.end && c.broker.Settings["cleanup"] != "") {
+			err = errChanged
+		}
+		answer.Records = append(answer.Records, slices.DeleteFunc(more.Records, func(r foreign.Record) bool { return r.At.Offset >= first.end })...)
+	}
+	answer.Records = answer.Records[:min(limit, len(answer.Records))]
+	return answer, err
+}
+
+// progress is the offset after the batches of a response, and its high watermark.
+type progress struct{ next, end int64 }
+
+func (c *client) fetchSegment(ctx context.Context, offset int64) (answer foreign.Answer, _ progress, err error) {
 	const maxBytes = 50 << 20
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
@@ -132,22 +165,23 @@ func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.An
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return foreign.Answer{}, err
+		return answer, progress{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return foreign.Answer{}, errMalformed
+		return answer, progress{}, errMalformed
 	}
 	p := &resp.Topics[0].Partitions[0]
 	if p.ErrorCode != 0 {
-		return outcome(foreign.Answer{}, p.ErrorCode)
+		answer, err = outcome(answer, p.ErrorCode)
+		return answer, progress{}, err
 	}
 	// The response holds whole batches. Like any consumer, this drops records below the offset.
-	fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
-	answer := foreign.Answer{Records: []foreign.Record{}}
-	for _, r := range fetched.Records[:min(limit, len(fetched.Records))] {
+	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
+	answer.Records = []foreign.Record{}
+	for _, r := range fetched.Records {
 		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(r.Offset), Payload: op.Payload(r.Value)})
 	}
-	return answer, fetched.Err
+	return answer, progress{next, p.HighWatermark}, fetched.Err
 }
 
 func (c *client) listOffsets(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
@@ -190,5 +224,11 @@ func (c *client) deleteRecords(ctx context.Context, below int64) (foreign.Answer
 		return foreign.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
+	if p.ErrorCode == 0 && c.broker.Settings["cleanup"] == "compact" {
+		return foreign.Answer{}, &target.Violation{
+			Promise: "a topic that is only compacted refuses DeleteRecords", // Partition.deleteRecordsOnLeader
+			Reason:  "invalid request accepted: DeleteRecords succeeded under cleanup.policy=compact",
+		}
+	}
 	return outcome(foreign.Answer{Position: foreign.At(p.LowWatermark)}, p.ErrorCode)
 }

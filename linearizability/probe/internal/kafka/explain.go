@@ -24,7 +24,16 @@ func (b *broker) Setup() []string {
 func (b *broker) Explain(o *foreign.Op) string {
 	switch ask := &o.Ask; o.F {
 	case foreign.Append:
-		return fmt.Sprintf("Produce one batch with the values `%s` and acks=all, and take the base offset", ask.Payloads)
+		batch := fmt.Sprintf("the values `%s`", ask.Payloads)
+		if ask.Subject != "" {
+			batch += fmt.Sprintf(", the key `%s`", ask.Subject)
+		}
+		if ask.Timestamp != nil {
+			batch += fmt.Sprintf(", the CreateTime %d", *ask.Timestamp)
+		}
+		return "Produce one batch with " + batch + " and acks=all, and take the base offset"
+	case foreign.RecreateTopic:
+		return "Delete the topic, create it again, and wait until every node's metadata has the new one"
 	case foreign.Poll:
 		return fmt.Sprintf("Fetch from offset %s, and take at most %d records", ask.At, *ask.Max)
 	case foreign.DeleteRecords:

@@ -19,21 +19,7 @@ import (
 )
 
 // Target is Apache Kafka in KRaft mode, with each node both broker and controller.
-var Target = target.Target{Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Launch: launch, Open: open}
-
-var settings = []target.Setting{
-	target.Sync,
-	{
-		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
-		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Server: true,
-	},
-}
-
-// promptDeletion removes the segments below the start offset within a probe's short life.
-const promptDeletion = `log.initial.task.delay.ms=0
-log.retention.check.interval.ms=100
-log.segment.delete.delay.ms=0
-`
+var Target = target.Target{Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Check: check, Launch: launch, Open: open}
 
 const version = "4.4.0"
 
@@ -89,8 +75,8 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 		if config.SyncsAlways() {
 			text += "log.flush.interval.messages=1\n"
 		}
-		if config.Settings.Int("segment-bytes") > 0 {
-			text += promptDeletion
+		if needsCleanup(config.Settings) {
+			text += promptCleanup
 		}
 		path, err := c.WriteConfig(n, ".properties", text)
 		if err != nil {

@@ -22,7 +22,7 @@ func (b *broker) Connect(ctx context.Context, node int) (target.Client, error) {
 }
 
 func (b *broker) connect(_ context.Context, node int) (*client, error) {
-	c := &client{stream: b.Topic, closed: make(chan struct{}), acks: map[delivery]string{}}
+	c := &client{broker: b, stream: b.Topic, closed: make(chan struct{}), acks: map[delivery]string{}}
 	options := []nats.Option{
 		nats.Name("purgelab"), nats.NoReconnect(),
 		nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
@@ -78,6 +78,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		},
 		MaxAppend: 1, MaxRead: 1,
 	}
+	b.describeSettings(&p)
 	// A nak is kept only in memory (processNak), so a new leader waits for the ack wait instead.
 	p.VolatileNaks = b.Faults
 	if b.Stops && b.Replicas == 1 {
@@ -96,30 +97,14 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 				return fmt.Errorf("creating the stream: %w", err)
 			}
 		}
-		for i, key := range target.Keys {
-			if _, err := c.api(ctx, "CONSUMER.DURABLE.CREATE."+b.Topic+"."+key, c.consumer(i, key)); err != nil {
+		for _, key := range target.Keys {
+			if _, err := c.manage(ctx, &foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}); err != nil {
 				return fmt.Errorf("creating %s: %w", key, err)
 			}
 		}
 		return nil
 	})
 	return p, err
-}
-
-// consumer is the request that creates a pull consumer. The first has no filter. Each of
-// the others has one filter or lists all subjects, which the server handles separately.
-func (c *client) consumer(index int, key string) map[string]any {
-	config := map[string]any{"durable_name": key, "ack_policy": "explicit", "ack_wait": 24 * time.Hour, "max_ack_pending": -1}
-	if filter, ok := target.Filters[key]; ok {
-		config["filter_subject"] = c.subject(filter)
-	} else if index > 0 {
-		var all []string
-		for _, s := range target.AllSubjects {
-			all = append(all, c.subject(s))
-		}
-		config["filter_subjects"] = all
-	}
-	return map[string]any{"stream_name": c.stream, "config": config}
 }
 
 // Resolver implements target.Fencing. A single server has no log of requests, and recovers
@@ -170,4 +155,13 @@ func (b *broker) Delete(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// recreate deletes the stream, and creates it and its consumers again.
+func (b *broker) recreate(ctx context.Context) error {
+	err := b.Delete(ctx)
+	if err == nil {
+		_, err = b.Create(ctx)
+	}
+	return err
 }

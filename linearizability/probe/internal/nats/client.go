@@ -20,14 +20,18 @@ const maxReplies = 4096
 
 // Error codes of the JetStream API.
 const (
-	noMessageFound  = 10037
-	streamNameInUse = 10058
-	streamNotFound  = 10059
+	noMessageFound   = 10037
+	streamNameInUse  = 10058
+	streamNotFound   = 10059
+	consumerNotFound = 10014
+	consumerExists   = 10148
+	invalidReset     = 10204
 )
 
 var errNoLeader = errors.New("the stream has no leader")
 
 type client struct {
+	broker  *broker
 	stream  string
 	conn    *nats.Conn
 	closed  chan struct{}
@@ -85,6 +89,10 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	case o.F == foreign.Append:
 		r, err := c.call(ctx, c.subject(ask.Subject), []byte(ask.Payloads[0]))
 		return foreign.Answer{Position: foreign.At(r.Seq)}, err
+	case o.Repositions():
+		return c.manage(ctx, o)
+	case o.F == foreign.RecreateTopic:
+		return foreign.Answer{}, c.broker.recreate(ctx)
 	case o.F == foreign.Purge:
 		return c.purge(ctx, ask)
 	case o.F == foreign.ListOffsets:

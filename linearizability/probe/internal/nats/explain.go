@@ -15,9 +15,8 @@ func (b *broker) Setup() (lines []string) {
 	for _, r := range b.streamRequests() {
 		lines = append(lines, explainAPI(r.api, r.config))
 	}
-	c := &client{stream: b.Topic}
-	for i, key := range target.Keys {
-		lines = append(lines, explainAPI("CONSUMER.DURABLE.CREATE."+b.Topic+"."+key, c.consumer(i, key)))
+	for _, key := range target.Keys {
+		lines = append(lines, b.Explain(&foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}))
 	}
 	return lines
 }
@@ -28,6 +27,11 @@ func (b *broker) Explain(o *foreign.Op) string {
 	switch ask := &o.Ask; {
 	case o.F == foreign.Append:
 		return fmt.Sprintf("Publish `%s` on `%s`, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject))
+	case o.Repositions():
+		r := b.consumerRequest(o)
+		return explainAPI(r.api, r.config)
+	case o.F == foreign.RecreateTopic:
+		return explainAPI("STREAM.DELETE."+b.Topic, nil) + ", and repeat the setup"
 	case o.F == foreign.Purge:
 		return explainAPI("STREAM.PURGE."+b.Topic, c.purgeRequest(ask))
 	case o.F == foreign.ListOffsets && ask.Which == op.EarliestOffset:

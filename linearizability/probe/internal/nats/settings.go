@@ -3,7 +3,9 @@ package nats
 import (
 	"cmp"
 	"errors"
+	"strings"
 
+	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/target"
 )
 
@@ -11,7 +13,21 @@ var settings = []target.Setting{
 	target.Sync,
 	{Name: "storage", Help: "where the stream keeps its messages", Values: []string{"file", "memory"}},
 	{Name: "blocks", Help: "small: storage blocks of 32 KB in place of 8 MB, until the server restarts", Values: []string{"default", "small"}},
+	{Name: "max-msgs", Help: "messages that the stream keeps", Values: []string{"0", "1", "5", "40"}, Min: 1, Max: 1 << 30, Rare: true},
+	{Name: "max-bytes", Help: "bytes that the stream keeps", Values: []string{"0", "500", "8000", "70000"}, Min: 200, Max: 1 << 30, Rare: true},
+	{Name: "max-msgs-per-subject", Help: "messages that each subject keeps", Values: []string{"0", "1", "3"}, Min: 1, Max: 1 << 30, Rare: true},
+	{Name: "max-age-ms", Help: "age at which a message expires", Values: []string{"0", "150", "500"}, Min: 100, Max: 1 << 30, Rare: true},
+	{Name: "ack-wait-ms", Help: "time after which an unacknowledged message comes again (default: a day)", Values: []string{"0", "20", "100"}, Min: 1, Max: 5000, Rare: true},
+	{Name: "consumers", Help: "changing: the clients delete, create and seek consumers", Values: []string{"fixed", "changing"}, Rare: true},
+	target.RecreateSetting,
 }
+
+// The bytes that the stores count for a message, besides its subject and its payload
+// (fileStoreMsgSize, memStoreMsgSize).
+const fileOverhead, memoryOverhead = 30, 16
+
+// maxOverhead bounds that together with the subject and a payload without padding.
+const maxOverhead = 100
 
 func check(c *target.Config) error {
 	switch memory := c.Settings["storage"] == "memory"; {
@@ -20,7 +36,32 @@ func check(c *target.Config) error {
 	case memory && c.Settings["blocks"] != "":
 		return errors.New("a stream with storage=memory has no blocks")
 	}
-	return nil
+	if limit := c.Settings.Int("max-bytes"); limit > 0 && limit < c.Settings.Int(target.PayloadBytes.Name)+maxOverhead {
+		return errors.New("max-bytes must exceed payload-bytes by 100, so that the stream can hold a message")
+	}
+	return c.CheckRecreation()
+}
+
+// describeSettings adds the limits and the features that the settings select.
+func (b *broker) describeSettings(p *target.Profile) {
+	s := b.Settings
+	p.Limits = history.Limits{Messages: uint32(s.Int("max-msgs")), Bytes: uint32(s.Int("max-bytes")), PerSubject: uint32(s.Int("max-msgs-per-subject"))}
+	p.MaxAge, p.AckWait = s.Millis("max-age-ms"), s.Millis("ack-wait-ms")
+	if overhead := fileOverhead; p.Limits.Bytes > 0 {
+		if s["storage"] == "memory" {
+			overhead = memoryOverhead
+		}
+		p.Limits.MessageOverhead = uint32(overhead + len(b.Topic+"."+target.AllSubjects[0]))
+	}
+	if s["consumers"] != "" {
+		p.Features = append(p.Features, target.DeleteConsumer, target.SeekConsumer)
+		if b.Replicas == 1 { // in a cluster, a consumer takes the end from a replica that may be behind
+			p.Features = append(p.Features, target.CreateAtEnd)
+		}
+	}
+	if b.RecreatesTopic() {
+		p.Features = append(p.Features, target.RecreateTopic)
+	}
 }
 
 // streamRequest is a request that configures the stream.
@@ -34,10 +75,19 @@ type streamRequest struct {
 // limit is lifted (autoTuneFileStorageBlockSize).
 func (b *broker) streamRequests() []streamRequest {
 	config := func() map[string]any {
-		return map[string]any{
+		config := map[string]any{
 			"name": b.Topic, "subjects": []string{b.Topic + ".>"}, "num_replicas": b.Replicas,
 			"storage": cmp.Or(b.Settings["storage"], "file"),
 		}
+		for _, name := range []string{"max-msgs", "max-bytes", "max-msgs-per-subject"} {
+			if limit := b.Settings.Int(name); limit > 0 {
+				config[strings.ReplaceAll(name, "-", "_")] = limit
+			}
+		}
+		if age := b.Settings.Millis("max-age-ms"); age > 0 {
+			config["max_age"] = age
+		}
+		return config
 	}
 	if b.Settings["blocks"] != "small" {
 		return []streamRequest{{"STREAM.CREATE." + b.Topic, config()}}

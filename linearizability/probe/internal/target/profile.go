@@ -2,8 +2,11 @@ package target
 
 import (
 	"slices"
+	"strconv"
+	"time"
 
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
 )
 
 // Profile describes a running broker: its version, contract and operations.
@@ -21,6 +24,11 @@ type Profile struct {
 	MaxPull   int `json:"max_pull"`
 	// DeliveryLimit is that of the allowance delivery-limit, if it is not the default.
 	DeliveryLimit *int `json:"delivery_limit"`
+	// Limits are those of the topic, without their times, which are MaxAge and AckWait.
+	Limits          history.Limits `json:"-"`
+	MaxAge, AckWait time.Duration  `json:"-"`
+	// RefusesPurges means that the topic's settings forbid every purge.
+	RefusesPurges bool `json:"-"`
 	// SilentAcks means that an ack or a nak has no reply. It counts as confirmed when the
 	// broker answers the next other request of that connection.
 	SilentAcks bool `json:"-"`
@@ -45,6 +53,21 @@ func (p *Profile) Select(without []string) {
 		}
 	}
 	p.Features = slices.DeleteFunc(selected, func(f Feature) bool { return slices.Contains(without, string(f)) })
+}
+
+// DeclaredLimits returns the limits for a history in microseconds, whose payloads are padded.
+func (p *Profile) DeclaredLimits(paddedTo int) history.Limits {
+	micros := func(d time.Duration) string {
+		if d == 0 {
+			return ""
+		}
+		return strconv.FormatInt(d.Microseconds(), 10)
+	}
+	l := p.Limits
+	if l.Age, l.AckWait = micros(p.MaxAge), micros(p.AckWait); l.Bytes > 0 {
+		l.PaddedTo = uint32(paddedTo)
+	}
+	return l
 }
 
 // Restarts reports whether a purge restarts the offsets at 0.
@@ -102,6 +125,23 @@ const (
 	PurgeKeep    Feature = "purge-keep"
 )
 
+// Features that an adapter offers only if a setting asks for them. Those that stand for an
+// operation have its name.
+const (
+	DeleteConsumer Feature = "delete-consumer"
+	CreateConsumer Feature = "create-consumer"
+	// CreateAtEnd means that a new consumer can begin after the newest message.
+	CreateAtEnd  Feature = "create-at-end"
+	SeekConsumer Feature = "seek-consumer"
+	// RecreateTopic means that a Client deletes and creates the topic while the others work.
+	RecreateTopic Feature = "recreate-topic"
+	// MessageKeys means that messages have one of AllSubjects or CompactionKeys, by which no
+	// request selects them.
+	MessageKeys Feature = "message-keys"
+	// ProducerTime means that an append sets the timestamp of its message.
+	ProducerTime Feature = "producer-time"
+)
+
 // Features of the target purgelabd.
 const (
 	// Sessions means that clients number their mutations and retry them.
@@ -111,7 +151,7 @@ const (
 	Recreate Feature = "recreate"
 )
 
-var implied = map[Feature][]Feature{Acks: {Naks}, Subjects: {PurgeSubject, PurgeBelow, PurgeKeep}}
+var implied = map[Feature][]Feature{Acks: {Naks}, DeleteConsumer: {CreateConsumer}, Subjects: {PurgeSubject, PurgeBelow, PurgeKeep}}
 
 // Features lists the features that an adapter program can declare.
 var Features = []Feature{
@@ -123,7 +163,7 @@ var Features = []Feature{
 var Requests = []Feature{
 	PollOffset, PollFirst, PollLast, PollNext, AutoCommit, Acks, Naks, Bookmarks, DeleteBookmark,
 	ListOffsets, Timestamps, DeleteRecords, Purge, PurgeSubject, PurgeBelow, PurgeKeep, PurgeKey,
-	Sessions, TopicPurge, Recreate,
+	Sessions, TopicPurge, Recreate, DeleteConsumer, SeekConsumer,
 }
 
 // Keys are the consumers of the workload.
@@ -131,6 +171,9 @@ var Keys = []string{"consumer-1", "consumer-2", "consumer-3"}
 
 // AllSubjects are the subjects of the workload's messages. Every consumer reads the first.
 var AllSubjects = []string{"a", "b"}
+
+// CompactionKeys are further subjects, which are rare enough for their messages to outlive others.
+var CompactionKeys = []string{"c", "d", "e", "f", "g", "h"}
 
 // Filters maps a consumer that reads only one subject to that subject.
 var Filters = map[string]string{"consumer-3": "a"}

@@ -1,10 +1,12 @@
 package target
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Setting is an option of the broker or of its topic, which --set fixes and --vary draws.
@@ -17,6 +19,8 @@ type Setting struct {
 	Undrawn []string
 	// Min and Max bound a number other than 0. Max is 0 if the setting is a word.
 	Min, Max int
+	// Rare is set if a varied probe seldom draws the setting, because it narrows what the probe tests.
+	Rare bool
 	// Server is set if the setting changes the nodes' configuration and not only the topic.
 	Server bool
 }
@@ -59,3 +63,25 @@ var Sync = Setting{
 
 // SyncsAlways reports whether the broker must fsync each write before it acknowledges it.
 func (c *Config) SyncsAlways() bool { return c.Power || c.Settings[Sync.Name] == "always" }
+
+// Millis returns the value of a setting that is a number of milliseconds.
+func (s Settings) Millis(name string) time.Duration {
+	return time.Duration(s.Int(name)) * time.Millisecond
+}
+
+// RecreateSetting is that of a broker that offers RecreateTopic.
+var RecreateSetting = Setting{
+	Name: "topic", Help: "recreated: a client deletes and creates the topic under load, once between two settles",
+	Values: []string{"fixed", "recreated"}, Rare: true,
+}
+
+// RecreatesTopic reports whether RecreateSetting is set.
+func (c *Config) RecreatesTopic() bool { return c.Settings[RecreateSetting.Name] != "" }
+
+// CheckRecreation refuses what would let a request for the old topic reach the new one unnoticed.
+func (c *Config) CheckRecreation() error {
+	if c.RecreatesTopic() && c.Faults && c.Replicas > 1 {
+		return errors.New("topic=recreated takes faults only with one node, because a peer could hold a deletion until the topic exists again")
+	}
+	return nil
+}

@@ -16,6 +16,10 @@ var PollFeatures = map[op.Strategy]Feature{op.Next: PollNext, op.AtOffset: PollO
 // Supports returns an error unless the adapter can send a request as it is written. The
 // generator builds only such requests; a script may hold any.
 func (p *Profile) Supports(o *foreign.Op) error {
+	if p.Has(MessageKeys) && o.F == foreign.Append { // which may be any
+		unkeyed := *o
+		unkeyed.Ask.Subject, o = "", &unkeyed
+	}
 	needs, uses := features(o)
 	for _, f := range needs {
 		if !p.Has(f) {
@@ -54,7 +58,16 @@ func features(o *foreign.Op) (needs []Feature, fields []string) {
 	need(ask.Subject != "", Subjects)
 	switch o.F {
 	case foreign.Append:
-		return needs, []string{"payloads", "subject"}
+		need(ask.Timestamp != nil, ProducerTime)
+		return needs, []string{"payloads", "subject", "timestamp"}
+	case foreign.CreateConsumer:
+		need(true, CreateConsumer)
+		need(ask.Which != op.EarliestOffset, CreateAtEnd)
+		return needs, []string{"key", "at"}
+	case foreign.DeleteConsumer:
+		return []Feature{DeleteConsumer}, []string{"key"}
+	case foreign.RecreateTopic:
+		return []Feature{RecreateTopic}, nil
 	case foreign.Poll:
 		need(true, cmp.Or(PollFeatures[ask.Strategy], Feature("poll-"+ask.Strategy.String())))
 		need(ask.AutoCommit, AutoCommit)

@@ -50,7 +50,7 @@ func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
-	o.Process, o.Partition = c.id+(1+len(c.unconfirmed))*c.options.Clients, c.partition
+	o.Process, o.Partition = c.id+(1+len(c.unconfirmed))*c.options.Clients, c.connectedTo
 	c.recorder.invoke(&o)
 	if _, err := c.send(ctx, &o); err != nil {
 		c.recorder.complete(&o, err)
@@ -84,7 +84,7 @@ func (c *client) abandonDeliveries() {
 	}
 	for _, d := range unsettled {
 		o := d.request(foreign.Return)
-		o.Process, o.Partition = c.id, c.partition
+		o.Process, o.Partition = c.id, c.connectedTo
 		c.recorder.invoke(&o)
 		c.recorder.complete(&o, errClosed)
 	}

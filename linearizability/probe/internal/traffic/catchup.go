@@ -29,6 +29,9 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 			return last, err
 		}
 	}
+	if err := s.restore(ctx, w); err != nil {
+		return last, err
+	}
 	live, err := s.append(ctx, liveMessages)
 	if err != nil {
 		return last, err
@@ -90,7 +93,8 @@ func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (er
 	if has(target.PollOffset) || has(target.PollFirst) {
 		err = w.until(ctx, func() (bool, error) {
 			read, err := s.readLog(ctx, true)
-			return slices.Contains(read, last), err
+			expired := s.profile.MaxAge > 0 && len(read) == 0
+			return slices.Contains(read, last) || expired, err
 		})
 	}
 	if err == nil && has(target.PollNext) {

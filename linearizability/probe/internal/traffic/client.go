@@ -27,6 +27,7 @@ type client struct {
 	id          int
 	conn        target.Client // nil after an error
 	connections int
+	connectedTo op.Partition // see succession
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.
 	held, parked []delivery
@@ -85,6 +86,7 @@ func (c *client) connect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
 	c.connections++
+	c.connectedTo = c.topics.connectsTo()
 	conn, err := c.broker.Connect(ctx, c.id+c.connections)
 	if err == nil {
 		c.conn = conn
@@ -102,22 +104,28 @@ func (c *client) disconnect() {
 
 // do runs and records one operation. After an error the client is disconnected.
 func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
-	o.Process, o.Partition = c.id, c.partition
+	o.Process = c.id
 	pull := o.F == foreign.Poll && o.Ask.Strategy == op.Next
 	if pull && c.profile.Has(target.Channels) {
 		o.Ask.Key = fmt.Sprintf("channel-%d.%d", c.id, c.connections)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	if err := c.enter(ctx, o); err != nil {
+		return fmt.Errorf("%s: %w", o.F, err)
+	}
+	limited, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
-	c.recorder.invoke(o)
 	begin := time.Now()
 	c.announce(o, begin)
 	if o.F == foreign.Append {
 		c.announceAppend()
 	}
-	o.Answer, err = c.send(ctx, o)
-	c.recorder.complete(o, err)
-	if err == nil {
+	var answer foreign.Answer
+	if o.F == foreign.RecreateTopic {
+		answer, err = c.sendRecreation(ctx, o)
+	} else {
+		answer, err = c.send(limited, o)
+	}
+	if err = c.leave(o, answer, err); err == nil {
 		c.confirmAcks()
 	} else {
 		c.disconnect()

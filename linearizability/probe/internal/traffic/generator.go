@@ -22,7 +22,8 @@ type generator struct {
 	profile *target.Profile
 	variation
 
-	mu       sync.Mutex
+	mu sync.Mutex
+	lifecycle
 	rand     *rand.Rand
 	workload *workload.Workload
 	// The numbers of payloads, requests, purges and calls of settlingPurge so far.
@@ -60,13 +61,16 @@ func (g *generator) drawMix() {
 func (g *generator) next() foreign.Op {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if o, ok := g.lifecycleRequest(); ok {
+		return o
+	}
 	for {
 		if g.workload.Issued() >= mixLength {
 			g.drawMix()
 		}
 		choice, _ := g.workload.Next(0)
 		o, ok := g.translate(choice.Request)
-		if !ok || IsPurge(&o) && g.purges*g.purgeShare > g.requests {
+		if !ok || g.wasted(&o) || IsPurge(&o) && g.purges*g.purgeShare > g.requests {
 			continue
 		}
 		if IsPurge(&o) && g.edges && g.rand.IntN(2) == 0 {
@@ -92,7 +96,9 @@ func (g *generator) single(subject string) foreign.Op {
 	if !g.profile.Has(target.Subjects) {
 		subject = ""
 	}
-	return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: []op.Payload{g.payload()}, Subject: subject}}
+	o := foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: []op.Payload{g.payload()}, Subject: subject}}
+	g.label(&o.Ask)
+	return o
 }
 
 func (g *generator) payload() op.Payload {
@@ -142,6 +148,7 @@ func (g *generator) translate(r *op.Request) (foreign.Op, bool) {
 		if has(target.Subjects) {
 			o.Ask.Subject = g.subject()
 		}
+		g.label(&o.Ask)
 		return o, true
 	case op.Poll:
 		return g.poll(r, key, at)
@@ -254,6 +261,7 @@ func (g *generator) restart() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.forget()
+	g.deleted = nil
 	g.teachBounds()
 }
 

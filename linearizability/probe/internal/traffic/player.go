@@ -157,6 +157,9 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 			return err
 		}
 	}
+	if err := s.restore(ctx, w); err != nil {
+		return err
+	}
 	last := p.newest
 	p.newest = message{} // the wait may deliver it
 	if last.payload == "" && needsMessage {
@@ -179,6 +182,9 @@ func (p *Player) ReadBack(ctx context.Context) error {
 		}
 		if err == nil {
 			err = p.period.readEverything(ctx, 0)
+		}
+		if err == nil {
+			err = p.period.readSurvivors(ctx)
 		}
 		return err
 	})

@@ -87,6 +87,9 @@ func (s *settling) run(ctx context.Context) error {
 		err = s.readEverything(ctx, 0)
 	}
 	if err == nil {
+		err = s.readSurvivors(ctx)
+	}
+	if err == nil {
 		_, err = s.append(ctx, 1) // ends the period, which the workload's reads must not meet
 	}
 	return err
@@ -108,7 +111,7 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 // readEverything reads the log and the bookmarks, and drains the consumers. If the broker
 // has naks, each consumer parks up to the given number of deliveries.
 func (s *settling) readEverything(ctx context.Context, park int) error {
-	if !s.profile.Has(target.Naks) {
+	if !s.profile.Has(target.Naks) && s.profile.AckWait == 0 {
 		park = 0
 	}
 	if err := s.inspect(ctx, true); err != nil {
@@ -125,10 +128,14 @@ func (s *settling) readEverything(ctx context.Context, park int) error {
 	return nil
 }
 
-// redeliver naks the parked deliveries, and parks them again when they come back.
+// redeliver naks the parked deliveries or lets their ack wait pass, and parks them again when
+// they come back.
 func (s *settling) redeliver(ctx context.Context) error {
 	if len(s.parked) == 0 {
 		return nil
+	}
+	if s.profile.AckWait > 0 {
+		return s.awaitRedelivery(ctx)
 	}
 	if err := s.nakParked(ctx, 1); err != nil {
 		return err
@@ -142,8 +149,12 @@ func (s *settling) redeliver(ctx context.Context) error {
 	return nil
 }
 
-// nakParked naks every nth parked delivery, beginning with the first.
+// nakParked naks every nth parked delivery, beginning with the first. Under a short ack wait it
+// leaves them all to that.
 func (s *settling) nakParked(ctx context.Context, nth int) error {
+	if s.profile.AckWait > 0 {
+		s.parked = nil
+	}
 	for i := 0; i < len(s.parked); i += nth - 1 {
 		if err := s.sendAck(ctx, s.parked[i].request(foreign.Return)); err != nil {
 			return err

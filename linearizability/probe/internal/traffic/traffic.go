@@ -14,7 +14,6 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
-	"purgelab/model/op"
 )
 
 // Options describe the traffic.
@@ -47,8 +46,7 @@ type Traffic struct {
 	generator *generator
 	pacer     pacer
 	clients   []*client
-	// partition is the history's number for the topic. It counts the calls of Recreate.
-	partition op.Partition
+	topics    succession
 
 	// Only Settle uses these: the longest delay of a purge so far, the turn of the consumer
 	// that is drained during a wait, and the number of waits that timed out.
@@ -68,6 +66,7 @@ type Traffic struct {
 func New(b target.Broker, p *target.Profile, r *Recorder, o Options) *Traffic {
 	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
+	t.topics.inFlight = map[*client]*flight{}
 	t.generator = newGenerator(p, random)
 	if o.Varied {
 		t.generator.variation = drawVariation(random)
@@ -109,7 +108,7 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 	if err := t.broker.(target.Recreating).Recreate(ctx); err != nil {
 		return err
 	}
-	t.partition++
+	t.topics.partition++
 	t.generator.restart()
 	return t.ReadAll(ctx)
 }

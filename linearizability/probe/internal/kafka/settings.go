@@ -1,0 +1,107 @@
+package kafka
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"purgelab/linearizability/probe/internal/target"
+)
+
+var settings = []target.Setting{
+	target.Sync,
+	{
+		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
+		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Server: true,
+	},
+	{
+		Name: "retention-bytes", Help: "bytes that the log keeps",
+		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Server: true, Rare: true,
+	},
+	{
+		Name: "retention-ms", Help: "age at which a segment expires",
+		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Server: true, Rare: true,
+	},
+	{
+		Name: "cleanup", Help: "the cleanup policy; compact alone must refuse DeleteRecords",
+		Values: []string{"delete", "compact", "compact+delete"}, Server: true, Rare: true,
+	},
+	{Name: "timestamps", Help: "unordered: the producers' timestamps may fall", Values: []string{"clock", "unordered"}, Rare: true},
+	target.RecreateSetting,
+}
+
+// promptCleanup deletes and compacts segments within a probe's short life.
+const promptCleanup = `log.initial.task.delay.ms=0
+log.retention.check.interval.ms=100
+log.segment.delete.delay.ms=0
+log.cleaner.backoff.ms=100
+`
+
+func needsCleanup(s target.Settings) bool {
+	return slices.ContainsFunc([]string{"segment-bytes", "retention-bytes", "retention-ms", "cleanup"}, func(name string) bool { return s[name] != "" })
+}
+
+const (
+	// segmentMillis rolls the segments, because retention by size and compaction spare the active one.
+	segmentMillis = "50"
+	// batchOverhead is the header of a record batch. recordOverhead bounds the fields of a record
+	// besides its value, with a key of one byte.
+	batchOverhead, recordOverhead = 61, 12
+)
+
+func check(c *target.Config) error {
+	switch s := c.Settings; {
+	case s["timestamps"] != "" && s["retention-ms"] != "":
+		return errors.New("timestamps=unordered takes no retention-ms, because its timestamps are not those of a clock")
+	case s["cleanup"] == "compact" && (s["retention-ms"] != "" || s["retention-bytes"] != ""):
+		return errors.New("retention needs cleanup=delete or cleanup=compact+delete")
+	}
+	return c.CheckRecreation()
+}
+
+// describeSettings adds the limits and the features that the settings select.
+func (b *broker) describeSettings(p *target.Profile) {
+	s := b.Settings
+	if p.MaxAge = s.Millis("retention-ms"); s["retention-bytes"] != "" {
+		p.Limits.Bytes, p.Limits.AppendOverhead, p.Limits.MessageOverhead = uint32(s.Int("retention-bytes")), batchOverhead, recordOverhead
+	}
+	if s["cleanup"] != "" {
+		p.Limits.PerSubject, p.RefusesPurges = 1, s["cleanup"] == "compact"
+		p.Features = append(p.Features, target.MessageKeys)
+	}
+	if s["timestamps"] != "" {
+		p.MaxAppend = 1 // a history has the timestamp of an append only if that is of one message
+		p.Features = append(p.Features, target.ProducerTime)
+	}
+	if b.RecreatesTopic() {
+		p.Features = append(p.Features, target.RecreateTopic)
+	}
+}
+
+// topicConfig returns the configuration of the topic.
+func (b *broker) topicConfig() map[string]string {
+	config := map[string]string{}
+	if b.Replicas > 1 {
+		config["min.insync.replicas"] = strconv.Itoa(b.Replicas/2 + 1)
+	}
+	if size := b.Settings.Int("segment-bytes"); size > 0 {
+		// Kafka refuses a batch that is larger than a segment, and a segment.bytes below 1 MiB.
+		const batchMessages, overhead = 16, 100
+		size = max(size, batchMessages*(b.Settings.Int(target.PayloadBytes.Name)+overhead))
+		config["internal.segment.bytes"] = strconv.Itoa(size)
+	}
+	for _, name := range []string{"retention-bytes", "retention-ms"} {
+		if limit := b.Settings[name]; limit != "" {
+			config[strings.ReplaceAll(name, "-", ".")], config["segment.ms"] = limit, segmentMillis
+		}
+	}
+	if policy := b.Settings["cleanup"]; policy != "" {
+		config["cleanup.policy"], config["segment.ms"] = strings.ReplaceAll(policy, "+", ","), segmentMillis
+		config["min.cleanable.dirty.ratio"] = "0"
+	}
+	if b.Settings["timestamps"] != "" {
+		config["retention.ms"] = "-1" // the timestamps are those of 1970
+	}
+	return config
+}

@@ -1,0 +1,65 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// manage creates, deletes or seeks a consumer. Creating one that exists and deleting one that
+// does not are successes that change nothing.
+func (c *client) manage(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	r := c.broker.consumerRequest(o)
+	_, err := c.api(ctx, r.api, r.config)
+	switch {
+	case o.F == foreign.CreateConsumer && hasCode(err, consumerExists), o.F == foreign.DeleteConsumer && hasCode(err, consumerNotFound):
+		err = nil
+	case hasCode(err, consumerNotFound), hasCode(err, invalidReset):
+		err = target.NoEffect(err)
+	}
+	return foreign.Answer{}, err
+}
+
+func (b *broker) consumerRequest(o *foreign.Op) streamRequest {
+	name := b.Topic + "." + o.Ask.Key
+	switch o.F {
+	case foreign.DeleteConsumer:
+		return streamRequest{"CONSUMER.DELETE." + name, nil}
+	case foreign.SeekConsumer: // sequence 0 would mean the ack floor
+		return streamRequest{"CONSUMER.RESET." + name, map[string]any{"seq": max(o.Ask.At.Offset, 1)}}
+	}
+	request := map[string]any{"stream_name": b.Topic, "config": b.consumerConfig(&o.Ask)}
+	if b.Settings["consumers"] != "" { // servers before 2.10 have no action
+		request["action"] = "create"
+	}
+	return streamRequest{"CONSUMER.DURABLE.CREATE." + name, request}
+}
+
+// consumerConfig describes a pull consumer. The first has no filter. Each of the others has one
+// filter or lists all subjects, which the server handles separately.
+func (b *broker) consumerConfig(ask *foreign.Ask) map[string]any {
+	config := map[string]any{
+		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": -1,
+		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), 24*time.Hour),
+	}
+	if filter, ok := target.Filters[ask.Key]; ok {
+		config["filter_subject"] = b.Topic + "." + filter
+	} else if slices.Index(target.Keys, ask.Key) > 0 {
+		var all []string
+		for _, s := range target.AllSubjects {
+			all = append(all, b.Topic+"."+s)
+		}
+		config["filter_subjects"] = all
+	}
+	if ask.At != nil {
+		config["deliver_policy"], config["opt_start_seq"] = "by_start_sequence", max(ask.At.Offset, 1)
+	} else if ask.Which == op.LatestOffset {
+		config["deliver_policy"] = "new"
+	}
+	return config
+}

@@ -1,0 +1,135 @@
+package traffic
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+const (
+	// One in moveShare requests deletes or seeks a consumer, and one in createShare creates a
+	// deleted one again.
+	moveShare, createShare = 25, 12
+	// One in recreateShare requests re-creates the topic, once that has had recreateAfter requests
+	// and, unless it is the first, a settle.
+	recreateShare, recreateAfter = 20, 60
+	// The timestamps of a producer rise by timeStep a message, and are up to timeSkew too high.
+	timeStep, timeSkew = 10, 300
+	// ackWaitMargin is how late the timer of a redelivery may be.
+	ackWaitMargin = 200 * time.Millisecond
+)
+
+// lifecycle is what the generator has asked of the consumers and the topic.
+type lifecycle struct {
+	deleted []string
+	// recreated is set from a re-creation to the next settle, and topicSince counts the requests before it.
+	recreated  bool
+	topicSince int
+}
+
+// lifecycleRequest sometimes returns a request that creates, deletes or moves something.
+func (g *generator) lifecycleRequest() (o foreign.Op, ok bool) {
+	has := g.profile.Has
+	if has(target.RecreateTopic) && !g.recreated && g.requests-g.topicSince > recreateAfter && g.rand.IntN(recreateShare) == 0 {
+		g.recreated, g.topicSince = true, g.requests
+		return foreign.Op{F: foreign.RecreateTopic}, true
+	}
+	if len(g.deleted) > 0 && g.rand.IntN(createShare) == 0 {
+		o.F, o.Ask.Key, g.deleted = foreign.CreateConsumer, g.deleted[0], g.deleted[1:]
+		if way := g.rand.IntN(4); way == 0 {
+			o.Ask.At = g.anyPosition()
+		} else if way == 1 && has(target.CreateAtEnd) {
+			o.Ask.Which = op.LatestOffset
+		}
+		return o, true
+	}
+	if !has(target.DeleteConsumer) && !has(target.SeekConsumer) || g.rand.IntN(moveShare) > 0 {
+		return o, false
+	}
+	if o.Ask.Key = target.Keys[g.rand.IntN(len(target.Keys))]; slices.Contains(g.deleted, o.Ask.Key) {
+		return o, false
+	}
+	if g.rand.IntN(2) == 0 {
+		o.F, o.Ask.At = foreign.SeekConsumer, g.anyPosition()
+		return o, has(target.SeekConsumer)
+	}
+	if o.F = foreign.DeleteConsumer; has(target.DeleteConsumer) {
+		g.deleted = append(g.deleted, o.Ask.Key)
+	}
+	return o, has(target.DeleteConsumer)
+}
+
+// anyPosition returns a position from a little below the start up to the end.
+func (g *generator) anyPosition() *foreign.Position {
+	const below = 3
+	return foreign.At(max(g.end-g.rand.Int64N(max(g.end-g.start, 0)+below+1), 1))
+}
+
+// wasted reports whether a request should be left out. Most pulls of a deleted consumer are,
+// because each failure costs a connection.
+func (g *generator) wasted(o *foreign.Op) bool {
+	return o.F == foreign.Poll && slices.Contains(g.deleted, o.Ask.Key) && g.rand.IntN(4) > 0
+}
+
+// label gives an append the key and the timestamp that the broker takes.
+func (g *generator) label(ask *foreign.Ask) {
+	if g.profile.Has(target.MessageKeys) {
+		if ask.Subject = g.subject(); g.rand.IntN(4) == 0 {
+			ask.Subject = target.CompactionKeys[g.rand.IntN(len(target.CompactionKeys))]
+		}
+	}
+	if g.profile.Has(target.ProducerTime) {
+		ask.Timestamp = new(op.Timestamp(timeStep*g.payloads + g.rand.IntN(timeSkew)))
+	}
+}
+
+// settled notes that every consumer exists, and that the topic has been read.
+func (g *generator) settled() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.deleted, g.recreated = nil, false
+}
+
+// restore prepares a settled period. It creates the consumers that are missing, and waits
+// until the ack wait of every delivery has passed.
+func (s *settling) restore(ctx context.Context, w *wait) error {
+	for _, key := range target.Keys {
+		if !s.profile.Has(target.CreateConsumer) {
+			break
+		}
+		if err := s.do(ctx, &foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}); err != nil {
+			return err
+		}
+	}
+	s.generator.settled()
+	if s.profile.AckWait > 0 {
+		Sleep(ctx, s.profile.AckWait+ackWaitMargin)
+		w.deadline = w.deadline.Add(s.profile.AckWait + ackWaitMargin)
+	}
+	return nil
+}
+
+// awaitRedelivery begins another settled period, in which the parked deliveries must come again.
+func (s *settling) awaitRedelivery(ctx context.Context) error {
+	s.parked = nil
+	_, err := s.catchUp(ctx, "")
+	if err == nil {
+		err = s.readEverything(ctx, parkedMessages)
+	}
+	if err == nil {
+		err = s.readSurvivors(ctx)
+	}
+	return err
+}
+
+// readSurvivors reads the log after the consumers, to show what they should have got again.
+func (s *settling) readSurvivors(ctx context.Context) (err error) {
+	if s.profile.AckWait > 0 {
+		_, err = s.readLog(ctx, true)
+	}
+	return err
+}

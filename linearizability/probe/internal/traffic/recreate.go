@@ -1,0 +1,166 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+)
+
+// recreateTimeout bounds the attempts to delete and create the topic.
+const recreateTimeout = time.Minute
+
+var (
+	errOverlap  = errors.New("the request overlapped the re-creation of the topic, and may have reached either topic")
+	errOldTopic = errors.New("the message was delivered from a deleted topic")
+)
+
+// succession assigns requests to the partitions of the history, one for each creation of the topic.
+//
+// No reply tells which topic a request reached if it overlapped a re-creation. Such a request
+// is recorded with an unknown outcome, in the new partition and, if it was called before, in
+// the old one. Each client sends at most one during a re-creation, and then waits until all have ended.
+type succession struct {
+	mu        sync.Mutex
+	partition op.Partition
+	inFlight  map[*client]*flight
+	// timedOut are the writes that the broker may still hold.
+	timedOut []foreign.Op
+	// During a re-creation, done is not nil, overlapped holds the clients that have sent their
+	// request, and pending counts those requests and the re-creation until they end.
+	done       chan struct{}
+	overlapped map[*client]bool
+	pending    int
+	// copies counts the copies of requests, each of which has a process of its own.
+	copies int
+}
+
+// flight is a request that has been sent.
+type flight struct {
+	op *foreign.Op
+	// copy is that of a write in the next partition.
+	copy     *foreign.Op
+	overlaps bool
+}
+
+// enter records the call of a request. The client first gets a new connection if its own
+// belongs to a deleted topic.
+func (c *client) enter(ctx context.Context, o *foreign.Op) error {
+	for s := &c.topics; ; {
+		s.mu.Lock()
+		done, current := s.done, s.partition
+		mayOverlap := done != nil && !s.overlapped[c] && o.F != foreign.RecreateTopic
+		if mayOverlap || done == nil && c.connectedTo == current {
+			c.invoke(o)
+			s.mu.Unlock()
+			return nil
+		}
+		if s.mu.Unlock(); done != nil {
+			select {
+			case <-done:
+				continue
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		if c.disconnect(); o.F == foreign.Settle || o.F == foreign.Return {
+			return errOldTopic
+		}
+		if err := c.connect(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// invoke needs the lock of the succession.
+func (c *client) invoke(o *foreign.Op) {
+	s := &c.topics
+	if o.F == foreign.RecreateTopic {
+		s.partition++
+		s.done, s.overlapped = make(chan struct{}), map[*client]bool{}
+		for other, f := range s.inFlight {
+			if s.overlap(other, f); mutates(f.op) {
+				f.copy = c.invokeCopy(*f.op)
+			}
+		}
+		for _, write := range s.timedOut {
+			c.recorder.complete(c.invokeCopy(write), errOverlap)
+		}
+	}
+	o.Partition, s.inFlight[c] = s.partition, &flight{op: o}
+	if s.done != nil {
+		s.overlap(c, s.inFlight[c])
+	}
+	c.recorder.invoke(o)
+}
+
+func (s *succession) overlap(c *client, f *flight) {
+	f.overlaps, s.overlapped[c] = true, true
+	s.pending++
+}
+
+func (c *client) invokeCopy(o foreign.Op) *foreign.Op {
+	c.topics.copies++
+	o.Process, o.Partition = -c.topics.copies, c.topics.partition
+	c.recorder.invoke(&o)
+	return &o
+}
+
+// leave records the end of a request, and returns the error that the history has for it.
+func (c *client) leave(o *foreign.Op, answer foreign.Answer, err error) error {
+	s := &c.topics
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.inFlight[c]
+	delete(s.inFlight, c)
+	if o.Answer = answer; f.overlaps && err == nil && o.F != foreign.RecreateTopic {
+		o.Answer, err = foreign.Answer{}, errOverlap
+	}
+	if c.recorder.complete(o, err); f.copy != nil {
+		c.recorder.complete(f.copy, err)
+	}
+	if errors.Is(err, context.DeadlineExceeded) && mutates(o) && o.F != foreign.RecreateTopic && c.profile.Has(target.RecreateTopic) {
+		s.timedOut = append(s.timedOut, *o)
+	}
+	if !f.overlaps {
+		return err
+	}
+	if s.pending--; s.pending == 0 {
+		c.generator.restart()
+		close(s.done)
+		s.done = nil
+	}
+	return err
+}
+
+// connectsTo returns the partition that a connection opened now belongs to. During a
+// re-creation that is the old one, so that the client connects again afterwards.
+func (s *succession) connectsTo() op.Partition {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.done != nil {
+		return s.partition - 1
+	}
+	return s.partition
+}
+
+// sendRecreation repeats the request until it succeeds. Each attempt deletes what an earlier
+// one has created, so together they are one operation.
+func (c *client) sendRecreation(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
+	defer cancel()
+	for {
+		answer, err := c.conn.Do(ctx, o)
+		if err == nil {
+			return answer, nil
+		}
+		if !Sleep(ctx, maxBackoff) {
+			return answer, fmt.Errorf("%v", err) // an earlier attempt may have had an effect
+		}
+	}
+}

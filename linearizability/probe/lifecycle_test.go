@@ -1,0 +1,101 @@
+package probe
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/verdict"
+)
+
+// lifecycleCase is a topic, the text that a passing history of it must hold, and the quirks that must fail.
+type lifecycleCase struct {
+	name    string
+	profile target.Profile
+	change  func(*target.Profile)
+	shows   string
+	quirks  string
+}
+
+// removal stands for evidence that the limits removed a message.
+const removal = "a removal"
+
+func limits(l history.Limits, features ...target.Feature) func(*target.Profile) {
+	return func(p *target.Profile) { p.Limits, p.Features = l, slices.Concat(p.Features, features) }
+}
+
+func features(f ...target.Feature) func(*target.Profile) { return limits(history.Limits{}, f...) }
+
+func maxAge(p *target.Profile) { p.MaxAge = 10 * time.Millisecond }
+
+var lifecycleCases = []lifecycleCase{
+	{"stream of 3 messages", subjectProfile(), limits(history.Limits{Messages: 3}), removal, "keeps-one-less ignores-its-limit"},
+	{"stream of 1 per subject", subjectProfile(), limits(history.Limits{PerSubject: 1}), removal, "compacts-across-subjects ignores-its-limit"},
+	{"stream with an age", subjectProfile("lagging-consumers"), maxAge, removal, "expires-early"},
+	{"ack wait", subjectProfile(), func(p *target.Profile) { p.AckWait = 20 * time.Millisecond }, "ack_wait", "never-redelivers redelivers-at-once"},
+	{
+		"changing consumers", subjectProfile(), features(target.DeleteConsumer, target.SeekConsumer, target.CreateAtEnd), "delete-consumer",
+		"serves-deleted-consumers remembers-deleted-consumers ignores-seeks",
+	},
+	{"new stream", subjectProfile(), features(target.RecreateTopic), "recreate-topic", "recreation-keeps-consumers recreation-keeps-numbering"},
+	{"log of 12 bytes", logProfile("kafka"), limits(history.Limits{Bytes: 12}), removal, "keeps-one-less"},
+	{"log with an age", logProfile("kafka"), maxAge, removal, "expires-early"},
+	{"compacted log", logProfile("kafka"), limits(history.Limits{PerSubject: 1}, target.MessageKeys), removal, "compacts-across-subjects never-purges"},
+	{"log that is only compacted", logProfile("kafka"), func(p *target.Profile) {
+		limits(history.Limits{PerSubject: 1}, target.MessageKeys)(p)
+		p.RefusesPurges = true
+	}, removal, "deletes-despite-refusing"},
+	{"producer time", logProfile("kafka"), func(p *target.Profile) {
+		features(target.Timestamps, target.ProducerTime)(p)
+		p.MaxAppend = 1
+	}, `"which":"timestamp"`, "assumes-ordered-timestamps"},
+	{"new log", logProfile("kafka"), features(target.RecreateTopic, target.Bookmarks), "recreate-topic", "recreation-keeps-messages recreation-keeps-bookmarks"},
+}
+
+// untilSeed probes a mock with one seed after another until a result will do. A short probe may
+// not reach the requests in question, least of all on a busy machine.
+func untilSeed(t *testing.T, profile target.Profile, quirk string, clients int, done func(*Result) bool) {
+	const seeds = 12
+	for seed := range uint64(seeds) {
+		if done(probeMock(t, profile, quirk, func(o *Options) {
+			o.Seed, o.Clients, o.Rate = seed+1, clients, 1000
+			o.Duration, o.SettleInterval = time.Duration(seed+2)*100*time.Millisecond, 100*time.Millisecond
+		})) {
+			return
+		}
+	}
+	t.Errorf("none of %d seeds showed it", seeds)
+}
+
+func TestLifecycleMocks(t *testing.T) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	run := func(name string, f func(*testing.T)) { group.Go(func() { t.Run(name, f) }) }
+	for _, c := range lifecycleCases {
+		c.change(&c.profile)
+		run(c.name, func(t *testing.T) {
+			untilSeed(t, c.profile, "", 3, func(r *Result) bool {
+				require.NotEqual(t, verdict.Fail, r.Verdict, r.Reason)
+				if r.Verdict != verdict.Pass {
+					t.Log(r.Reason)
+					return false
+				}
+				return c.shows == removal && r.Evidence.Expiries > 0 || strings.Contains(string(readFile(t, r.Out, HistoryFile)), c.shows)
+			})
+		})
+		for quirk := range strings.FieldsSeq(c.quirks) {
+			run(c.name+","+quirk, func(t *testing.T) {
+				untilSeed(t, c.profile, quirk, 1, func(r *Result) bool {
+					t.Log(r.Verdict, r.Reason)
+					return r.Verdict == verdict.Fail
+				})
+			})
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
+)
+
+// Without a stated ack wait, an unacknowledged message may come again at any time, or never.
+// With one, it comes again neither earlier, nor later than the next settled period. Both rules
+// hold in any order, so they need no search.
+
+// consumerRequests are the requests of one consumer that bear on its redeliveries.
+type consumerRequests struct {
+	key        string
+	acks, naks map[*message]int64 // the first call of each
+	// acksAll is the first call of a cumulative ack.
+	acksAll int64
+	// blindUntil is the last instant at which a poll may have got messages that nobody saw.
+	blindUntil highWater
+	// drained are the polls of settled periods that found no further message.
+	drained []int32
+}
+
+func (m *streamModel) checkAckWait() {
+	for _, key := range m.names[1:] {
+		c := m.requestsOf(key)
+		for _, got := range m.all {
+			polls := slices.DeleteFunc(slices.Clone(got.readers), func(i int32) bool { return m.Ops[i].Ask.Key != key || !consumes(&m.Ops[i]) })
+			if len(polls) > 0 {
+				slices.SortStableFunc(polls, m.byCall)
+				m.checkEarlyRedelivery(c, got, polls)
+				m.checkMissingRedelivery(c, got, polls)
+			}
+		}
+	}
+}
+
+func (m *streamModel) requestsOf(key string) *consumerRequests {
+	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message]int64{}, acksAll: history.Never}
+	c.blindUntil = highWater(m.activityOf(func(o *foreign.Op) bool { return o.Ask.Key == key && isBlind(o) }))
+	for _, i := range m.effectiveByCall(func(o *foreign.Op) bool { return o.Ask.Key == key && !refused(o) }) {
+		o, first := &m.Ops[i], c.acks
+		switch {
+		case o.F == foreign.StoreBookmark:
+			c.acksAll = min(c.acksAll, o.Call)
+			continue
+		case o.F == foreign.Return:
+			first = c.naks
+		case o.F == foreign.Poll && consumes(o) && granted(o) && o.Settled() && !isBlind(o) && m.exhausts(o):
+			c.drained = append(c.drained, i)
+		}
+		for _, named := range m.of[i] {
+			if _, seen := first[named]; !seen && (o.F != foreign.Poll || o.Ask.AutoCommit) {
+				first[named] = o.Call
+			}
+		}
+	}
+	return c
+}
+
+// calledBy reports whether a request for a message was called up to an instant.
+func calledBy(first map[*message]int64, m *message, instant int64) bool {
+	call, ok := first[m]
+	return ok && call <= instant
+}
+
+// checkEarlyRedelivery takes the polls of a consumer that got a message, by call.
+func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
+	for n := 1; n < len(polls) && !m.Redelivery; n++ { // a crash may also forget a delivery
+		both := foreign.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
+		if both.Return < m.Limits.AckDeadline(both.Call) && !calledBy(c.naks, got, both.Return) && !m.repositions[c.key].overlaps(&both) {
+			m.report(Redelivered, polls[n], by(got.append, polls[n-1]), "%s got %s again before its ack wait had passed", foreign.Printable(c.key), got)
+		}
+	}
+}
+
+// checkMissingRedelivery needs a later read that shows that the message was still stored.
+func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, polls []int32) {
+	for _, i := range m.calledAfter(c.drained, m.Ops[polls[0]].Return) {
+		o := &m.Ops[i]
+		if o.Return >= got.needed || calledBy(c.acks, got, o.Return) || c.acksAll <= o.Return {
+			return
+		}
+		last, delivered := polls[0], min(c.blindUntil.at(o.Return), o.Return)
+		for _, j := range polls {
+			if m.Ops[j].Call <= o.Return {
+				last, delivered = j, max(delivered, m.Ops[j].Return)
+			}
+		}
+		since := foreign.Op{Call: m.Ops[last].Call, Return: o.Return}
+		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) {
+			m.report(NotRedelivered, m.lastReader(got), by(got.append, last, i),
+				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", foreign.Printable(c.key), got)
+			return
+		}
+	}
+}
