@@ -2,6 +2,7 @@ package fields
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"unique"
@@ -61,6 +62,9 @@ const Separators = "-_./:+"
 // maxOpaque bounds an opaque position, in bytes.
 const maxOpaque = 256
 
+// tagPattern begins a position with an incarnation, which is misspelled rather than opaque.
+var tagPattern = regexp.MustCompile(`^i\d+:`)
+
 // IsOpaque reports whether s consists of letters, digits and single Separators between them.
 func IsOpaque(s string) bool {
 	inField := false
@@ -90,11 +94,12 @@ func (d *Decoder) place(v *form.Value, to *Place) error {
 		return nil
 	}
 	// A number that is too long for an offset is opaque, and a fraction is not.
-	if d.Opaque && IsOpaque(v.Text) && (v.Kind == form.String || !strings.ContainsAny(v.Text, ".eE")) {
+	opaque := d.Opaque && (d.Verbatim || !tagPattern.MatchString(v.Text))
+	if opaque && IsOpaque(v.Text) && (v.Kind == form.String || !strings.ContainsAny(v.Text, ".eE")) {
 		*to = Place{Ledger: NoLedger, Text: unique.Make(v.Text)}
 		return nil
 	}
-	if _, err := ParsePlace(Integral(v.Text)); err != nil && d.Opaque {
+	if _, err := ParsePlace(Integral(v.Text)); err != nil && opaque {
 		return v.Errorf("%w, or at most %d letters and digits with one of %s between their groups", err, maxOpaque, Separators)
 	} else if err != nil {
 		return v.Errorf("%w", err)
