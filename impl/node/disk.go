@@ -45,6 +45,7 @@ func OpenDisk(root string, boot uint64, wrap func(vfs.FS) vfs.FS) (*Disk, error)
 	if err != nil {
 		return nil, err
 	}
+	fs = prefillFS{fs}
 	if wrap != nil {
 		fs = wrap(fs)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"runtime"
 	"time"
 
 	"purgelab/impl/consensus"
@@ -92,6 +93,9 @@ func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 // that batch is written and synced at once, so that the disk does not idle.
 func (n *Node) sync(call func() error) {
 	for call != nil {
+		// The goroutines that send the last outputs are queued behind this one, and the scheduler
+		// is slow to take them from a thread that blocks in a system call.
+		runtime.Gosched()
 		result := &replica.SyncResult{Err: call()}
 		call = nil
 		n.mu.Lock()
@@ -109,8 +113,14 @@ func (n *Node) sync(call func() error) {
 	}
 }
 
+// afterSync takes the next stage of consensus. If that leaves nothing to sync or send, it also
+// applies what is committed, which saves the answers a switch of goroutines. n.mu is held.
 func (n *Node) afterSync(result *replica.SyncResult) error {
 	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
+		return err
+	}
+	err := n.step(replica.Input{Work: true})
+	if err != nil || !n.work || n.next != nil || len(n.produced.messages)+len(n.produced.answers) > 0 {
 		return err
 	}
 	return n.step(replica.Input{Work: true})

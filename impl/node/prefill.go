@@ -1,0 +1,59 @@
+package node
+
+import "purgelab/impl/vfs"
+
+const (
+	// A file is prefilled after prefillAfter consecutive writes of at most smallWrite bytes, so
+	// that neither idle partitions nor large batches pay for it.
+	prefillAfter = 64
+	smallWrite   = 8 << 10
+	prefillBytes = 64 << 10
+)
+
+var zeros [prefillBytes]byte
+
+// prefillFS speeds up small fsynced writes to a preallocated file, which is how the journal is
+// written. Such a file is sparse, and the first write to each block makes the fsync write the
+// file's metadata too. Writing zeros ahead allocates many blocks at once. It changes no content,
+// because it writes only where the file is known to read as zeros.
+type prefillFS struct{ vfs.FS }
+
+// Create implements vfs.FS.
+func (fs prefillFS) Create(label vfs.Label, path string) (vfs.File, error) {
+	f, err := fs.FS.Create(label, path)
+	if err != nil {
+		return nil, err
+	}
+	return &prefillFile{File: f}, nil
+}
+
+type prefillFile struct {
+	vfs.File
+	size  int64 // as set by Truncate
+	hole  int64 // nothing was written at or above this offset
+	small int   // consecutive small writes
+}
+
+func (f *prefillFile) Truncate(label vfs.Label, size int64) error {
+	f.size = 0 // unknown after a failure
+	err := f.File.Truncate(label, size)
+	if err == nil {
+		f.size = size
+	}
+	return err
+}
+
+func (f *prefillFile) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
+	if f.small++; len(p) > smallWrite {
+		f.small = 0
+	}
+	end := off + int64(len(p))
+	reachesHole := end > f.hole
+	f.hole = max(f.hole, end)
+	n, err := f.File.WriteAt(label, p, off)
+	if fill := min(prefillBytes, f.size-end); err == nil && reachesHole && f.small >= prefillAfter && fill > 0 {
+		f.hole += fill
+		_, _ = f.File.WriteAt(label, zeros[:fill], end) // a failure leaves zeros as well
+	}
+	return n, err
+}
