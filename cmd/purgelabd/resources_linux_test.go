@@ -28,7 +28,7 @@ const mebibyte = 1 << 20
 // process runs a stopped node as a program of its own, and returns a reader of its counters in /proc.
 func process(b *testing.B, program string, n *servertest.Node) (counter func(file, name string) float64) {
 	cmd := exec.Command(program, n.Args...)
-	cmd.Env = append(os.Environ(), "GOGC=100")
+	cmd.Env = append(os.Environ(), "GOGC=")
 	require.NoError(b, cmd.Start())
 	b.Cleanup(func() {
 		require.NoError(b, cmd.Process.Kill())

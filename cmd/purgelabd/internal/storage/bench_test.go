@@ -3,6 +3,7 @@ package storage_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/daemon"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/impl/engine/store"
@@ -183,16 +185,19 @@ func (t *throughput) rate() float64 { return float64(len(t.latencies)) / t.elaps
 // many bytes in one transaction for each group of appends that are in flight together. A turn of
 // appends ends only when the database has committed all of them.
 func BenchmarkAppend(b *testing.B) {
+	daemon.PadHeap()
 	for _, e := range storagetest.Engines(b) {
 		for _, inFlight := range []int{1, 32} {
 			b.Run(fmt.Sprintf("%s/%d", e.Name, inFlight), func(b *testing.B) {
+				runtime.GC()
+				before := liveHeap()
 				x, bare := newBench(b, e.New(b)), e.New(b).Bare(b)
 				values := slices.Repeat([][]byte{make([]byte, benchRecords*benchBytes)}, inFlight)
 				var ours, theirs throughput
-				var heap uint64
+				var heap int64
 				for b.Loop() {
 					ours.turn(func() { x.appendAll(inFlight) }, x.drain)
-					heap = max(heap, liveHeap())
+					heap = max(heap, liveHeap()-before)
 					theirs.turn(func() { bare(values) }, func() {})
 				}
 				b.ReportMetric(0, "ns/op")
@@ -207,8 +212,8 @@ func BenchmarkAppend(b *testing.B) {
 }
 
 // liveHeap returns the bytes that were live at the last garbage collection.
-func liveHeap() uint64 {
+func liveHeap() int64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(sample)
-	return sample[0].Value.Uint64()
+	return int64(sample[0].Value.Uint64())
 }

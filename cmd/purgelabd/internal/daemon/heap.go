@@ -1,0 +1,15 @@
+package daemon
+
+import "os"
+
+// padding is never touched, so it takes address space and no memory.
+var padding []byte
+
+// PadHeap lets 16 MiB more garbage accumulate between two garbage collections of the process,
+// unless the environment tunes the collector. A node has only a few MiB of live data, and would
+// otherwise collect after every few thousand appends.
+func PadHeap() {
+	if padding == nil && os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		padding = make([]byte, 16<<20)
+	}
+}
