@@ -248,6 +248,8 @@ func (d *declaration) validate() error {
 		}
 	}
 	switch {
+	case d.Opaque() && d.Has(target.Subjects):
+		return fmt.Errorf("the contract %s has no subjects", d.Semantics)
 	case d.DeliveryLimit != nil && (*d.DeliveryLimit < 0 || *d.DeliveryLimit > math.MaxInt32):
 		return fmt.Errorf("delivery_limit must be between 0 and %d", math.MaxInt32)
 	case min(d.MaxAppend, d.MaxRead, d.MaxPull) < 0:
