@@ -47,11 +47,12 @@ func (s *iggyWithoutPurge) handler() http.Handler {
 		})
 	}
 	const topic = " /streams/{stream}/topics/{topic}"
-	for _, pattern := range []string{"POST /users/login", "POST /streams", "DELETE /streams/{stream}"} {
+	for _, pattern := range []string{"POST /users/login", "POST /streams"} {
 		route(pattern, func(*http.Request) (int, any) { return http.StatusOK, nil })
 	}
 	route("POST /streams/{stream}/topics", s.createTopic)
-	route("DELETE"+topic, s.deleteTopic)
+	route("DELETE /streams/{stream}", s.delete)
+	route("DELETE"+topic, s.delete)
 	route("POST"+topic+"/messages", s.send)
 	route("GET"+topic+"/messages", s.poll)
 	route("DELETE"+topic+"/partitions/0", s.deleteSegments)
@@ -67,8 +68,8 @@ func (s *iggyWithoutPurge) createTopic(r *http.Request) (int, any) {
 	return http.StatusOK, nil
 }
 
-func (s *iggyWithoutPurge) deleteTopic(*http.Request) (int, any) {
-	if s.bug != "keeps a deleted topic" {
+func (s *iggyWithoutPurge) delete(r *http.Request) (int, any) {
+	if s.bug != "keeps a deleted topic" || r.PathValue("topic") == "" {
 		s.messages, s.sealed, s.end, s.filled = nil, nil, 0, 0
 	}
 	return http.StatusOK, nil
@@ -129,8 +130,11 @@ func TestIggyWithoutPurge(t *testing.T) {
 			defer server.Close()
 			o := testOptions(t, "iggy")
 			o.Addrs, o.Login.User = []string{server.Listener.Addr().String()}, "purgelab"
-			o.Clients, o.Rate, o.SettleInterval, o.SettleTimeout, o.Timeout = 2, 50, o.Duration/3, time.Second, 3*time.Second
-			r := run(t, o)
+			o.Clients, o.Rate, o.SettleInterval, o.SettleTimeout, o.Timeout = 2, 100, o.Duration, time.Second, 3*time.Second
+			o.Duration *= 2
+			r := probeUntil(t, o, func(r *Result) bool {
+				return want == verdict.Pass && bytes.Contains(readFile(t, r.Out, HistoryFile), []byte(`"type":"ok","f":"recreate-topic"`))
+			})
 			t.Log(r.Reason, r.Evidence, r.Counts)
 			require.Equal(t, want, r.Verdict, r.Reason)
 		})

@@ -69,7 +69,7 @@ func TestRedisExampleWithBugsFails(t *testing.T) {
 		"ids lose their sequence":     {`{"at": id,`, `{"at": id.split("-")[0],`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, redisOptions(t, "", edit...))
+			r := probeUntil(t, redisOptions(t, "", edit...), func(*Result) bool { return false })
 			t.Log(r.Reason)
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 		})

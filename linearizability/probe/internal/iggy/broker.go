@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -40,7 +39,7 @@ func (b *broker) Connect(ctx context.Context, _ int) (target.Client, error) { re
 func (b *broker) connect(ctx context.Context) (*client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := &client{http: target.NewHTTP(b.Addrs[0], b.TLS), topic: "/streams/" + b.Topic + "/topics/" + b.Topic, token: b.token, segments: b.segments}
+	c := &client{http: target.NewHTTP(b.Addrs[0], b.TLS), name: b.Topic, topic: "/streams/" + b.Topic + "/topics/" + b.Topic, token: b.token, segments: b.segments}
 	var err error
 	if c.token != "" {
 		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
@@ -89,7 +88,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		return p, fmt.Errorf("creating the stream: %w", err)
 	}
 	// Without these options, Iggy acknowledges a send before it writes it.
-	err = b.createTopic(ctx, c, map[string]string{"enforce_fsync": "true", "messages_required_to_save": "1"})
+	err = c.createTopic(ctx, map[string]string{"enforce_fsync": "true", "messages_required_to_save": "1"})
 	if target.Status(err) != http.StatusBadRequest {
 		return p, err
 	}
@@ -97,10 +96,13 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	// exists answers another method with 405.
 	switch err = c.call(ctx, http.MethodGet, c.topic+"/purge", nil, nil); target.Status(err) {
 	case http.StatusMethodNotAllowed:
-		return p, b.createTopic(ctx, c, durable())
+		return p, c.createTopic(ctx, durable())
 	case http.StatusNotFound:
 		segmentProfile(&p)
-		return p, b.createSegmented(ctx, c)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.segments = new(segments)
+		return p, c.createSegmented(ctx)
 	}
 	return p, errors.Join(errors.New("cannot tell whether the server has a purge"), err)
 }
@@ -108,34 +110,6 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 // durable returns the options with which a server since 0.9.0 syncs before it acknowledges.
 func durable() map[string]string {
 	return map[string]string{"durability": "persisted", "consumer_offset_durability": "persisted", "messages_required_to_save": "1"}
-}
-
-func (b *broker) createTopic(ctx context.Context, c *client, options map[string]string) error {
-	return c.create(ctx, "/streams/"+b.Topic+"/topics", map[string]any{
-		"name": b.Topic, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0, "options": options,
-	})
-}
-
-func (b *broker) createSegmented(ctx context.Context, c *client) error {
-	b.mu.Lock()
-	b.segments = new(segments)
-	b.mu.Unlock()
-	options := durable()
-	options["segment_size"] = strconv.Itoa(segmentSize)
-	return b.createTopic(ctx, c, options)
-}
-
-// Recreate implements target.Recreating for a server without a purge.
-func (b *broker) Recreate(ctx context.Context) error {
-	c, err := b.connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && target.Status(err) != http.StatusNotFound {
-		return err
-	}
-	return b.createSegmented(ctx, c)
 }
 
 func (b *broker) Delete(ctx context.Context) error {

@@ -18,6 +18,7 @@ import (
 // client works on partition 0.
 type client struct {
 	http     *target.HTTP
+	name     string // of the stream and of the topic
 	topic    string // the path of the topic
 	token    string
 	segments *segments // or nil
@@ -38,6 +39,12 @@ func (c *client) create(ctx context.Context, path string, request map[string]any
 	return err
 }
 
+func (c *client) createTopic(ctx context.Context, options map[string]string) error {
+	return c.create(ctx, "/streams/"+c.name+"/topics", map[string]any{
+		"name": c.name, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0, "options": options,
+	})
+}
+
 // errorCode is the code in the body of an error response, or "".
 func errorCode(err error) string {
 	var body struct{ Code string }
@@ -53,7 +60,13 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 	consumer := slices.Index(target.Keys, o.Ask.Key) + 1
 	offsets := c.topic + "/consumer-offsets"
 	switch o.F {
+	case foreign.RecreateTopic:
+		return answer, c.recreate(ctx)
 	case foreign.Append:
+		if c.segments != nil {
+			c.segments.topic.RLock()
+			defer c.segments.topic.RUnlock()
+		}
 		return c.send(ctx, o.Ask.Payloads)
 	case foreign.Poll:
 		if c.segments != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,8 +30,9 @@ const (
 // padded to fill one segment, so that a cutoff is a count from the start. The server removes
 // them one by one after its reply, which no contract describes, so polls wait meanwhile.
 type segments struct {
-	// mu is held by a deletion, and for reading by a poll.
-	mu sync.RWMutex
+	// A re-creation holds both locks, and a deletion holds mu. An append holds topic for
+	// reading, and a poll mu.
+	topic, mu sync.RWMutex
 	// start is the highest cutoff that was sent. If pending is set, it has not been seen to apply.
 	start   int64
 	pending bool
@@ -41,7 +43,7 @@ type segments struct {
 // segmentProfile has no bookmarks, because the lowest one would hold a deletion back, and no
 // poll by offset, because the contract does not say what one below the start returns.
 func segmentProfile(p *target.Profile) {
-	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.Recreate}
+	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.RecreateTopic}
 	p.MaxAppend, p.MaxRead, p.KeepsNewest = 1, maxSegmentRead, true
 }
 
@@ -49,6 +51,27 @@ func (s *segments) acknowledged(offset int64) {
 	for old := s.newest.Load(); offset > old && !s.newest.CompareAndSwap(old, offset); {
 		old = s.newest.Load()
 	}
+}
+
+func (c *client) createSegmented(ctx context.Context) error {
+	options := durable()
+	options["segment_size"] = strconv.Itoa(segmentSize)
+	return c.createTopic(ctx, options)
+}
+
+// recreate deletes the topic and creates it again.
+func (c *client) recreate(ctx context.Context) error {
+	s := c.segments
+	s.topic.Lock()
+	defer s.topic.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.start, s.pending = 0, false
+	s.newest.Store(0)
+	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && target.Status(err) != http.StatusNotFound {
+		return err
+	}
+	return c.createSegmented(ctx)
 }
 
 // deleteSegments deletes the messages below a cutoff. It waits for the effect during half of
