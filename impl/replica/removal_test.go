@@ -58,7 +58,7 @@ func (c *cluster) appendKilobytes(n int) {
 	}
 }
 
-// purgeFirst is a request for a partition's first purge that works in every design.
+// purgeFirst performs a partition's first purge, in any design.
 func (c *cluster) purgeFirst() {
 	intent := op.Generation(0)
 	if c.cfg.Design.Intents() {

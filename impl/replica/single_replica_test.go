@@ -61,8 +61,8 @@ func copyingAlone(t *testing.T) (c *cluster, records []string) {
 	return c, records
 }
 
-// If the copy is interrupted, the new data directory has no usable log, but the previous one
-// still does.
+// A sole replica survives further power losses while it copies its snapshot: the half-written
+// data directory has no usable log, but the previous one still does.
 func TestAloneLosesPowerAgainDuringTheCopy(t *testing.T) {
 	c, records := copyingAlone(t)
 	for range 3 {

@@ -43,7 +43,8 @@ func (b *Broker) awaitCluster() error {
 	}
 }
 
-// form reports whether this node belongs to a cluster, after it has used the hellos so far.
+// form tries to form the cluster from the hellos that other nodes have sent so far, and reports
+// whether this node now belongs to one.
 func (b *Broker) form() (formed bool, err error) {
 	own := b.hello()
 	if own.Cluster != 0 {

@@ -66,8 +66,9 @@ func (b *Broker) dropLogs(ctx context.Context, drop func(op.Partition, op.Incarn
 	return store.SweepWatched(ctx, b.store(), b.identity.get().Cluster, b.cfg.ID, func(id op.Partition, i op.Incarnation) bool { return !drop(id, i) }, b.deletions.setBytes)
 }
 
-// disposable reports whether the plane has ended an incarnation without loss or with its topic,
-// and its directory is gone. A stale catalog can only make it say no.
+// disposable reports whether an incarnation's logs may be dropped: the metadata plane has ended
+// it without loss or deleted its topic, and its directory is gone. A stale catalog can only make
+// the answer no.
 func (b *Broker) disposable(id op.Partition, i op.Incarnation) bool {
 	c := b.catalog.Load()
 	if p := c.numbered(id); p != nil {

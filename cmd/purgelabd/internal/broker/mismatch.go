@@ -103,7 +103,8 @@ func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 	return p.refusal(cause, found)
 }
 
-// refusal's token depends on both stamps, so a flag that stays in a script accepts nothing more.
+// refusal's returns the error for a data directory and a store that do not match. Its override
+// token depends on both stamps, so a flag that is left in a script accepts no later mismatch.
 func (p *pairing) refusal(cause string, found stamp) error {
 	token := crc32.ChecksumIEEE(fmt.Append(nil, cause, found, p.directory(), p.record.Load()))
 	return &MismatchError{Cause: cause, Token: fmt.Sprintf("%08x", token)}
@@ -125,7 +126,8 @@ func (p *pairing) explain(r *pairingRecord, found stamp) string {
 	return "a copy of the directory has used the store " + counters
 }
 
-// checkVacant protects a store with a single writer from a new directory.
+// checkVacant keeps a new data directory from taking over a single-writer store that is already
+// in use.
 func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	node := p.b.identity.get()
 	if node.Cluster != 0 {

@@ -132,7 +132,8 @@ func (b *Broker) RebuildReplica(ctx context.Context, topic string, partition int
 	}
 }
 
-// rebuild runs on the supervisor, which opens the old member again after a refusal.
+// rebuild makes the local replica rejoin with a new log. It runs on the supervisor, which reopens
+// the old member if the rebuild is refused.
 func (p *partition) rebuild(ctx context.Context, t *target) error {
 	if t.Deleted {
 		return ErrUnknownTopic
@@ -148,7 +149,8 @@ func (p *partition) rebuild(ctx context.Context, t *target) error {
 	return err
 }
 
-// repairable returns a partition, as of an up-to-date catalog, whose design has repairs.
+// repairable looks a partition up in an up-to-date catalog, and fails if its design does not
+// support repairs.
 func (b *Broker) repairable(ctx context.Context, topic string, index int) (*partition, error) {
 	if err := b.Sync(ctx); err != nil {
 		return nil, err

@@ -60,7 +60,8 @@ type pairingRecord struct {
 
 func (r *pairingRecord) knows(s stamp) bool { return s == r.Current || s == r.Next && s != stamp{} }
 
-// pairing keeps the stamp. It does nothing for segment files and for a volatile store.
+// pairing maintains the stamp that ties a data directory to its database. It does nothing for
+// segment files or a volatile store.
 type pairing struct {
 	b      *Broker
 	record atomic.Pointer[pairingRecord] // nil if there is none; never modified
@@ -134,8 +135,8 @@ func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 	return p.save(pairingRecord{Version: pairingVersion, Kind: p.b.cfg.StoreKind, Current: found, Overridden: overridden})
 }
 
-// claim raises the counter before any replica runs, which outdates every copy of the directory.
-// openStore has checked that this directory may.
+// claim raises the stamp's counter before any replica runs, which makes every copy of the
+// directory outdated. openStore has checked that this directory may do so.
 func (p *pairing) claim() (err error) {
 	if !p.durable() {
 		return nil
@@ -158,7 +159,8 @@ func (p *pairing) claim() (err error) {
 	return fmt.Errorf("claim the store: %w", err)
 }
 
-// raise raises the counter. Concurrent calls share one raise that began after them.
+// raise increments the stamp's counter. Concurrent calls share one increment that began after
+// them.
 func (p *pairing) raise(ctx context.Context) error {
 	before := p.begun.Load()
 	select {

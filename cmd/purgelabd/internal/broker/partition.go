@@ -255,8 +255,8 @@ func (p *partition) backOff() {
 	p.retryAt = time.Now().Add(p.retry)
 }
 
-// retire removes the directories of earlier incarnations, or sets them aside for the operator if
-// the running one was forced to do without them. The running one has its base.
+// retire removes the directories of earlier incarnations, once the running one has copied its
+// base log. If that incarnation was forced, it keeps them for the operator instead.
 func (p *partition) retire(t *target) {
 	for p.retired = max(p.retired, t.First); p.retired < t.Incarnation; p.retired++ {
 		dir := p.b.replicaDir(p.id, p.retired)

@@ -244,7 +244,8 @@ func (p *plane) call(ctx context.Context, r *meta.Request) (meta.Answer, error) 
 	return a, err
 }
 
-// stands notes the standing of a local replica, for the plane to report.
+// stands passes a local replica's recovery status to the metadata replica, which reports it to
+// the leader.
 func (p *plane) stands(l meta.Local) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

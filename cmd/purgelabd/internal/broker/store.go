@@ -49,7 +49,8 @@ func (s checkedStore) mayChange(ctx context.Context) error {
 	return s.verify(ctx)
 }
 
-// confirm runs a read, and believes a miss only if it recurs between two verifications.
+// confirm runs a read of the store. It believes a "not found" only if that recurs between two
+// checks that the store is the right one.
 func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err error)) error {
 	for range 2 {
 		if miss, err := read(); err != nil || !miss {
@@ -62,7 +63,8 @@ func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err e
 	return nil
 }
 
-// Load is rare, and an old state is as misleading as none, so it always verifies.
+// Load always verifies that the store is the right one, because it is rare, and an old state is
+// as misleading as a missing one.
 func (s checkedStore) Load(ctx context.Context, log string) (state store.State, err error) {
 	err = s.confirm(ctx, func() (_ bool, err error) {
 		state, err = s.Store.Load(ctx, log)

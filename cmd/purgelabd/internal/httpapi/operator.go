@@ -60,7 +60,8 @@ func (c *call) ending(allowed fields) (topic string, partition int, ending op.In
 	return topic, partition, ending, err
 }
 
-// rebuild concerns the replica of the node that receives it, and is never redirected.
+// rebuild handles a request to rebuild this node's own replica, so it is never redirected to the
+// leader.
 func (s *Server) rebuild(c *call) (response, error) {
 	if _, err := decode(c.body, nil); err != nil {
 		return nil, err

@@ -18,7 +18,8 @@ func (r *request) count(resp kmsg.Response, err error) {
 	r.metrics.Request("kafka", r.key.Name(), code, r.began)
 }
 
-// firstErrorOf spares the most frequent response the cost of reflection.
+// firstErrorOf is firstError with a fast path that avoids reflection for the most frequent
+// response.
 func firstErrorOf(resp kmsg.Response) int16 {
 	produced, ok := resp.(*kmsg.ProduceResponse)
 	if !ok {
