@@ -1,36 +1,30 @@
-// Package meta is one replica of the metadata plane: which partitions exist, in
-// which incarnation, and which purges of them are intended. It is a raft group
-// of its own, and like a replica of a partition a deterministic machine: inputs
-// in, outputs out, no goroutine, clock, socket or randomness of its own.
+// Package meta implements one replica of the metadata plane, the Raft group that records which
+// partitions exist, their incarnations and their purge intents. Like a partition's replica it is
+// a deterministic state machine, without goroutines, clocks, sockets or randomness of its own.
 //
-// # What it keeps true
+// # Invariants
 //
-//   - A command that was answered ok is committed, and survives what a quorum of
-//     disks survives: everything here is synced before it is promised.
-//   - A command is executed once. Its caller names it by (session, sequence) and
-//     repeats it until it is answered; a repeat gets the first answer.
-//   - The generation of an intent is higher than that of every intent of the
-//     partition before it, and names the one right before it (Previous), so that
-//     whoever learns intents can tell whether one is missing.
-//   - A partition that is created again, under its old number or in a topic of the
-//     old name, gets a higher incarnation than its predecessor ever had, no intents,
-//     and a serial number of its own.
-//   - A replica whose disk was replaced, or is damaged, neither votes nor
-//     acknowledges any more: it joins again as another member. See member.go.
-//   - A command that concerns several partitions has a result for each; one that
-//     fails does not fail its siblings.
+//   - A command that was answered ok is committed and fsynced on a quorum.
+//   - A command executes once. Its caller identifies it by session and sequence, and a retry
+//     gets the first answer.
+//   - The intents of a partition have increasing generations. Each names its predecessor
+//     (Previous), so a reader can tell whether it has missed one.
+//   - A partition that is created again, under its old number or in a topic of the old name, has
+//     no intents, a new serial, and an incarnation above all of its predecessor's.
+//   - A replica whose disk was replaced or is corrupt never votes or acknowledges under its old
+//     ID again. It rejoins; see member.go.
+//   - A command on several partitions has a result for each, and one failure does not affect the
+//     others.
 //
-// An intent is only that: it is a fact of its partition when the partition's own
-// log says so. The plane is never told; intents are few, so it keeps them until
-// their partition goes.
+// An intent takes effect only when the partition's own log commits the purge. The plane does not
+// learn of that, and keeps all intents until their partition is deleted.
 //
 // # State and disk
 //
-// The state is small and has no engine: it lives in memory and is rebuilt at
-// each boot from the journal, which is never cut. After a boot it may for a
-// moment be older than before the crash, since the commit index on the disk is
-// a hint: it follows as soon as a leader is heard. So nobody may conclude from
-// this state that something does not exist any more; only what it shows is so.
+// The state is small. It lives in memory and is rebuilt at startup from the journal, which is
+// never compacted. Because the stored commit index may lag, the state after a restart can be
+// stale until a leader is heard. Callers must therefore not conclude from it that something does
+// not exist.
 //
 // Op 1, the bootstrap, creates the partitions of Config.Initial.
 package meta
@@ -51,8 +45,8 @@ import (
 	"purgelab/model/op"
 )
 
-// OwnPartition stands for the metadata plane in the identity of its files: no
-// partition has this number.
+// OwnPartition is the partition number in the headers of the metadata plane's files. No real
+// partition has it.
 const OwnPartition op.Partition = 1<<32 - 1
 
 // Config says who a replica is and how it behaves.
@@ -69,16 +63,15 @@ type Config struct {
 	InitialName string
 	// Sessions bounds the session table; the least recently used one goes.
 	Sessions int
-	// GapEvery, if not 0, leaves out a generation at every intent whose op number
-	// it divides, so that nobody comes to rely on dense numbers. The same on all
-	// members.
+	// GapEvery, if not 0, skips a generation at each intent whose op number it divides, to test
+	// that nothing relies on consecutive generations. It must be the same on all members.
 	GapEvery                      int
 	HeartbeatTicks, ElectionTicks int
 	JournalBytes                  int
 	Rand                          *rand.Rand
 	Logger                        hclog.Logger
 	Defects                       defect.Set
-	// Damaged, if not nil, is why the replica before this one stopped: it met damage.
+	// Damaged, if not nil, is the corruption that stopped this replica before it was reopened.
 	Damaged error
 	// Executed, if not nil, is called after each command that this replica applies, with the
 	// state that it leaves.
@@ -93,12 +86,12 @@ type Message struct {
 	From, To int
 	Raft     *raftpb.Message
 	Report   *Request // instead of Raft: how a member of the sender's machine stands
-	// Instead of Raft, if not 0: the member that the sender wants to be, or that the
-	// receiver wanted to be and was removed.
+	// Join, if not 0, replaces Raft. It is the member ID with which the sender asks to join or,
+	// in a reply, the receiver's ID that was removed.
 	Join uint64
 }
 
-// Call is a command that a client sends. Token is the driver's name for it.
+// Call is a client's command. Token is an ID that the driver chooses, to match the answer.
 type Call struct {
 	Token   uint64
 	Request *Request
@@ -129,13 +122,13 @@ type Input struct {
 type Output struct {
 	Messages []Message
 	Answers  []Answer
-	// Work asks for another Step with Input.Work, after the time of a sync.
+	// Work asks the driver to call Step with Input.Work after the duration of an fsync.
 	Work bool
-	// Changed: the state is another one than before the step.
+	// Changed reports that the step changed the state.
 	Changed bool
 }
 
-// Machine is the replica. Its methods are not safe for concurrent use.
+// Machine is one replica of the metadata plane. It is not safe for concurrent use.
 type Machine struct {
 	cfg   Config
 	jr    *journal.Journal
@@ -164,11 +157,9 @@ type Machine struct {
 	asked     int   // times
 }
 
-// Open boots a replica from its disk. What is committed for certain is applied
-// before it returns, as far as the disk knows that it is committed. A replica that
-// cannot use its memory is another member from now on, which joins the group; one
-// that is alone, or whose disk is that of another replica, is refused with the error
-// that says why.
+// Open starts a replica from its disk, and applies the ops that the disk records as committed. A
+// replica that has lost its data takes a new member ID and rejoins. Open fails if that is the
+// only replica, or if the disk belongs to another.
 func Open(cfg Config) (*Machine, error) {
 	err := cfg.findMember()
 	if err == nil {
@@ -226,7 +217,7 @@ func openMember(cfg Config) (*Machine, error) {
 	return m, m.cfg.removeOthers()
 }
 
-// catchUp applies what the disk knows to be committed.
+// catchUp applies the ops that the journal records as committed.
 func (m *Machine) catchUp() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -236,8 +227,8 @@ func (m *Machine) catchUp() (err error) {
 	return m.advance()
 }
 
-// Step takes one input. An error stops the replica for good: it must be opened
-// again. What it promised before is on its disk.
+// Step processes one input. After an error the replica must be reopened; everything that it
+// acknowledged is on its disk.
 func (m *Machine) Step(in Input) (out Output, err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -275,9 +266,8 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 	return m.out, nil
 }
 
-// advance takes batches from raft as far as it goes without a sync: write and
-// send what promises nothing; then the sync is due. Most batches (heartbeats)
-// have nothing to write.
+// advance processes raft's batches until one needs an fsync. Most batches are heartbeats, with
+// nothing to write.
 func (m *Machine) advance() error {
 	for !m.pending && m.node.HasReady() {
 		b, ok := m.node.Ready()
@@ -304,7 +294,7 @@ func (m *Machine) advance() error {
 	return nil
 }
 
-// done ends a batch that is durable.
+// done finishes a batch once it is durable.
 func (m *Machine) done() error {
 	b := m.batch
 	m.batch, m.pending = consensus.Batch{}, false
@@ -379,8 +369,8 @@ func (m *Machine) resolve(number uint64, reply Reply, n op.Number) {
 	}
 }
 
-// followRole forgets who waits for the answers of a leadership that ended: their
-// outcome is unknown here.
+// followRole drops the pending calls when this replica loses leadership. Their outcome is
+// unknown.
 func (m *Machine) followRole() {
 	st := m.node.Status()
 	leading := st.Role == consensus.Leader
@@ -397,11 +387,11 @@ func (m *Machine) answer(token uint64, r Reply, n op.Number) {
 	m.out.Answers = append(m.out.Answers, Answer{Token: token, Reply: r, Leader: machineOf(m.node.Status().Leader), Op: n})
 }
 
-// State as of the last op applied. It must only be read, and not kept over a
-// step.
+// State returns the state as of the last applied op. The caller must not modify it, or keep it
+// across a Step.
 func (m *Machine) State() *State { return &m.state }
 
-// View is what may be read from a replica without changing it.
+// View is a read-only summary of a replica.
 type View struct {
 	Role          consensus.Role
 	Term          uint64
@@ -411,7 +401,7 @@ type View struct {
 	Leader        int  // machine that leads in Term; 0 if unknown
 }
 
-// View reads the replica.
+// View returns a summary of the replica's current state.
 func (m *Machine) View() View {
 	st := m.node.Status()
 	return View{Role: st.Role, Term: st.Term, Applied: m.applied, Last: m.jr.Last(), Committed: st.Commit, Pending: m.pending, Leader: machineOf(st.Leader)}

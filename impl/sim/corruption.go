@@ -22,7 +22,8 @@ import (
 // other bytes is indistinguishable from a torn write. A replica may keep running until it
 // reads the damage, and must then stop.
 
-// proved returns the provably durable bytes of a machine's replica of a shard.
+// proved returns the byte ranges of a machine's replica of a shard (one partition's lifetime)
+// that are known to be durable, and may therefore be corrupted.
 func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	cfg, d := c.config(m, c.runningShard(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)

@@ -78,8 +78,8 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 }
 
-// opened follows a boot, and each step of a replica that is fetching its base. Once the
-// replica has the base, it shows the replica to the watcher and retires earlier incarnations.
+// opened runs after a boot, and after each step of a replica that is copying its base log. Once
+// the replica has the base, opened passes it to the watcher and removes earlier incarnations.
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	hasBase := s.Inspect()

@@ -42,7 +42,8 @@ func (c *Cluster) Plane() *meta.State {
 // rejoining may have forgotten decisions.
 func (s *metaSlot) trusted() bool { return s.plane != nil && !s.joining }
 
-// openedMeta follows a boot of the plane's replica, which needs all standings again.
+// openedMeta runs after a metadata replica boots, and resends its machine's reports on all
+// partitions.
 func (c *Cluster) openedMeta(m *machine) {
 	s := &m.meta
 	for h := range m.members {

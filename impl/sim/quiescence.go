@@ -83,7 +83,7 @@ func (c *Cluster) Member(id, p int) Member { return c.machines[id].members[p].Re
 // Committed returns the highest op of a shard that any replica knew to be committed.
 func (c *Cluster) Committed(p int) uint64 { return uint64(c.trace.committed[p]) }
 
-// Resume lets clients that were finished ask the script again.
+// Resume makes clients that had finished ask the script for more operations.
 func (c *Cluster) Resume() {
 	for i := range c.clients {
 		if c.clients[i].state == finished {

@@ -23,7 +23,7 @@ func (c *Cluster) renew(cl *client) {
 	c.attempt(cl)
 }
 
-// renewal returns the next command of a recreation.
+// renewal returns the next metadata command needed to delete and recreate a partition.
 func (cl *client) renewal() meta.Kind {
 	switch {
 	case cl.order.Renew == Recreate:
@@ -34,7 +34,8 @@ func (cl *client) renewal() meta.Kind {
 	return meta.DeletePartition
 }
 
-// renewed handles the result of such a command. It fails if another client was faster.
+// renewed handles the result of a command that deletes or recreates a partition. The command
+// fails if another client was faster.
 func (c *Cluster) renewed(cl *client, r meta.Result) {
 	if r.Code == op.OK && cl.order.Renew == DeleteAndMake && !cl.deleted {
 		cl.deleted = true

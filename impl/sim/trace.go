@@ -19,7 +19,7 @@ type recorder struct {
 	changed   bool             // the current step had an event that the watcher should inspect
 }
 
-// source is the sink of one replica.
+// source receives the events of one replica.
 type source struct {
 	r  *recorder
 	id int

@@ -85,8 +85,8 @@ func (t *timeline) annotate(ops []Op) {
 	}
 }
 
-// untilWrites ends each settled period at the call of the first write that is called or
-// answered after the period began.
+// untilWrites returns the settled periods, each cut short at the first write that is called or
+// answered after it began.
 func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	last := func(o *Op) int64 {
 		if o.Return == history.Never {

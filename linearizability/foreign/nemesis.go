@@ -69,8 +69,8 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	return nil
 }
 
-// applyNemesis sets the conditions of operations whose instants have been assigned. Where
-// an event has the time of a call or a return, it is read so that it claims less.
+// applyNemesis sets the conditions of all operations from the settled, fence and fault events. If
+// an event has the same time as a call or return, the order that claims less is assumed.
 func (r *Reader) applyNemesis(ops []Op) error {
 	if len(r.nemesis) == 0 {
 		return nil

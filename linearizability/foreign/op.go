@@ -32,8 +32,7 @@ const (
 	ListOffsets    = "list-offsets"
 	DeleteRecords  = "delete-records"
 	Purge          = "purge"
-	// Settle tells a queue that delivered messages are done with; Return, that
-	// they are to be delivered again.
+	// Settle acknowledges delivered messages of a queue, and Return requeues them.
 	Settle = "settle"
 	Return = "return"
 )
@@ -56,13 +55,13 @@ const (
 	NewIncarnation = "new-incarnation"
 )
 
-// Functions lists them.
+// Functions lists the names of all operations.
 var Functions = []string{
 	Append, Poll, StoreBookmark, DeleteBookmark, GetBookmark, ListOffsets, DeleteRecords, Purge, Settle, Return,
 	CreateConsumer, DeleteConsumer, SeekConsumer, RecreateTopic,
 }
 
-// Op is one operation: what was asked, and what is known of its end.
+// Op is one operation of a history: its request, and what is known of its outcome.
 type Op struct {
 	Process int
 	F       string
@@ -72,8 +71,8 @@ type Op struct {
 	// overlap. Return is history.Never if the outcome is unknown.
 	Call, Return int64
 	Line, Column int // of the invocation, from 1
-	// Before is the last record that the same consumer got before this poll, if
-	// nothing came between that lets it go on elsewhere.
+	// Before is the last record that this consumer received before the poll, if the poll must
+	// continue right after it.
 	Before *Position
 	// FromStart marks the first poll that returned records of this partition after
 	// its consumer sought to the beginning.
@@ -90,7 +89,7 @@ type Op struct {
 	Conditions *Conditions
 }
 
-// Ask is what was asked. Fields that were not written are nil or empty.
+// Ask is the request of an operation. Fields that the history omits are nil or empty.
 type Ask struct {
 	Payloads   []op.Payload // of append, settle, return
 	Key        string       // the consumer, cursor or queue's consumer
@@ -113,7 +112,7 @@ type Ask struct {
 	Expected    *Position // of a conditional purge or delete-records
 }
 
-// Answer is what was told. Fields that were not written are nil.
+// Answer is the reply to an operation. Fields that the history omits are nil.
 type Answer struct {
 	Code       op.Code
 	Position   *Position
@@ -131,7 +130,7 @@ func (o *Op) Repositions() bool {
 	return o.F == CreateConsumer || o.F == DeleteConsumer || o.F == SeekConsumer
 }
 
-// Unread tells whether nobody knows what a poll got that was answered.
+// Unread reports whether a poll was answered, but the history does not record what it returned.
 func (o *Op) Unread() bool {
 	return o.F == Poll && o.Outcome == history.Answered && o.Answer.Code == op.OK && o.Answer.Records == nil
 }
@@ -155,13 +154,13 @@ type Position struct {
 
 const noLedger = fields.NoLedger
 
-// At is the position of a system that only counts.
+// At returns the position with a plain offset.
 func At(offset int64) *Position { return &Position{Ledger: noLedger, Offset: offset} }
 
 // Bare tells whether the position is only a number.
 func (p Position) Bare() bool { return p.Ledger == noLedger && p.Incarnation == 0 && !p.Opaque() }
 
-// Entry tells whether it names a ledger.
+// Entry reports whether the position has the form ledger:entry.
 func (p Position) Entry() bool { return p.Ledger != noLedger }
 
 // Next is the position right after it, in the same ledger or generation. An opaque

@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// TestWrittenIsRead: what is written of every sample tells the same when it is read, but
-// for the numbers of processes and instants, and lines.
+// Writing any sample and reading it back gives the same operations, apart from process numbers,
+// times and line numbers.
 func TestWrittenIsRead(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/*.*")
 	require.NoError(t, err)
@@ -35,8 +35,8 @@ func TestWrittenIsRead(t *testing.T) {
 	}
 }
 
-// told is what operations say, in the order of their calls, and which of them were over
-// when each began.
+// told returns a comparable form of operations: their contents in call order, each with the
+// operations that had returned before it began.
 func told(ops []Op) (out []any) {
 	type one struct {
 		op   Op

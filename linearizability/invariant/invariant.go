@@ -163,7 +163,7 @@ type purge struct {
 	op  op.Number
 }
 
-// proposal is the purge of a generation by the leader of a term.
+// proposal identifies a leader's proposal of a purge, by term and generation.
 type proposal struct {
 	gen  op.Generation
 	term uint64
@@ -176,7 +176,8 @@ type bookmarkChange struct {
 	offset  op.Offset
 }
 
-// replicaState is what one replica did and promised.
+// replicaState is what the checker knows of one replica: its progress, and what it has
+// acknowledged.
 type replicaState struct {
 	up       bool
 	member   uint64        // its latest raft member ID

@@ -22,7 +22,7 @@ type inspectable interface {
 
 var _ inspectable = (*replica.Replica)(nil)
 
-// promises is what the raft member on one machine has told other members.
+// promises records the votes and acknowledgements that the raft member on one machine has sent.
 type promises struct {
 	subject Subject // as it last booted
 	// recovering is set from a restart or an install until the replica serves again.
@@ -37,7 +37,7 @@ type promises struct {
 	acked                 op.Number // highest op that it acknowledged in ackTerm
 }
 
-// sessionUse is a mutation or a registration whose success a client was told.
+// sessionUse is a mutation or registration that was acknowledged to a client.
 type sessionUse struct {
 	after, by op.Number // it was executed by an op in (after, by]
 	sequence  op.Sequence

@@ -33,7 +33,7 @@ func (l *Limits) bySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSu
 
 func (l *Limits) isSet() bool { return l.bySize() || l.Aged != nil }
 
-// volume measures some messages.
+// volume is the number and size of some messages.
 type volume struct{ messages, bytes int64 }
 
 func (v volume) plus(w volume) volume  { return volume{v.messages + w.messages, v.bytes + w.bytes} }
@@ -115,8 +115,8 @@ func (p *Partition) displacements() []int64 {
 	return due
 }
 
-// addExpiries adds a step for each expiry up to the last reply. It only widens what replies
-// may show, so it commutes.
+// addExpiries adds a search step for each time at which retention may remove more messages, up to
+// the last reply. Such a step only allows more replies, so the search can take it at once.
 func (p *Partition) addExpiries() {
 	var last int64
 	for i := range p.Ops {
@@ -131,7 +131,8 @@ func (p *Partition) addExpiries() {
 	}
 }
 
-// noCause words that nothing explains the loss of a message. The object follows the verb.
+// noCause phrases, for an explanation, that nothing accounts for the loss of a message. The
+// message's name follows it.
 func (p *Partition) noCause(object string) string {
 	if p.Limits.isSet() {
 		return "no request or limit removed" + object

@@ -29,8 +29,8 @@ type message struct {
 	at, timestamp       int64 // or unknown
 	placedBy, stampedBy int32 // the operations that show them
 	readers             []int32
-	// stored is a time by which the message was stored, and needed a time at which it was
-	// not yet removed.
+	// stored is a time by which the message had been stored. needed is a time at which it had not
+	// yet been removed.
 	stored, needed int64
 	// previous and next are its neighbours in the reply to a poll of a log.
 	previous, next *message
@@ -43,7 +43,7 @@ func (m *message) identified() bool {
 	return len(m.readers) > 0 || m.shared || m.recurs || m.timestamp != unknown
 }
 
-// identity is equal for messages that no reply tells apart.
+// identity returns a value that is equal for messages that no reply can tell apart.
 func (m *message) identity() uint64 {
 	if m.identified() {
 		return m.id
@@ -73,7 +73,8 @@ func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
 	return m
 }
 
-// indexMessages also reports the violations that hold in any order.
+// indexMessages builds the index of a partition's messages, and reports the violations that need
+// no search.
 func (p *Partition) indexMessages() {
 	p.of, p.sightings = make([][]*message, len(p.Ops)), map[op.Payload][]int64{}
 	byPayload, failed := make(map[op.Payload]*message, len(p.Ops)), map[op.Payload]int32{}

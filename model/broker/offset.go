@@ -83,9 +83,9 @@ func (s span) String() string {
 // manyMessages exceeds the count of any purge.
 const manyMessages = 1 << 32
 
-// initialEnds lists the ends that a log may have had when the recording began, the most
-// likely first. The end never moves without an operation, so it is one that the first
-// replies show, less the messages that were appended at unrecorded positions.
+// initialEnds lists the end offsets that the log may have had when the recording began, the most
+// likely first. Each is an end that an early reply shows, less the messages appended at
+// unrecorded positions.
 func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	if p.creation != noOp {
 		return []int64{empty}

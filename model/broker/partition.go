@@ -181,7 +181,7 @@ func (p *Partition) execution(step int32) execution {
 	return x
 }
 
-// Explain says why a step does not fit a state.
+// Explain returns the violation that makes a step impossible in a state.
 func (p *Partition) Explain(d search.DeadEnd) Violation {
 	x := p.execution(d.Step)
 	x.violation = &Violation{}
@@ -322,7 +322,7 @@ func consumes(o *foreign.Op) bool {
 	return o.F == foreign.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
 }
 
-// isBlind reports whether a poll may have read records that the history does not hold.
+// isBlind reports whether a poll may have returned records that the history does not record.
 func isBlind(o *foreign.Op) bool {
 	return o.F == foreign.Poll && (o.Outcome == history.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
 }

@@ -172,8 +172,8 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 	return x.reject(StartBack, by(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.position(at), x.model.Ops[shown].Answer.Position)
 }
 
-// noneIn checks that a range holds no message of a filter. It lets messages expire where
-// that is allowed, and only those that must: the others can still expire later.
+// noneIn checks that a range holds no message that matches a filter. If retention is allowed, it
+// expires just the messages that contradict that.
 func (x *streamStep) noneIn(from, to int64, filter string) bool {
 	for {
 		found := x.selectLive(from, to, filter, 1)

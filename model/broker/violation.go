@@ -106,7 +106,7 @@ func newViolation(class Class, decisive int32, others cite, format string, args 
 	return Violation{class, fmt.Sprintf(format, args...), append(slices.Compact(ops), decisive)}
 }
 
-// execution is what all models need while they apply one step.
+// execution is the context that every model needs while it applies one step.
 type execution struct {
 	*foreign.Op
 	index int32
@@ -120,7 +120,8 @@ type execution struct {
 // isCopy reports whether the step is another copy of its request, whose reply nobody got.
 func (x *execution) isCopy() bool { return x.role == retry || x.role == intent }
 
-// reject returns false.
+// reject records the reason why a step does not fit, if an explanation is wanted, and returns
+// false.
 func (x *execution) reject(class Class, others cite, format string, args ...any) bool {
 	if x.violation != nil && x.violation.Class == "" {
 		*x.violation = newViolation(class, x.index, others, format, args...)

@@ -83,7 +83,7 @@ func damage(ops []foreign.Op, r *rand.Rand) {
 	}
 }
 
-// kept is a contract and a broker that keeps it.
+// kept pairs a contract with a simulated broker that satisfies it.
 type kept struct {
 	name        string
 	make        func() world
@@ -91,7 +91,8 @@ type kept struct {
 	limits      history.Limits
 }
 
-// with adds the limits of the world to a contract, in place of the allowance retention.
+// with returns c with the simulated broker's retention limits in place of the allowance
+// retention.
 func (w kept) with(c Contract) Contract {
 	if c.Limits = w.limits; w.limits != (history.Limits{}) {
 		delete(c.allowed, retention.Name)
@@ -244,7 +245,7 @@ func newExact() world {
 	return w
 }
 
-// untold takes the positions and the counts from answers.
+// untold removes the positions and counts from the replies.
 func untold(ops []foreign.Op) []foreign.Op {
 	for i := range ops {
 		a := &ops[i].Answer
@@ -257,7 +258,7 @@ func untold(ops []foreign.Op) []foreign.Op {
 	return ops
 }
 
-// weakest allows all weaker promises of a contract.
+// weakest returns the contract with all its allowances.
 func weakest(t *testing.T, c Contract) Contract {
 	var names []string
 	for _, o := range c.Options {
@@ -268,9 +269,8 @@ func weakest(t *testing.T, c Contract) Contract {
 	return weak
 }
 
-// TestHoles: positions with gaps between them
-// are right only for a system that may leave gaps, and what is wrong without
-// gaps is wrong with them.
+// Gaps between positions pass only with the allowance holes, and that allowance hides no other
+// violation.
 func TestHoles(t *testing.T) {
 	strict, err := Find("continue")
 	require.NoError(t, err)

@@ -40,7 +40,7 @@ const (
 	bufferBytes   = 2 * commitBytes
 )
 
-// Options of Open.
+// Options configures Open.
 type Options struct {
 	Store store.Store
 	Name  store.Name
@@ -63,7 +63,7 @@ type Options struct {
 	Defects    defect.Set
 }
 
-// Log is not safe for concurrent use.
+// Log holds the messages of one generation in a store. It is not safe for concurrent use.
 type Log struct {
 	// Immutable.
 	o    Options
@@ -219,7 +219,7 @@ func sameRecords(a, b store.State) bool {
 	return a.Start == b.Start && a.End == b.End && (a.Timestamp == b.Timestamp || a.Start == a.End)
 }
 
-// mismatch is the corruption of a store that holds another state than it must.
+// mismatch returns the corruption error for a store whose state differs from the expected one.
 func (l *Log) mismatch(what string, got, want store.State) error {
 	if got.Version == 0 {
 		return fmt.Errorf("%w: log %s is missing from the store, but had %s; the store was emptied or is the wrong one", corrupt.ErrCorrupt, l.name, describe(want))
