@@ -161,7 +161,8 @@ func namesColumn(cell form.Value, column string) bool {
 	return len(cell.Text) == len(column) && fields.CanonicalName(cell.Text) == column
 }
 
-// isComment tells a comment from a row whose first cell begins with #.
+// isComment reports whether the current line is a comment, and not a row whose first cell begins
+// with #.
 func (t *table) isComment() (bool, error) {
 	if !strings.HasPrefix(t.rows.text, "#") {
 		return false, nil

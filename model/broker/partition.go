@@ -79,7 +79,7 @@ const (
 // isInstant reports whether a step marks a point in time, and is no part of its operation.
 func (x part) isInstant() bool { return x.phase == fence || x.phase == expiry }
 
-// role tells the copies of a request apart.
+// role distinguishes the original of a request from its resent copies.
 type role uint8
 
 const (

@@ -25,7 +25,8 @@ type supply struct {
 	quota int
 	// speculative also tries chains before a step that fits without one.
 	speculative bool
-	// unlimited lets each chain use all steps anew. That adds orders, so it can only refute.
+	// unlimited lets every chain reuse all Optional steps. That allows extra orders, so such a
+	// search can only prove a violation.
 	unlimited bool
 	// narrow keeps one order of each set of Forced steps.
 	narrow bool

@@ -26,7 +26,7 @@ type imported struct {
 //
 //	messages, each file synced   package segment
 //	bookmarks, one file a step   synced
-//	their folders
+//	their directories
 //	checkpoint                   a record
 //	purge.reset, purge.gen       records, if there was a purge
 //

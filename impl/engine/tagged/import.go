@@ -31,7 +31,7 @@ type imported struct {
 //
 //	messages, each file synced     package segment
 //	bookmarks                      one table, synced
-//	names of both                  the folder of the generation
+//	names of both                  the generation's directory
 //	checkpoint                     a record
 //	marker                         a record, if there was a purge: complete
 //

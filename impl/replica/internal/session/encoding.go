@@ -7,7 +7,7 @@ import (
 	"purgelab/model/op"
 )
 
-// An entry is stored as a CBOR array, whose length tells a session from a producer.
+// An entry is stored as a CBOR array. Its length distinguishes a session from a producer.
 type (
 	storedSession struct {
 		_        struct{} `cbor:",toarray"`
