@@ -16,7 +16,7 @@ import (
 //	force    follows a seal, and begins the next incarnation from the reports so far
 //	rebuild  replaces one replica with a new member
 
-// operator is the state of the operator.
+// operator is the state of a simulated operator, who seals, forces and rebuilds partitions.
 type operator struct {
 	rand    *rand.Rand
 	repairs int // so far

@@ -14,14 +14,14 @@ import (
 // A batch that an unknown producer may send is appended again if a copy arrives after the producer
 // was evicted. Kafka allows that and a history does not, so such a batch is sent only once.
 
-// producers is the state of all producers.
+// producers is the state that all simulated Kafka producers share.
 type producers struct {
 	rand      *rand.Rand
 	ids       int64 // used so far
 	abandoned int   // batches that could not be sent again
 }
 
-// producer is the state of one of them.
+// producer is the state of one simulated Kafka producer.
 type producer struct {
 	id    int64
 	epoch int16 // even; stray batches use the odd ones

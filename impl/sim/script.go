@@ -48,7 +48,7 @@ type Mover interface {
 	Moved(from, to op.Partition, incarnation op.Incarnation)
 }
 
-// Call is one operation of one process, as a history records it.
+// Call is one operation of one client, as a history records it.
 type Call struct {
 	Client  int
 	Process int

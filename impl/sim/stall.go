@@ -11,7 +11,7 @@ import (
 // messages keep arriving. A leader is then deposed, or a snapshot withdrawn, between two steps that
 // are normally microseconds apart. Each run stalls after one kind of event.
 
-// stalls is the state of the stalls.
+// stalls schedules injected pauses in a replica's disk work.
 type stalls struct {
 	rand  *rand.Rand
 	after observe.Event // its Action and Asks
@@ -34,7 +34,8 @@ func (c *Cluster) initStalls() {
 	}
 }
 
-// noteStallPoint follows each event. Only a leader stalls after a commit.
+// noteStallPoint is called for each event, and may schedule a pause after it. After a commit,
+// only a leader pauses.
 func (c *Cluster) noteStallPoint(e *observe.Event) {
 	s := &c.stalls
 	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == c.trace.leader[e.Partition]) {

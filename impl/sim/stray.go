@@ -19,13 +19,14 @@ import (
 //   - malformed requests
 //   - polls with a size limit, also to a leader in the middle of a purge
 
-// strays is the state of the stray requests.
+// strays tracks the stale and malformed requests that clients send on purpose.
 type strays struct {
 	rand *rand.Rand
 	sent uint64
 }
 
-// remembered is how many mutations a client keeps: more than the batches that a replica keeps.
+// remembered is how many acknowledged mutations a client keeps for resending. It exceeds the
+// number of batches that a replica remembers.
 const remembered = 12
 
 // sequenceGap returns how many sequence numbers a client skips.
@@ -36,14 +37,14 @@ func (c *Cluster) sequenceGap() op.Sequence {
 	return op.Sequence(c.strays.rand.IntN(5) / 4)
 }
 
-// rememberForStrays follows a successful request.
+// rememberForStrays saves an acknowledged mutation, so that the client can resend it much later.
 func (c *Cluster) rememberForStrays(cl *client, r *op.Request) {
 	if c.o.Strays > 0 && (r.Session != 0 || ofProducer(r)) {
 		cl.acknowledged = append(cl.acknowledged[max(0, len(cl.acknowledged)+1-remembered):], r)
 	}
 }
 
-// maybeSendStray precedes an operation of a client.
+// maybeSendStray sometimes sends a stale or malformed request before a client's next operation.
 func (c *Cluster) maybeSendStray(cl *client) {
 	rand := c.strays.rand
 	if c.o.Strays == 0 || c.patient || len(cl.acknowledged) == 0 || rand.IntN(100) >= c.o.Strays {

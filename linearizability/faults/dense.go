@@ -65,8 +65,8 @@ var retriedSteps = []string{
 	"purge", "purge.switch", "purge.complete", "purge.reclaim", "transfer", "journal.compact", "replica",
 }
 
-// drawWriteErrors generates a fault that removes the leader while it has proposals that it cannot
-// commit.
+// drawWriteErrors generates a fault that fails one disk step a few times, so that other work
+// overtakes its retry.
 func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	rule := faultfs.New([]faultfs.Action{faultfs.FailBefore, faultfs.FailBefore, faultfs.FailAfter, faultfs.SyncForget}[r.IntN(4)])
 	rule.Label, rule.Nth, rule.Times = retriedSteps[r.IntN(len(retriedSteps))], 1+r.IntN(4), 1+r.IntN(2)
@@ -90,14 +90,15 @@ func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
 	}
 }
 
-// drawDeposal generates a replica that falls behind, like drawBehind, and half of the time loses
-// messages during its state transfer.
+// drawDeposal generates a fault that removes the leader while it has proposals that it cannot
+// commit.
 func drawDeposal(_ int, at int64, r *rand.Rand) []Fault {
 	deaf := Fault{At: at, For: 40, Kind: Partition, Replicas: []int{0}, OneWay: []string{"in", "in", "out"}[r.IntN(3)]}
 	return []Fault{deaf, {At: at + deaf.For, For: 5 + r.Int64N(50), Kind: ProcessCrash, Replicas: []int{0}}}
 }
 
-// drawLossyTransfer is drawBehind, half of the time with lost messages during the transfer.
+// drawLossyTransfer generates a replica that falls behind, like drawBehind, and half of the time
+// loses messages during its state transfer.
 func drawLossyTransfer(n int, at int64, r *rand.Rand) []Fault {
 	out := drawLaggingReplica(n, at, r)
 	if r.IntN(2) == 0 {

@@ -42,7 +42,8 @@ type copies struct {
 	ops      []op.Number
 }
 
-// executedAs notes an op, and reports whether the accepted copies account for all ops.
+// executedAs records that op n holds a copy of the request, and reports whether no more ops hold
+// one than copies were accepted.
 func (x *copies) executedAs(n op.Number) bool {
 	if !slices.Contains(x.ops, n) {
 		x.ops = append(x.ops, n)
@@ -50,13 +51,15 @@ func (x *copies) executedAs(n op.Number) bool {
 	return len(x.ops) <= x.accepted
 }
 
-// refused notes a refusal, and reports the same.
+// refused records that a copy of the request was refused, and reports whether the remaining
+// copies account for all ops that hold one.
 func (x *copies) refused() bool {
 	x.accepted--
 	return len(x.ops) <= x.accepted
 }
 
-// obligations are those of one replica while it leads one term.
+// obligations tracks what a leader still owes in its term, such as answers to the requests that
+// it has received.
 type obligations struct {
 	leader     Subject
 	term       uint64

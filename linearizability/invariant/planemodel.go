@@ -29,7 +29,7 @@ type planeSession struct {
 	reply meta.Reply
 }
 
-// deletion is that of a topic, with the highest incarnation that its name has had.
+// deletion records a topic's deletion, with the highest incarnation that its name has had.
 type deletion struct {
 	op          op.Number
 	incarnation op.Incarnation

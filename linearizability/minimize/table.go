@@ -26,7 +26,7 @@ type Row struct {
 	Runs       int `json:"runs,omitempty"` // candidates tested
 	// Scenario reports whether the minimized run can be converted to a scenario.
 	Scenario bool `json:"scenario,omitempty"`
-	// Replay parses the cells of a table line into a Row; it is the inverse of cells.
+	// Replay is the command that repeats the minimized run from its saved inputs.
 	Replay  string `json:"replay,omitempty"`
 	Trouble string `json:"trouble,omitempty"`
 	// Interrupted means that the row is incomplete.

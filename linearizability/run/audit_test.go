@@ -39,7 +39,8 @@ func TestProducersMeetEveryRule(t *testing.T) {
 	require.Equal(t, map[string]bool{"ok": true, "retry": true, "resumed": true, "mismatch": true, "stale-sequence": true, "session-expired": true}, seen)
 }
 
-// Every partition of the topic continues as a new one of the history.
+// When a topic is deleted and created again, each of its partitions continues as a new partition
+// of the history.
 func TestTopicCommandsRecreateAllPartitions(t *testing.T) {
 	r := requirePass(t, Settings{Seed: 1, Ops: 150, Partitions: 2, Recreate: 2, PurgeAck: "mixed", Tune: "topic-commands=1"})
 	require.Equal(t, 6, r.Partitions)
@@ -61,7 +62,8 @@ func someSeed(t *testing.T, s Settings, has func(*Result) bool) {
 	t.Errorf("no seed shows it: %s", s.Replay())
 }
 
-// Without faults, only an expired session of the plane makes a purge fail that has no timeout.
+// Sessions of the metadata plane expire when its table is small. Without faults, nothing else
+// makes a purge without a timeout fail.
 func TestPlaneSessionsExpire(t *testing.T) {
 	failedPurges := func(tune string) (n int) {
 		script := &workload.Script{}
@@ -123,7 +125,8 @@ func (m *tampered) Step(in replica.Input) (replica.Output, error) {
 	return out, err
 }
 
-// Clients' retries make up for each of these mistakes, so a run without an auditor passes.
+// The auditor catches lost and wrong answers. Clients' retries make up for them, so a run without
+// the auditor passes.
 func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 	everyTenthMutation := func(change func(out *replica.Output, i int)) func(*replica.Output) {
 		n := 0
@@ -159,7 +162,8 @@ func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 	}
 }
 
-// All replicas share this mistake, so comparing them shows nothing.
+// The auditor's model of the session table catches a wrong table size, which comparing replicas
+// cannot, because all share the mistake.
 func TestAuditorModelsTheSessionTable(t *testing.T) {
 	r, err := run(t.Context(), Settings{Seed: 1, Ops: 60, Tune: "sessions=4,audit=1"}, func(c replica.Config) (sim.Member, error) {
 		c.Sessions--

@@ -50,7 +50,8 @@ func TestDeletionDefectsAreCaughtOverStores(t *testing.T) {
 	}
 }
 
-// A store lags behind the acknowledged appends, so only the journal has those.
+// The checks catch checkpoint defects when messages are in a store, which lags, so that only the
+// journal has the latest acknowledged appends.
 func TestCheckpointDefectsAreCaughtOverStores(t *testing.T) {
 	for _, name := range []string{"checkpoint-before-sync", "compact-past-checkpoint"} {
 		caught := false

@@ -26,7 +26,8 @@ const (
 	exitPatience = time.Second
 )
 
-// exits tells a program that cannot handle a request from one that exits when its broker is down.
+// exits counts an adapter program's exits by kind of request, to distinguish one that cannot
+// handle a request from one that exits while its broker is down.
 type exits struct {
 	mu    sync.Mutex
 	kinds map[string]*exitCount

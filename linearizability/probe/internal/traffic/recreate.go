@@ -77,7 +77,7 @@ func (c *client) enter(ctx context.Context, o *foreign.Op) error {
 	}
 }
 
-// invoke needs the lock of the succession.
+// invoke records the call of a request. The caller must hold the lock of c.topics.
 func (c *client) invoke(o *foreign.Op) {
 	s := &c.topics
 	if o.F == foreign.RecreateTopic {
