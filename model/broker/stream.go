@@ -22,6 +22,7 @@ type streamModel struct {
 	nakked map[delivery][]int32
 	// truncations is empty unless the broker is Pulsar.
 	truncations activity
+	purgeOrder  purgeOrder
 	// vacant are the requested positions without a known message, sorted; only with Opaque.
 	vacant []int64
 	// repositions are the creations, deletions and seeks of each consumer.
@@ -129,6 +130,9 @@ func newStream(p *Partition) *streamModel {
 		}
 	}
 	m.truncations = p.activityOf(func(o *foreign.Op) bool { return p.Cursors && o.F == foreign.Purge && o.Ask.Key == "" })
+	if p.Cursors {
+		m.findSubscriptions()
+	}
 	if p.any((*foreign.Op).Repositions) {
 		m.repositions = map[string]activity{}
 		for _, key := range p.names {
@@ -305,12 +309,12 @@ func (m *streamModel) addPurge(s search.Step) {
 	for key := search.Key(1); int(key) < len(m.names); key++ {
 		if o.Ask.Key == "" || o.Ask.Key == m.names[key] {
 			s.Key = key
-			m.push(s, part{key: key})
+			m.pushPurge(s, part{key: key})
 		}
 	}
 	if o.Ask.Key == "" {
 		s.Key = search.Shared
-		m.push(s, part{phase: secondary})
+		m.pushPurge(s, part{phase: secondary})
 	}
 }
 

@@ -1,0 +1,71 @@
+package contract
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/broker"
+	"purgelab/model/search"
+)
+
+// truncatingWorld is Pulsar with three times as many purges.
+type truncatingWorld struct{ *streamWorld }
+
+func (w truncatingWorld) pick(r *rand.Rand, n int) (o foreign.Op) {
+	for range 3 {
+		if o = w.streamWorld.pick(r, n); o.F == foreign.Purge {
+			break
+		}
+	}
+	return o
+}
+
+func pulsarProblem(t *testing.T, ops []foreign.Op) *broker.Partition {
+	c := find(t, "pulsar")
+	rules, err := c.rules(&History{})
+	require.NoError(t, err)
+	return broker.New(rules, ops)
+}
+
+// unordered returns the problem without the order among the steps of purges.
+func unordered(p *broker.Partition) (free *search.Problem, changed bool) {
+	free = &search.Problem{Model: p.Model, Steps: slices.Clone(p.Steps)}
+	for i := range free.Steps {
+		if s := &free.Steps[i]; p.Ops[s.Op].F == foreign.Purge && s.After > 0 {
+			s.After, changed = 0, true
+		}
+	}
+	return free, changed
+}
+
+func TestOrderOfTruncationsChangesNoVerdict(t *testing.T) {
+	count := map[bool]int{}
+	for seed := range 15 * seedCount() {
+		r := rand.New(rand.NewPCG(seed, 6))
+		ops := live(truncatingWorld{newStreamWorld(true)}, r, 3, 15, 0.1*r.Float64())
+		for range r.IntN(6) {
+			damage(ops, r)
+		}
+		p := pulsarProblem(t, ops)
+		if free, changed := unordered(p); changed {
+			want := exhaustive(free)
+			require.Equal(t, want, exhaustive(&p.Problem), "seed %d%s", seed, listing(ops))
+			count[want]++
+		}
+	}
+	require.Positive(t, min(count[true], count[false]))
+}
+
+func TestOrderOfTruncationsSavesSteps(t *testing.T) {
+	p := pulsarProblem(t, live(newStreamWorld(true), rand.New(rand.NewPCG(1, 7)), 16, 200, 0))
+	limits := search.Limits{Steps: 1_000_000, Bytes: 1 << 30}
+	ordered := search.Fast(t.Context(), &p.Problem, limits, nil)
+	require.True(t, ordered.Linearizable)
+	free, _ := unordered(p)
+	limits.Steps = ordered.Steps
+	require.Error(t, search.Fast(t.Context(), free, limits, nil).Err)
+}

@@ -1,0 +1,55 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/model/search"
+)
+
+// A Pulsar purge has a step for each subscription that it moves, and a truncation one more,
+// which closes the ledgers. Many concurrent purges would make the search try every subset of
+// those steps, although most orders are equivalent.
+//
+// Let A and B be such steps with the same key, where A is called no later and returns no later
+// than B. If an order has B first, swapping them gives a valid order with the same states: both
+// intervals hold both instants; A may sample any end that B may; and B then takes the higher of
+// the two ends. So B may as well wait for A. The exception is a subscription that may not exist
+// yet, which a truncation can miss.
+
+// purgeOrder holds, for each key, the steps for which no other waits yet.
+type purgeOrder struct {
+	last map[search.Key][]int32
+	// exists is an instant by which a reply has shown the subscription.
+	exists map[search.Key]int64
+}
+
+func (m *streamModel) findSubscriptions() {
+	m.purgeOrder = purgeOrder{map[search.Key][]int32{}, map[search.Key]int64{search.Shared: 0}}
+	for i := range m.Ops {
+		o := &m.Ops[i]
+		if !granted(o) || o.Ask.Key == "" || o.F != foreign.Purge && !(consumes(o) && len(o.Answer.Records) > 0) {
+			continue
+		}
+		key := m.keys[o.Ask.Key]
+		if by, ok := m.purgeOrder.exists[key]; !ok || o.Return < by {
+			m.purgeOrder.exists[key] = o.Return
+		}
+	}
+}
+
+// pushPurge adds a step of a purge, after the concurrent one that returns last before it.
+func (m *streamModel) pushPurge(s search.Step, x part) {
+	if by, ok := m.purgeOrder.exists[s.Key]; !ok || s.Call <= by || s.Is(search.Optional) {
+		m.push(s, x)
+		return
+	}
+	last := slices.DeleteFunc(m.purgeOrder.last[s.Key], func(n int32) bool { return m.Steps[n].Return < s.Call })
+	for _, n := range last {
+		if a := &m.Steps[n]; a.Call <= s.Call && a.Return <= s.Return && (s.After == 0 || a.Return > m.Steps[s.After-1].Return) {
+			s.After = n + 1
+		}
+	}
+	last = slices.DeleteFunc(last, func(n int32) bool { return n == s.After-1 })
+	m.purgeOrder.last[s.Key] = append(last, m.push(s, x)-1)
+}
