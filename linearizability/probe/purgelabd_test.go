@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,7 +69,9 @@ func TestPurgelabd(t *testing.T) {
 		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	})
 	t.Run("wrong answers of the API fail", func(t *testing.T) {
-		testWrongAnswers(t, startBroker(t, options(t, 1, Server{Design: "advance"})))
+		o := startBroker(t, options(t, 1, Server{Design: "advance"}))
+		testWrongAnswers(t, o)
+		testSiblings(t, o)
 	})
 	t.Run("a missing program is a usage error", func(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
@@ -133,4 +136,22 @@ func testWrongAnswers(t *testing.T, o Options) {
 		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 		require.Contains(t, r.Reason, c.want)
 	}
+}
+
+// testSiblings probes a topic of two partitions directly, and through a proxy that applies the
+// purges of the first partition to the second.
+func testSiblings(t *testing.T, o Options) {
+	o.Settings, o.Duration, o.Clients = map[string]string{"partitions": "2"}, 300*time.Millisecond, 2
+	r := probeUntil(t, o, func(*Result) bool { return true })
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+
+	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs[0]})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.URL.Path = strings.Replace(r.URL.Path, "/partitions/0/purge", "/partitions/1/purge", 1)
+		server.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	o.Addrs = []string{proxy.Listener.Addr().String()}
+	r = probeUntil(t, o, func(*Result) bool { return false })
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 }

@@ -23,9 +23,9 @@ type broker struct {
 	// advance is set if the topic has that design, where a partition's session numbers its purges.
 	advance bool
 	// incarnation is the latest that the clients know.
-	incarnation atomic.Uint32
-	purges      atomic.Int64 // sent so far
-	issued      sync.Map     // each issuedSession so far
+	incarnation     atomic.Uint32
+	purges, appends atomic.Int64 // sent so far
+	issued          sync.Map     // each issuedSession so far
 
 	mu      sync.Mutex
 	idle    []*sessions
@@ -74,10 +74,14 @@ func (b *broker) uses(f target.Feature) bool { return !slices.Contains(b.Without
 
 // settings are the fields of the request that creates the topic.
 func (b *broker) settings() map[string]any {
-	if b.Server.Design == "" {
-		return map[string]any{}
+	fields := map[string]any{}
+	if b.Server.Design != "" {
+		fields["design"] = b.Server.Design
 	}
-	return map[string]any{"design": b.Server.Design}
+	if b.partitions() > 1 {
+		fields["partitions"] = b.partitions()
+	}
+	return fields
 }
 
 // call sends one request to a node, on a connection of its own.
@@ -100,10 +104,10 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	if err := errors.Join(b.call(ctx, 0, http.MethodGet, b.path, nil, &t), b.call(ctx, 0, http.MethodGet, "/v1/status", nil, &s)); err != nil {
 		return target.Profile{}, err
 	}
-	if len(t.Partitions) == 0 || t.Partitions[0].Incarnation == 0 {
+	if len(t.Partitions) <= b.probed() || t.Partitions[b.probed()].Incarnation == 0 {
 		return target.Profile{}, errors.New("the topic has no incarnation yet")
 	}
-	b.incarnation.Store(t.Partitions[0].Incarnation)
+	b.incarnation.Store(t.Partitions[b.probed()].Incarnation)
 	p := target.Profile{
 		Version:   fmt.Sprintf("purgelabd %s (%s, messages %s, bookmarks %s)", s.Version, t.Design, t.Messages, t.Bookmarks),
 		Semantics: "restart",
@@ -158,7 +162,7 @@ func (b *broker) statuses(ctx context.Context) []status {
 func (b *broker) Leader(ctx context.Context) (int, error) {
 	for node, s := range b.statuses(ctx) {
 		if slices.ContainsFunc(s.Topics, func(t topic) bool {
-			return t.Name == b.Topic && len(t.Partitions) > 0 && t.Partitions[0].Leader == s.ID
+			return t.Name == b.Topic && len(t.Partitions) > b.probed() && t.Partitions[b.probed()].Leader == s.ID
 		}) {
 			return node, nil
 		}

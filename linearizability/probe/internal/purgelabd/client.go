@@ -56,7 +56,7 @@ var temporary = []string{op.Transient.String(), op.NotLeader.String(), op.NotRea
 
 // final reports whether the server decided the request.
 func (r *reply) final() bool {
-	return r.Code != "" && r.Effect != "unknown" && !slices.Contains(temporary, r.Code)
+	return r.Code != "" && r.Effect != "unknown" && r.Effect != effectPartial && !slices.Contains(temporary, r.Code)
 }
 
 func (c *client) Close() {
@@ -67,13 +67,13 @@ func (c *client) Close() {
 func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
 	var r reply
 	var err error
+	if o.F == foreign.Append {
+		c.stirSiblings(ctx)
+	}
 	req := c.operation(o.F, fieldsOf(o))
 	switch mutates := o.Ask.AutoCommit || o.F != foreign.Poll && o.F != foreign.GetBookmark && o.F != foreign.ListOffsets; {
 	case o.F == foreign.Purge && c.uses(target.TopicPurge) && c.purges.Add(1)%2 == 0:
-		r, err = c.sendOnce(ctx, &c.sessions.purger, request{http.MethodPost, c.path + "/purge", map[string]any{}})
-		if len(r.Partitions) == 1 {
-			r.Position = r.Partitions[0].Position
-		}
+		r, err = c.purgeTopic(ctx)
 	case o.F == foreign.Purge && c.sessions.retries && !c.advance:
 		r, err = c.sendOnce(ctx, &c.sessions.purger, req)
 	case mutates && c.sessions.retries:
@@ -161,7 +161,7 @@ func (c *client) operation(f string, fields map[string]any) request {
 }
 
 func (c *client) bare(f string, fields map[string]any) request {
-	return request{http.MethodPost, c.path + "/partitions/0/" + f, fields}
+	return request{http.MethodPost, c.partitionPath(c.probed(), f), fields}
 }
 
 func fieldsOf(o *foreign.Op) map[string]any {

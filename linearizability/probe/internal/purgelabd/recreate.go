@@ -50,10 +50,10 @@ func (b *broker) Recreate(ctx context.Context) error {
 	if err != nil {
 		return refusal("creation of the topic", &r, err)
 	}
-	if len(r.Partitions) == 0 {
-		return errors.New("the new topic lists no partition")
+	if len(r.Partitions) <= b.probed() {
+		return errors.New("the new topic lists too few partitions")
 	}
-	b.incarnation.Store(uint32(r.Partitions[0].Incarnation))
+	b.incarnation.Store(uint32(r.Partitions[b.probed()].Incarnation))
 	if numbered { // a late retry must spare the successor, as the next requests show
 		if r, err := c.insist(ctx, deletion); !r.final() {
 			return err

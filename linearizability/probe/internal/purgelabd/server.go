@@ -24,6 +24,7 @@ var settings = []target.Setting{
 	{Name: "design", Help: "purge design of the topic, as --design", Values: []string{"default", "advance"}, Undrawn: []string{"ordered", "reset-record"}},
 	{Name: "file-kib", Help: "size at which journal and segment files roll", Values: []string{"0", "1", "16"}, Min: 1, Max: 1 << 20, Server: true},
 	{Name: "compact-ops", Help: "ops after which a journal is compacted", Values: []string{"0", "4", "100"}, Min: 1, Max: 1 << 20, Server: true},
+	{Name: "partitions", Help: "partitions of the topic; the history is that of the last", Values: []string{"0", "2", "4"}, Min: 2, Max: 16},
 }
 
 // compaction is so eager that a node which misses a moment of traffic needs a state transfer.

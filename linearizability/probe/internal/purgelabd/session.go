@@ -145,7 +145,11 @@ func (c *client) repeat(ctx context.Context, s *session) error {
 func (r *reply) summary() string {
 	switch {
 	case len(r.Partitions) > 0:
-		return r.Code + " " + r.Partitions[0].Position
+		summary := r.Code
+		for _, p := range r.Partitions {
+			summary += " " + p.Position
+		}
+		return summary
 	case r.Position != "":
 		return r.Code + " " + r.Position
 	}

@@ -1,0 +1,65 @@
+package purgelabd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+)
+
+// The history is that of the topic's last partition. The others get appends and purges that it
+// does not record, so the checker finds any effect that they have on that partition, and a
+// purge of the topic that misses it.
+
+const (
+	// One in siblingShare appends follows a request to another partition, and one in
+	// siblingPurgeShare of those is a purge.
+	siblingShare, siblingPurgeShare = 2, 4
+	// effectPartial is the effect of a topic's purge that failed on some partitions.
+	effectPartial = "partial"
+)
+
+// partitions is the number of the topic's partitions, and probed the index of the recorded one.
+func (b *broker) partitions() int { return max(b.Settings.Int("partitions"), 1) }
+func (b *broker) probed() int     { return b.partitions() - 1 }
+
+func (b *broker) partitionPath(partition int, f string) string {
+	return fmt.Sprintf("%s/partitions/%d/%s", b.path, partition, f)
+}
+
+// stirSiblings sometimes sends a request to another partition, and ignores its outcome. It uses a
+// connection of its own, because that partition may have another leader.
+func (c *client) stirSiblings(ctx context.Context) {
+	turn := int(c.appends.Add(1))
+	if c.probed() == 0 || turn%siblingShare != 0 {
+		return
+	}
+	turn /= siblingShare
+	f, fields := foreign.Append, map[string]any{"payloads": []string{"sibling"}}
+	if turn%siblingPurgeShare == 0 {
+		f, fields = foreign.Purge, map[string]any{}
+	}
+	other := &client{broker: c.broker, http: target.NewHTTP(c.Addrs[c.node%len(c.Addrs)], c.TLS)}
+	defer func() { other.http.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout/4)
+	defer cancel()
+	_, _ = other.send(ctx, request{http.MethodPost, c.partitionPath(turn/siblingPurgeShare%c.probed(), f), fields})
+}
+
+// purgeTopic purges all partitions, and returns the reply as one of the recorded partition.
+func (c *client) purgeTopic(ctx context.Context) (reply, error) {
+	r, err := c.sendOnce(ctx, &c.sessions.purger, request{http.MethodPost, c.path + "/purge", map[string]any{}})
+	if err != nil {
+		return r, err
+	}
+	if len(r.Partitions) != c.partitions() {
+		return reply{}, &target.Violation{
+			Promise: "a topic's purge covers every partition",
+			Reason:  fmt.Sprintf("incomplete purge: the reply lists %d of %d partitions", len(r.Partitions), c.partitions()),
+		}
+	}
+	r.Position = r.Partitions[c.probed()].Position
+	return r, nil
+}
