@@ -19,6 +19,8 @@ type consumerRequests struct {
 	acksAll int64
 	// blindUntil is the last instant at which a poll may have got messages that nobody saw.
 	blindUntil highWater
+	// cleared is the activity of the purges that move the consumer past unacknowledged messages.
+	cleared activity
 	// drained are the polls of settled periods that found no further message.
 	drained []int32
 }
@@ -40,6 +42,9 @@ func (m *streamModel) checkAckWait() {
 func (m *streamModel) requestsOf(key string) *consumerRequests {
 	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message]int64{}, acksAll: history.Never}
 	c.blindUntil = highWater(m.activityOf(func(o *foreign.Op) bool { return o.Ask.Key == key && isBlind(o) }))
+	c.cleared = m.activityOf(func(o *foreign.Op) bool {
+		return m.Cursors && o.F == foreign.Purge && (o.Ask.Key == "" || o.Ask.Key == key)
+	})
 	for _, i := range m.effectiveByCall(func(o *foreign.Op) bool { return o.Ask.Key == key && !refused(o) }) {
 		o, first := &m.Ops[i], c.acks
 		switch {
@@ -90,7 +95,7 @@ func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, 
 			}
 		}
 		since := foreign.Op{Call: m.Ops[last].Call, Return: o.Return}
-		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) {
+		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) && !c.cleared.overlaps(&since) {
 			m.report(NotRedelivered, m.lastReader(got), by(got.append, last, i),
 				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", foreign.Printable(c.key), got)
 			return

@@ -38,7 +38,7 @@ type Contract struct {
 
 	base      broker.Rules
 	strict    bool            // it is the contract of docs/contract.md
-	limited   bool            // it defines Limits
+	limited   bool            // it defines the Limits that remove messages
 	functions []string        // the operations that it defines
 	allowed   map[string]bool // by name
 }

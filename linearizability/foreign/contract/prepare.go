@@ -102,13 +102,12 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 		Messages: int64(c.Limits.Messages), Bytes: int64(c.Limits.Bytes), PerSubject: int(c.Limits.PerSubject),
 		PaddedTo: int64(c.Limits.PaddedTo), MessageOverhead: int64(c.Limits.MessageOverhead), AppendOverhead: int64(c.Limits.AppendOverhead),
 	}
-	switch {
-	case c.Limits == history.Limits{}:
-	case !c.limited:
-		err = fmt.Errorf("only nats and kafka define them; under %s, use --allow retention", c.Name)
+	switch removes := c.Limits != (history.Limits{AckWait: c.Limits.AckWait}); {
 	case c.Limits.AckWait != "" && c.base.Kind != broker.Stream:
 		err = fmt.Errorf("%s has no ack_wait", c.Name)
-	case c.allows(retention) && c.Limits != history.Limits{AckWait: c.Limits.AckWait}:
+	case removes && !c.limited:
+		err = fmt.Errorf("only nats and kafka define those that remove messages; under %s, use --allow retention", c.Name)
+	case removes && c.allows(retention):
 		err = errors.New("the allowance retention excuses every removal, so use one or the other")
 	case l.Bytes == 0 && l.PaddedTo+l.MessageOverhead+l.AppendOverhead > 0:
 		err = errors.New("padded_to and the overheads need the limit bytes")

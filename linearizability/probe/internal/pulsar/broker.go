@@ -14,10 +14,11 @@ import (
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/maven"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
 )
 
 // Target is Pulsar standalone.
-var Target = target.Target{Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries}, Launch: launch, Open: open}
+var Target = target.Target{Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries, acks}, Launch: launch, Open: open}
 
 var ledgerEntries = target.Setting{
 	Name: "ledger-entries", Help: "messages after which a ledger is closed; by default 20",
@@ -107,7 +108,9 @@ func open(config target.Config) (target.Broker, error) {
 	return b, nil
 }
 
-func (b *broker) dial() *client { return &client{broker: b, http: target.NewHTTP(b.Addrs[0], b.TLS)} }
+func (b *broker) dial() *client {
+	return &client{broker: b, http: target.NewHTTP(b.Addrs[0], b.TLS), ids: map[op.Payload][]byte{}, acked: map[string]bool{}}
+}
 
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	p := target.Profile{
@@ -116,6 +119,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		Features:  []target.Feature{target.PollFirst, target.PollNext, target.Purge, target.PurgeKey},
 		MaxAppend: 1,
 	}
+	b.describeAcks(&p)
 	if !b.Local {
 		p.Allow = append(p.Allow, "retention") // by default, consumed ledgers are removed
 	}

@@ -26,13 +26,15 @@ type client struct {
 	*broker
 	http     *target.HTTP
 	producer *websocket.Conn
-	// newest is the message that every poll should reach, or "". The client acknowledges
-	// nothing, so a subscription delivers it each time.
+	// newest is the message that every poll should reach, or "". A subscription delivers it
+	// each time, unless it is in acked.
 	newest op.Payload
+	acked  map[string]bool
+	ids    map[op.Payload][]byte // of the messages that subscriptions have delivered
 }
 
 // Expect implements target.Streaming.
-func (c *client) Expect(newest op.Payload) { c.newest = newest }
+func (c *client) Expect(newest op.Payload) { c.newest, c.acked = newest, map[string]bool{} }
 
 // frame is a message of the WebSocket API: a publish result or a delivery.
 type frame struct {
@@ -70,7 +72,7 @@ func (c *client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 }
 
 func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
-	if o.F != foreign.Poll {
+	if o.F != foreign.Poll && o.F != foreign.Settle {
 		c.newest = ""
 	}
 	switch ask := &o.Ask; {
@@ -80,10 +82,21 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 		return answer, c.admin(ctx, http.MethodDelete, "/truncate", nil)
 	case o.F == foreign.Purge:
 		return answer, c.admin(ctx, http.MethodPost, "/subscription/"+ask.Key+"/skip_all", nil)
+	case o.F == foreign.Settle:
+		return answer, c.acknowledge(ctx, ask)
 	case ask.Strategy == op.First:
-		return c.receive(ctx, "reader/"+c.path+"?messageId=earliest", int(*ask.Max))
+		conn, err := c.socket(ctx, "reader/"+c.path+"?messageId=earliest")
+		if err != nil {
+			return answer, err
+		}
+		defer conn.CloseNow()
+		return c.receive(ctx, conn, ask)
 	default:
-		return c.consume(ctx, ask.Key, int(*ask.Max))
+		err = c.attached(ctx, ask.Key, func(conn *websocket.Conn) (err error) {
+			answer, err = c.receive(ctx, conn, ask)
+			return err
+		})
+		return answer, err
 	}
 }
 
@@ -102,37 +115,36 @@ func (c *client) publish(ctx context.Context, payload op.Payload) (answer foreig
 	return answer, err
 }
 
-// consume attaches an exclusive consumer for one poll, so that no message waits in a
-// receiver queue between two polls. It sends no acks, because the API does not confirm them.
-func (c *client) consume(ctx context.Context, key string, limit int) (foreign.Answer, error) {
+// attached attaches an exclusive consumer for one request, so that no message waits in a
+// receiver queue between two polls.
+func (c *client) attached(ctx context.Context, key string, f func(*websocket.Conn) error) error {
 	select {
 	case c.turns[key] <- struct{}{}:
 		defer func() { <-c.turns[key] }()
 	case <-ctx.Done():
-		return foreign.Answer{}, target.NoEffect(errBusy)
+		return target.NoEffect(errBusy)
 	}
 	for {
-		answer, err := c.receive(ctx, "consumer/"+c.path+"/"+key+"?subscriptionType=Exclusive", limit)
+		conn, err := c.socket(ctx, "consumer/"+c.path+"/"+key+"?subscriptionType=Exclusive")
+		if err == nil {
+			defer conn.CloseNow()
+			return f(conn)
+		}
 		if !errors.Is(err, errBusy) {
-			return answer, err
+			return err
 		}
 		time.Sleep(5 * time.Millisecond) // the broker is still detaching the previous consumer
 	}
 }
 
-// receive opens a consumer or a reader, takes up to limit messages and closes it.
-func (c *client) receive(ctx context.Context, path string, limit int) (foreign.Answer, error) {
+// receive takes the messages of a poll from a consumer or a reader.
+func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *foreign.Ask) (foreign.Answer, error) {
 	answer := foreign.Answer{Records: []foreign.Record{}}
-	conn, err := c.socket(ctx, path)
-	if err != nil {
-		return answer, err
-	}
-	defer conn.CloseNow()
 	silence := quiet
-	if c.newest != "" {
+	if c.newest != "" && !c.acked[ask.Key] {
 		silence = patient
 	}
-	for len(answer.Records) < limit {
+	for len(answer.Records) < int(*ask.Max) {
 		var m frame
 		wait, cancel := context.WithTimeout(ctx, silence)
 		err := wsjson.Read(wait, conn, &m)
@@ -148,6 +160,9 @@ func (c *client) receive(ctx context.Context, path string, limit int) (foreign.A
 			return answer, err
 		}
 		answer.Records = append(answer.Records, foreign.Record{At: at, Payload: op.Payload(m.Payload)})
+		if ask.Key != "" && c.Settings[acks.Name] != "" {
+			c.ids[op.Payload(m.Payload)] = m.MessageID
+		}
 		if op.Payload(m.Payload) == c.newest {
 			silence = quiet
 		}

@@ -24,6 +24,8 @@ func (b *broker) Explain(o *foreign.Op) string {
 		return fmt.Sprintf("`DELETE /admin/v2/%s/truncate`", b.path)
 	case o.F == foreign.Purge:
 		return fmt.Sprintf("`POST /admin/v2/%s/subscription/%s/skip_all`", b.path, ask.Key)
+	case o.F == foreign.Settle:
+		return fmt.Sprintf("Attach a consumer to `%s`, acknowledge `%s`, and wait until `internalStats` shows that", ask.Key, ask.Payloads[0])
 	case o.F != foreign.Poll:
 		return ""
 	case ask.Strategy == op.First:

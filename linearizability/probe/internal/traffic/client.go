@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/foreign"
@@ -145,7 +146,9 @@ func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
 	}
 	if pull && (c.profile.Has(target.Acks) || c.profile.Has(target.Channels)) {
 		for _, r := range o.Answer.Records {
-			c.held = append(c.held, delivery{o.Ask.Key, r.Payload})
+			if d := (delivery{o.Ask.Key, r.Payload}); c.profile.AckWait == 0 || !slices.Contains(c.held, d) {
+				c.held = append(c.held, d)
+			}
 		}
 	}
 	c.generator.learn(o)
