@@ -85,7 +85,7 @@ func DescribeReply(r *op.Request, a *op.Reply) string {
 		position = fmt.Sprint(a.Position.Offset)
 	}
 	switch {
-	case hasBounds(a.Code):
+	case a.Code.HasBounds():
 		return fmt.Sprintf("%s, i%d:g%d [%d, %d)", a.Code, a.Position.Incarnation, a.Position.Generation, a.Start, a.End)
 	case a.Code == op.Gone:
 		return fmt.Sprintf("gone, %d records at %s", a.Count, position)

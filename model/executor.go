@@ -62,7 +62,7 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	case o.Partial:
 		w.Position, w.Start, w.End = got.Position, got.Start, got.End
 	case !e.bare || got.Position.Incarnation != 0:
-	case hasBounds(want.Code) || o.Request.Kind == op.Purge && e.sem.Numbering == Restart:
+	case want.Code.HasBounds() || o.Request.Kind == op.Purge && e.sem.Numbering == Restart:
 		w.Position = got.Position
 	default:
 		w.Position = op.Position{Offset: want.Position.Offset}

@@ -18,16 +18,6 @@ func ChoiceOf(r *op.Request, got *op.Reply) Choice {
 	return c
 }
 
-// hasBounds reports whether a reply with code c carries the incarnation, generation, start
-// and end of the log.
-func hasBounds(c op.Code) bool {
-	switch c {
-	case op.OffsetOutOfRange, op.InvalidOffset, op.StaleGeneration, op.StaleIncarnation, op.Mismatch:
-		return true
-	}
-	return false
-}
-
 // Differs describes the first field in which got differs from the model's reply want, or
 // returns "" if they match. It ignores fields that do not apply to the operation and the
 // reply code.
@@ -43,7 +33,7 @@ func Differs(r *op.Request, want, got *op.Reply) string {
 		// not checked.
 	case r.Kind == op.NewIncarnation && want.Agreed != got.Agreed:
 		return fmt.Sprintf("the agreed position is %[2]s, but can be at most %[1]s", want.Agreed, got.Agreed)
-	case hasBounds(want.Code) || r.Kind == op.NewIncarnation:
+	case want.Code.HasBounds() || r.Kind == op.NewIncarnation:
 		position = true
 		if want.Start != got.Start {
 			return fmt.Sprintf("the reply shows start offset %[2]d, but the log starts at %[1]d", want.Start, got.Start)

@@ -17,7 +17,7 @@ func omittedFields(ops []Operation) (bare, untimed bool) {
 		if a == nil || ops[i].Partial {
 			continue
 		}
-		positions := hasBounds(a.Code) || r.Kind == op.NewIncarnation
+		positions := a.Code.HasBounds() || r.Kind == op.NewIncarnation
 		if !positions {
 			untimed = untimed && a.Timestamp == 0 && !slices.ContainsFunc(a.Records, func(m op.Record) bool { return m.Timestamp != 0 })
 			if a.Code == op.OK || a.Code == op.Gone {

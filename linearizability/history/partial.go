@@ -17,10 +17,4 @@ func HasPosition(kind op.Kind, p *op.Reply) bool {
 }
 
 // HasBounds reports whether an error reply with this code carries the log's start and end.
-func HasBounds(c op.Code) bool {
-	switch c {
-	case op.OffsetOutOfRange, op.InvalidOffset, op.StaleGeneration, op.StaleIncarnation, op.Mismatch:
-		return true
-	}
-	return false
-}
+func HasBounds(c op.Code) bool { return c.HasBounds() }

@@ -317,7 +317,7 @@ func (w *Workload) Learn(r *op.Request, reply *op.Reply, known bool, patience in
 	case op.Purge:
 		learnPurge(w, p, reply)
 	}
-	if hasBounds(reply.Code) {
+	if reply.Code.HasBounds() {
 		p.see(reply.Position, reply.Start, reply.End)
 	}
 }
@@ -343,14 +343,6 @@ func (w *Workload) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	w.keep(p, last)
 	p.id, p.latest, p.start, p.end = to, op.Position{Incarnation: incarnation}, 0, 0
 	p.race = 4 * w.o.Clients
-}
-
-func hasBounds(c op.Code) bool {
-	switch c {
-	case op.OffsetOutOfRange, op.InvalidOffset, op.StaleGeneration, op.StaleIncarnation, op.Mismatch:
-		return true
-	}
-	return false
 }
 
 // see updates the known bounds, unless they belong to an older generation.

@@ -412,6 +412,16 @@ func ParseCode(s string) (Code, error) {
 	return 0, fmt.Errorf("code %q: expected one of %v", s, codeNames)
 }
 
+// HasBounds reports whether an error reply with this code carries the incarnation, generation,
+// start and end of the log.
+func (c Code) HasBounds() bool {
+	switch c {
+	case OffsetOutOfRange, InvalidOffset, StaleGeneration, StaleIncarnation, Mismatch:
+		return true
+	}
+	return false
+}
+
 // Retriable tells whether the code promises that the request had no effect and
 // that asking again, perhaps another replica, may succeed.
 func (c Code) Retriable() bool { return c == Transient || c == NotLeader || c == NotReady }
