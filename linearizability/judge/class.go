@@ -5,22 +5,24 @@
 // package broker. Its other names are deprecated wrappers around the checker.
 package judge
 
+import "purgelab/model/broker"
+
 // Class names a kind of violation.
 type Class string
 
 // The classes that every log can show. Package broker has the full list.
 const (
-	LostAppend      Class = "lost append"
-	Duplicate       Class = "duplicate"
-	Gap             Class = "gap"
-	PositionReused  Class = "position reused"
-	WrongOrder      Class = "wrong order"
-	StaleRead       Class = "stale read"
-	PurgedReturned  Class = "purged message returned"
-	OldBookmark     Class = "bookmark of an older generation used"
-	FreshSkipped    Class = "fresh message skipped"
-	BookmarkRewound Class = "bookmark rewound"
-	StartBack       Class = "start moved back"
-	LatestRegressed Class = "latest regressed"
-	RetriedTwice    Class = "retry executed twice"
+	LostAppend      = Class(broker.LostAppend)
+	Duplicate       = Class(broker.Duplicate)
+	Gap             = Class(broker.Gap)
+	PositionReused  = Class(broker.PositionReused)
+	WrongOrder      = Class(broker.WrongOrder)
+	StaleRead       = Class(broker.StaleRead)
+	PurgedReturned  = Class(broker.PurgedReturned)
+	OldBookmark     = Class(broker.OldBookmark)
+	FreshSkipped    = Class(broker.FreshSkipped)
+	BookmarkRewound = Class(broker.BookmarkRewound)
+	StartBack       = Class(broker.StartBack)
+	LatestRegressed = Class(broker.LatestRegressed)
+	RetriedTwice    = Class(broker.RetriedTwice)
 )
