@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -183,7 +182,7 @@ func (r *bare) run(b *testing.B, calls []int) time.Duration {
 	begun := time.Now()
 	for _, c := range calls {
 		if c == syncCall {
-			require.NoError(b, syscall.Fdatasync(int(r.f.Fd())))
+			require.NoError(b, datasync(r.f))
 			continue
 		}
 		_, err := r.f.WriteAt(r.buf[:c], r.off)
