@@ -233,11 +233,10 @@ func (b *builder) addManifest(l Line) {
 // inferInstall replaces a crash with the install that was committed just before it. The install
 // already stops the replica, and its data directory is durable, so the crash changes nothing.
 func (b *builder) inferInstall(r *replicaState) {
-	staged, crash := b.local.staged, b.steps[r.crash].Line
-	b.steps = b.steps[:r.crash]
+	staged := b.local.staged
 	if !staged.complete {
-		b.add(inferredAt(crash, r.event(StageState, staged.op, r.generation)))
+		b.inferBeforeCrash(r, r.event(StageState, staged.op, r.generation))
 	}
-	b.add(inferredAt(crash, observe.Event{Action: CommitInstall, Op: staged.op, Generation: staged.generation}))
+	b.steps[r.crash] = inferredAt(b.steps[r.crash].Line, observe.Event{Action: CommitInstall, Op: staged.op, Generation: staged.generation})
 	b.local.staged = stagedSnapshot{}
 }

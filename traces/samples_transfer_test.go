@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"purgelab/impl/observe"
 )
 
@@ -86,21 +88,41 @@ var transferCorruptions = []corruption{
 // install.
 func TestUnreportedInstallIsAccepted(t *testing.T) { unreportedInstalls.RequireAccepted(t) }
 
-var unreportedInstalls = NewTraceSet(func(t *testing.T) (list []*Trace) {
+var unreportedInstalls = NewTraceSet(func(t *testing.T) []*Trace {
+	return []*Trace{
+		crashAtInstall(t, []observe.Action{CommitInstall}, PowerLoss),
+		crashAtInstall(t, []observe.Action{StageState, CommitInstall}, PowerLoss),
+	}
+})
+
+// The inferred install replaces only the crash, so an event between it and the Boot is still
+// rejected.
+func TestEventAfterUnreportedInstallIsRejected(t *testing.T) {
+	reports := servesWhileDown.Reports(t)
+	require.Len(t, reports, 1)
+	require.Len(t, reports[0].Rejections, 1)
+	require.Equal(t, Serve, reports[0].Rejections[0].Event.Action)
+	require.Equal(t, notRunning, reports[0].Rejections[0].Reason)
+}
+
+var servesWhileDown = NewTraceSet(func(t *testing.T) []*Trace {
+	return []*Trace{crashAtInstall(t, []observe.Action{CommitInstall}, PowerLoss, Serve)}
+})
+
+// crashAtInstall returns a sample without the unreported actions, and with the inserted ones at
+// the place of its CommitInstall.
+func crashAtInstall(t *testing.T, unreported []observe.Action, inserted ...observe.Action) *Trace {
 	tr := readSample(t, "testdata/accepted/state-taken.ndjson")
-	for _, untold := range [][]observe.Action{{CommitInstall}, {StageState, CommitInstall}} {
-		out := &Trace{Name: tr.Name, Header: tr.Header}
-		for _, l := range tr.Lines {
-			if l.Action == CommitInstall {
-				crash := l
-				crash.Event = observe.Event{Time: l.Time, Replica: l.Replica, Action: PowerLoss}
-				out.Lines = append(out.Lines, crash)
-			}
-			if !slices.Contains(untold, l.Action) {
-				out.Lines = append(out.Lines, l)
+	out := &Trace{Name: tr.Name, Header: tr.Header}
+	for _, l := range tr.Lines {
+		if l.Action == CommitInstall {
+			for _, a := range inserted {
+				out.Lines = append(out.Lines, Line{Number: l.Number, Event: observe.Event{Time: l.Time, Replica: l.Replica, Action: a}})
 			}
 		}
-		list = append(list, out)
+		if !slices.Contains(unreported, l.Action) {
+			out.Lines = append(out.Lines, l)
+		}
 	}
-	return list
-})
+	return out
+}

@@ -46,12 +46,19 @@ func Split(t *Trace) []Piece {
 }
 
 // appliesAnything reports whether a replica applies or filters an op, or installs a snapshot, in
-// the piece.
+// the piece. A Boot from the directory of a staged snapshot shows an unreported install.
 func appliesAnything(p *Piece) bool {
+	staged := map[int]string{} // by replica
 	for _, l := range p.Lines {
 		switch l.Action {
 		case Materialize, Filtered, PurgeComplete, CommitInstall, CopyState:
 			return true
+		case StageManifest:
+			staged[l.Replica] = l.Key
+		case Boot:
+			if l.Key != "" && l.Key == staged[l.Replica] {
+				return true
+			}
 		}
 	}
 	return false
