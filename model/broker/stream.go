@@ -168,9 +168,9 @@ func newStream(p *Partition) *streamModel {
 
 func (m *streamModel) Initial() []search.State { return m.initial }
 
-// canWait reports that a publish that nobody read can wait if the required step needs
-// neither a higher sequence nor more messages, and no purge of unknown outcome can remove
-// the message in between.
+// canWait reports whether a publish of unknown outcome, which nobody read, can be postponed past
+// the required step. It can if that step needs neither a higher sequence nor more messages, and
+// no purge of unknown outcome can remove the message in between.
 func (m *streamModel) canWait(from search.State, optional, required int32) bool {
 	s, i := from.(*streamState), m.Steps[required].Op
 	o, need := &m.Ops[i], m.neededEnd(i)
@@ -185,7 +185,7 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	return len(s.selectLive(0, infinite, o.Ask.Subject, math.MaxInt)) >= int(*o.Answer.Count)+keep(o)
 }
 
-// neededEnd is the range in which the end lies when an operation takes effect.
+// neededEnd returns the range in which the stream's end must lie when an operation takes effect.
 func (m *streamModel) neededEnd(i int32) span {
 	o := &m.Ops[i]
 	need := atLeast(0)

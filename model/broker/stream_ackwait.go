@@ -71,7 +71,8 @@ func calledBy(first map[*message]int64, m *message, instant int64) bool {
 	return ok && call <= instant
 }
 
-// checkEarlyRedelivery takes the polls of a consumer that got a message, by call.
+// checkEarlyRedelivery reports a message that was redelivered before its ack wait had passed,
+// without a nak. polls are the consumer's polls that got the message, in call order.
 func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
 	for n := 1; n < len(polls) && !m.Redelivery; n++ { // a crash may also forget a delivery
 		both := foreign.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
@@ -81,7 +82,8 @@ func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, po
 	}
 }
 
-// checkMissingRedelivery needs a later read that shows that the message was still stored.
+// checkMissingRedelivery reports an unacknowledged message that was not redelivered after its ack
+// wait, although a later read shows that it was still stored.
 func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, polls []int32) {
 	for _, i := range m.calledAfter(c.drained, m.Ops[polls[0]].Return) {
 		o := &m.Ops[i]

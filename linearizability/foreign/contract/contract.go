@@ -82,7 +82,7 @@ var (
 	queueFunctions = []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge, foreign.RecreateTopic}
 )
 
-// Contracts lists them; the first is the default.
+// Contracts lists the built-in contracts. The first is the default.
 var Contracts = []Contract{
 	{
 		Name:      "restart",
@@ -164,7 +164,7 @@ func Names() []string {
 	return out
 }
 
-// OptionNames lists every weaker promise once.
+// OptionNames lists the allowances of all contracts, each once.
 func OptionNames() []string {
 	var out []string
 	for _, c := range Contracts {
@@ -177,7 +177,7 @@ func OptionNames() []string {
 	return out
 }
 
-// Find is the contract of a name.
+// Find returns the contract with the given name.
 func Find(name string) (Contract, error) {
 	for _, c := range Contracts {
 		if c.Name == name {
@@ -187,7 +187,7 @@ func Find(name string) (Contract, error) {
 	return Contract{}, fmt.Errorf("semantics %q: expected one of %s", name, strings.Join(Names(), ", "))
 }
 
-// Weaken is the contract for a system that gives weaker promises, by their names.
+// Weaken returns the contract with the named allowances added.
 func (c Contract) Weaken(names []string) (Contract, error) {
 	c.allowed = map[string]bool{}
 	for _, name := range names {
