@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"purgelab/linearizability/batch"
@@ -16,7 +17,6 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
 )
 
 const (
@@ -97,9 +97,17 @@ func (p *probe) reproduce(ctx context.Context) error {
 	p.say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
 	v, replays := p.result.firstViolation(), newReplayer(p)
 	defer replays.close()
+	var mu sync.Mutex
+	class, seen := string(v.Class), map[string]check.Violation{}
 	shrinker := script.Shrinker{Jobs: replays.jobs(), FixedNodes: !p.local() || p.external(), Fails: func(ctx context.Context, s *script.Script) bool {
 		replayed := replays.shared(ctx, s)
-		return replayed != nil && replayed.shows(string(v.Class))
+		if replayed == nil || !replayed.shows(class) {
+			return false
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		seen[s.Key()] = replayed.firstViolation()
+		return true
 	}}
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
@@ -109,16 +117,17 @@ func (p *probe) reproduce(ctx context.Context) error {
 		p.warn("no replay showed the violation again, so %s holds the whole workload", ScriptFile)
 		return p.writeScript(whole, &Reproduction{Cause: causeOf(whole, v)})
 	}
-	s = shrinker.Shrink(limited, s).Renamed()
-	// With all reads, scripts of one bug show the same violation first.
-	if complete := *s; len(s.Without) > 0 {
-		complete.Without = nil
-		if replayed := replays.shared(ctx, &complete); replayed != nil && replayed.Verdict == verdict.Fail {
-			s, v = &complete, replayed.firstViolation()
-		}
+	s = shrinker.Shrink(limited, s)
+	// One bug can show as several violations. If a part of the script fails in any way, with
+	// any read, the whole is no evidence of a second bug.
+	class = ""
+	complete := *s
+	if complete.Without = nil; len(s.Without) > 0 && shrinker.Fails(ctx, &complete) {
+		s = &complete
 	}
+	s = shrinker.Shrink(limited, s)
 	replays.close()
-	return p.confirm(ctx, replays, s, v)
+	return p.confirm(ctx, replays, s.Renamed(), seen[s.Key()])
 }
 
 // confirm replays a script on new brokers. If fewer than all of those fail, it replays more.

@@ -32,7 +32,7 @@ type Sweep struct {
 	Options
 	From, To uint64
 	// Jobs is the number of probes at a time. 0 selects one for a running broker and for one
-	// that is slow to start, and otherwise two for each core.
+	// that is slow to start, and otherwise three for each core, because probes mostly wait.
 	Jobs int
 	// TimeLimit, if not 0, is the time after which no further probe begins.
 	TimeLimit time.Duration
@@ -102,7 +102,7 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	}
 	jobs := w.Jobs
 	if jobs == 0 {
-		if jobs = min(2*batch.Jobs(0), MaxJobs); first.target.SlowStart || !first.local() {
+		if jobs = min(3*batch.Jobs(0), MaxJobs); first.target.SlowStart || !first.local() {
 			jobs = 1
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"purgelab/linearizability/probe/internal/powerfs"
 )
 
 // Process is a child in a process group of its own. Signals reach its children too, and a
@@ -31,7 +33,7 @@ func StartPiped(command Command, dir, log string, stdin, stdout *os.File) (*Proc
 	if stdin != nil {
 		cmd.Stdin, cmd.Stdout = stdin, stdout
 	}
-	if err := cmd.Start(); err != nil {
+	if err := powerfs.BetweenMounts(cmd.Start); err != nil {
 		return nil, err
 	}
 	p := &Process{cmd, make(chan struct{})}

@@ -128,7 +128,7 @@ func (n *Nemesis) Heal(ctx context.Context) error {
 	}
 	n.active = nil
 	err := a.heal(ctx)
-	a.To = n.now()
+	a.To, n.purges = n.now(), n.Recorder.Counts().Purges
 	n.Record(a.Event)
 	return err
 }

@@ -30,6 +30,8 @@ type Nemesis struct {
 	Faults []string
 	// Interval is the mean time from the broker's recovery to the next fault.
 	Interval time.Duration
+	// AfterPurge delays each fault until a purge has been acknowledged since the recovery.
+	AfterPurge bool
 	// FaultCommand and HealCommand are the shell commands of the fault "command".
 	FaultCommand, HealCommand string
 	Logs                      string
@@ -45,6 +47,7 @@ type Nemesis struct {
 	active  *active // nil while no fault is active
 	victims []int   // the nodes of the latest fault
 	wiped   bool
+	purges  int // acknowledged before the latest heal
 	turn    int
 	// calm is what remains of the time before the next fault, or 0 if it is not drawn yet.
 	calm time.Duration
@@ -54,7 +57,7 @@ type Nemesis struct {
 // due, but is healed at once after stop. When ctx is done, Run does not wait for a node to
 // shut down. The next call continues the sequence of faults.
 func (n *Nemesis) Run(ctx, stop, due context.Context) error {
-	for ; n.awaitRecovery(due) && n.awaitTurn(due); n.turn++ {
+	for ; n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
 		if len(n.Faults) == 0 {
 			continue
 		}
@@ -63,6 +66,16 @@ func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 		}
 	}
 	return n.restartExited()
+}
+
+// awaitPurge returns false if due is done first.
+func (n *Nemesis) awaitPurge(due context.Context) bool {
+	for n.AfterPurge && len(n.Faults) > 0 && n.Recorder.Counts().Purges <= n.purges {
+		if !traffic.Sleep(due, 5*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // awaitTurn waits for Interval on average. It returns false if due is done first.

@@ -36,6 +36,17 @@ type Disk struct {
 	failed  int
 }
 
+// mounting is held during a mount. The FUSE library then opens a file on the disk without
+// O_CLOEXEC, and a child process that inherited it would keep the disk busy.
+var mounting sync.RWMutex
+
+// BetweenMounts calls f, which starts a process, while no disk is being mounted.
+func BetweenMounts(f func() error) error {
+	mounting.RLock()
+	defer mounting.RUnlock()
+	return f()
+}
+
 // Available reports whether this machine can mount a disk.
 var Available = sync.OnceValue(func() bool {
 	dir, err := os.MkdirTemp("", "purgelab-probe-")

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -63,4 +64,32 @@ func TestOnlySyncedChangesSurvive(t *testing.T) {
 		"synced/log": "after", "synced/new": "before", "synced/purged/1": "before",
 		"unsynced/log": "before", "unsynced/old": "before", "unsynced/segments/1": "before", "unsynced/bookmark": "before",
 	}, found)
+}
+
+func TestAFailedFsyncSavesNothing(t *testing.T) {
+	dir := t.TempDir()
+	d, err := Mount(dir)
+	if errors.Is(err, ErrUnavailable) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, d.Unmount()) })
+	name := filepath.Join(dir, "log")
+	require.NoError(t, os.WriteFile(name, []byte("before"), 0o644))
+	require.NoError(t, d.Sync())
+
+	d.FailFsyncs(true)
+	require.NoError(t, os.WriteFile(name, []byte("after"), 0o644))
+	for _, path := range []string{name, dir} {
+		f, err := os.Open(path)
+		require.NoError(t, err)
+		require.ErrorIs(t, f.Sync(), syscall.EIO)
+		require.NoError(t, f.Close())
+	}
+	require.Equal(t, 2, d.FailFsyncs(false))
+	_, err = d.LosePower(rand.New(zeros{}))
+	require.NoError(t, err)
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	require.Equal(t, "before", string(text))
 }

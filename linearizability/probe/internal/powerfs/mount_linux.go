@@ -20,6 +20,8 @@ import (
 )
 
 func (d *Disk) mount() error {
+	mounting.Lock()
+	defer mounting.Unlock()
 	// All changes pass through the kernel, so its caches stay valid until the unmount.
 	forever := 24 * time.Hour
 	server, err := fs.Mount(d.dir, &directory{inode: inode{disk: d}}, &fs.Options{

@@ -195,7 +195,9 @@ func (p *parser) request(s *Step, args []string) (err error) {
 		switch {
 		case !isField:
 			payloads, err = append(payloads, arg), p.message(s, op.Payload(arg))
-		case twice || text == "" || name == "payloads":
+		case !slices.Contains(requestFields, name):
+			err = fmt.Errorf("unknown field %q; the fields are %s", name, strings.Join(requestFields, ", "))
+		case twice || text == "":
 			err = fmt.Errorf("expected each field once, as NAME=VALUE, not %q", arg)
 		case name == "at" && reference.MatchString(text):
 			s.At, err = p.reference(text)
@@ -220,8 +222,9 @@ func (p *parser) request(s *Step, args []string) (err error) {
 	if s.Ask, err = decodeAsk(s.Verb, value); err != nil {
 		return err
 	}
+	fields := s.fields()
 	for _, name := range given {
-		if _, known := s.fields()[name]; !known || !slices.Contains(requestFields, name) {
+		if _, known := fields[name]; !known {
 			return fmt.Errorf("%s=%v has no meaning for %s", name, value[name], s.name())
 		}
 	}

@@ -1,0 +1,131 @@
+package probe
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/verdict"
+)
+
+// mockTarget adds a target whose topics are mock streams. With the setting blocks=small they
+// ignore the keep of a purge. They cut a payload after 200 bytes.
+func mockTarget(t *testing.T) Options {
+	before := targets
+	t.Cleanup(func() { targets = before })
+	targets = append(before[:len(before):len(before)], target.Target{
+		Name: "mock", Settings: []Setting{{Name: "blocks", Values: []string{"default", "small"}}},
+		Open: func(c target.Config) (target.Broker, error) {
+			m := mock{Profile: subjectProfile()}
+			if m.Version = "mock `1`\x1b[2J"; c.Settings["blocks"] == "small" {
+				m.quirks = []string{"ignores-keep"}
+			}
+			stream := &mockStream{mock: m}
+			return &mockBroker{profile: m.Profile, do: func(connection int, o *foreign.Op) (foreign.Answer, error) {
+				for i, p := range o.Ask.Payloads {
+					o.Ask.Payloads[i] = p[:min(len(p), 200)]
+				}
+				return stream.do(connection, o)
+			}}, nil
+		},
+	})
+	o := testOptions(t, "mock")
+	o.Addrs, o.Duration, o.Rate, o.Clients = []string{"localhost:1"}, 60*time.Millisecond, 1000, 1 // nothing connects
+	o.Fixed, o.ShrinkTimeout = []string{"duration", "rate", "clients"}, time.Minute
+	return o
+}
+
+func TestSweepSeparatesTwoBugs(t *testing.T) {
+	o := mockTarget(t)
+	o.Vary = true
+	w := Sweep{Options: o, From: 1, To: 24, Jobs: 4}
+	r, err := w.Run(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Equal(t, 24, r.Probes)
+	require.Positive(t, r.Passed)
+
+	causes, failed := map[string]*Reproduction{}, 0
+	for _, g := range r.Groups {
+		require.True(t, g.Reproduced, g.Title())
+		causes[strings.Join(g.Settings, " ")], failed = g.Scripts[0], failed+len(g.Seeds)
+	}
+	require.Equal(t, r.Probes, r.Passed+failed+len(r.Undecided))
+	require.Len(t, causes, 2)
+	require.Equal(t, []string{"purge keep"}, causes["blocks"].Purges)
+	require.Empty(t, causes["payload-bytes"].Purges)
+	kept, err := filepath.Glob(filepath.Join(o.Out, "seed-*"))
+	require.NoError(t, err)
+	require.Len(t, kept, r.Probes-r.Passed)
+	var stored SweepResult
+	require.NoError(t, json.Unmarshal(readFile(t, o.Out, SweepFile), &stored))
+	require.Equal(t, *r, stored)
+
+	found := causes["blocks"]
+	require.LessOrEqual(t, found.Steps, 3)
+	require.Equal(t, found.Replays, found.Reproduced)
+	report := string(readFile(t, found.Report))
+	require.Contains(t, report, "`purge keep 1` → ")
+	require.Contains(t, report, "# `mock '1'\\x1b[2J`: ")
+
+	replay := o
+	replay.Vary, replay.ShrinkTimeout, replay.Replay, replay.Out = false, 0, found.Script, t.TempDir()
+	require.Equal(t, verdict.Fail, run(t, replay).Verdict)
+	require.FileExists(t, filepath.Join(replay.Out, BugFile))
+	replay.Settings, replay.Force = map[string]string{"blocks": "default"}, true
+	fixed := run(t, replay)
+	require.NotEqual(t, verdict.Fail, fixed.Verdict, fixed.Reason)
+	require.NoFileExists(t, filepath.Join(replay.Out, BugFile))
+
+	// Only --force replaces a sweep, and it keeps the user's files.
+	_, err = w.Run(t.Context())
+	require.ErrorContains(t, err, "holds earlier probes")
+	notes := filepath.Join(kept[0], "notes.txt")
+	require.NoError(t, os.WriteFile(notes, nil, 0o644))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	w.Force = true
+	r, err = w.Run(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []any{verdict.Undecided, true, 0}, []any{r.Verdict, r.Interrupted, r.Probes})
+	require.FileExists(t, notes)
+	require.NoDirExists(t, kept[1])
+}
+
+func TestReplay(t *testing.T) {
+	replay := func(steps string) (*Result, error) {
+		o := mockTarget(t)
+		o.ShrinkTimeout, o.Replay = 0, filepath.Join(t.TempDir(), "script.txt")
+		require.NoError(t, os.WriteFile(o.Replay, []byte("\ufeffpurgelab script 1\n"+steps), 0o644))
+		return Run(t.Context(), o)
+	}
+	r, err := replay("attempts 3\nappend m1 m2\npoll strategy=next key=consumer-1\nnak m2 key=consumer-1\npurge at=m2\n+0s append m3\ncatch-up")
+	require.NoError(t, err)
+	require.Equal(t, []any{verdict.Pass, 3, 2}, []any{r.Verdict, r.Attempts, r.Clients}, r.Reason)
+
+	r, err = replay("append m1\npurge\nack m1 key=consumer-1")
+	require.NoError(t, err)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "line 4 could not run: m1 was not delivered")
+
+	for steps, message := range map[string]string{
+		"delete-records at=1":                "line 2: the broker, or this probe of it, lacks delete-records",
+		"poll strategy=next key=mine":        "the consumers are",
+		"purge max=3":                        "takes no max",
+		"kill all":                           "need a broker that the probe starts",
+		"target kafka\npurge":                `is a script for the target "kafka"`,
+		"without purge-keep\npurge keep=1\n": "lacks purge-keep",
+	} {
+		_, err := replay(steps)
+		require.ErrorIs(t, err, ErrUsage)
+		require.ErrorContains(t, err, message)
+	}
+}
