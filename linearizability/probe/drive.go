@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,7 +28,8 @@ type driver struct {
 	// patience bounds the wait for a broker that does not answer.
 	patience time.Duration
 	// elapsed is the time that the workload has run. Settling does not count.
-	elapsed time.Duration
+	elapsed    time.Duration
+	extensions int
 }
 
 // drive records the history: a first read, and then rounds of workload that each end with a settle.
@@ -48,7 +50,8 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 		SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
 	})
 	d.nemesis = &nemesis.Nemesis{
-		Faults: p.Faults, Interval: p.FaultInterval, FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
+		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary,
+		FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
 		Logs: p.path(LogsDir), Cluster: nodes.nodes(), Broker: broker, Traffic: d.clients, Recorder: recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,
 	}
@@ -75,7 +78,7 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 		}
 	}
 	p.say("running the workload on %s for %s", profile.Version, p.Duration)
-	for round := 0; d.elapsed < p.Duration; round++ {
+	for round := 0; d.elapsed < p.Duration || d.extend(); round++ {
 		if round%2 == 1 && profile.Has(target.Recreate) {
 			if err := d.await(ctx, d.clients.Recreate); err != nil {
 				return fmt.Errorf("could not delete and create the topic: %w", err)
@@ -89,6 +92,18 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 		}
 	}
 	return nil
+}
+
+// extend doubles a drawn duration, a few times, while no fault has taken effect.
+func (d *driver) extend() bool {
+	const maxExtensions = 4
+	if !d.Vary || slices.Contains(d.Fixed, "duration") || len(d.Faults) == 0 || len(d.result.Effective()) > 0 || d.extensions == maxExtensions {
+		return false
+	}
+	d.extensions++
+	d.Duration = 2 * d.elapsed
+	d.SettleInterval = d.Duration
+	return true
 }
 
 // begin waits for the new topic and reads it.

@@ -83,7 +83,11 @@ func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
 			cited, end = append(cited, s.Line), max(end, s.Call, s.Return)
 		}
 		decisive := ops[slices.IndexFunc(ops, func(o foreign.Op) bool { return o.Line == cited[len(cited)-1] })]
-		ops = slices.DeleteFunc(slices.Clone(ops), func(o foreign.Op) bool { return o.Partition != decisive.Partition })
+		first := decisive.Partition
+		if slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.F == foreign.RecreateTopic && o.Partition == first }) {
+			first-- // the deleted topic may have left something behind
+		}
+		ops = slices.DeleteFunc(slices.Clone(ops), func(o foreign.Op) bool { return o.Partition < first || o.Partition > decisive.Partition })
 	}
 	faults := slices.DeleteFunc(slices.Clone(p.result.Faults), func(f Fault) bool { return f.From < ops[0].Call })
 	return &script.Script{

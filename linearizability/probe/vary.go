@@ -71,7 +71,13 @@ func (o *Options) draw(r *rand.Rand) {
 	}
 	settings := map[string]string{}
 	for _, s := range o.settings() {
-		if r.IntN(2) == 0 && (!s.Rare || r.IntN(4) == 0) && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
+		odds := 4 // of 8
+		if s.Rare {
+			odds = 1
+		} else if s.Name == target.PayloadBytes.Name {
+			odds = 6 // even small segments need padded messages to fill
+		}
+		if r.IntN(8) < odds && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
 			settings[s.Name] = pick(r, s.Values[1:]...)
 		}
 	}
@@ -82,7 +88,7 @@ func (o *Options) draw(r *rand.Rand) {
 // drawFaults draws one or two faults. A wipe comes alone, because a cluster survives the
 // loss of a disk only if its other nodes are healthy.
 func drawFaults(r *rand.Rand, nodes int) []string {
-	kinds := []string{nemesis.KillAll, nemesis.KillAll, nemesis.KillPurge, nemesis.Restart, nemesis.Kill}
+	kinds := []string{nemesis.KillAll, nemesis.KillAll, nemesis.KillAll, nemesis.KillPurge, nemesis.Restart, nemesis.Kill}
 	if powerfs.Available() {
 		kinds = append(kinds, nemesis.Power, nemesis.FsyncError)
 	}
@@ -108,15 +114,22 @@ var (
 // of request causes cannot hide the others in every seed. One purge and one read always stay.
 func drawWithout(seed uint64, profile *target.Profile) (without []string) {
 	r := rand.New(rand.NewPCG(seed, requestStream))
+	// With a single kind of purge, no other repairs its damage before a read or a fault.
+	single := r.IntN(2) == 0
 	for range maxDraws {
 		without = nil
+		only := pick(r, purges...)
 		for _, f := range target.Requests {
-			odds := 4
-			if f == target.Naks || slices.Contains(purges, f) {
-				odds = 2
+			omitted := r.IntN(4) == 0
+			switch {
+			case slices.Contains(purges, f) && single:
+				omitted = f != only
+			case f == target.Naks:
+				omitted = r.IntN(3) > 0
+			case f == target.Acks && profile.Has(target.Channels):
+				omitted = false // a channel would hold every message for ever
 			}
-			// Without its acks, a channel would hold every message for ever.
-			if needed := f == target.Acks && profile.Has(target.Channels); profile.Has(f) && !needed && r.IntN(odds) == 0 {
+			if omitted && profile.Has(f) {
 				without = append(without, string(f))
 			}
 		}

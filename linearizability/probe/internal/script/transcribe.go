@@ -80,6 +80,7 @@ type stored struct {
 
 func requests(ops []foreign.Op) (steps []timed) {
 	var messages []stored
+	appended := map[op.Payload]bool{}
 	settled := int64(history.Never)
 	for i := range ops {
 		o := &ops[i]
@@ -87,8 +88,12 @@ func requests(ops []foreign.Op) (steps []timed) {
 			settled = o.Under().Settled
 			steps = append(steps, timed{Step: Step{Verb: CatchUp}, from: settled})
 		}
-		if o.Outcome == history.NoEffect {
+		// A history repeats a request that overlapped the re-creation of the topic.
+		if o.Outcome == history.NoEffect || o.F == foreign.Append && appended[o.Ask.Payloads[0]] {
 			continue
+		}
+		if o.F == foreign.Append {
+			appended[o.Ask.Payloads[0]] = true
 		}
 		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
 		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil

@@ -52,7 +52,7 @@ func (s Settings) Int(name string) int {
 // the history holds it without the padding.
 var PayloadBytes = Setting{
 	Name: "payload-bytes", Help: "size to which each message is padded",
-	Values: []string{"0", "300", "3000", "12000"}, Min: 1, Max: 1_000_000,
+	Values: []string{"0", "300", "6000", "20000"}, Min: 1, Max: 1_000_000,
 }
 
 // Sync is the setting of a broker that can fsync each write before it acknowledges it.

@@ -28,6 +28,9 @@ type generator struct {
 	workload *workload.Workload
 	// The numbers of payloads, requests, purges and calls of settlingPurge so far.
 	payloads, requests, purges, settles int
+	// look is the next request, or nil. While repeatDraws is positive, the one after it is a purge.
+	look        *foreign.Op
+	repeatDraws int
 	// purged is when the latest purge was acknowledged.
 	purged time.Time
 	// only, if not empty, is the subject that all purges of this mix select. The messages of
@@ -61,6 +64,10 @@ func (g *generator) drawMix() {
 func (g *generator) next() foreign.Op {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if look := g.look; look != nil {
+		g.look = nil
+		return *look
+	}
 	if o, ok := g.lifecycleRequest(); ok {
 		return o
 	}
@@ -70,7 +77,11 @@ func (g *generator) next() foreign.Op {
 		}
 		choice, _ := g.workload.Next(0)
 		o, ok := g.translate(choice.Request)
-		if !ok || g.wasted(&o) || IsPurge(&o) && g.purges*g.purgeShare > g.requests {
+		repeat := g.repeatDraws > 0
+		if g.repeatDraws--; !ok || g.wasted(&o) || repeat && !IsPurge(&o) {
+			continue
+		}
+		if IsPurge(&o) && !repeat && g.purges*g.purgeShare > g.requests {
 			continue
 		}
 		if IsPurge(&o) && g.edges && g.rand.IntN(2) == 0 {
@@ -84,6 +95,7 @@ func (g *generator) next() foreign.Op {
 		}
 		if g.requests++; IsPurge(&o) {
 			g.purges++
+			g.planFollowUps()
 		}
 		return o
 	}

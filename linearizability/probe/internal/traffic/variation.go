@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
 )
 
 // raceWait bounds how long a purge waits for the append that it is to race.
@@ -24,6 +25,9 @@ type variation struct {
 	edges bool
 	// races sends half of the purges while another client's append is in flight.
 	races bool
+	// repeats follows half of the purges with another, and looks follows each with a read of
+	// the start, before an append can repair what the purge left.
+	repeats, looks bool
 	// shuffledAcks acknowledges deliveries in a random order.
 	shuffledAcks bool
 }
@@ -34,6 +38,24 @@ func drawVariation(r *rand.Rand) variation {
 	return variation{
 		purgeShare: []int{4, 6, 20, 60}[r.IntN(4)], maxHeld: []int{0, 2, 8}[r.IntN(3)],
 		edges: r.IntN(4) > 0, races: r.IntN(2) == 0, shuffledAcks: r.IntN(2) == 0,
+		repeats: r.IntN(2) == 0, looks: r.IntN(2) == 0,
+	}
+}
+
+// maxRepeatDraws bounds the search for the purge that follows another.
+const maxRepeatDraws = 64
+
+// planFollowUps plans the requests that follow a purge.
+func (g *generator) planFollowUps() {
+	switch {
+	case !g.looks:
+	case g.profile.Has(target.ListOffsets):
+		g.look = &foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.EarliestOffset}}
+	case g.profile.Has(target.PollFirst):
+		g.look = new(pollRequest(g.profile, op.First, "", nil, 1))
+	}
+	if g.repeatDraws = 0; g.repeats && g.rand.IntN(2) == 0 {
+		g.repeatDraws = maxRepeatDraws
 	}
 }
 
