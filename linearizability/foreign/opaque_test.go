@@ -32,3 +32,8 @@ func TestTableSplitsRecordsOnlyBesideOpaquePositions(t *testing.T) {
 		require.Equal(t, []Record{want}, ops[1].Answer.Records)
 	}
 }
+
+func TestMissingValueIsNoOpaquePosition(t *testing.T) {
+	_, err := Read("h.csv", CSV, bufio.NewReader(strings.NewReader("process,call,return,f,payloads,position\n0,1,2,append,a,NaN\n")))
+	require.ErrorContains(t, err, `h.csv:2:16: position "NaN"`)
+}
