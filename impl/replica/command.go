@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"purgelab/impl/internal/codec"
 	"purgelab/model/op"
@@ -72,11 +74,24 @@ type proposal struct {
 	c    *command
 }
 
-// commandOf returns the command of op n. A leader usually gets back the very slice that
-// it proposed, and then skips decoding.
+// newProposal detaches c from the memory of the client's request, which might change.
+func newProposal(data []byte, c *command) proposal {
+	req := &c.Request
+	req.Payloads = slices.Clone(req.Payloads)
+	if req.Expected != nil {
+		req.Expected = new(*req.Expected)
+	}
+	if req.Batch != nil {
+		req.Batch = new(*req.Batch)
+	}
+	return proposal{data, c}
+}
+
+// commandOf returns the command of op n. A leader usually gets back its oldest proposal, and
+// then skips decoding.
 func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
 	if len(p.pending) > 0 {
-		if next := p.pending[0]; len(next.data) == len(data) && &next.data[0] == &data[0] {
+		if next := p.pending[0]; bytes.Equal(next.data, data) {
 			p.dropOldest()
 			return next.c, nil
 		}

@@ -41,7 +41,7 @@ func TestProposalsAreForgotten(t *testing.T) {
 		r.pending = append(r.pending, proposal{data[n-1], c})
 	}
 	first := r.pending[0].c
-	c, err := r.commandOf(2, data[0])
+	c, err := r.commandOf(2, append([]byte(nil), data[0]...)) // raft copies a proposal
 	require.NoError(t, err)
 	require.Same(t, first, c)
 	require.Len(t, r.pending, 5)
@@ -55,4 +55,14 @@ func TestProposalsAreForgotten(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 4, c.Number)
 	require.Len(t, r.pending, 2, "those before it were lost")
+}
+
+func TestLeaderAppliesWhatItProposed(t *testing.T) {
+	c := newCluster(t, 1, 0)
+	c.elect()
+	req := &op.Request{Kind: op.Append, Payloads: []op.Payload{"a"}}
+	c.ask(req)
+	req.Payloads[0] = "reused"
+	c.settle()
+	require.Equal(t, "ok i1:g0:0 a", c.first())
 }

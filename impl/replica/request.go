@@ -176,6 +176,6 @@ func (r *Replica) propose(req *op.Request) (uint64, error) {
 	if err := r.node.Propose(data); err != nil {
 		return 0, err
 	}
-	p.pending, p.pendingBytes = append(p.pending, proposal{data, c}), p.pendingBytes+int64(len(data))
+	p.pending, p.pendingBytes = append(p.pending, newProposal(data, c)), p.pendingBytes+int64(len(data))
 	return p.counter, nil
 }
