@@ -240,6 +240,9 @@ func printGroups(b *bytes.Buffer, groups []run.Group) {
 		r := g.Cheapest
 		b.WriteByte('\n')
 		printGroup(b, &g)
+		if len(g.Others) > 0 {
+			fmt.Fprintf(b, "  some of these runs first violate %s\n", strings.Join(g.Others, ", "))
+		}
 		if others := text.OtherSeeds(g.Seeds, r.Seed); others != "" {
 			fmt.Fprintf(b, "  also seeds %s\n", others)
 		}

@@ -45,7 +45,7 @@ func (r *Result) outcome() *Outcome {
 	if r.Verdict == verdict.Pass {
 		return o
 	}
-	failure := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Steps: r.Steps, Replay: r.replay()}
+	failure := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
 	if failure.Property, failure.Reason = r.Red(); r.Verdict == verdict.Undecided {
 		failure.Property, failure.Reason = r.undecided()
 	}

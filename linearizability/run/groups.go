@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Group is a set of runs that did not pass, with the same property and the same Shape of
-// the reason.
+// Group is a set of runs that did not pass and probably have one cause. Property and Shape are
+// those of its cheapest run.
 type Group struct {
 	Property string          `json:"property"`
 	Shape    string          `json:"shape"`
@@ -23,23 +23,53 @@ type Group struct {
 	Seeds    []uint64        `json:"seeds"`
 	// Cheapest is the run with the fewest steps.
 	Cheapest Red `json:"cheapest"`
+	// Others are the other properties that some of the runs violate first.
+	Others []string `json:"others,omitempty"`
 }
 
-// Groups groups similar failures, ordered by the steps of each group's shortest run.
+// Groups groups failures, ordered by the steps of each group's shortest run. Runs that first fail
+// with the same symptom are in one group. One bug often has several symptoms, of which any may come
+// first, so two groups are joined if a run of one also shows the first symptom of the other.
 func Groups(list []Red) []Group {
-	var out []Group
-	for _, r := range list {
-		shape := Shape(r.Reason)
-		i := slices.IndexFunc(out, func(g Group) bool { return g.Property == r.Property && g.Shape == shape })
-		if i < 0 {
-			i = len(out)
-			out = append(out, Group{Property: r.Property, Shape: shape, Verdict: r.Verdict, Cheapest: r})
+	first := make([]string, len(list))
+	joined := map[string]string{} // a first symptom -> another of its group, or itself
+	for i := range list {
+		first[i] = symptom(list[i].Property, list[i].Reason)
+		joined[first[i]] = first[i]
+	}
+	root := func(s string) string {
+		for joined[s] != s {
+			s = joined[s]
 		}
-		g := &out[i]
-		g.Seeds = append(g.Seeds, r.Seed)
+		return s
+	}
+	for i := range list {
+		for _, s := range list[i].Symptoms {
+			if _, ok := joined[s]; ok {
+				joined[root(s)] = root(first[i])
+			}
+		}
+	}
+
+	var out []Group
+	index := map[string]int{}
+	for i, r := range list {
+		k, ok := index[root(first[i])]
+		if !ok {
+			k, index[root(first[i])] = len(out), len(out)
+			out = append(out, Group{Verdict: r.Verdict, Cheapest: r})
+		}
+		g := &out[k]
+		g.Seeds, g.Others = append(g.Seeds, r.Seed), append(g.Others, r.Property)
 		if cheaper(&r, &g.Cheapest) {
 			g.Cheapest = r
 		}
+	}
+	for i := range out {
+		g := &out[i]
+		g.Property, g.Shape = g.Cheapest.Property, Shape(g.Cheapest.Reason)
+		slices.Sort(g.Others)
+		g.Others = slices.DeleteFunc(slices.Compact(g.Others), func(p string) bool { return p == g.Property })
 	}
 	slices.SortStableFunc(out, func(a, b Group) int {
 		if cheaper(&a.Cheapest, &b.Cheapest) {
@@ -48,6 +78,31 @@ func Groups(list []Red) []Group {
 		return 1
 	})
 	return out
+}
+
+// circumstances matches the parts of a Shape that differ between the failures of one check: who
+// failed and when, the kind of probe, details in brackets, files, and the kind of request.
+var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
+	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
+	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
+
+// symptom names the check that a failure comes from.
+func symptom(property, reason string) string {
+	return property + ": " + circumstances.ReplaceAllString(Shape(reason), "")
+}
+
+// symptoms returns those of all failures of a run, sorted.
+func (r *Result) symptoms() (list []string) {
+	for _, v := range r.Violations {
+		list = append(list, symptom(v.Property, v.String()))
+	}
+	for _, x := range r.Results {
+		if x.Verdict == verdict.Fail {
+			list = append(list, symptom(x.Property, x.Reason))
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 func cheaper(a, b *Red) bool {

@@ -38,6 +38,24 @@ func TestRunsThatLookAlikeAreOne(t *testing.T) {
 	require.Equal(t, "B", groups[2].Property)
 }
 
+func TestGroupsJoinSymptomsThatOccurTogether(t *testing.T) {
+	red := func(seed uint64, property, reason string, symptoms ...string) Red {
+		return Red{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Symptoms: symptoms}
+	}
+	groups := Groups([]Red{
+		red(1, "A", "A: replica 1, partition 0, at 5 ms: op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
+		red(2, "A", "A: replica 3, partition 1, at 9 ms: after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
+		red(3, "B", "the log is short", symptom("A", "op 1, poll, is gone from p0/x")),
+		red(4, "B", "the log is short"),
+		red(5, "D", "the log is long", "C: seen by no run first"),
+	})
+	require.Len(t, groups, 2)
+	require.Equal(t, []uint64{1, 2, 3, 4}, groups[0].Seeds)
+	require.Equal(t, "A", groups[0].Property)
+	require.Equal(t, []string{"B"}, groups[0].Others)
+	require.Empty(t, groups[1].Others)
+}
+
 // A resumed sweep has one line for each run.
 func TestLinesOfAnInterruptedSweep(t *testing.T) {
 	dir := t.TempDir()

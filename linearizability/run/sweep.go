@@ -52,7 +52,8 @@ type Red struct {
 	Property string          `json:"property"`
 	Violated []string        `json:"violated,omitempty"` // all violated properties
 	Reason   string          `json:"reason"`
-	Steps    uint64          `json:"steps"` // length of the run
+	Symptoms []string        `json:"symptoms,omitempty"` // of all its failures; see Groups
+	Steps    uint64          `json:"steps"`              // length of the run
 	Replay   string          `json:"replay"`
 	Dir      string          `json:"dir,omitempty"`
 	// Trace is the result of trace validation, if the trace was not accepted and Property

@@ -116,7 +116,7 @@ func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
 			failure.Verdict, failure.Property, failure.Reason, failure.Violated = x.Verdict, x.Property, x.Reason, nil
-			failure.Replay = r.Settings.ReplayOf(TraceAccepted)
+			failure.Symptoms, failure.Replay = nil, r.Settings.ReplayOf(TraceAccepted)
 			return &failure
 		}
 	}
