@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"purgelab/impl/consensus"
 	"purgelab/impl/meta"
 	"purgelab/model/op"
 )
@@ -17,6 +18,8 @@ import (
 type admin struct {
 	rand     *rand.Rand
 	tokens   uint64
+	term     uint64           // of the last leader that it saw
+	isolated bool             // see isolateLeader
 	sessions []command        // each with the last sequence number used
 	sent     []*meta.Request  // the commands on spare topics so far
 	seen     []meta.Partition // spare partitions, some of them deleted since
@@ -51,11 +54,43 @@ func (c *Cluster) sendAsAdmin(r *meta.Request) {
 		if id != leader && r.Kind != meta.Barrier {
 			continue
 		}
-		c.admin.tokens++
 		if d, _ := c.net.route(0, id, false, &c.Effects); d != lostInTransit {
-			c.asking++
-			c.schedule(d, event{kind: evMetaRequest, who: uint16(id), slot: c.asks.put(metaRequest{noClient | c.admin.tokens, r})})
+			c.deliverAsAdmin(id, d, r)
 		}
+	}
+}
+
+func (c *Cluster) deliverAsAdmin(id int, delay int64, r *meta.Request) {
+	c.admin.tokens++
+	c.asking++
+	c.schedule(delay, event{kind: evMetaRequest, who: uint16(id), slot: c.asks.put(metaRequest{noClient | c.admin.tokens, r})})
+}
+
+// greetLeader follows a step of the plane. It gives a new leader commands before that has applied
+// the log of its predecessor.
+func (c *Cluster) greetLeader(m *machine) {
+	a, v := &c.admin, m.meta.plane.View()
+	if v.Role != consensus.Leader || v.Term <= a.term || c.patient {
+		return
+	}
+	a.term = v.Term
+	c.deliverAsAdmin(m.ID, 0, &meta.Request{Kind: meta.Barrier})
+	for _, name := range spareNames {
+		c.deliverAsAdmin(m.ID, 0, a.numbered(meta.Request{Kind: meta.CreateTopic, Name: name, Spec: &meta.TopicSpec{Partitions: 1}}))
+	}
+}
+
+// isolateLeader follows the deletion of a topic. In a run with stalls, it silences the leader
+// once, before the others learn that the deletion is committed.
+func (c *Cluster) isolateLeader(id int) {
+	a := &c.admin
+	if a.isolated || c.o.Stalls == 0 || c.patient || id != c.MetaLeader() {
+		return
+	}
+	a.isolated = true
+	for to := 1; to <= c.o.Replicas; to++ {
+		c.Cut(id, to)
+		c.After(maxStall, func() { c.Mend(id, to) })
 	}
 }
 

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"errors"
+
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -79,6 +81,9 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 		return
 	}
 	c.outcomes[key] = c.byIndex(reply.Results)
+	if r.Kind == meta.DeleteTopic {
+		c.isolateLeader(id)
+	}
 	if h, ok := c.shardWithID(r.Partition, reply.Results[0].Serial); ok && r.Kind == meta.ForceIncarnation && reply.Results[0].Code == op.OK {
 		c.o.Audit.Forced(op.Partition(h))
 	}
@@ -92,8 +97,7 @@ func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	}
 	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
 	v := s.Replica.View()
-	if err := c.checkStaging(m, h, &v); err != nil {
+	if err := errors.Join(c.checkStaging(m, h, &v), c.checkVerified(m, h, &v), c.probeSeal(m, h, &v), c.checkReadable(m, h, &v)); err != nil {
 		c.fail(m.ID, op.Partition(h), err)
 	}
-	c.pollDuringPurge(h, &v)
 }

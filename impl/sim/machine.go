@@ -59,14 +59,16 @@ type machine struct {
 // slot is a host.Node with the state of its schedule.
 type slot struct {
 	*host.Node[Member]
-	config    *replica.Config // of the last boot
-	working   bool            // a work event is scheduled
-	syncing   Member          // the replica that awaits an fsync; it may be of an earlier boot
-	exists    bool
-	unsettled bool  // it was joining, sealed or copying when it was last inspected
-	damaged   error // the corruption that stopped it
-	bootedAt  int64
-	intents   []meta.Intent // those that the plane has had for it since then
+	config     *replica.Config // of the last boot
+	working    bool            // a work event is scheduled
+	syncing    Member          // the replica that awaits an fsync; it may be of an earlier boot
+	exists     bool
+	unsettled  bool           // it was joining, sealed or copying when it was last inspected
+	damaged    error          // the corruption that stopped it
+	verified   bool           // see checkVerified
+	sealProbed op.Incarnation // see probeSeal
+	bootedAt   int64
+	intents    []meta.Intent // those that the plane has had for it since then
 }
 
 // metaSlotNumber stands for the metadata plane's replica in place of a shard number.

@@ -103,6 +103,9 @@ func (c *Cluster) stepMeta(id int, in meta.Input) {
 		c.o.Audit.PlaneOutput(c.now/Millisecond, id, out.Answers, out.Changed)
 		c.probePlane(m, &out)
 	}
+	if c.o.PlaneCommands > 0 {
+		c.greetLeader(m)
+	}
 	for _, x := range out.Messages {
 		first, second := c.net.route(x.From, x.To, true, &c.Effects)
 		if first != lostInTransit {

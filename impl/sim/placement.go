@@ -272,7 +272,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		c.stopped(m, metaSlotNumber, err)
 		return
 	}
-	s.exists, s.intents, s.bootedAt = true, nil, c.now
+	s.exists, s.intents, s.bootedAt, s.verified = true, nil, c.now, false
 	err = s.Boot(at.incarnation)
 	s.damaged = nil
 	if err != nil {

@@ -176,6 +176,28 @@ func (c *Cluster) workAlone(m Member) error {
 	return nil
 }
 
+// probeSeal probes a replica once after it is sealed. The plane relies on its report, so after a
+// power loss it must still be sealed and hold the same log.
+func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
+	s := &m.members[h]
+	live, ok := s.Replica.(*replica.Replica)
+	if !ok || !v.Sealed || s.sealProbed == v.Incarnation || !c.o.PowerProbes || !c.mayProbe(m) {
+		return nil
+	}
+	s.sealProbed = v.Incarnation
+	cfg, disk := *s.config, m.Disk.Clone()
+	disk.PowerLossAs(nil)
+	cfg.FS, cfg.Rand, cfg.Sink, cfg.Executed, cfg.Damaged = disk.FS(), c.prober.rand, nil, nil, nil
+	r, err := replica.Open(cfg)
+	if err != nil {
+		return fmt.Errorf("it is sealed, and would not recover from a power loss: %w", err)
+	}
+	if got, want := r.Standing(), live.Standing(); !got.Sealed || got.Evidence != want.Evidence {
+		return fmt.Errorf("it is sealed and reports %+v, but after a power loss it would report %+v", want, got)
+	}
+	return nil
+}
+
 // probePlane follows a step of the plane. It probes each vote, and a falling share of the
 // acknowledgements and replies: a copy of the disk that loses all unsynced writes must hold them.
 func (c *Cluster) probePlane(m *machine, out *meta.Output) {

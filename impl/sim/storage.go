@@ -90,8 +90,11 @@ const diskRestart = 200 * Millisecond
 
 // restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The
 // reboot is a power loss, because the page cache may hold data that the disk does not.
+//
+// An I/O error while a corrupt member is renounced counts too, because a server would try again.
+// Runs without an auditor leave that replica down, which keeps their digests.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
-	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) {
+	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false
 	}
 	c.Effects.DiskRestarts++

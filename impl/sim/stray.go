@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/consensus"
-	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
 
@@ -17,7 +15,7 @@ import (
 //   - copies of mutations that succeeded long ago
 //   - batches with a gap, a wrong epoch, a wrong length or an unknown producer
 //   - malformed requests
-//   - polls with a size limit, also to a leader in the middle of a purge
+//   - polls with a size limit
 
 // strays tracks the stale and malformed requests that clients send on purpose.
 type strays struct {
@@ -61,14 +59,6 @@ func (c *Cluster) maybeSendStray(cl *client) {
 	}
 	if !c.mayRepeat(&r) {
 		c.sendStray(max(1, cl.leader[r.Partition]), &r)
-	}
-}
-
-// pollDuringPurge polls a leader between the steps of a purge. Clients rarely do: most are then
-// waiting for mutations.
-func (c *Cluster) pollDuringPurge(h int, v *replica.View) {
-	if c.o.Strays > 0 && !c.patient && v.Purging && v.Role == consensus.Leader {
-		c.sendStray(v.ID, new(c.boundedPoll(op.Partition(h), v.Incarnation)))
 	}
 }
 

@@ -19,6 +19,7 @@ type planeAudit struct {
 	answered op.Number // the highest op in any answer
 	commands map[commandID]*deliveredCommand
 	calls    map[uint64]planeCall // by token
+	ailing   map[commandID]bool   // the seals that reports have justified at some time
 	changed  []bool               // by replica: its current step has changed a topic
 }
 
@@ -66,7 +67,7 @@ func (a *Audit) reportPlane(id int, property, format string, args ...any) {
 func (a *Audit) PlaneCreated(cfg *meta.Config) {
 	a.plane = planeAudit{
 		model: newPlaneModel(cfg), log: map[op.Number]loggedCommand{}, commands: map[commandID]*deliveredCommand{},
-		calls: map[uint64]planeCall{}, changed: make([]bool, len(cfg.Members)+1),
+		calls: map[uint64]planeCall{}, ailing: map[commandID]bool{}, changed: make([]bool, len(cfg.Members)+1),
 	}
 }
 
@@ -95,6 +96,7 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 		d := s.commands[key]
 		want := s.model.execute(n, r, r.Version2() || d != nil && d.known >= s.model.changed)
 		s.log[n], s.last = loggedCommand{key, want, s.model.changed == n}, n
+		a.checkSeal(id, r, d != nil)
 		if !wellFormedCommand(r) || r.Session != 0 && (d == nil || !d.executedAs(n)) {
 			a.reportPlane(id, "RetryIdempotent", "has a %v command as op %d that was malformed or refused", r.Kind, n)
 		}
@@ -110,6 +112,19 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 		if diff := s.model.difference(state); diff != "" {
 			a.reportPlane(id, "HistoryAgreement", "differs from its rules after op %d, a %v command: %s", n, r.Kind, diff)
 		}
+	}
+}
+
+// checkSeal follows a new command. Unless a client asked for it, a seal needs a cause: the partition
+// has lacked a quorum or its base.
+func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
+	s := &a.plane
+	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {
+		a.reportPlane(id, "IncarnationIsolation", "sealed incarnation %d of a partition that could continue", r.Incarnation)
+	}
+	p := s.model.partition(r.Partition)
+	if p != nil && (s.model.lacksQuorum(p) || slices.ContainsFunc(p.Standings, func(x meta.Standing) bool { return x.Baseless })) {
+		s.ailing[commandID{kind: meta.SealPartition, partition: p.ID, incarnation: p.Incarnation}] = true
 	}
 }
 

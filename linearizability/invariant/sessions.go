@@ -153,6 +153,9 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	if !a.wellFormed(r) {
 		c.report(p, id, "SessionOnce", "op %d is a malformed %v request", n, r.Kind)
 	}
+	if m := c.promised[part][id].subject; r.Kind == op.Register && m != nil && n > m.View().Base && reply.Session != op.NewSession(i, n) {
+		c.report(p, id, "IncarnationIsolation", "op %d of incarnation %d registered session %d, a number that another incarnation may use", n, i, reply.Session)
+	}
 	if x := a.copiesOf(part, r); x != nil && !x.executedAs(n) {
 		c.report(p, id, "SessionOnce", "op %d is a request that was refused", n)
 	}

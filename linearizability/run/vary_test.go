@@ -201,6 +201,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "preallocate=1,disk-work-ms=3,clock-skew-ms=30,clock-drift=5,election-ticks=10,sessions=5,journal-bytes=256," +
 				"bookmark-slack=1,stores=2,keys=1,full-disks=10,audit=1,plane-sessions=8,plane-commands=150",
 		},
+		"a disk error interrupts a rebuild, and then the other replicas lose power": {
+			Seed: 2983, Design: "advance", Bookmarks: "replicated", Positions: "bare", Clients: 2, Ops: 500, Faults: "dense", CompactOps: 4, Hold: true,
+			Tune: "preallocate=1,clock-skew-ms=2000,election-ticks=15,checkpoint-ops=1,bookmark-slack=1,stores=2,store-failures=1,keys=20," +
+				"failing-steps=3,producers=70,stray-requests=15,topic-commands=1,plane-commands=50,repairs=3",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

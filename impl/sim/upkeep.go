@@ -8,13 +8,25 @@ import (
 	"strings"
 
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
 )
 
 // Unfinished describes background work that some replica has not completed, or returns "". No
 // reply depends on that work, and later requests often trigger it again, so call Unfinished on a
 // cluster that is at rest and gets none.
 func (c *Cluster) Unfinished() string {
+	for id := 1; id <= c.o.Replicas; id++ {
+		dirs := slices.DeleteFunc(c.machines[id].list(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })
+		if len(dirs) > 1 {
+			return fmt.Sprintf("replica %d of the metadata plane has not removed the files of an earlier member", id)
+		}
+	}
 	for _, h := range c.Live() {
+		for _, x := range c.planned(c.Plane(), c.shards[h].partition).Standings {
+			if x.Suspect && !c.Lost(h) && !c.Missing(x.Machine, h) {
+				return fmt.Sprintf("the metadata plane has not learned that replica %d of partition %d has rejoined", x.Machine, h)
+			}
+		}
 		for id := 1; id <= c.o.Replicas; id++ {
 			if m := &c.machines[id]; m.members[h].Replica != nil && !c.Lost(h) {
 				if why := c.unfinishedBy(m, h); why != "" {
@@ -37,8 +49,6 @@ func (c *Cluster) unfinishedBy(m *machine, h int) string {
 		return "keeps a snapshot that it no longer needs"
 	case c.o.PromptRemoval && v.Removal.Bytes > 0:
 		return fmt.Sprintf("has not freed %d bytes of deleted messages", v.Removal.Bytes)
-	case m.rottenAt < s.bootedAt && c.Unreadable(m.ID, h):
-		return "has not found the corrupt messages that it started with"
 	default:
 		if name := c.leftover(m, c.runningShard(m, h).dir(), &v); name != "" {
 			return "has not removed " + name
@@ -78,6 +88,32 @@ func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
 		return errors.New("the snapshot that it is receiving was removed from " + v.Staging)
 	}
 	return nil
+}
+
+// checkVerified returns an error if a replica has finished the work of its startup without
+// finding the corrupt messages that it started with.
+func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
+	s := &m.members[h]
+	if s.verified || !v.Idle {
+		return nil
+	}
+	if s.verified = true; c.Unreadable(m.ID, h) && m.rottenAt < s.bootedAt {
+		return errors.New("it is idle, but has not found the corrupt messages that it started with")
+	}
+	return nil
+}
+
+// checkReadable returns an error if a replica cannot read its messages between the steps of a
+// purge, for a reason other than a fault. Clients rarely poll then, and only the leader.
+func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
+	if !v.Purging || m.store != nil || m.mayBeCorrupt() {
+		return nil
+	}
+	_, err := m.members[h].Replica.Records(v.Facts.Start, 1)
+	if err == nil || vfs.Failed(err) || m.Disk.Crashed() {
+		return nil
+	}
+	return fmt.Errorf("it cannot read its messages during a purge: %w", err)
 }
 
 // list returns the entries of a directory that have a prefix, bypassing injected faults.
