@@ -114,6 +114,7 @@ func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
 			try((*Script).onOneNode)
 		}
 		try((*Script).sequential)
+		try(func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 		for _, kind := range search.Best.kinds() {
 			try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return step.kind() != kind }) })
 		}
@@ -122,11 +123,7 @@ func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
 			return s.filter(func(i int, _ *Step) bool { return i < from || i >= to })
 		})
 		for _, name := range slices.Sorted(maps.Keys(search.Best.Settings)) {
-			try(func(s *Script) *Script {
-				c := s.clone()
-				delete(c.Settings, name)
-				return c
-			})
+			try(func(s *Script) *Script { return s.withoutSettings(name) })
 		}
 		for _, simplify := range simplifications {
 			search.TryEach(ctx, steps, func(s *Script, i int) *Script { return s.withStep(i, simplify) })
@@ -147,6 +144,14 @@ func (s *Script) kinds() (kinds []string) {
 		}
 	}
 	return kinds
+}
+
+func (s *Script) withoutSettings(names ...string) *Script {
+	c := s.clone()
+	for _, name := range names {
+		delete(c.Settings, name)
+	}
+	return c
 }
 
 func (s *Script) withWholePolls() *Script {
