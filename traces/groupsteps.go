@@ -122,7 +122,7 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {
-		b.addEnded(l, i < 0)
+		b.addEnded(l, i < 0, i >= 0 && b.log.incarnations[i+1].start.Kind == "forced")
 		return false
 	}
 	for b.group.incarnation < i {
@@ -151,9 +151,11 @@ func (b *builder) startIncarnation(at Line) {
 // addEnded handles an event of an incarnation that has ended. A machine that has not learned of
 // the end may boot in it and replay its log, so most events are skipped. Those that take part
 // in the group become steps that the specification rejects. An abandoned incarnation may still
-// elect a leader and commit, because its replicas replay the log that it inherited.
-func (b *builder) addEnded(l Line, abandoned bool) {
-	read := l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
+// elect a leader and commit, because its replicas replay the log that it inherited. An
+// operator who forces the end does not wait for the leader, which may then still answer a read
+// that it had confirmed before.
+func (b *builder) addEnded(l Line, abandoned, forced bool) {
+	read := !forced && l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
 	if read || l.Action == Joined || !abandoned && (l.Action == BecomeLeader || l.Action == Commit) {
 		b.add(step{Line: l, ended: true})
 	}

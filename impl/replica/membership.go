@@ -98,6 +98,9 @@ func (r *Replica) receiveJoin(id uint64) error {
 	if err := r.Release(); err != nil {
 		return err
 	}
+	if r.cfg.Sink != nil { // in the trace, starting again from the disk is a process crash
+		r.cfg.Sink.Observe(observe.Event{Action: "ProcessCrash", Time: r.now, Replica: r.cfg.ID, Partition: r.cfg.Partition})
+	}
 	s := r.restart()
 	s.cfg.Damaged = &RemovedError{id}
 	next, err := s.open()
