@@ -204,6 +204,14 @@ func (j *Journal) lastBefore(number uint32) op.Number {
 	return j.base + op.Number(sort.Search(len(j.index), func(i int) bool { return j.index[i].file >= number }))
 }
 
+// FirstFile returns the number of the oldest file that the log needs, or 0 if it has no file.
+func (j *Journal) FirstFile() uint32 {
+	if len(j.files) == 0 {
+		return 0
+	}
+	return j.files[0].number
+}
+
 // Reclaimable reports whether Reclaim has a file to remove.
 func (j *Journal) Reclaimable() bool { return len(j.below) > 0 }
 

@@ -34,6 +34,8 @@ type View struct {
 	Offers op.Number
 	// Staging is the name of the directory that holds a partly received snapshot, or "".
 	Staging string
+	// JournalFile is the number of the oldest journal file that is in use, or 0.
+	JournalFile uint32
 	// Kept is the last op in the kept log of the renounced member, or 0.
 	Kept op.Number
 	// Agreeing is true if consensus has work to do, and Syncing if that work is an fsync.
@@ -60,7 +62,7 @@ func (r *Replica) View() View {
 	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
 	v.Leader = datadir.MachineOf(st.Leader)
 	v.Offers, _ = r.offers.lowest()
-	v.Staging = r.dir.Staging
+	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {
 		v.Kept = r.lineage.opOf(e.Last)
 	}

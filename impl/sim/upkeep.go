@@ -70,6 +70,9 @@ func (c *Cluster) leftover(m *machine, dir string, v *replica.View) string {
 			return path.Join(home, name)
 		}
 	}
+	if files := m.list(path.Join(home, "journal"), "0"); len(files) > 0 && files[0] < fmt.Sprintf("%08d.log", v.JournalFile) {
+		return path.Join(home, "journal", files[0])
+	}
 	generation := path.Join(home, current)
 	if logs := m.list(generation, "bookmarks-"); len(logs) > 1 {
 		return path.Join(generation, logs[0])
