@@ -65,10 +65,12 @@ GenerationMonotone ==
 
 (* A purge is recorded as complete only when no older bookmark or message can
    return, provided that each fsync did what it reported. NoResurrectedBookmark
-   covers the other case. *)
+   covers the other case. The reset record may be that of a later purge, whose
+   directory fsync has failed. *)
 CompletionLast ==
     [][ last'.a = "PurgeComplete" =>
-            /\ disk.reset.g = disk'.done
+            /\ disk'.done = mem.gen
+            /\ disk'.done <= disk.reset.g
             /\ disk.segsBack = <<>> \/ disk.segsLost
             /\ \A k \in Keys : disk.files[k].es = <<>> /\ (disk.back[k] = <<>> \/ k \in disk.lost)
       ]_<<disk, last>>
