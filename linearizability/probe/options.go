@@ -134,8 +134,9 @@ type Options struct {
 	Log      io.Writer
 	Progress func(elapsed time.Duration, counts Counts)
 
-	target target.Target
-	script *script.Script // nil unless the probe is a replay
+	target   target.Target
+	script   *script.Script // nil unless the probe is a replay
+	repeated bool           // the script has been replayed before
 }
 
 // Defaults returns the default options for a target. The caller must set Out.

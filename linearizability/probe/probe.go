@@ -133,8 +133,10 @@ func (p *probe) run(ctx context.Context) (*Result, error) {
 		if err != nil || r.Verdict != verdict.Pass || p.script == nil || attempt == p.script.Attempts {
 			return r, err
 		}
-		p = p.Options.probe()
-		p.Force = true
+		next := p.Options
+		next.Force = true
+		next.repeat(1)
+		p = next.probe()
 	}
 }
 

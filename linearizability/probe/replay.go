@@ -55,13 +55,16 @@ func (o *Options) useScript(s *script.Script) {
 	}
 }
 
+// repeat makes the options those of the nth repetition of a replay, with other random choices.
+func (o *Options) repeat(n int) { o.Seed, o.repeated = o.Seed+uint64(n), n > 0 }
+
 // play runs the steps of the script in place of a workload.
 func (d *driver) play(ctx context.Context, profile *target.Profile) (err error) {
 	if err := d.script.Check(profile); err != nil {
 		return usageError{fmt.Errorf("%s: %w", d.Replay, err)}
 	}
 	d.say("replaying %d steps on %s", len(d.script.Steps), profile.Version)
-	d.played, err = d.script.Play(ctx, script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Await: d.await})
+	d.played, err = d.script.Play(ctx, script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Jitter: d.repeated, Await: d.await})
 	d.warnIfOverdue()
 	if i := slices.IndexFunc(d.played, func(step script.Played) bool { return step.Skipped != "" }); err == nil && i >= 0 {
 		return skippedError{fmt.Errorf("the step on line %d could not run: %s", d.script.Steps[i].Line, d.played[i].Skipped)}

@@ -18,8 +18,9 @@ import (
 type replayer struct {
 	failed *probe
 
-	mu   sync.Mutex
-	idle []idleBroker // the least recently used first
+	mu      sync.Mutex
+	idle    []idleBroker   // the least recently used first
+	replays map[string]int // of each script so far
 }
 
 type idleBroker struct {
@@ -28,7 +29,9 @@ type idleBroker struct {
 	dir string // holds its logs
 }
 
-func newReplayer(failed *probe) *replayer { return &replayer{failed: failed} }
+func newReplayer(failed *probe) *replayer {
+	return &replayer{failed: failed, replays: map[string]int{}}
+}
 
 // jobs is the number of replays that may run at a time.
 func (r *replayer) jobs() int {
@@ -44,6 +47,10 @@ func (r *replayer) prepare(s *script.Script) *probe {
 	o := r.failed.Options
 	o.Log, o.Progress, o.Force, o.Server.Design = nil, nil, false, ""
 	o.useScript(s)
+	r.mu.Lock()
+	o.repeat(r.replays[s.Key()])
+	r.replays[s.Key()]++
+	r.mu.Unlock()
 	var err error
 	if o.Out, err = os.MkdirTemp("", "purgelab-replay-"); err != nil {
 		r.failed.warn("could not replay: %v", err)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -14,6 +15,9 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
 )
+
+// registration is the time that the server gets to store a new queue's Raft member.
+const registration = 2 * time.Second
 
 var errNotConfirmed = errors.New("the broker did not confirm the message")
 
@@ -92,6 +96,11 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	p.Version = fmt.Sprint(c.conn.Properties["product"], " ", c.conn.Properties["version"])
 	arguments := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, "x-quorum-initial-group-size": b.Replicas}
 	_, err = c.channel.QueueDeclare(b.Topic, true, false, false, false, arguments)
+	if err == nil && b.Stops {
+		// A server that is killed just after the declaration forgets the queue's Raft member, and
+		// the queue then hangs. That would hide every purge.
+		time.Sleep(registration)
+	}
 	return p, err
 }
 

@@ -21,6 +21,8 @@ import (
 type Stage struct {
 	Traffic *traffic.Traffic // with Script.Clients clients
 	Nemesis *nemesis.Nemesis
+	// Jitter replaces the delay of each racing step with a random one of up to twice its length.
+	Jitter bool
 	// Await calls a function that tries until its context is done, and gives up when the
 	// broker has had time enough.
 	Await func(context.Context, func(context.Context) error) error
@@ -162,7 +164,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 	begin := time.Now()
 	for i := from; i < to; i++ {
 		s := &p.Steps[i]
-		if s.Races {
+		if s.Races && p.Jitter {
+			begin = begin.Add(time.Duration(p.Nemesis.Rand.Int64N(2*int64(s.Delay) + 1)))
+		} else if s.Races {
 			begin = begin.Add(s.Delay)
 		}
 		if at := begin; s.IsFault() {

@@ -222,6 +222,12 @@ func (s *Script) Purges() (kinds []string) {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
+// MustPurge reports whether a replay has to show a purge taking effect. It need not if the
+// script has none, or if a fault may interrupt one.
+func (s *Script) MustPurge() bool {
+	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
+}
+
 // kind names the step without the values of its arguments. Only a purge keeps their names.
 func (s *Step) kind() string {
 	switch {

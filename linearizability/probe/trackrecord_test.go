@@ -1,0 +1,54 @@
+package probe
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/powerfs"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+// TestBrokersShowTheirBugs replays the scripts of the track record. The first line of each is
+// "# CLASS on VERSION". When a newer broker passes a script, docs/brokers.md needs that version.
+func TestBrokersShowTheirBugs(t *testing.T) {
+	files, err := filepath.Glob("../../docs/bugs/*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	manual := string(readFile(t, "../../docs/brokers.md"))
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			require.Contains(t, manual, "(bugs/"+filepath.Base(file)+")")
+			text := string(readFile(t, file))
+			s, err := script.Parse(file, text)
+			require.NoError(t, err)
+			first, _, _ := strings.Cut(strings.TrimPrefix(text, "# "), "\n")
+			class, version, _ := strings.Cut(first, " on ")
+			switch {
+			case s.Target != "nats" && !slices.Contains(strings.Fields(*brokers), s.Target):
+				t.Skip("needs a broker that is not part of the module; make brokers runs this test")
+			case s.Target == "nats" && version != "nats-server "+server.VERSION:
+				t.Skip("needs " + version)
+			case slices.ContainsFunc(s.Faults(), nemesis.NeedsDisk) && !powerfs.Available():
+				t.Skip(powerfs.ErrUnavailable)
+			case testing.Short() && (s.Nodes > 1 || s.Attempts > 1):
+				t.Skip("waits for an election or for luck; make test-full runs it")
+			}
+			o := Defaults(s.Target)
+			o.Out, o.Replay = t.TempDir(), file
+			r := run(t, o)
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			require.Equal(t, version, r.Version)
+			if s.Attempts == 1 { // what a fault of random timing breaks may vary
+				require.True(t, r.shows(class), r.Reason)
+			}
+			require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
+		})
+	}
+}
