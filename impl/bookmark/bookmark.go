@@ -82,7 +82,7 @@ type Options struct {
 	Defects defect.Set
 }
 
-// frame is one entry of the log file: a store or a tombstone.
+// frame is one entry of the log file. It either sets or deletes a bookmark (a consumer offset).
 type frame struct {
 	Entry
 	flags byte
@@ -110,7 +110,7 @@ type Log struct {
 	buf       []byte
 }
 
-// LastOp is the highest op above the checkpoint that has a frame, 0 if none.
+// LastOp returns the highest op after the checkpoint that is recorded in the log file, or 0.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
 // Get looks a bookmark up.
@@ -127,7 +127,7 @@ func (l *Log) All() []Entry { return slices.Clone(l.table) }
 // NewNames reports whether a file was created since the directory was last fsynced.
 func (l *Log) NewNames() bool { return l.newName }
 
-// Named records that the directory was fsynced.
+// Named records that the directory was fsynced, so that the names of new files are durable.
 func (l *Log) Named() { l.newName = false }
 
 // Store applies op n, which sets a bookmark.
@@ -148,8 +148,8 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 	return nil
 }
 
-// Passed is called after op n is applied. It fails if the disk has a frame for an op up to n that
-// replay did not produce.
+// Passed must be called after op n is applied. It fails if the log file records a bookmark change
+// for an op up to n, but replaying the journal did not make that change.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
 		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}
@@ -195,7 +195,7 @@ func (l *Log) write(f frame) error {
 	return nil
 }
 
-// keep saves a frame for the rewrite in progress, if there is one.
+// keep saves f while the log file is being rewritten, so that the new file gets f too.
 func (l *Log) keep(f frame) {
 	if l.rewriting {
 		l.since = append(l.since, f)

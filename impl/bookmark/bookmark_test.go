@@ -95,7 +95,8 @@ func sample(t require.TestingT) (*crashfs.Disk, Options) {
 	return d, o
 }
 
-// After a restart, a frame above the checkpoint takes effect only when replay reaches its op.
+// After a restart, a bookmark change written since the checkpoint takes effect only when journal
+// replay reaches the op that made it.
 func TestAsOf(t *testing.T) {
 	_, o := sample(t)
 	l, _, err := Open(o)

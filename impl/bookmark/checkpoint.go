@@ -41,7 +41,7 @@ func (l *Log) Capture() Capture {
 // Abandon cancels the checkpoint in progress.
 func (l *Log) Abandon() { l.rewriting, l.since = false, nil }
 
-// Synced reports whether the captured state is already fsynced.
+// Synced reports whether the state that Capture returned as c is already fsynced.
 func (l *Log) Synced(c Capture) bool { return c.Number == l.number && !l.dirty }
 
 // Sync fsyncs the captured state; the caller must fsync the directory of a new file. An error
@@ -105,8 +105,8 @@ func (l *Log) rewrite(c Capture) error {
 // Number returns the number of the current log file.
 func (l *Log) Number() uint32 { return l.number }
 
-// Reclaim removes one obsolete log file, and returns false if there is none. It keeps the current
-// file and file keep, which the durable checkpoint names.
+// Reclaim removes one obsolete log file, and returns false if there is none. It never removes the
+// current file, or the file numbered keep, which the durable checkpoint refers to.
 func (l *Log) Reclaim(keep uint32) (bool, error) {
 	names, err := l.o.FS.List(l.o.Dir)
 	if err != nil {

@@ -17,8 +17,8 @@ func (l *Log) Overwrite(k op.Key, p op.Position) {
 	}
 }
 
-// Adopt adds the bookmarks of another log, including those above its checkpoint, as if they
-// were of generation g. It exists for defects of the engine.
+// Adopt copies the bookmarks of the log old into l, including those written after old's checkpoint,
+// and labels them with generation g. Only the engine's injected bugs use it.
 func (l *Log) Adopt(old *Log, g op.Generation) {
 	for _, f := range old.ahead {
 		if f.flags&tombstone != 0 {

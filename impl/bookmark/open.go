@@ -97,8 +97,8 @@ func (l *Log) checkHeader(name string, b []byte) error {
 	return nil
 }
 
-// fits checks the op of the next frame. Frames within the checkpoint must not exceed its op, and
-// later frames must have higher, ascending ops.
+// fits checks the op number of f, the next frame in the file. In the checkpointed part of the file
+// it must not exceed the checkpoint's op. After that part, op numbers must be higher and ascending.
 func (l *Log) fits(f frame) error {
 	bad := func(want string) error {
 		return &corrupt.Error{File: l.name(l.number), Offset: l.size + 16, What: "bookmark op", Want: want, Got: f.Op}
@@ -113,7 +113,8 @@ func (l *Log) fits(f frame) error {
 	return nil
 }
 
-// take applies a frame that the checkpoint covers, and saves a later one for replay.
+// take loads a frame at startup. It applies f if the checkpoint covers it, and otherwise saves f
+// until journal replay reaches its op.
 func (l *Log) take(f frame) {
 	covered := l.size < l.o.Length
 	l.size += frameSize

@@ -2,8 +2,8 @@ package bookmark
 
 import "purgelab/impl/corrupt"
 
-// Proved lists the byte ranges that the checkpoint in o proves durable, so that corruption there
-// must be detected.
+// Proved lists the byte ranges of the bookmark log that the checkpoint in o covers. They are known
+// to be durable, so corruption in them must be detected.
 func Proved(o Options) []corrupt.Span {
 	if o.Length == 0 {
 		return nil

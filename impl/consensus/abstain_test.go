@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// An abstaining leader stops sending to its followers and steps down, although they are
-// reachable. It votes for the next leader and never campaigns.
+// A leader that is told to give up leadership (Abstain) stops sending to its followers and steps
+// down, although they are reachable. It votes for the next leader and never campaigns.
 func TestAbstain(t *testing.T) {
 	g := newGroup(t, 3)
 	tick := func() {
@@ -77,7 +77,8 @@ func TestAbstain(t *testing.T) {
 	require.Equal(t, Leader, one.Status().Role)
 }
 
-// If all members abstain, the group has no leader until one of them stops abstaining.
+// If Abstain tells every member to avoid leadership, the group has no leader until one of them
+// stops abstaining.
 func TestAbstainingFollowerWaits(t *testing.T) {
 	g := newGroup(t, 3)
 	g.lose = func(m *raftpb.Message) bool { return m.GetFrom() == 1 || m.GetTo() == 1 }

@@ -147,8 +147,8 @@ func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 // index alone is not written, unless it covers a membership change.
 //
 // A power loss may keep any prefix of the unsynced writes, and a commit index without its entries
-// would make the member suspect. The state before the entries therefore has a commit index below
-// them, and one that must cover them is written after them.
+// would look like lost data. The state before the entries therefore has a commit index below them,
+// and one that must cover them is written after them.
 func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	if n.hard == n.saved || len(es) == 0 && n.hard.Term == n.saved.Term && n.hard.Vote == n.saved.Vote && len(n.changes) == 0 {
 		return nil, nil

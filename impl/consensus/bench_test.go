@@ -80,8 +80,8 @@ func BenchmarkThreeNodes(b *testing.B) {
 	}
 }
 
-// BenchmarkAgainstBare does the same work here and in a bare loop, in turns,
-// and prints both rates and their ratio.
+// BenchmarkAgainstBare alternately commits the same proposals through this package and through a
+// minimal raft loop (package barebench), and prints both rates and their ratio.
 func BenchmarkAgainstBare(b *testing.B) {
 	const turn = 1000
 	g := newGroup(b, 3)

@@ -390,7 +390,7 @@ func (c *cluster) crash(m *member) {
 	}
 }
 
-// mayLose reports whether another member may lose its data while a majority keeps theirs.
+// mayLose reports whether a majority would still have its data if member m lost its own.
 func (c *cluster) mayLose(m *member) bool {
 	n := 1
 	for _, j := range c.members {

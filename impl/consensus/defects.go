@@ -40,7 +40,8 @@ func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
 
 // Promises before the fsync.
 
-// defectNoteCarried marks a batch that starts with an entry of an earlier term for defectAckEarly.
+// defectNoteCarried records whether a batch starts with an entry of an earlier term, so that
+// defectAckEarly wrongly acknowledges that batch before its fsync.
 func (n *Node) defectNoteCarried(es []*raftpb.Entry) {
 	n.carried = n.defects.Has(defect.AckCarried) && len(es) > 0 && es[0].GetTerm() < n.term
 }
@@ -53,7 +54,8 @@ func (n *Node) defectVoteEarly() bool { return n.defects.Has(defect.VoteBeforeSy
 
 // A member that may have lost acknowledged writes, which must not run at all.
 
-// defectRunsAsSuspect reports whether a defect lets a member run although it has lost data.
+// defectRunsAsSuspect reports whether an injected bug lets a member start although it may have lost
+// acknowledged writes.
 func (c *Config) defectRunsAsSuspect() bool {
 	return c.Forgot && c.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped)
 }
@@ -68,8 +70,8 @@ func (c *Config) defectClampCommit(applied, commit *op.Number) {
 // defectOnlyAcks reports whether the member acknowledges but takes no part in elections.
 func (n *Node) defectOnlyAcks() bool { return n.forgot && n.defects.Has(defect.SuspectAcks) }
 
-// defectMute limits the member to one kind of promise, so that each defect breaks one rule:
-// it only votes, or it only acknowledges.
+// defectMute filters the outgoing messages of a member that an injected bug lets run after data
+// loss. It drops either the votes or the acknowledgements, so that each bug breaks only one rule.
 func (n *Node) defectMute(ms []*raftpb.Message) []*raftpb.Message {
 	if !n.forgot {
 		return ms

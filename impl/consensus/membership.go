@@ -92,7 +92,7 @@ type Changed struct {
 	Context []byte
 }
 
-// Members returns the membership as of the last advanced batch.
+// Members returns the group's membership as of the last call of Advance.
 func (n *Node) Members() Membership { return n.members }
 
 // ProposeChange proposes a membership change. If another change is in progress, raft replaces the
@@ -133,8 +133,8 @@ func (n *Node) Match(id uint64) (match op.Number, ok bool) {
 	return match, ok
 }
 
-// noteChanges remembers the changes of membership among committed entries; they
-// are carried out when the batch is advanced.
+// noteChanges remembers the membership changes among the committed entries es, for the next Advance
+// to apply.
 func (n *Node) noteChanges(es []raftlog.Entry) {
 	for i := range es {
 		if es[i].Type == raftlog.ConfChange {
@@ -143,7 +143,7 @@ func (n *Node) noteChanges(es []raftlog.Entry) {
 	}
 }
 
-// applyChanges carries out the changes of the batch that is being advanced.
+// applyChanges applies the membership changes in the batch that Advance is finishing.
 func (n *Node) applyChanges() []Changed {
 	if len(n.changes) == 0 {
 		return nil

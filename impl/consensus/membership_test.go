@@ -13,7 +13,7 @@ import (
 )
 
 // Term, vote and membership changes always need an fsync, and entries do if the caller's policy
-// says so. With the defect, entries of an earlier term are acknowledged before the fsync.
+// says so. With an injected bug, entries of an earlier term are acknowledged before the fsync.
 func TestPersisted(t *testing.T) {
 	n := &Node{persisted: func(e *raftlog.Entry) bool { return len(e.Data) > 1 }}
 	require.False(t, n.anyPersisted([]raftlog.Entry{{Data: []byte("a")}, {}}))
@@ -58,9 +58,9 @@ func TestMembership(t *testing.T) {
 	require.Equal(t, m, func() Membership { x := membership(m.toRaft()); x.Next = nil; return x }())
 }
 
-// A member that has acted on a membership change still knows it after a power loss, whether or
-// not the change arrived together with its commit. After an earlier power loss it can start from
-// any part that survived.
+// A member that has acted on a membership change still knows it after a power loss, whether or not
+// the change arrived together with its commit. If power fails before that, the member can restart
+// from whichever writes survived.
 func TestChangeIsNotForgotten(t *testing.T) {
 	change, err := proto.Marshal(&raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{
 		{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: proto.Uint64(4)},

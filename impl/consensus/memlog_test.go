@@ -38,7 +38,7 @@ func (i *image) compact(n op.Number) {
 	i.begin, i.entries = n, slices.Clone(i.entries[k:])
 }
 
-// write is one frame: a state or one entry.
+// write is one record of the in-memory log: either a hard state or one entry.
 type write struct {
 	state *raftlog.State
 	entry raftlog.Entry

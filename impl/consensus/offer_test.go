@@ -91,7 +91,8 @@ func TestClustersThatCompact(t *testing.T) {
 	require.Positive(t, rejoined)
 }
 
-// offering builds a snapshot message for member 2, with op n and the given term.
+// offering builds a snapshot message to member 2, sent in the given term. The snapshot ends at op
+// n, and the argument "of" is that op's term.
 func offering(from, term uint64, n op.Number, of uint64, voters ...uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: &from, To: proto.Uint64(2), Term: &term, Snapshot: &raftpb.Snapshot{
 		Metadata: &raftpb.SnapshotMetadata{Index: proto.Uint64(uint64(n)), Term: &of, ConfState: &raftpb.ConfState{Voters: voters}},
@@ -149,8 +150,8 @@ func TestOffers(t *testing.T) {
 	require.Zero(t, o, "not the leader")
 }
 
-// A member is suspect if its log begins above its applied op. If the log begins right there, the
-// member starts, and offers a snapshot to followers that need older ops.
+// A member whose log begins after its last applied op has lost data, and does not start. If the log
+// begins exactly at that op, the member starts, and offers a snapshot to followers that need older ops.
 func TestBeginsAboveTheFirstOp(t *testing.T) {
 	log := &memLog{image: image{state: raftlog.State{Term: 3, Commit: 70}, begin: 70, baseTerm: 2}}
 	c := config(1, 1, log)

@@ -15,7 +15,8 @@ var (
 	seed  = flag.Uint64("seed", 1, "the first of them")
 )
 
-// seedCount is the number of runs per cluster: the flag, or a quarter of it under -short.
+// seedCount returns the number of runs per cluster: the value of the -seeds flag, or a quarter of
+// it under -short.
 func seedCount() int {
 	if testing.Short() {
 		return max(1, *seeds/4)

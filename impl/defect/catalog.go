@@ -3,7 +3,7 @@ package defect
 // The catalog at the end of this file describes each defect. The numeric values are
 // part of the API and must not change.
 
-// Purges in the ordered design.
+// Defects of the ordered design, in which a purge is an entry of the Raft log.
 const (
 	LocalBoundary             Set = 1
 	DuplicatePurgeWipes       Set = 2
@@ -18,7 +18,7 @@ const (
 	CompleteEarly             Set = 55
 )
 
-// Raft's rules.
+// Defects that break Raft's rules.
 const (
 	AckBeforeSync  Set = 9
 	VoteBeforeSync Set = 10
@@ -28,7 +28,7 @@ const (
 	NoFirstEntry   Set = 111
 )
 
-// Client requests.
+// Defects in the handling of client requests.
 const (
 	OffsetAtProposal     Set = 12
 	BookmarkUnbounded    Set = 13
@@ -45,7 +45,7 @@ const (
 	ReversedRange        Set = 83
 )
 
-// Durability and disk errors.
+// Defects in durability and in the handling of disk errors.
 const (
 	JournalRollNoDirSync  Set = 21
 	RecoveredNotSynced    Set = 50
@@ -56,7 +56,7 @@ const (
 	CompactPastCheckpoint Set = 109
 )
 
-// Recovery from data loss, and new incarnations.
+// Defects in recovery from data loss, including the restart of a partition as a new incarnation.
 const (
 	SuspectVotes      Set = 30
 	SuspectAcks       Set = 31
@@ -70,7 +70,7 @@ const (
 	SuspectsUnheard   Set = 48
 )
 
-// The metadata plane and its purge intents.
+// Defects of the metadata plane, and in handling the purge requests that it commits (intents).
 const (
 	IntentForgotten    Set = 40
 	TwoOutstanding     Set = 41
@@ -81,7 +81,7 @@ const (
 	SettledAtProposal  Set = 46
 )
 
-// Purges in the reset-record design.
+// Defects of the reset-record design, in which each replica purges on its own.
 const (
 	RetryResetsAgain            Set = 60
 	CompleteBeforeCleanup       Set = 61
@@ -99,7 +99,7 @@ const (
 	FloorKeptAcrossIncarnations Set = 73
 )
 
-// State transfer.
+// Defects in state transfer, which sends a snapshot to a lagging replica.
 const (
 	InstallBeforeSync                 Set = 90
 	StagedRenameWithoutSync           Set = 91

@@ -163,7 +163,8 @@ type Facts struct {
 	Settled   op.Generation
 }
 
-// Check refuses a read from an offset outside of start and end.
+// Check returns an error if a read from the given offset would begin outside the range from the
+// start offset to the end offset.
 func (f *Facts) Check(from op.Offset) error {
 	if from < f.Start || from > f.End {
 		return &RangeError{From: from, Start: f.Start, End: f.End}
@@ -171,7 +172,7 @@ func (f *Facts) Check(from op.Offset) error {
 	return nil
 }
 
-// Take updates the facts for the effect of op n, after it has been stored.
+// Take updates f, the summary of the partition's state, after the effect of op n has been stored.
 func (f *Facts) Take(n op.Number, eff Effect) {
 	switch eff.Kind {
 	case Append:
@@ -188,7 +189,8 @@ func (f *Facts) Take(n op.Number, eff Effect) {
 	f.Applied, f.Front = n, max(f.Front, n)
 }
 
-// Era is a generation with its bounds and the boundary that it began with.
+// Era describes one purge generation of a partition: its start and end offsets, its bookmarks, and
+// the op number of the purge that began it.
 type Era struct {
 	Generation op.Generation
 	Start, End op.Offset
@@ -197,7 +199,7 @@ type Era struct {
 	Bookmarks []BookmarkEntry
 }
 
-// EffectKind says what an op does to the state.
+// EffectKind says how an op (an entry of the replicated log) changes the partition's state.
 type EffectKind uint8
 
 const (

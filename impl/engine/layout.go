@@ -7,9 +7,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// LayoutError means that Open found a purge record written by the other engine. It cannot
-// interpret that record, and ignoring it would replay purged ops, so it refuses the directory and
-// changes nothing.
+// LayoutError means that Open found a purge record written by the other storage engine (flat or
+// tagged). It cannot interpret that record, and ignoring it would replay purged ops, so it refuses
+// the directory and changes nothing.
 type LayoutError struct {
 	File, Layout string
 }

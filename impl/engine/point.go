@@ -158,7 +158,7 @@ func (p *Point) checkBookmarks() error {
 	return nil
 }
 
-// Clear removes every entry of a directory that keep rejects, and fsyncs the directory.
+// Clear removes every entry of dir for which keep returns false, and fsyncs dir.
 func Clear(fs vfs.FS, label vfs.Label, dir string, keep func(name string) bool) error {
 	names, err := fs.List(dir)
 	if err != nil {

@@ -37,7 +37,7 @@ type Remote interface {
 	Sweep()
 }
 
-// StoreStatus is the progress of a Remote.
+// StoreStatus reports how far a Remote engine has come in committing changes to its database.
 type StoreStatus struct {
 	// Fenced is true once the engine has checked its log and become its only writer. Until
 	// then Facts.Front may be too low.
@@ -55,7 +55,7 @@ type StoreStatus struct {
 	Removal Removal
 }
 
-// StoreOptions are the Options that only a Remote needs.
+// StoreOptions are the options that only an engine with its messages in a database (a Remote) needs.
 type StoreOptions struct {
 	Calls *Calls
 	// NewID returns a random number.
@@ -106,7 +106,7 @@ type Calls struct {
 	started []*Call
 }
 
-// Attach makes Take poll p, until Detach.
+// Attach registers p, so that each Take lets p start store calls, until Detach.
 func (q *Calls) Attach(p Poller) { q.pollers = append(q.pollers, p) }
 
 // Detach undoes Attach.
@@ -114,7 +114,8 @@ func (q *Calls) Detach(p Poller) {
 	q.pollers = slices.DeleteFunc(q.pollers, func(x Poller) bool { return x == p })
 }
 
-// Start queues a call. do must not touch the engine's state; then receives its result.
+// Start queues the store call do, which must not touch the engine's state. The callback "then"
+// receives the result.
 func (q *Calls) Start(do func(context.Context) error, then func(error) error) {
 	q.started = append(q.started, &Call{do: do, then: then})
 }

@@ -12,7 +12,7 @@ type Removal struct {
 	Err error
 }
 
-// Add returns the sum of two removals, with the first of their errors.
+// Add returns the combined progress of r and other. If both have an error, it keeps that of r.
 func (r Removal) Add(other Removal) Removal {
 	return Removal{Bytes: r.Bytes + other.Bytes, Failures: r.Failures + other.Failures, Err: cmp.Or(r.Err, other.Err)}
 }

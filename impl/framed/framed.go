@@ -71,7 +71,7 @@ func checksum(f []byte, sum uint32) uint32 {
 }
 
 // Check verifies and returns the first frame of b, which extends to the end of the file. An error
-// is a *corrupt.Error that names file, the offset at and the kind of frame, what.
+// is a *corrupt.Error; file, what (the kind of frame) and at (its byte offset) are used only there.
 func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) ([]byte, error) {
 	if len(b) < fixed {
 		return nil, &corrupt.Error{File: file, Offset: at, What: what + " header size", Want: fixed, Got: len(b)}

@@ -125,7 +125,8 @@ func (c *Cluster[R]) stepOnce() (bool, error) {
 	return false, nil
 }
 
-// TickPlane reports the standing of every replica to Plane and ticks it, machine by machine.
+// TickPlane goes through the machines in order. On each it reports every replica's recovery status
+// to the metadata plane, and then ticks the machine's metadata replica.
 func (c *Cluster[R]) TickPlane() error {
 	for _, m := range c.Machines[1:] {
 		for _, g := range c.Groups {
@@ -157,5 +158,5 @@ func (g *Group[R]) Leader() int {
 	})
 }
 
-// Planned returns what Plane's replica on a machine knows about the group's partition.
+// Planned returns what the metadata replica on machine id knows about the group's partition.
 func (g *Group[R]) Planned(id int) *meta.Partition { return g.cluster.Plane.Partition(id, g.Partition) }

@@ -73,8 +73,8 @@ func TestDrainReportsLivelocksAndPanics(t *testing.T) {
 	require.ErrorAs(t, err, new(*PanicError))
 }
 
-// After each boot, a replica is given the seal of its own incarnation and every intent exactly
-// once.
+// After each boot, a replica is given every committed purge request (intent) exactly once. It is
+// also told once to stop (seal), but only if its own incarnation of the partition has ended.
 func TestNodeFollowsThePlane(t *testing.T) {
 	var got []string
 	_, g := fakeGroup(t, func(_ int, in replica.Input) replica.Output {

@@ -76,12 +76,14 @@ func Base(p *meta.Partition) *replica.Base {
 	return b
 }
 
-// Volatile reports whether op numbers restart after all machines lose power.
+// Volatile reports whether, under design d and policy p, the log is lost and op numbers restart
+// when all machines lose power.
 func Volatile(d replica.Design, p replica.Policy) bool {
 	return (&replica.Config{Design: d, Policy: p}).Volatile()
 }
 
-// MayLose returns the acknowledged writes that a new incarnation may lack under p.
+// MayLose returns the kinds of acknowledged writes that policy p allows a partition to lose when it
+// restarts as a new incarnation.
 func MayLose(p replica.Policy) (losses op.Losses) {
 	if p.Messages == replica.Replicated {
 		losses |= op.LosesMessages
@@ -92,10 +94,10 @@ func MayLose(p replica.Policy) (losses op.Losses) {
 	return losses
 }
 
-// FixedTimer returns a generator under which every election timeout is the same, so
-// that the driver's ticks alone decide which replica campaigns. The 12-bit fraction
-// places the timeout between the shortest (0) and the longest (0xfff). The 12-bit
-// boot keeps the proposal IDs of different boots distinct.
+// FixedTimer returns a random generator that makes every election timeout the same, so that the
+// driver's ticks alone decide which replica campaigns. fraction places the timeout between the
+// shortest (0) and the longest (0xfff). boot, also of 12 bits, keeps the proposal IDs of different
+// boots distinct.
 func FixedTimer(fraction, boot uint64) *rand.Rand {
 	return rand.New(&counter{fraction<<52 | boot&0xfff<<40})
 }

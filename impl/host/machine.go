@@ -47,7 +47,7 @@ func (m *Machine) Config(p op.Partition, i op.Incarnation, c replica.Config) rep
 	return c
 }
 
-// direct is a configuration that bypasses injected faults.
+// direct returns a replica configuration for this machine that bypasses injected disk faults.
 func (m *Machine) direct(p op.Partition, i op.Incarnation) replica.Config {
 	c := m.Config(p, i, replica.Config{})
 	c.FS = m.Disk.FS()
@@ -65,7 +65,8 @@ func (m *Machine) Format(label vfs.Label, p op.Partition, i op.Incarnation) erro
 	return replica.Format(c)
 }
 
-// PurgedTo reads the generation that a stopped reset-record replica has on its disk.
+// PurgedTo reads the generation of the last purge from the disk of a stopped replica of the
+// reset-record design.
 func (m *Machine) PurgedTo(p op.Partition, i op.Incarnation) (op.Generation, error) {
 	c := m.direct(p, i)
 	return replica.PurgedTo(&c)

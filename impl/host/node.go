@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Node is the place of one group's replica on one machine. It outlives the replica.
+// Node is the slot on one machine in which a partition's replica runs. It outlives restarts of the
+// replica.
 type Node[R Replica] struct {
 	*Machine
 	Supervisor
@@ -103,8 +104,9 @@ func (n *Node[R]) input(in replica.Input) error {
 	return n.group.driver.Step(n.ID, in)
 }
 
-// Inspect updates Copying and Shift, and returns the result of HasBase. Call it after a boot,
-// and after each step while Copying is set.
+// Inspect updates n.Copying and n.Shift from the replica. It reports whether the replica has
+// finished copying the log that it inherits (see HasBase). Call it after a boot, and after each
+// step while n.Copying is set.
 func (n *Node[R]) Inspect() (hasBase bool) {
 	v := n.Replica.View()
 	n.Copying = v.Copying
@@ -115,7 +117,8 @@ func (n *Node[R]) Inspect() (hasBase bool) {
 	return true
 }
 
-// FollowSeal seals the running replica if the plane has sealed its incarnation.
+// FollowSeal tells the running replica to stop for good (seal) if the metadata plane has ended its
+// incarnation of the partition.
 func (n *Node[R]) FollowSeal(p *meta.Partition) error {
 	if n.Up() && n.Seal(p) {
 		return n.input(replica.Input{Seal: true})
@@ -123,7 +126,8 @@ func (n *Node[R]) FollowSeal(p *meta.Partition) error {
 	return nil
 }
 
-// FollowIntents gives the running replica the purge intents that it lacks.
+// FollowIntents gives the running replica the committed purge requests (intents) that it has not
+// been given yet.
 func (n *Node[R]) FollowIntents(p *meta.Partition) error {
 	if !n.Up() {
 		return nil
@@ -134,11 +138,11 @@ func (n *Node[R]) FollowIntents(p *meta.Partition) error {
 	return nil
 }
 
-// Report passes the standing of the running replica to the plane's replica on the same
-// machine, if it has changed since the last report.
+// Report passes the running replica's recovery status to the metadata replica on the same machine,
+// if the status has changed since the last report.
 func (n *Node[R]) Report(to *meta.Machine) { n.ReportAs(to, n.group.Partition) }
 
-// ReportAs is Report for a partition that has the number id in the plane.
+// ReportAs is like Report, but takes the partition's number in the metadata plane as id.
 func (n *Node[R]) ReportAs(to *meta.Machine, id op.Partition) {
 	r, ok := any(n.Replica).(interface{ Standing() replica.Standing })
 	if !ok || !n.Up() {
@@ -150,7 +154,8 @@ func (n *Node[R]) ReportAs(to *meta.Machine, id op.Partition) {
 	}
 }
 
-// ResetReport makes the next Report unconditional. Call it when the plane's replica restarts.
+// ResetReport makes the next Report send the replica's status even if it has not changed. Call it
+// when the machine's metadata replica restarts.
 func (n *Node[R]) ResetReport() { n.reported = nil }
 
 // PanicError is a panic of a replica, which means that one of its own invariants is broken.

@@ -11,8 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Standing converts a replica's recovery status to the report that the metadata plane takes. Its
-// log is described only while the replica is suspect or sealed.
+// Standing converts a replica's recovery status to the form that the metadata plane takes. The
+// result describes the replica's log only if the replica may have lost acknowledged writes (is
+// suspect) or has stopped for a new incarnation (is sealed).
 func Standing(s replica.Standing) meta.Standing {
 	out := meta.Standing{Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless}
 	if s.Suspect || s.Sealed {
@@ -21,7 +22,8 @@ func Standing(s replica.Standing) meta.Standing {
 	return out
 }
 
-// Ending returns the latest incarnation of p that has ended or is sealed.
+// Ending returns the latest incarnation of partition p that the metadata plane has stopped (sealed)
+// or replaced.
 func Ending(p *meta.Partition) op.Incarnation {
 	if p.Sealed {
 		return p.Incarnation
@@ -68,12 +70,12 @@ func NewPlane(machines, partitions, heartbeatTicks int, defects defect.Set, time
 	return p, nil
 }
 
-// Partition returns what the plane's replica on a machine knows about a partition.
+// Partition returns what the metadata replica on a machine knows about a partition.
 func (p *Plane) Partition(id int, partition op.Partition) *meta.Partition {
 	return p.replicas[id].State().Partition(partition)
 }
 
-// Leader returns the machine that leads the plane, or 0.
+// Leader returns the machine that leads the metadata plane, or 0.
 func (p *Plane) Leader() int {
 	for id := 1; id < len(p.replicas); id++ {
 		if p.replicas[id].View().Role == consensus.Leader {
@@ -83,7 +85,7 @@ func (p *Plane) Leader() int {
 	return 0
 }
 
-// Report passes the standing of a machine's partition replica to the plane.
+// Report passes the recovery status of a machine's partition replica to the metadata plane.
 func (p *Plane) Report(id int, partition op.Partition, i op.Incarnation, s meta.Standing) {
 	p.replicas[id].Stands(meta.Local{Partition: partition, Incarnation: i, Standing: s})
 }
@@ -98,8 +100,8 @@ func (p *Plane) Call(r meta.Request) (meta.Reply, error) {
 	return p.reply, err
 }
 
-// Force acts as an operator who ends incarnation i without waiting for a majority of
-// intact replicas. The plane must have a leader.
+// Force acts as an operator who ends incarnation i without waiting for a majority of intact
+// replicas. The metadata plane must have a leader.
 func (p *Plane) Force(partition op.Partition, i op.Incarnation) (meta.Reply, error) {
 	if p.session == 0 {
 		reply, err := p.Call(meta.Request{Kind: meta.Register})

@@ -51,8 +51,8 @@ func Acknowledges(m *raftpb.Message) (op.Number, bool) {
 	return op.Number(m.GetIndex()), m.GetType() == raftpb.MsgAppResp && !m.GetReject()
 }
 
-// IncarnationReply converts a NewIncarnation event to the reply that a history records
-// for op.NewIncarnation.
+// IncarnationReply converts a NewIncarnation trace event to the reply that a client history records
+// for the operation op.NewIncarnation.
 func IncarnationReply(e *observe.Event) op.Reply {
 	agreed, err := op.ParsePosition(e.Key)
 	if err != nil {

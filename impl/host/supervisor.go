@@ -9,11 +9,11 @@ import (
 	"purgelab/model/op"
 )
 
-// Supervisor decides how one replica follows the metadata plane: when it is replaced by
-// the next incarnation, when it is sealed, and which purge intents it still needs. The
-// server and every simulated cluster use it. Create a new one whenever the replica is opened.
+// Supervisor decides how one replica follows the metadata plane: when it is replaced by the next
+// incarnation, when it must stop (seal), and which committed purge requests (intents) it still needs.
+// The server and every simulated cluster use it. Create a new one whenever the replica is opened.
 //
-// Its methods take the partition as the plane's replica on the same machine knows it.
+// Its methods take the partition as the metadata replica on the same machine knows it.
 type Supervisor struct {
 	// Incarnation is the one that the replica runs, or ran last; 0 before the first boot.
 	Incarnation op.Incarnation
@@ -25,8 +25,9 @@ type Supervisor struct {
 // Outdated reports whether the replica must be replaced by one of a later incarnation.
 func (s *Supervisor) Outdated(p *meta.Partition) bool { return p.Incarnation > s.Incarnation }
 
-// Seal reports whether the running replica must now be given Input.Seal. It returns true at
-// most once, and never for the seal of another incarnation.
+// Seal reports whether the running replica must now be given Input.Seal, which stops it because the
+// metadata plane has ended its incarnation. Seal returns true at most once, and never because
+// another incarnation has ended.
 func (s *Supervisor) Seal(p *meta.Partition) bool {
 	if s.sealed || !p.Sealed || p.Incarnation != s.Incarnation {
 		return false
@@ -35,7 +36,8 @@ func (s *Supervisor) Seal(p *meta.Partition) bool {
 	return true
 }
 
-// NewIntents returns the purge intents that the running replica has not been given yet.
+// NewIntents returns the committed purge requests (intents) that the running replica has not been
+// given yet.
 func (s *Supervisor) NewIntents(p *meta.Partition) []replica.Intent {
 	var list []replica.Intent
 	for ; s.intents < len(p.Intents); s.intents++ {
@@ -44,8 +46,9 @@ func (s *Supervisor) NewIntents(p *meta.Partition) []replica.Intent {
 	return list
 }
 
-// HasBase reports whether a replica holds the log that its incarnation continues from, and
-// is not sealed. Only then may the directories of earlier incarnations be removed.
+// HasBase reports whether a replica has finished copying the log that it inherits from the previous
+// incarnation, and has not been stopped for the next one (sealed). Only then may the directories of
+// earlier incarnations be removed.
 func HasBase(v *replica.View) bool { return !v.Copying && !v.Sealed }
 
 // RejoinsAfterCorruption reports whether a replica that stopped on corruption is reopened as
@@ -62,7 +65,8 @@ type Lineage struct {
 	Begun op.Incarnation // the latest that some replica has started from a base
 }
 
-// NewlyEnded yields the incarnations that p shows to have ended since the last call.
+// NewlyEnded yields the incarnations that have ended since the last call, according to the
+// partition's metadata p.
 func (l *Lineage) NewlyEnded(p *meta.Partition) iter.Seq[op.Incarnation] {
 	return func(yield func(op.Incarnation) bool) {
 		l.First, l.Ended = p.First, max(l.Ended, p.First-1)

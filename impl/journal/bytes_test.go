@@ -9,7 +9,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// A replica reports these bytes as waiting for removal, but compacts only to drop an op.
+// BytesUpTo must not count files while no op can be dropped. A replica reports those bytes as
+// waiting for removal, but it compacts the journal only when that drops an op.
 func TestBytesUpToWaitsForAnOpToDrop(t *testing.T) {
 	j, _, err := Open(Options{FS: crashfs.New().FS(), Dir: "journal", FileBytes: 256})
 	require.NoError(t, err)

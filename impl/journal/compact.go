@@ -82,7 +82,8 @@ func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, 
 	return s, true, nil
 }
 
-// Begins returns the last op that the journal in dir has dropped, without opening the journal.
+// Begins returns the last op that compaction has dropped from the journal in dir, without opening
+// the journal.
 func Begins(fs vfs.FS, dir string, id record.Identity) (op.Number, error) {
 	s, _, err := readStart(fs, dir, id)
 	return s.op, err
@@ -103,8 +104,8 @@ func (j *Journal) Bytes() int64 {
 	return n
 }
 
-// Below returns the op up to which the log must be compacted to fit in the given bytes. It never
-// goes beyond the start of the current file.
+// Below returns the op up to which the log must be compacted to fit in the given number of bytes.
+// The result never lies within the file that is being written.
 func (j *Journal) Below(bytes int64) op.Number {
 	over := j.Bytes() - bytes
 	for i := range j.files {
@@ -116,9 +117,9 @@ func (j *Journal) Below(bytes int64) op.Number {
 	return j.base
 }
 
-// BytesUpTo returns the size of the files that hold no op above n, and of those that wait for
-// Reclaim, which count as full. It leaves out the file that is being written. Files without ops
-// count only once an op can be dropped, because nothing removes them before that.
+// BytesUpTo returns how many bytes compaction up to op n would free: the size of the files that hold no
+// later op, except the file being written, plus a full file's size for each one that waits for Reclaim.
+// Files without ops count only once an op can be dropped, because nothing removes them before that.
 func (j *Journal) BytesUpTo(n op.Number) int64 {
 	bytes := int64(len(j.below)) * int64(j.o.FileBytes)
 	for i := 1; n >= j.First() && i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {
@@ -199,7 +200,8 @@ func (j *Journal) Clear() error {
 	return err
 }
 
-// lastBefore returns the last op that is stored in a file with a lower number.
+// lastBefore returns the last op that is stored in the journal files before the one with the given
+// number.
 func (j *Journal) lastBefore(number uint32) op.Number {
 	return j.base + op.Number(sort.Search(len(j.index), func(i int) bool { return j.index[i].file >= number }))
 }

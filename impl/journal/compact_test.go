@@ -295,8 +295,8 @@ func TestDamageToTheStart(t *testing.T) {
 	require.ErrorContains(t, err, fmt.Sprintf("first journal file: want %d, got none", j.files[0].number))
 }
 
-// A journal that Begin created continues after its op, despite a crash at any point. Begin is
-// idempotent.
+// Begin creates an empty journal that continues after a given op, as after a snapshot install. That
+// holds despite a crash at any point, and calling Begin again is harmless.
 func TestBegin(t *testing.T) {
 	state := raftlog.State{Term: 9, Vote: 3, Commit: 70}
 	for point := 1; ; point++ {
@@ -339,8 +339,8 @@ func TestBegin(t *testing.T) {
 	}
 }
 
-// After a process crash inside Begin, the start record may exist only in the page cache. Open
-// must make it durable, although the journal has no file yet.
+// After a process crash inside Begin, the record of where the journal starts may exist only in the
+// page cache. Open must make that record durable, although the journal has no file yet.
 func TestOpenSyncsTheStartRecord(t *testing.T) {
 	for point := 1; ; point++ {
 		d := crashfs.New()
@@ -363,8 +363,8 @@ func TestOpenSyncsTheStartRecord(t *testing.T) {
 	}
 }
 
-// TestManyCompactedLives is TestManyLives with compactions: fsynced ops above the start must
-// survive, and so must the term of the op before them.
+// TestManyCompactedLives runs random appends, fsyncs and compactions across many crashes. Fsynced
+// ops that were not compacted must survive, and so must the term of the last compacted op.
 func TestManyCompactedLives(t *testing.T) {
 	compacted := 0
 	for seed := range uint64(300) {

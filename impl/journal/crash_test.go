@@ -148,9 +148,9 @@ func TestCrashDuringOpen(t *testing.T) {
 	}
 }
 
-// TestManyLives runs random appends and fsyncs across many restarts, with a process crash or
-// power loss at a random disk call, even within Open. Every op that Synced covered must survive
-// with its term, unless a later append overwrote it.
+// TestManyLives runs random appends and fsyncs across many restarts, with a process crash or power
+// loss at a random disk call, even within Open. Every op that the journal reported as fsynced must
+// survive with its term, unless a later append overwrote it.
 func TestManyLives(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {

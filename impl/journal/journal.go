@@ -149,8 +149,8 @@ func (j *Journal) Last() op.Number { return j.base + op.Number(len(j.index)) }
 // Synced is the highest op up to which the log, as it is now, is durable.
 func (j *Journal) Synced() op.Number { return j.syncedOp }
 
-// State implements raftlog.Log. An empty journal has term 1 and commit 1, those
-// of the bootstrap.
+// State implements raftlog.Log. An empty journal reports term 1 and commit index 1, because every
+// log implicitly begins with op 1 of term 1.
 func (j *Journal) State() raftlog.State { return j.state }
 
 // Term implements raftlog.Log.
@@ -287,8 +287,8 @@ func (j *Journal) noteSync(err error) error {
 	return nil
 }
 
-// Roll begins a new file, so that Compact can drop the one that was being written. It must not
-// overlap an fsync of BeginSync. After an error the journal answers ErrFailed.
+// Roll begins a new file, so that Compact can drop the one that was being written. It must not be
+// called between BeginSync and EndSync. After an error the journal returns ErrFailed.
 func (j *Journal) Roll() error {
 	if j.failed != nil {
 		return j.failed

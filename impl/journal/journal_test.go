@@ -112,8 +112,8 @@ func flip(t *testing.T, fs vfs.FS, file string, at int64) {
 	require.NoError(t, err)
 }
 
-// TestDamageOneByte corrupts each byte of the file in turn. Open must fail for frames that the
-// last frame proves fsynced, and must truncate if the last frame itself is damaged.
+// TestDamageOneByte corrupts each byte of the file in turn. Open must fail if the byte is in a frame
+// that the last frame records as fsynced, and must truncate the file if the byte is in the last frame.
 func TestDamageOneByte(t *testing.T) {
 	_, _, starts := sample(t)
 	for at := int64(0); at < starts[4]; at++ {

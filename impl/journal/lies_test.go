@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Open detects a lost, misdirected or altered write if a later frame proves it fsynced. If it was
-// the last frame, its contents are silently lost; see docs/recovery.md.
+// Open detects a lost, misdirected or altered write if a later frame records that the write was
+// fsynced. If the write was the last frame, its contents are silently lost; see docs/recovery.md.
 func TestDiskThatLies(t *testing.T) {
 	const frames = 6
 	for _, rule := range []string{"drop-write", "misdirect by=4096", "misdirect by=-7", "bit-flip op=write at=70 bit=2", "bit-flip op=write at=3", "bit-flip op=write at=20 bit=7"} {
@@ -43,8 +43,8 @@ func TestDiskThatLies(t *testing.T) {
 	}
 }
 
-// A stale read of the last frame looks like a torn write and is truncated. A stale read of a
-// frame that a later one proves fsynced is reported as corruption.
+// A stale read of the last frame looks like a torn write, and the frame is truncated. A stale read
+// of a frame that a later frame records as fsynced is reported as corruption.
 func TestStaleReadAtBoot(t *testing.T) {
 	for _, proved := range []bool{false, true} {
 		d := crashfs.New()

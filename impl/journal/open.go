@@ -82,7 +82,7 @@ func Open(o Options) (*Journal, Report, error) {
 	return j, r, nil
 }
 
-// maxIndexGuess bounds the entries of the index that open allocates before it has read them.
+// maxIndexGuess limits how many index entries open allocates in advance, before it has read the files.
 const maxIndexGuess = 1 << 20
 
 // open reads the log's files. After an error the caller must close those that it opened.
@@ -105,12 +105,12 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	return j.settle()
 }
 
-// scanBytes is the block size in which the room at the end of a file is skipped.
+// scanBytes is the block size in which readFile skips the preallocated zeros at the end of a file.
 const scanBytes = 64 << 10
 
-// readFile reads a file into j.buf, which all files of a startup share. With room it leaves out
-// the blocks of zeros at the end, so that an empty preallocated file takes no memory. size is
-// that of the whole file.
+// readFile reads a file into j.buf, which startup reuses for all files. If room is true, it omits
+// the blocks of zeros at the end, so that an empty preallocated file takes no memory. size is that
+// of the whole file.
 func (j *Journal) readFile(name string, room bool) (f vfs.File, b []byte, size int64, err error) {
 	if f, err = j.o.FS.Open(name); err != nil {
 		return nil, nil, 0, err
@@ -228,7 +228,8 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	return nil
 }
 
-// proof reports whether an intact frame at or after offset at proves that frame seq was fsynced.
+// proof reports whether b has an intact frame, at or after byte offset at, which records that the
+// frame numbered seq was fsynced.
 func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 	for ; at+frameHeader <= int64(len(b)); at++ {
 		if b[at] != frameMagic&0xff {

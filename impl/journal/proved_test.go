@@ -9,9 +9,9 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// Open detects corruption of every byte that Proved lists. Damage to the last frame is taken for
-// a torn write and silently dropped, as docs/recovery.md says, so term, vote and the newest
-// entries rely on the disk to keep fsynced data.
+// Proved lists the bytes that are known to be durable, and Open detects corruption of each of them.
+// Damage to the last frame is taken for a torn write and silently dropped (docs/recovery.md), so
+// term, vote and the newest entries rely on the disk to keep fsynced data.
 func TestDamageToWhatIsProved(t *testing.T) {
 	d := crashfs.New()
 	o := Options{FS: d.FS(), Dir: "p0/journal", Identity: me, FileBytes: 400}

@@ -179,7 +179,8 @@ func (j *Journal) readItem(c *chunk, file, at uint32, header, lengthAt int) (b [
 	}
 }
 
-// readChunk moves the chunk to a position, and reads only the bytes that it does not have yet.
+// readChunk fills c with the part of a file that begins at byte offset at. It reads only the bytes
+// that c does not hold yet.
 func (j *Journal) readChunk(c *chunk, file, at uint32, size int64) error {
 	h, err := j.handle(file)
 	if err != nil {
@@ -201,7 +202,8 @@ func (j *Journal) readChunk(c *chunk, file, at uint32, size int64) error {
 	return nil
 }
 
-// handle returns an open file. Of the older ones only the last used is kept.
+// handle returns the open journal file with the given number. Apart from the file being written,
+// only the most recently used file stays open.
 func (j *Journal) handle(number uint32) (vfs.File, error) {
 	if number == j.number {
 		return j.file, nil

@@ -99,7 +99,7 @@ type Request struct {
 	version2 bool
 }
 
-// Belief is the incarnation in which a caller expects a partition to be.
+// Belief names a partition and the incarnation that the caller expects it to have.
 type Belief struct {
 	Partition   op.Partition   `cbor:"1,keyasint"`
 	Incarnation op.Incarnation `cbor:"2,keyasint"`
@@ -120,9 +120,9 @@ func (r *Request) valid() bool {
 	return false
 }
 
-// Reply is the answer to a command. Its code is OK, SessionExpired, StaleSequence, BadRequest,
-// NotLeader, Transient or a refusal of a topic command (topic.go). Results has the outcome for
-// each partition.
+// Reply is the metadata plane's answer to a command. Its code is OK, SessionExpired, StaleSequence,
+// BadRequest, NotLeader, Transient or a refusal of a topic command (topic.go). Results has the
+// outcome for each partition.
 type Reply struct {
 	Code    op.Code    `cbor:"1,keyasint,omitempty"`
 	Session op.Session `cbor:"2,keyasint,omitempty"` // that Register opened

@@ -9,7 +9,8 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defectIgnoreLostDisk formats a replaced disk and continues as the first member.
+// defectIgnoreLostDisk makes a metadata replica whose disk was replaced restart empty under its
+// original member ID, instead of rejoining under a new one.
 func (c *Config) defectIgnoreLostDisk() bool { return c.Defects.Has(defect.PlaneForgets) }
 
 // defectRepeatIntent executes a retried purge command again.
@@ -30,7 +31,8 @@ func (s *State) defectFailTogether(results []Result) {
 	}
 }
 
-// defectIgnoreSuspect disregards the log of a suspect when a base is chosen.
+// defectIgnoreSuspect disregards the log of a replica that may have lost acknowledged writes, when
+// the log that a new incarnation continues from is chosen.
 func (s *State) defectIgnoreSuspect(x *Standing) bool {
 	return x.Suspect && s.defects.Has(defect.SuspectsUnheard)
 }
@@ -41,8 +43,8 @@ func (s *State) defectBeginWithMinority() bool { return s.defects.Has(defect.Few
 // defectBeginEarly begins an incarnation before every machine has reported.
 func (s *State) defectBeginEarly() bool { return s.defects.Has(defect.TwoIncarnations) }
 
-// defectBeginAgain replaces the base of an incarnation that began early when a better log is
-// reported.
+// defectBeginAgain switches an incarnation that has already begun to another inherited log, when a
+// machine reports a more up-to-date one late.
 func (s *State) defectBeginAgain(r *Request) {
 	if !s.defectBeginEarly() || r.Kind != ReportStanding || !r.Standing.Sealed {
 		return

@@ -48,8 +48,8 @@ func TestUnreadableDisk(t *testing.T) {
 	require.Greater(t, failed, 1)
 }
 
-// Startup fails if the member record cannot be written, or has a valid checksum but a malformed
-// value.
+// Startup fails if the file that holds the replica's member ID cannot be written, or has a valid
+// checksum but a malformed value.
 func TestMemberRecord(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	cfg := p.cfg

@@ -43,7 +43,7 @@ func (e Evidence) above(o Evidence) bool {
 	return e.Term > o.Term || e.Term == o.Term && e.Last > o.Last
 }
 
-// Standing is a machine's report on its replica of a partition.
+// Standing is a machine's report on the recovery status of its replica of a partition.
 type Standing struct {
 	Machine int  `cbor:"1,keyasint"`
 	Suspect bool `cbor:"2,keyasint,omitempty"`
@@ -70,10 +70,13 @@ func (x *Standing) above(y *Standing) bool {
 	return a.above(b)
 }
 
-// vouches reports whether x is a machine's own log, with all that the machine acknowledged.
+// vouches reports whether x describes an intact log that the machine wrote itself, with everything
+// that it acknowledged, as opposed to a log copied from other replicas.
 func (x *Standing) vouches() bool { return x.Evidence.Intact && !x.Copied }
 
-// amendedBy reports whether x may replace the final report that its machine made earlier.
+// amendedBy reports whether report x may replace the one that the same machine made after its
+// replica was stopped (sealed). It may if the earlier report lacked an intact log of the machine's
+// own, and x has one or describes a more up-to-date log.
 func (p *Partition) amendedBy(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if i < 0 || !x.Sealed {
@@ -83,8 +86,8 @@ func (p *Partition) amendedBy(x *Standing) bool {
 	return last.Sealed && !last.vouches() && (x.vouches() || x.above(last))
 }
 
-// Source identifies the base log of an incarnation: Machine's log of incarnation From, up to op
-// Last of term Term. Machine 0 means that no log survived.
+// Source identifies the log that an incarnation continues from: Machine's log of incarnation From,
+// up to op Last of term Term. Machine 0 means that no log survived.
 type Source struct {
 	From    op.Incarnation
 	Machine int
@@ -118,7 +121,7 @@ func (p *Partition) heard(x *Standing) bool {
 	return shown.Suspect == x.Suspect && shown.Baseless == x.Baseless
 }
 
-// baseless reports whether the base log of the current incarnation has been lost.
+// baseless reports whether the log that the current incarnation was to continue from has been lost.
 func (p *Partition) baseless() bool {
 	return slices.ContainsFunc(p.Standings, func(s Standing) bool { return s.Baseless })
 }
@@ -151,14 +154,16 @@ func (s *State) report(p *Partition, x Standing) {
 	s.begin(p, false)
 }
 
-// seal ends an incarnation and discards the reports made before.
+// seal marks the current incarnation of p as ended, so that its replicas stop, and discards their
+// earlier reports.
 func (s *State) seal(p *Partition) {
 	if !p.Sealed {
 		p.Sealed, p.Standings = true, nil
 	}
 }
 
-// begin starts the next incarnation of a sealed partition, if enough machines have reported.
+// begin starts the next incarnation of a partition whose replicas were stopped (sealed), if enough
+// machines have reported their logs.
 func (s *State) begin(p *Partition, forced bool) {
 	source, safe := s.Choose(p)
 	if !p.Sealed || !forced && !safe {
@@ -172,8 +177,9 @@ func (s *State) begin(p *Partition, forced bool) {
 	p.Sealed, p.Standings = false, nil
 }
 
-// Choose returns the log from which a sealed partition would go on now, and whether that log is
-// known to hold every persisted op.
+// Choose returns the best log reported so far for a stopped (sealed) partition, from which its next
+// incarnation would continue. safe says whether that log is known to hold every op that was
+// acknowledged as fsynced.
 func (s *State) Choose(p *Partition) (source Source, safe bool) {
 	answered, shown := 0, 0
 	var best Standing

@@ -13,14 +13,15 @@ func shows(term uint64, last op.Number) Evidence {
 	return Evidence{Intact: true, Term: term, Last: last}
 }
 
-// stand submits a machine's report on partition 0.
+// stand submits a machine's report on the recovery status of its replica of partition 0.
 func (p *plane) stand(machine int, i op.Incarnation, s Standing) {
 	p.members[machine-1].Stands(Local{Partition: 0, Incarnation: i, Standing: s})
 }
 
 func (p *plane) partition() *Partition { return p.agree().Partition(0) }
 
-// A suspect minority does not seal the partition.
+// The metadata plane does not stop (seal) a partition if only a minority of its replicas may have
+// lost acknowledged writes.
 func TestMinoritySuspect(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -35,8 +36,9 @@ func TestMinoritySuspect(t *testing.T) {
 	require.EqualValues(t, 1, p.partition().Incarnation)
 }
 
-// A suspect majority seals the partition. The next incarnation begins once all machines have
-// reported, from the most up-to-date log.
+// If a majority of the replicas may have lost acknowledged writes, the metadata plane stops (seals)
+// the partition. Once all machines have reported their logs, the next incarnation begins from the
+// most up-to-date one.
 func TestNewIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -108,8 +110,8 @@ func TestForceIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 2, Forced: true}, p.partition().Source, "one has, and has nothing")
 }
 
-// Each defect that drops a rule for starting an incarnation changes whether, or from which log,
-// one starts.
+// Each injected bug that disables a rule for starting a new incarnation has a visible effect: it
+// changes whether the incarnation starts, or from which log.
 func TestBeginsWithDefects(t *testing.T) {
 	for _, c := range []struct {
 		on    defect.Set
@@ -139,7 +141,8 @@ func TestBeginsWithDefects(t *testing.T) {
 	}
 }
 
-// suspects reports every machine as suspect in an incarnation.
+// suspects reports, for every machine, that its replica of incarnation i may have lost acknowledged
+// writes.
 func (p *plane) suspects(i op.Incarnation) {
 	for id := 1; id <= 3; id++ {
 		p.stand(id, i, Standing{Suspect: true})
@@ -147,8 +150,8 @@ func (p *plane) suspects(i op.Incarnation) {
 	p.rounds(3 * sealTicks)
 }
 
-// A log that a new member merely copied can be chosen as the base, but does not count towards the
-// majority.
+// A new incarnation may continue from a log that a rejoining member merely copied, but such a log
+// does not count towards the required majority of intact logs.
 func TestCopyIsNoMemory(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -175,9 +178,9 @@ func TestSingleIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 1, Term: 3, Last: 9}, p.partition().Source)
 }
 
-// If the base log is lost before anyone has copied it, the partition is sealed again and the next
-// best log is chosen. A machine that had the base outranks one with only an older log, whatever
-// their terms, because terms restart in each incarnation.
+// If the log chosen for a new incarnation is lost before anyone has copied it, the partition is
+// stopped (sealed) again and the next best log is chosen. A log of a later incarnation outranks one
+// of an earlier incarnation whatever their terms, because terms restart in each.
 func TestBaselessIncarnation(t *testing.T) {
 	for name, tc := range map[string]struct {
 		last [3]Standing // words, by machine
@@ -219,8 +222,8 @@ func TestBaselessIncarnation(t *testing.T) {
 	}
 }
 
-// The partition is not sealed again if another machine turns out to have copied the lost base
-// log.
+// If the log chosen for a new incarnation is lost, but another machine turns out to have copied it,
+// the partition is not stopped (sealed) again.
 func TestBaselessForAWhile(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -231,8 +234,8 @@ func TestBaselessForAWhile(t *testing.T) {
 	require.False(t, p.partition().Sealed)
 }
 
-// If the machine with the base log is gone for good and never reports, an operator can seal the
-// partition and force the next incarnation.
+// If the machine whose log was chosen for a new incarnation is gone for good, an operator can stop
+// (seal) the partition and force the next incarnation.
 func TestOperatorEndsIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -253,8 +256,8 @@ func TestOperatorEndsIncarnation(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 2, Term: 3, Last: 8, Forced: true}, p.partition().Source)
 }
 
-// The report of a sealed replica is final. Repeating it, or reporting from a replaced disk,
-// changes nothing.
+// The log that a replica reports after it was stopped for a new incarnation (sealed) is final.
+// Repeating the report, or reporting from a replaced disk, changes nothing.
 func TestLastWordStands(t *testing.T) {
 	s, p := &State{machines: []int{1, 2, 3}}, &Partition{Incarnation: 1, Sealed: true}
 	s.report(p, Standing{Machine: 1, Sealed: true, Evidence: shows(3, 10)})

@@ -82,7 +82,7 @@ func (c *Config) home() string {
 	return c.Dir + "/" + c.member.Home
 }
 
-// findMember reads the member record.
+// findMember reads the file "member", which holds this replica's current Raft ID.
 func (c *Config) findMember() error {
 	c.member = memberRecord{ID: memberID(c.ID), Home: ownHome}
 	file := c.Dir + "/member"
@@ -144,7 +144,8 @@ func (c *Config) renounce() error {
 	return c.writeMember()
 }
 
-// joined records that this member has become a voter, and removes its predecessors' files.
+// joined records that this member has become a voter, and removes the files that the replica kept
+// under its earlier member IDs.
 func (c *Config) joined() error {
 	c.member.Joining = false
 	if err := c.writeMember(); err != nil {
@@ -196,8 +197,8 @@ func (m *Machine) join() {
 	}
 }
 
-// takeJoin handles another replica's Join, or this replica's own that the leader sent back as a
-// refusal.
+// takeJoin handles a request to join the Raft group. That is either another replica's request, or
+// this replica's own, which the leader sends back to refuse it.
 func (m *Machine) takeJoin(id memberID) error {
 	if machineOf(id) != m.cfg.ID {
 		m.admit(id)

@@ -52,8 +52,8 @@ func (p *plane) joins() {
 	require.Fail(p.t, "somebody still joins")
 }
 
-// Each replica in turn loses its disk, or finds corruption at startup or later, and rejoins under
-// a new ID. The plane stays available and loses no acknowledged intent.
+// Each replica in turn loses its disk, or finds corruption at startup or later, and rejoins under a
+// new ID. The metadata plane stays available and loses no acknowledged purge request.
 func TestLostMemory(t *testing.T) {
 	for name, lose := range map[string]func(p *plane, id int, r *rand.Rand){
 		"replaced": func(p *plane, id int, _ *rand.Rand) { p.emptied(id) },
@@ -101,8 +101,8 @@ func TestLostMemory(t *testing.T) {
 	}
 }
 
-// A delayed Join of an abandoned ID displaces the replica's current ID. The replica is notified,
-// and rejoins under yet another.
+// A delayed join request for a member ID that a replica has abandoned removes the replica's current
+// ID from the group. The replica is notified, and rejoins under yet another ID.
 func TestLateJoin(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	c := p.caller()
@@ -189,8 +189,8 @@ func TestRefusedDisks(t *testing.T) {
 	require.ErrorAs(t, err, &foreign)
 }
 
-// Two of three replicas acknowledged an intent; then one lost its disk and the other went down.
-// Nothing can commit until the latter returns. With the defect, the intent is lost.
+// Two of three replicas acknowledge a purge request; then one loses its disk and the other goes down.
+// Nothing can commit until the latter returns. With the injected bug, the purge request is lost.
 func TestForgettingPlane(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		p := newPlane(t, 3, 4)

@@ -97,8 +97,7 @@ type Call struct {
 	Request *Request
 }
 
-// Answer is the reply to the call of that token. Leader is a hint, 0 when
-// unknown.
+// Answer is the reply to the Call with the same Token. Leader is a hint, 0 when unknown.
 type Answer struct {
 	Token  uint64
 	Reply  Reply
@@ -117,8 +116,7 @@ type Input struct {
 	Work    bool
 }
 
-// Output is what a step leaves to be done. Its slices are valid until the next
-// step.
+// Output is what the caller must do after a step. Its slices are valid until the next step.
 type Output struct {
 	Messages []Message
 	Answers  []Answer
@@ -294,7 +292,7 @@ func (m *Machine) advance() error {
 	return nil
 }
 
-// done finishes a batch once it is durable.
+// done finishes the current batch of raft work once its writes are durable.
 func (m *Machine) done() error {
 	b := m.batch
 	m.batch, m.pending = consensus.Batch{}, false
@@ -316,7 +314,7 @@ func (m *Machine) send(ms []*raftpb.Message) {
 	}
 }
 
-// call proposes a command. A refusal is definite: it never takes effect.
+// call proposes a client's command. If the call is refused, the command never takes effect.
 func (m *Machine) call(c *Call) {
 	if !m.leading {
 		m.answer(c.Token, Reply{Code: op.NotLeader}, 0)
@@ -361,7 +359,8 @@ func (m *Machine) apply(e *raftlog.Entry) error {
 	return nil
 }
 
-// resolve answers the caller that waits for a proposal or a barrier, if there is one.
+// resolve sends reply to the caller that waits for the proposal or read barrier with the given
+// number, if there is one.
 func (m *Machine) resolve(number uint64, reply Reply, n op.Number) {
 	if token, ok := m.waiting[number]; ok {
 		delete(m.waiting, number)

@@ -7,9 +7,9 @@ import (
 )
 
 // A machine reports on its partition replicas through its own metadata replica, which resends a
-// report to the leader until the state reflects it. The leader seals a partition whose majority
-// is suspect or whose base log is lost, but only after a delay, because the report of a replica
-// that has rejoined may be on its way.
+// report to the leader until the state reflects it. The leader stops (seals) a partition if a
+// majority of its replicas may have lost writes, or if the log that it was to inherit is lost. It
+// does so only after a delay, because the report of a replica that has rejoined may be on its way.
 const (
 	reportTicks = 10 // between two reports of the same
 	sealTicks   = 40 // that a partition cannot go on before it is sealed
@@ -22,7 +22,7 @@ type Local struct {
 	Standing    Standing
 }
 
-// dying counts the ticks for which a partition has needed sealing.
+// dying counts the ticks for which a partition has been unable to recover in its current incarnation.
 type dying struct {
 	of    op.Partition
 	in    op.Incarnation
@@ -41,7 +41,8 @@ func (m *Machine) Stands(l Local) {
 	m.reportLater = 0
 }
 
-// tell periodically resends the reports that the state does not reflect yet.
+// tell periodically resends this machine's reports on its partition replicas, until the replicated
+// state reflects them.
 func (m *Machine) tell() {
 	if len(m.local) == 0 {
 		return
@@ -64,13 +65,14 @@ func (m *Machine) tell() {
 	}
 }
 
-// news reports whether a report concerns the current incarnation and is not yet in the state.
+// news reports whether r, a report on a partition replica, concerns the partition's current
+// incarnation and is not yet in the replicated state.
 func (m *Machine) news(r *Request) bool {
 	p := m.state.Partition(r.Partition)
 	return p != nil && !p.Deleted && p.Incarnation == r.Incarnation && !p.heard(r.Standing)
 }
 
-// heard handles a report from another machine.
+// heard handles another machine's report on the recovery status of a partition replica.
 func (m *Machine) heard(r *Request) {
 	if m.leading && r.valid() && r.Kind == ReportStanding && m.news(r) {
 		m.ask(r)
@@ -83,7 +85,8 @@ func (m *Machine) ask(r *Request) {
 	m.propose(*r)
 }
 
-// watch seals the partitions that cannot recover in their current incarnation.
+// watch proposes to stop (seal) each partition that cannot recover in its current incarnation, so
+// that a new one can begin.
 func (m *Machine) watch() {
 	if !m.leading {
 		m.dying = nil

@@ -60,7 +60,7 @@ type Partition struct {
 	Intents []Intent
 }
 
-// Intent is a purge that the metadata plane has committed.
+// Intent is a purge request that the metadata plane has committed.
 type Intent struct {
 	Generation op.Generation
 	// Previous is the generation of the intent before it in this incarnation, 0
@@ -69,7 +69,8 @@ type Intent struct {
 	Expected *op.Position
 }
 
-// Highest is the generation of the latest intent, 0 without one.
+// Highest returns the generation of the partition's latest committed purge request, or 0 if it has
+// none.
 func (p *Partition) Highest() op.Generation {
 	if len(p.Intents) == 0 {
 		return 0
@@ -129,7 +130,8 @@ func (s *State) session(id op.Session) (int, bool) {
 	return slices.BinarySearchFunc(s.sessions, id, func(x session, id op.Session) int { return cmp.Compare(x.id, id) })
 }
 
-// execute carries a command out, once for each session and sequence.
+// execute applies the command r of op n. A retry with the same session and sequence number gets the
+// saved reply and is not executed again.
 func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	if r.Kind == Register {
 		s.register(n)
@@ -227,7 +229,8 @@ func (s *State) perform(n op.Number, r *Request) []Result {
 	return []Result{p.result()}
 }
 
-// existing finds the partition of a request, or says what is wrong with it.
+// existing returns the partition that r addresses, or a result that says why r cannot be executed
+// on it.
 func (s *State) existing(r *Request) (*Partition, Result) {
 	p := s.Partition(r.Partition)
 	switch {
@@ -255,7 +258,7 @@ func (s *State) createNew(r *Request) Result {
 	return p.result()
 }
 
-// create adds a partition under a number that was never used. after is as in renew.
+// create adds a partition under a number that was never used. Its first incarnation is after+1.
 func (s *State) create(at Placement, after op.Incarnation) *Partition {
 	i, found := slices.BinarySearchFunc(s.topics, at.Topic, func(t TopicState, n Topic) int { return int(t.Topic) - int(n) })
 	if !found {
@@ -269,9 +272,9 @@ func (s *State) create(at Placement, after op.Incarnation) *Partition {
 	return &t.Partitions[j]
 }
 
-// renew makes p an empty partition whose predecessors reached incarnation after. Every command
-// that creates a partition ends here. Positions, sessions and requests carry their incarnation,
-// so the replicas refuse all those of the predecessors.
+// renew resets p to an empty partition with incarnation after+1. Every command that creates a
+// partition calls it. Positions, sessions and requests carry an incarnation, so replicas refuse
+// those that were meant for a deleted partition of the same name.
 func (s *State) renew(p *Partition, after op.Incarnation) {
 	p.Incarnation = after + 1
 	p.Serial = s.created

@@ -29,14 +29,15 @@ type TopicSpec struct {
 	Internal bool `cbor:"6,keyasint,omitempty"`
 }
 
-// predecessor is what remains of the deleted topics of one name.
+// predecessor records the highest incarnation and the last deletion among the deleted topics of one
+// name.
 type predecessor struct {
 	incarnation op.Incarnation // the highest of any partition
 	deleted     op.Number      // the op of the last deletion
 }
 
-// Retired reports whether a partition number was passed over or belonged to a named topic that
-// was deleted. CreateTopic never uses it again, so the answer holds even if the state is stale.
+// Retired reports whether a partition number was skipped, or belonged to a named topic that was
+// deleted. CreateTopic never uses such a number again, so a true result holds even if s is stale.
 func (s *State) Retired(id op.Partition) bool { return id < s.nextPartition && s.Partition(id) == nil }
 
 // NextPartition returns the number below which every partition exists or is Retired.
@@ -61,7 +62,8 @@ func (s *State) room(exemptInternal bool) int {
 	return room
 }
 
-// countsInternal reports whether a topic fits only if internal topics are exempt.
+// countsInternal reports whether the topic spec stays within MaxPartitions only because the
+// partitions of internal topics are not counted.
 func (s *State) countsInternal(spec *TopicSpec) bool {
 	return spec.Partitions > s.room(false) && (spec.Internal || spec.Partitions <= s.Room())
 }
@@ -103,8 +105,9 @@ func (s *State) deleteTopic(n op.Number, r *Request) (reply Reply) {
 	return reply
 }
 
-// predates reports whether a command would purge or delete a topic under a session that was
-// registered before the topic's predecessor was deleted. It may have been meant for that one.
+// predates reports whether r would purge or delete a recreated topic under a session that was
+// registered before the old topic of that name was deleted. The command may have been meant for the
+// old topic.
 func (s *State) predates(r *Request) bool {
 	return slices.ContainsFunc(s.topics, func(t TopicState) bool {
 		if op.Number(r.Session) >= t.since {

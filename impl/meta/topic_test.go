@@ -83,7 +83,8 @@ func TestSuccessorStartsBeyondItsPredecessors(t *testing.T) {
 	require.Equal(t, op.OK, p.caller().do(Request{Kind: DeleteTopic, Name: "a"}).Code)
 }
 
-// A topic that an earlier release created again keeps incarnation 1, and so its positions.
+// A topic that an earlier release deleted and recreated still gets incarnation 1 when those
+// commands are replayed, so the positions that its clients hold stay valid.
 func TestCommandsOfVersion1KeepTheirEffect(t *testing.T) {
 	s := newState(nil, []int{1}, 0, 0)
 	s.execute(2, &Request{Kind: Register})
@@ -127,8 +128,8 @@ func TestInternalTopicsNeedNoRoom(t *testing.T) {
 	require.Equal(t, op.PolicyViolation, create("b", TopicSpec{Partitions: 1}))
 }
 
-// The simulator recreates single partitions, and the server whole topics. Its replicas must not
-// be able to tell the difference.
+// The simulator recreates single partitions, while the server recreates whole topics. Both kinds of
+// command must produce the same new partition.
 func TestTopicAndPartitionCommandsMakeTheSameSuccessor(t *testing.T) {
 	create := Request{Kind: CreateTopic, Name: "a", Spec: &TopicSpec{Partitions: 1}}
 	successor := func(commands func(*Partition) []Request) Partition {

@@ -8,10 +8,11 @@ import "purgelab/model/op"
 // another state. The leader uses version 2 only where the rules may differ, so that old and new
 // replicas can otherwise run together.
 
-// Version2 reports whether a logged command is of version 2.
+// Version2 reports whether r was logged in version 2 of the command format.
 func (r *Request) Version2() bool { return r.version2 }
 
-// needsVersion2 reports whether a command may meet a rule that version 1 lacks.
+// needsVersion2 reports whether r must be logged in version 2 of the command format, because its
+// outcome may depend on a rule that version 1 lacks.
 func (m *Machine) needsVersion2(r *Request) bool {
 	switch r.Kind {
 	case CreateTopic:

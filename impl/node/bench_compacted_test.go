@@ -73,7 +73,7 @@ type compacted struct {
 	counted
 }
 
-// counted are files that were opened, and bytes that were read.
+// counted counts the files opened and the bytes read.
 type counted struct{ opened, read atomic.Int64 }
 
 type countedFS struct {

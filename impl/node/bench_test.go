@@ -127,7 +127,7 @@ func (l *journalLog) take() []int {
 	return out
 }
 
-// watchedFS notes what is done to the files of the journal.
+// watchedFS wraps a file system and records the writes and fsyncs of the journal's files.
 type watchedFS struct {
 	vfs.FS
 	log *journalLog
@@ -177,7 +177,7 @@ func newBare(b *testing.B, room int64) *bare {
 	return &bare{f: f, buf: buf}
 }
 
-// run makes the calls and returns how long they took.
+// run performs the recorded writes and fsyncs on the plain file, and returns how long they took.
 func (r *bare) run(b *testing.B, calls []int) time.Duration {
 	begun := time.Now()
 	for _, c := range calls {

@@ -4,6 +4,6 @@ package node
 
 import "errors"
 
-// bootName is unknown here. The BSDs' kern.boottime is no substitute, because it moves when
-// the clock is set.
+// bootName fails on this platform, which has no boot ID. The BSDs' kern.boottime is no substitute,
+// because it changes when the clock is set.
 func bootName() (string, error) { return "", errors.ErrUnsupported }

@@ -136,7 +136,7 @@ func (t *callTable) failUpTo(last uint64, err error) {
 	}
 }
 
-// stop fails all calls, now and from now on.
+// stop fails all pending calls, and every later one, with err.
 func (t *callTable) stop(err error) {
 	t.mu.Lock()
 	t.stopped = err

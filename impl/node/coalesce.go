@@ -8,7 +8,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// mergedBytes is the size of entries at which an append takes no further ones.
+// mergedBytes limits the merging of raft append messages: one with this many bytes of entries takes
+// no more.
 const mergedBytes = 1 << 20
 
 // coalescer reduces raft's traffic. Raft sends each follower one append per proposal and one
@@ -30,7 +31,8 @@ type pendingMessage struct {
 	owned bool // Raft is a copy that may be changed
 }
 
-// add takes the next message, and sends its predecessor unless the two can be combined.
+// add queues message m. It merges m with the pending message to the same receiver if possible, and
+// otherwise sends that message first.
 func (c *coalescer) add(m *replica.Message, send func(*replica.Message)) {
 	next := pendingMessage{Message: *m}
 	for _, e := range m.Raft.GetEntries() {

@@ -25,7 +25,7 @@ func eventually(t *testing.T, holds func() bool) {
 	require.Eventually(t, holds, time.Minute, time.Millisecond)
 }
 
-// sole formats and opens a replica that is alone, and waits until it leads.
+// sole formats and opens the only replica of a partition, and waits until it leads.
 func sole(t *testing.T, o *Options) *Node {
 	o.Replica.ID, o.Replica.Members = 1, []int{1}
 	require.NoError(t, Format(*o))
@@ -36,7 +36,8 @@ func sole(t *testing.T, o *Options) *Node {
 	return n
 }
 
-// unanswered returns the size of the call table and the budget in use.
+// unanswered returns the number of entries in the node's table of unanswered calls, and the calls
+// and bytes that count against its limits.
 func unanswered(n *Node) [3]int {
 	n.calls.mu.Lock()
 	defer n.calls.mu.Unlock()

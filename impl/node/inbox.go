@@ -21,7 +21,7 @@ type inbox struct {
 	wake chan struct{} // holds one token if there is something to do
 }
 
-// inputs are kept in order within each kind.
+// inputs holds a node's waiting inputs, in arrival order within each kind.
 type inputs struct {
 	calls        []*Call
 	messages     []*replica.Message
@@ -31,7 +31,7 @@ type inputs struct {
 	stored       []*engine.Call // store calls that have run
 }
 
-// put changes the inputs and wakes the node.
+// put calls change to modify the waiting inputs, and wakes the node.
 func (b *inbox) put(change func(*inputs)) {
 	b.mu.Lock()
 	change(&b.got)
@@ -46,7 +46,8 @@ func (b *inbox) signal() {
 	}
 }
 
-// take moves the inputs to into, and reuses the slices that into had.
+// take moves the waiting inputs into the argument, and reuses the argument's old slices for later
+// inputs.
 func (b *inbox) take(into *inputs) {
 	clear(into.calls)
 	clear(into.messages)
@@ -67,10 +68,12 @@ func (n *Node) Deliver(m *replica.Message, size int) {
 	})
 }
 
-// Learn passes on intents that the metadata plane has committed, in ascending order.
+// Learn gives the replica purge requests that the metadata plane has committed, in ascending order
+// of generation.
 func (n *Node) Learn(intents []replica.Intent) {
 	n.in.put(func(in *inputs) { in.intents = append(in.intents, intents...) })
 }
 
-// Seal ends the replica's incarnation, as the metadata plane has decided.
+// Seal stops the replica for good, because the metadata plane has ended its incarnation of the
+// partition.
 func (n *Node) Seal() { n.in.put(func(in *inputs) { in.seal = true }) }

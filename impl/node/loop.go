@@ -38,7 +38,7 @@ func (n *Node) loop() {
 	n.calls.stop(n.why())
 }
 
-// run gives the replica turns, and waits when it has nothing to do.
+// run repeatedly gives the replica its inputs and lets it work, and waits when it has nothing to do.
 func (n *Node) run() error {
 	ticks := time.NewTicker(n.tick)
 	defer ticks.Stop()
@@ -113,8 +113,9 @@ func (n *Node) sync(call func() error) {
 	}
 }
 
-// afterSync takes the next stage of consensus. If that leaves nothing to sync or send, it also
-// applies what is committed, which saves the answers a switch of goroutines. n.mu is held.
+// afterSync gives the replica the result of an fsync and lets it continue with consensus. If that
+// leaves nothing to sync or send, it also applies committed ops, so that clients are answered
+// without a switch of goroutines. n.mu must be held.
 func (n *Node) afterSync(result *replica.SyncResult) error {
 	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
 		return err

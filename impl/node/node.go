@@ -161,8 +161,8 @@ func Open(o Options) (*Node, error) {
 	return n, nil
 }
 
-// recovering limits the replicas of a process that recover at once, because each holds a journal
-// file and a segment in memory. A replica that takes longer than maxTurn no longer counts.
+// recovering is a semaphore that limits how many replicas of a process recover at once, because
+// each holds a journal file and a segment in memory. A replica gives up its slot after maxTurn.
 var recovering = make(chan struct{}, 8)
 
 const maxTurn = 2 * time.Second
@@ -210,9 +210,8 @@ func fill(c *replica.Config) {
 	c.Transfer.Budget = cmp.Or(c.Transfer.Budget, tickBudget)
 }
 
-// tickBudget is how many bytes of transfers leave in a tick, so that a replica that
-// catches up leaves the disk and the links of the leader to the others: 400 MB/s at
-// the default tick.
+// tickBudget is the most bytes of snapshots that a leader sends per tick (400 MB/s at the default
+// tick), so that a lagging replica cannot monopolize the leader's disk and network.
 const tickBudget = 4 << 20
 
 // stored reports whether a path is a segment or a bookmark log. Appends to those may be buffered,
@@ -222,7 +221,7 @@ func stored(path string) bool {
 	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
 }
 
-// View reads the replica between two of its steps.
+// View returns a summary of the replica's state, taken between two of its steps.
 func (n *Node) View() (replica.View, error) {
 	var v replica.View
 	if !n.look(func(r *replica.Replica) { v = r.View() }) {

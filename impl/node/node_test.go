@@ -19,7 +19,7 @@ import (
 	"purgelab/model/op"
 )
 
-// options are those of a replica with small files and many checkpoints.
+// options returns test options for a replica with small files and frequent checkpoints.
 func options(t testing.TB) Options {
 	return Options{
 		Root: t.TempDir() + "/p0",
@@ -58,7 +58,7 @@ func put(t *testing.T, p *Partition, payloads ...string) op.Reply {
 	return r
 }
 
-// poll reads from the start what is there, up to max.
+// poll reads up to max messages from the start of the partition.
 func poll(t *testing.T, p *Partition, max uint32) []string {
 	r := ask(t, p, &op.Request{Kind: op.Poll, Strategy: op.First, Max: max})
 	require.Equal(t, op.OK, r.Code)
@@ -273,7 +273,7 @@ func TestDefaults(t *testing.T) {
 	require.Equal(t, []string{"a"}, poll(t, p, 9))
 }
 
-// TestForeign: the disk of another replica is refused, and left alone.
+// TestForeign checks that a replica refuses another replica's disk and leaves it unchanged.
 func TestForeign(t *testing.T) {
 	o := options(t)
 	p, err := OpenPartition(o, 1)

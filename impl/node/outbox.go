@@ -7,7 +7,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// State is what a node published after its last turn. Reading it never waits for the disk.
+// State is the replica's state as the node published it after its last round of work. Reading it
+// never waits for the disk.
 type State struct {
 	View     replica.View
 	Standing replica.Standing
@@ -22,7 +23,8 @@ type outputs struct {
 	ticked   bool // a tick has passed
 }
 
-// outbox lets outputs leave in order, without the lock of the replica.
+// outbox queues the replica's outputs, so that they are delivered in order without holding the
+// replica's lock.
 type outbox struct {
 	sending   sync.Mutex // held while outputs leave; guards the next two fields
 	spare     outputs
@@ -53,7 +55,7 @@ func (n *Node) Watch() (State, <-chan struct{}) {
 	return o.state, o.changed
 }
 
-// publish moves the state and the outputs of a turn to the outbox. n.mu is held.
+// publish moves the replica's latest state and outputs to the outbox. n.mu must be held.
 func (n *Node) publish() {
 	now := State{n.machine.View(), n.machine.Standing()}
 	o := &n.out
@@ -75,7 +77,7 @@ func (n *Node) publish() {
 	n.produced.reset()
 }
 
-// flush hands out what was published. n.mu is not held.
+// flush delivers the outputs that are in the outbox. n.mu must not be held.
 func (n *Node) flush() {
 	o := &n.out
 	o.sending.Lock()

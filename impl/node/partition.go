@@ -46,7 +46,7 @@ func OpenPartition(o Options, replicas int) (*Partition, error) {
 	return p, nil
 }
 
-// create formats the disks of all replicas, and then notes that it did.
+// create formats the disks of all replicas, and then writes the file "created" to record that.
 func (p *Partition) create(replicas int) error {
 	const note = "created"
 	root, err := osfs.New(p.o.Root)
@@ -71,7 +71,7 @@ func (p *Partition) create(replicas int) error {
 	return errors.Join(f.Close(), root.SyncDir("node.create.dirsync", "."))
 }
 
-// options of one of the replicas.
+// options returns the options of replica id.
 func (p *Partition) options(id int) Options {
 	o := p.o
 	o.Replica.ID, o.Root, o.Links = id, filepath.Join(p.o.Root, fmt.Sprintf("replica-%d", id)), &p.links
@@ -97,7 +97,7 @@ func (p *Partition) Replica(id int) *Node {
 	return p.nodes[id-1]
 }
 
-// Kill ends a replica as the end of its process would.
+// Kill stops a replica abruptly, like a process crash.
 func (p *Partition) Kill(id int) {
 	if n := p.takeDown(id); n != nil {
 		n.Kill()

@@ -163,9 +163,9 @@ func TestNewerFormatsAreRefused(t *testing.T) {
 	require.Equal(t, map[string]bool{"PLJ1": true, "PLR1": true, "PLS3": true, "PLK1": true, "PLK2": true}, formats)
 }
 
-// A replica that is opened without the scan must not take a newer file for a torn or corrupt
-// one, which it would remove or answer by rejoining with an empty log. A changed version
-// digit under a wrong checksum is still corruption.
+// Even without a prior CheckVersions, opening a replica must refuse a file of a newer format. It
+// must not take the file for torn or corrupt, and then remove it or rejoin with an empty log. A
+// changed version digit with a wrong checksum is still corruption.
 func TestReadersTellNewerFormatsFromCorruption(t *testing.T) {
 	r := releases[0]
 	for _, pattern := range []string{"member", "marker", "journal/*.log", "gen-1/seg-*", "gen-1/bookmarks-*", "gen-1/checkpoint"} {

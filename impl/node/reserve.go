@@ -31,9 +31,9 @@ const (
 // still delete messages when it is full.
 //
 // Replicas stop taking messages when Space reports that only the reserve is left. That does not
-// stop other programs, so part of the reserve is allocated to a ballast file. A write through Wrap
-// that finds no space shrinks the ballast and is repeated. The ballast grows back when there is
-// room. A Reserve is safe for concurrent use.
+// stop other programs, so part of the reserve is allocated to a ballast file. On a file system that
+// Wrap returns, a write that finds no space shrinks the ballast and is retried. The ballast grows
+// back when there is room. A Reserve is safe for concurrent use.
 type Reserve struct {
 	dir     string
 	bytes   int64
@@ -51,7 +51,8 @@ func NewReserve(dir string, bytes int64) *Reserve {
 	return &Reserve{dir: dir, bytes: bytes, measure: freeSpace}
 }
 
-// Space is a replica.Config.Space. A file system that does not report its size is never full.
+// Space returns the disk's free space, for use as replica.Config.Space. A file system that does not
+// report its size is never full.
 func (r *Reserve) Space() replica.Space {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,7 +104,8 @@ func (r *Reserve) growBallast(from, to int64) error {
 	return nil
 }
 
-// release shrinks the ballast, and reports whether that freed anything.
+// release shrinks the ballast file, which holds reserved disk space, and reports whether that freed
+// anything.
 func (r *Reserve) release() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,7 +114,8 @@ func (r *Reserve) release() bool {
 	return ballast > 0 && os.Truncate(r.path(), max(0, ballast-ballastStep)) == nil
 }
 
-// retry repeats a call that finds no space, for as long as the ballast lasts.
+// retry runs call. While call fails for lack of disk space, retry frees some of the reserved space
+// and runs it again.
 func (r *Reserve) retry(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !r.release() {
@@ -121,7 +124,8 @@ func (r *Reserve) retry(call func() error) error {
 	}
 }
 
-// Wrap returns fs, which is on the reserve's file system, with access to the ballast.
+// Wrap returns fs with calls that free reserved space and retry when the disk is full. fs must be
+// on the same file system as the reserve.
 func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reservedFS{fs, r} }
 
 type reservedFS struct {
@@ -161,7 +165,8 @@ func (fs reservedFS) Link(label vfs.Label, from, to string) error {
 	return fs.reserve.retry(func() error { return fs.FS.Link(label, from, to) })
 }
 
-// reservedFile never repeats Sync, because a second fsync proves nothing.
+// reservedFile is a file whose writes can use the reserved disk space. It never retries Sync,
+// because a second fsync may falsely succeed.
 type reservedFile struct {
 	vfs.File
 	reserve *Reserve

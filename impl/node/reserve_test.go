@@ -11,7 +11,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// smallDisk has room for size bytes, less the ballast and what its files were given.
+// smallDisk is a fake disk of size bytes. The reserve's ballast file and the data written to the
+// disk count against that size.
 type smallDisk struct {
 	vfs.FS
 	reserve    *Reserve

@@ -32,7 +32,8 @@ func (s *storeCalls) run(c *engine.Call) {
 	c.Run(ctx)
 }
 
-// start runs a call beside the replica, and then queues it as an input.
+// start runs a store call on its own goroutine, and then queues the finished call as an input of
+// the replica.
 func (s *storeCalls) start(c *engine.Call, finished *inbox) {
 	s.running.Go(func() {
 		s.run(c)

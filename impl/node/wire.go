@@ -32,8 +32,8 @@ const (
 	formFull    = 1
 )
 
-// fullMessage embeds the message itself, so that a new field cannot be left out. The two parts
-// that have encodings of their own are moved out of it.
+// fullMessage is the CBOR form of a message between replicas. It embeds the message, so that a new
+// field cannot be left out. The two parts that have their own encodings are in separate fields.
 type fullMessage struct {
 	_        struct{} `cbor:",toarray"`
 	Message  replica.Message

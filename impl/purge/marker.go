@@ -69,7 +69,7 @@ func (m Marker) String() string {
 
 const markerBytes = 24
 
-// Encode returns the value of the record.
+// Encode returns the bytes that are stored in the marker's file.
 func (m Marker) Encode() []byte {
 	b := []byte{byte(m.State), 0, 0, 0}
 	b = binary.LittleEndian.AppendUint32(b, uint32(m.Generation))

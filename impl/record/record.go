@@ -92,7 +92,8 @@ var answerNames = [...]string{"io-error", "absent", "foreign", "damaged", "value
 
 func (a Answer) String() string { return answerNames[a] }
 
-// ForeignError is the error of the answer Foreign.
+// ForeignError means that Read found an intact record of another cluster, partition, replica or
+// incarnation.
 type ForeignError struct {
 	File      string
 	Want, Got Identity
@@ -129,10 +130,9 @@ func Span(file string, value []byte) corrupt.Span {
 // failed.
 var ErrNotSynced = errors.New("the file was renamed into place, but the directory fsync failed")
 
-// Write replaces the record at path by value, durably. Its calls carry label
-// with one of the endings .discard, .create, .write, .sync, .rename, .dirsync.
-// After an error the old value or the new one is there; the new one if the error
-// is ErrNotSynced.
+// Write durably replaces the record in file with value. Its disk calls carry label with one of the
+// suffixes .discard, .create, .write, .sync, .rename and .dirsync. After an error the file holds
+// either the old or the new value; after ErrNotSynced it holds the new one.
 func Write(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) error {
 	if err := Replace(fs, label, file, id, value); err != nil {
 		return err

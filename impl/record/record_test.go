@@ -51,7 +51,8 @@ func TestFiveAnswers(t *testing.T) {
 	require.ErrorIs(t, err, vfs.ErrCrashed)
 }
 
-// TestEveryByteCounts flips each byte and cuts at each length.
+// TestEveryByteCounts checks that a record is rejected if any byte is flipped or the file is
+// truncated at any length.
 func TestEveryByteCounts(t *testing.T) {
 	good := Encode(me, []byte("a small value"))
 	for i := range good {

@@ -11,8 +11,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// TestSteps shows the exact order of the steps of a write; -rewrite renews it.
-// Commands: write value=v [fail=label], crash, read.
+// TestSteps checks the exact order of the disk calls of Write. The flag -rewrite updates the
+// expected output. The commands are: write value=v [fail=label], crash, read.
 func TestSteps(t *testing.T) {
 	d := crashfs.New()
 	datadriven.RunTest(t, "testdata/write", func(t *testing.T, c *datadriven.TestData) string {

@@ -9,8 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A new incarnation keeps the uncommitted tail of its base log, but rejects old positions within
-// that tail, because the previous incarnation may have acknowledged other messages there.
+// A new incarnation of a partition keeps the uncommitted tail of the log that it inherits. It
+// rejects clients' old positions within that tail, because the previous incarnation may have
+// acknowledged other messages at those offsets.
 func TestPositionsBeyondWhatWasAgreed(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()

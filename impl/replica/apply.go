@@ -19,7 +19,7 @@ const (
 	queueBytes = 8 << 20 // the queue takes no entries from consensus beyond this
 )
 
-// applier is the position in the committed log.
+// applier tracks the replica's progress in applying committed entries.
 type applier struct {
 	queue   []raftlog.Entry // committed entries read from the journal, next first
 	blocked bool            // the next op waits for the purge in progress
@@ -65,8 +65,8 @@ func (r *Replica) nextEntry() (_ *raftlog.Entry, err error) {
 	return &a.queue[0], nil
 }
 
-// queueCommitted saves a second read of the committed entries that consensus has just read from
-// the journal. Small batches are in the journal's cache anyway.
+// queueCommitted keeps committed entries that consensus has just read from the journal, so that
+// applying them needs no second read. It skips small batches, which the journal caches anyway.
 func (r *Replica) queueCommitted(entries []raftlog.Entry) {
 	a, next := &r.applier, r.applied+1
 	if n := len(a.queue); n > 0 {
@@ -127,7 +127,8 @@ func (r *Replica) apply(e *raftlog.Entry) (blocked bool, err error) {
 	}
 }
 
-// applyMutation executes a mutation unless its session shows that it must not be.
+// applyMutation executes the mutation of op n, unless the session table shows that it is a retry or
+// must be refused.
 func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) error {
 	req := &c.Request
 	if status, reply := r.sessions.Check(req); status != session.Fresh && !r.defectExecuteRetry(status) {
@@ -153,7 +154,8 @@ func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) err
 	return nil
 }
 
-// applyFiltered executes a mutation in the generation that was purged after it.
+// applyFiltered executes a mutation that a purge has already covered (reset-record design). It runs
+// against the state from before the purge, and so has no visible effect.
 func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	reply, eff, ok := r.purger.ExecuteFiltered(&c.Request, c.Time)
 	if err := r.eng.Apply(n, eff); err != nil {
@@ -180,7 +182,7 @@ func (r *Replica) skip(n op.Number, route design.Route) error {
 	return r.materialize(n, engine.Effect{}, "Materialize")
 }
 
-// materialize gives the effect of op n to the engine and traces it as action.
+// materialize passes the effect of op n to the storage engine, and emits a trace event named action.
 func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Action) error {
 	end := r.eng.Facts().End
 	if err := r.eng.Apply(n, eff); err != nil {

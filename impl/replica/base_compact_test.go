@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// logBytes returns the size of a machine's base log, and that of all its logs for the partition.
+// logBytes returns the size of the log that a machine inherited from the previous incarnation, and
+// the total size of all its logs for the partition.
 func (c *cluster) logBytes(id int) (base, all int64) {
 	fs := c.disks[id-1].FS()
 	var walk func(string)
@@ -38,8 +39,8 @@ func (c *cluster) logBytes(id int) (base, all int64) {
 	return base, all
 }
 
-// The base log is removed once a checkpoint covers it, so disk use does not grow with the number
-// of incarnations. A new member then catches up by snapshot.
+// The log inherited from the previous incarnation is removed once a checkpoint covers it, so disk
+// use does not grow with the number of incarnations. A new member then catches up by snapshot.
 func TestBaseIsCompacted(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		c := newClusterOf(t, n, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
@@ -80,8 +81,8 @@ func TestBaseIsCompacted(t *testing.T) {
 	}
 }
 
-// A crash or power loss at any disk call between a checkpoint and the removal of the base log
-// loses no data and leaks no file.
+// A crash or power loss at any disk call between a checkpoint and the removal of the log inherited
+// from the previous incarnation loses no data and leaks no file.
 func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 	seen := map[vfs.Label]int{}
 	for _, power := range []bool{false, true} {
@@ -123,8 +124,9 @@ func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 	require.GreaterOrEqual(t, seen["journal.reclaim"], 2)
 }
 
-// Until a suspect has rejoined, it keeps its previous member's log and that log's base, despite
-// later checkpoints. If it is sealed meanwhile, it reports that log.
+// A replica that may have lost writes rejoins under a new member ID. Until it has rejoined, it
+// keeps its old log and the inherited log before that, despite later checkpoints. If the metadata
+// plane stops (seals) the partition meanwhile, the replica reports the old log.
 func TestKeptLogKeepsItsBase(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -158,8 +160,8 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 	require.Zero(t, now.Of, "of the incarnation that has the base")
 }
 
-// A replica that copies its base cannot use a snapshot whose following ops were compacted away.
-// It must be offered a newer one, or it would start over forever.
+// A replica that copies the previous incarnation's log cannot use a snapshot if the ops after that
+// snapshot were compacted away. It must be offered a newer one, or it would start over forever.
 func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

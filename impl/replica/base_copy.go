@@ -19,7 +19,7 @@ import (
 // the chosen log copies it locally. The others fetch it from any machine that has finished.
 // Package datadir describes the files and what a crash leaves of them.
 
-// Base names the log that an incarnation inherits.
+// Base identifies the log that a new incarnation of a partition inherits from the previous one.
 type Base struct {
 	// From is the latest earlier incarnation that started. Its log up to op Last, of term
 	// Term, is on Machine. Machine is 0 if no log survived.
@@ -33,15 +33,16 @@ type Base struct {
 	Past []Past
 }
 
-// Past is an earlier incarnation, and the path that its replica's directory has on this disk
-// if it exists.
+// Past names an earlier incarnation of the partition, and the path at which this disk may still
+// hold its directory.
 type Past struct {
 	Incarnation op.Incarnation
 	Dir         string
 }
 
-// BasePart carries the entries of the base that start at op From. Without Segments it is a
-// request for them. If First is above op 2, the sender has only a snapshot of the ops below it.
+// BasePart is a message for copying the base, the log inherited from the previous incarnation. It
+// carries the entries from op From on; without Segments it is a request for them. If First is above
+// op 2, the sender has only a snapshot of the earlier ops.
 type BasePart struct {
 	From     op.Number
 	First    op.Number
@@ -57,7 +58,8 @@ const (
 	baseRequestTries = 3  // unanswered requests per machine before the base counts as lost
 )
 
-// baseCopy is the state of a replica that is copying its base.
+// baseCopy is the state of a replica that is copying its base, the log that it inherits from the
+// previous incarnation.
 type baseCopy struct {
 	log    *journal.Journal // the base log
 	spans  []datadir.Span   // nil until they are known
@@ -79,7 +81,8 @@ type baseCopy struct {
 	intents []Intent // learned during the copy
 }
 
-// openCopying begins or resumes the copy of the base.
+// openCopying returns a replica that begins or resumes copying the log inherited from the previous
+// incarnation.
 func (s *startup) openCopying() (*Replica, error) {
 	if err := s.dir.CheckOwner(); err != nil {
 		return nil, err
@@ -108,8 +111,8 @@ func (r *Replica) openBaseLog() (err error) {
 	return err
 }
 
-// findSource opens the local source of the base, if there is one. If it is corrupt, the
-// replica turns to the other machines.
+// findSource opens the log to be inherited from the previous incarnation, if this machine has it.
+// If that log is corrupt, the replica asks the other machines instead.
 func (r *Replica) findSource() (err error) {
 	c, base := r.copy, r.cfg.Base
 	switch {
@@ -154,7 +157,8 @@ func (c *baseCopy) hasWork() bool {
 	return !c.pending && (!more || c.source != nil || c.pull != nil && c.pull.Left() == 0)
 }
 
-// stepCopy processes an input while the base is incomplete.
+// stepCopy processes an input while the replica is still copying the log inherited from the
+// previous incarnation.
 func (r *Replica) stepCopy(in *Input) error {
 	c, m := r.copy, in.Message
 	next, more := c.missing()
@@ -188,7 +192,7 @@ func (r *Replica) stepCopy(in *Input) error {
 	return nil
 }
 
-// tickCopy repeats an unanswered request, usually to another machine.
+// tickCopy repeats an unanswered request for the inherited log, usually to another machine.
 func (r *Replica) tickCopy(next op.Number) {
 	c := r.copy
 	if c.delay--; c.delay > 0 {
@@ -215,7 +219,8 @@ func (r *Replica) requestBasePart(from op.Number) {
 	r.send(r.nextPeer(), Message{Base: &BasePart{From: from}})
 }
 
-// nextPeer returns the machine that has the chosen log, and then the others in turn.
+// nextPeer returns the next machine to ask for the inherited log: first the one whose log the
+// metadata plane chose, and then the others in turn.
 func (r *Replica) nextPeer() int {
 	c := r.copy
 	at := slices.Index(r.cfg.Members, r.cfg.Base.Machine)
@@ -230,7 +235,8 @@ func (r *Replica) nextPeer() int {
 	return to
 }
 
-// sendBasePart answers a machine that is copying the base.
+// sendBasePart sends entries of the inherited log, starting at op from, to a machine that is
+// copying it.
 func (r *Replica) sendBasePart(to int, from op.Number) (err error) {
 	l, p := r.lineage, &BasePart{From: from}
 	for _, s := range l.spans {
@@ -275,7 +281,7 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 	return nil
 }
 
-// restartCopy discards a partial copy that no machine can continue.
+// restartCopy discards a partial copy of the inherited log when no machine can supply the rest.
 func (r *Replica) restartCopy() (err error) {
 	c := r.copy
 	c.abandonPull()
@@ -288,7 +294,7 @@ func (r *Replica) restartCopy() (err error) {
 	return nil
 }
 
-// finishCopy makes the base durable and starts the replica.
+// finishCopy makes the copy of the inherited log durable and starts the replica.
 func (r *Replica) finishCopy() error {
 	c := r.copy
 	if err := c.log.Sync(); err != nil {

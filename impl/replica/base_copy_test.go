@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// begin acts as the metadata plane: it seals all replicas, and starts the next incarnation from
-// the most up-to-date log. It returns that log's machine.
+// begin acts as the metadata plane: it stops (seals) all replicas, and starts the next incarnation
+// from the most up-to-date log. It returns that log's machine.
 func (c *cluster) begin() int {
 	from := max(1, c.cfg.Incarnation)
 	past := []Past{{from, c.cfg.Dir}}
@@ -118,8 +118,8 @@ func TestNewIncarnationGoesOn(t *testing.T) {
 	}
 }
 
-// A position of an older incarnation stays valid only if it was known to be committed and its
-// generation is still current.
+// A position that a client got in an older incarnation of the partition stays valid only if its
+// message was known to be committed and no purge has happened since.
 func TestPositionsOfOlderIncarnations(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()
@@ -162,8 +162,8 @@ func TestPositionsOfOlderIncarnations(t *testing.T) {
 	require.Equal(t, "stale-incarnation i3:g5:-1", at(2, 0, 0))
 }
 
-// Copying a base log survives a crash or power loss at every disk call, both on the machine that
-// has the log and on another.
+// Copying the log that a new incarnation inherits survives a crash or power loss at every disk
+// call, both on the machine that has the log and on another.
 func TestCrashAtEveryCallOfACopy(t *testing.T) {
 	for _, victim := range []int{1, 2} {
 		for _, power := range []bool{false, true} {
@@ -210,7 +210,8 @@ func TestCrashAtEveryCallOfACopy(t *testing.T) {
 	}
 }
 
-// A sealed replica stays sealed after a restart, and processes nothing.
+// A replica that was stopped for a new incarnation (sealed) stays sealed after a restart, and
+// processes nothing.
 func TestSealed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

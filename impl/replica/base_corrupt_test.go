@@ -10,8 +10,9 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// If a partial copy of the base log is corrupt, the copy starts over, even with crashes in
-// between. That holds on the machine that has the log and on another.
+// If a replica's partial copy of the log inherited from the previous incarnation is corrupt, the
+// copy starts over, even with crashes in between. That holds on the machine that has the original
+// log and on another.
 func TestRottenPartOfABase(t *testing.T) {
 	for _, chosen := range []bool{false, true} {
 		for _, power := range []bool{false, true} {

@@ -29,9 +29,9 @@ func (c *cluster) retire(id int) {
 	require.NoError(c.t, c.disks[id-1].FS().SyncDir("test", "."))
 }
 
-// If the chosen base log is lost or corrupt before anyone has copied it, its machine reports
-// that, and the next incarnation starts from the next best log. The test repeats this until one
-// log is left.
+// If the log chosen for a new incarnation is lost or corrupt before anyone has copied it, its
+// machine reports that, and the next incarnation starts from the next best log. The test repeats
+// this until one log is left.
 func TestLostBase(t *testing.T) {
 	for name, lose := range map[string]func(c *cluster, id int){
 		"disk replaced": (*cluster).replace,
@@ -118,8 +118,9 @@ func (c *cluster) began(i op.Incarnation) (n int) {
 	return n
 }
 
-// If another machine has copied the base log, the machine that lost it fetches that copy and does
-// not report it as lost. If the partition is sealed meanwhile, the copy is the best log.
+// If a machine loses the log chosen for a new incarnation after another has copied it, the machine
+// fetches that copy and reports no loss. If the metadata plane stops (seals) the partition
+// meanwhile, the copy counts as the best log.
 func TestLostBaseThatWasCopied(t *testing.T) {
 	for _, ends := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
@@ -165,8 +166,8 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 	}
 }
 
-// A machine with an incomplete copy of the base reports its log of the previous incarnation, even
-// if it has already created the new journal.
+// A machine that has not finished copying the log chosen for a new incarnation reports its own log
+// of the previous incarnation, even if it has already created the new journal.
 func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

@@ -18,7 +18,7 @@ import (
 // the ops up to the end of the base. That checkpoint may already include ops of the new
 // incarnation; the base log is then empty, and the journal starts after the checkpoint.
 
-// needsSnapshot reports whether the copy could still start from a snapshot.
+// needsSnapshot reports whether the copy of the inherited log could still start from a snapshot.
 func (c *baseCopy) needsSnapshot() bool {
 	if c.snapshotOnly {
 		return !c.haveSnapshot
@@ -26,7 +26,8 @@ func (c *baseCopy) needsSnapshot() bool {
 	return c.log.First() == journal.Bootstrap+1 && c.log.Last() == journal.Bootstrap
 }
 
-// beginLocalSnapshot begins to copy the checkpoint of the local source, if it needs one.
+// beginLocalSnapshot begins to copy the checkpoint of the inherited log, if that log is on this
+// machine, was compacted, and has not been copied yet.
 func (r *Replica) beginLocalSnapshot() error {
 	c := r.copy
 	if c.source == nil || c.source.Snapshot == nil || !c.needsSnapshot() {
@@ -59,7 +60,8 @@ func (r *Replica) adopt(m *transfer.Manifest) error {
 	return nil
 }
 
-// beginBasePull begins to write a snapshot into the active data directory, which is unused.
+// beginBasePull begins to write the snapshot from which the inherited log starts. It writes
+// directly into the active data directory, which is not in use yet.
 func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	if err := datadir.RemoveAll(r.dir.FS, r.dir.JournalPath()); err != nil {
 		return err
@@ -69,8 +71,9 @@ func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	return err
 }
 
-// baseSnapshotStep copies a chunk of a local snapshot, or takes a step of writing its
-// bookmarks and checkpoint. After the last step it starts the logs above the snapshot.
+// baseSnapshotStep takes one step of copying the snapshot from which the inherited log starts: it
+// copies a local chunk, or writes bookmarks or the checkpoint. After the last step it creates the
+// logs for the ops that follow the snapshot.
 func (r *Replica) baseSnapshotStep() error {
 	c := r.copy
 	if c.source != nil {
@@ -107,7 +110,8 @@ func (r *Replica) baseSnapshotStep() error {
 	return err
 }
 
-// requestBaseSnapshot requests the manifest, or the chunks that have not arrived.
+// requestBaseSnapshot requests the manifest, or the missing chunks, of the snapshot from which the
+// inherited log starts.
 func (r *Replica) requestBaseSnapshot() {
 	c := r.copy
 	c.delay = baseRequestTicks
@@ -120,13 +124,15 @@ func (r *Replica) requestBaseSnapshot() {
 	r.sendBaseRequest(q)
 }
 
-// sendBaseRequest sends a request whose empty BasePart marks it as part of a copy of the base.
+// sendBaseRequest sends the snapshot request q. An empty BasePart in the message tells the receiver
+// that this replica is copying the log inherited from the previous incarnation.
 func (r *Replica) sendBaseRequest(q *transfer.Request) {
 	r.copy.delay = baseRequestTicks
 	r.send(r.copy.pullFrom, Message{Member: r.dir.Member.ID, Transfer: &transfer.Message{Request: q}, Base: &BasePart{}})
 }
 
-// receiveBaseSnapshot handles a message of a state transfer during the copy.
+// receiveBaseSnapshot handles a snapshot message that arrives while the replica is copying the log
+// inherited from the previous incarnation.
 func (r *Replica) receiveBaseSnapshot(m *Message) error {
 	c, t := r.copy, m.Transfer
 	if t.Request != nil { // this replica has nothing to offer yet
@@ -166,7 +172,8 @@ func (r *Replica) receiveBaseSnapshot(m *Message) error {
 	return nil
 }
 
-// basePullFailed handles a refusal. A disk error stops the replica.
+// basePullFailed handles an error in fetching the snapshot from which the inherited log starts. It
+// logs a refused snapshot or chunk, and returns a disk error, which stops the replica.
 func (r *Replica) basePullFailed(err error) error {
 	reason, ok := transfer.Refused(err)
 	if !ok {
@@ -180,7 +187,7 @@ func (r *Replica) basePullFailed(err error) error {
 	return nil
 }
 
-// abandonPull ends the transfer of a snapshot. What it stored stays.
+// abandonPull ends the download of a snapshot. The data received so far stays on disk.
 func (c *baseCopy) abandonPull() {
 	if c.pull != nil {
 		c.pull.Close()

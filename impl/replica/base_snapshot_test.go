@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// copied reports whether all replicas have copied the base.
+// copied reports whether all replicas have copied the log inherited from the previous incarnation.
 func (c *cluster) copied() bool {
 	return !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r == nil || r.View().Copying })
 }
@@ -65,8 +65,8 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 	}
 }
 
-// A replica must tolerate a Work input that arrives after the work that it asked for has
-// disappeared.
+// A replica must tolerate being told to do disk work (Input.Work) when the work that it had
+// announced is no longer needed.
 func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -83,8 +83,8 @@ func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c.reach("a base everywhere", c.copied)
 }
 
-// Copying a compacted base survives a crash or power loss at every disk call: on the machine that
-// has it, on another, and on a suspect.
+// Copying a compacted log for a new incarnation survives a crash or power loss at every disk call:
+// on the machine that has the log, on another, and on one that may have lost acknowledged writes.
 func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	cases := 0
 	for _, power := range []bool{false, true} {
@@ -131,8 +131,9 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	t.Logf("%d cases", cases)
 }
 
-// If an incarnation never committed an op of its own, no NewIncarnation event was emitted for it.
-// A replica that starts from a snapshot at the end of that incarnation's base must emit it.
+// The NewIncarnation trace event is normally emitted at an incarnation's first committed op. If the
+// incarnation never committed one, a replica that starts from a snapshot taken exactly where that
+// incarnation began must emit the event.
 func TestIncarnationWithoutAnOpOfItsOwnIsTold(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

@@ -15,7 +15,8 @@ import (
 // of a tick.
 func (c *cluster) busy(ticks, rate int) { c.slowly(ticks, rate, 0, 1) }
 
-// slowly is like busy, but the machine slow does only one piece of disk work per every ticks.
+// slowly is like busy, but one machine is slow: it does only one piece of disk work in each period
+// of the given number of ticks.
 func (c *cluster) slowly(ticks, rate, slow, every int) {
 	for range ticks {
 		c.now++
@@ -42,7 +43,7 @@ func (c *cluster) slowly(ticks, rate, slow, every int) {
 	}
 }
 
-// lags is how many committed ops a machine has not applied.
+// lags returns the number of committed ops that a machine has not applied.
 func (c *cluster) lags(id int) op.Number {
 	return c.replicas[c.leader()-1].committed - c.replicas[id-1].applied
 }
@@ -125,8 +126,8 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 	}
 }
 
-// After an install, the leader delays compaction for a slow replica as long as that replica is
-// gaining on it. One that falls further behind needs another transfer.
+// After a slow replica has installed a snapshot, the leader delays compaction as long as the
+// replica is catching up. A replica that falls further behind needs another snapshot.
 func TestSlowOneCatchesUp(t *testing.T) {
 	for _, x := range []struct {
 		rate, every, least, most int // of appends in a tick; ticks of a piece of work; ticks that it is waited for

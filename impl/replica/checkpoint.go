@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// upkeep is the background work on the disk: checkpoints and what they allow to be removed.
+// upkeep is the state of background disk work: writing checkpoints, and removing the files that
+// they make obsolete.
 type upkeep struct {
 	checkpoint           engine.Task // in progress; nil if none is
 	checkpointOp         op.Number   // last op that it covers
@@ -67,14 +68,15 @@ func (r *Replica) checkpointed(n op.Number) {
 	r.scheduleCompaction()
 }
 
-// checkpointNeedsSync reports whether a checkpoint could be ahead of the durable journal
-// and replace a part of it. A new incarnation starts from a log, so it could not use a
-// checkpoint whose last op is missing from that log.
+// checkpointNeedsSync reports whether the journal must be fsynced before a checkpoint: that is,
+// whether it is compacted and may hold unsynced acknowledged ops. A new incarnation starts from a
+// log, so it could not use a checkpoint whose last op a power loss had removed from that log.
 func (r *Replica) checkpointNeedsSync() bool {
 	return r.cfg.Compact.On() && r.cfg.Policy.acksBeforeSync()
 }
 
-// canSyncForCheckpoint is false if syncBeforeCheckpoint could overlap the caller's fsync.
+// canSyncForCheckpoint reports whether a checkpoint may proceed now. It may not if it needs an
+// fsync of the journal while an asynchronous one is still running.
 func (r *Replica) canSyncForCheckpoint() bool {
 	return r.raft.stage != syncing || !r.checkpointNeedsSync()
 }
@@ -122,9 +124,9 @@ func (r *Replica) verifyStep() error {
 	return nil
 }
 
-// extra is the replica's own part of a checkpoint. It has two encodings. The short one is
-// Sessions alone, a CBOR array or null, and is used while the membership is the initial one
-// and there is no base. The full one is fullExtraMark followed by this struct.
+// extra is the replica's own part of a checkpoint. It has two encodings. The short one is Sessions
+// alone, a CBOR array or null, and is used while the membership is the initial one and no log was
+// inherited from an earlier incarnation. The full one is fullExtraMark followed by this struct.
 type extra struct {
 	_        struct{} `cbor:",toarray"`
 	Sessions []*session.Entry
@@ -135,16 +137,19 @@ type extra struct {
 	full bool
 }
 
-// fullExtraMark is CBOR's undefined.
+// fullExtraMark is the first byte of the full encoding of the type extra. It is CBOR's "undefined"
+// value.
 const fullExtraMark = 0xf7
 
-// encodeExtra returns the encoding of the replica's extra.
+// encodeExtra encodes the replica's own part of a checkpoint: the sessions, the membership and the
+// history of incarnations.
 func (r *Replica) encodeExtra() []byte {
 	x := extra{Members: r.group.applied, Starts: r.lineage.starts, Agreed: r.lineage.agreed, full: r.group.changed || len(r.lineage.spans) > 0}
 	return x.encode(r.sessions)
 }
 
-// restoreExtra sets the sessions, the membership and the lineage from a checkpoint.
+// restoreExtra restores the sessions, the membership and the history of incarnations from b, the
+// replica's own part of a checkpoint.
 func (r *Replica) restoreExtra(b []byte) error {
 	x, sessions, err := r.cfg.decodeExtra(b)
 	if err != nil {
@@ -166,7 +171,8 @@ func (x *extra) encode(sessions *session.Table) []byte {
 	return append(b, codec.Encode(x.Agreed)...)
 }
 
-// decodeExtra parses and validates either encoding. b is empty before the first checkpoint.
+// decodeExtra parses and validates the replica's own part of a checkpoint, in its short or its full
+// encoding. b is empty before the first checkpoint.
 func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
 	x := &extra{}
 	var err error

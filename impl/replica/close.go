@@ -16,8 +16,8 @@ func (r *Replica) Close() error {
 	return nil
 }
 
-// Stop makes every acknowledged op durable and records a clean shutdown, so that a later
-// power loss does not make the member suspect. The replica must not be used afterwards.
+// Stop makes every acknowledged op durable and records a clean shutdown, so that the replica can
+// trust its disk even after a later power loss. The replica must not be used afterwards.
 func (r *Replica) Stop() error {
 	if !r.running() {
 		return nil // everything that it acknowledged is durable

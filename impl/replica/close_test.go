@@ -48,7 +48,8 @@ func (f *handle) Close() error {
 	return f.File.Close()
 }
 
-// Close closes all files of a replica that has a base log and is sending a snapshot.
+// Close closes all files of a replica that has a log inherited from an earlier incarnation and is
+// sending a snapshot.
 func TestCloseLetsAllFilesGo(t *testing.T) {
 	c := newClusterOf(t, 1, moving)
 	c.elect()
@@ -81,8 +82,8 @@ func TestCloseLetsAllFilesGo(t *testing.T) {
 	}
 }
 
-// Copying a base, whether a log or a snapshot, local or remote, leaks no open file. Neither does
-// an interrupted copy.
+// Copying the previous incarnation's log or snapshot, from the local disk or another machine, leaks
+// no open file. Neither does an interrupted copy.
 func TestCopyLetsAllFilesGo(t *testing.T) {
 	for _, moves := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) {

@@ -65,7 +65,7 @@ func newClusterOf(t testing.TB, n int, change func(*Config)) *cluster {
 	return c
 }
 
-// format makes the disk of a replica that is created.
+// format formats the disk of a new replica.
 func (c *cluster) format(id int) {
 	cfg := c.cfg
 	cfg.ID, cfg.FS = id, c.disks[id-1].FS()
@@ -241,7 +241,7 @@ func (c *cluster) purge(g op.Generation) op.Reply {
 	return c.do(&op.Request{Kind: op.Purge, Intent: g})
 }
 
-// first polls from the start and shows position and payloads.
+// first polls from the start of the partition, and returns the reply's position and payloads as text.
 func (c *cluster) first() string {
 	return show(c.do(&op.Request{Kind: op.Poll, Strategy: op.First, Max: 100}))
 }

@@ -12,9 +12,9 @@ import (
 // command is the data of a log entry: a request and what the leader added to it. It is
 // encoded as deterministic CBOR, preceded by replicatedMark if the op needs no fsync.
 //
-// Only a registration names its incarnation, and only after the first one, because the session
-// number includes it. Such a command is of version 2, and so is a batch with Resume, which a
-// reader of version 1 would refuse while the others append it.
+// Only a session registration stores the incarnation, which is part of the session number, and only
+// in incarnations after the first. Such a command is encoded as version 2. So is a batch with
+// Resume, which a version 1 replica would refuse while the others append it.
 type command struct {
 	_ struct{} `cbor:",toarray"`
 	// Origin and Number identify the proposal, so that its proposer finds the client.
@@ -74,7 +74,8 @@ type proposal struct {
 	c    *command
 }
 
-// newProposal detaches c from the memory of the client's request, which might change.
+// newProposal returns a proposal with a copy of c that shares no memory with the client's request,
+// which might change.
 func newProposal(data []byte, c *command) proposal {
 	req := &c.Request
 	req.Payloads = slices.Clone(req.Payloads)
@@ -87,8 +88,8 @@ func newProposal(data []byte, c *command) proposal {
 	return proposal{data, c}
 }
 
-// commandOf returns the command of op n. A leader usually gets back its oldest proposal, and
-// then skips decoding.
+// commandOf returns the command that data, the entry of op n, encodes. On a leader that is usually
+// its own oldest pending proposal, which needs no decoding.
 func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
 	if len(p.pending) > 0 {
 		if next := p.pending[0]; bytes.Equal(next.data, data) {

@@ -14,7 +14,8 @@ import (
 
 func (r *Replica) scheduleCompaction() { r.upkeep.compact = r.cfg.Compact.On() }
 
-// compactStep compacts the base log or the journal, or removes a file that they left behind.
+// compactStep compacts the journal or the log inherited from the previous incarnation, or removes
+// one file that compaction has made obsolete.
 func (r *Replica) compactStep() error {
 	u := &r.upkeep
 	switch {

@@ -19,7 +19,7 @@ func compacting(cfg *Config) {
 	cfg.Compact = Compaction{Ops: 10, Keep: 2}
 }
 
-// journalFiles is how many files the journal of a machine has.
+// journalFiles returns the number of files in a machine's journal.
 func (c *cluster) journalFiles(id int) int {
 	names, err := c.disks[id-1].FS().List("p0/journal")
 	require.NoError(c.t, err)
@@ -101,7 +101,7 @@ func TestCompactionPolicy(t *testing.T) {
 	}
 }
 
-// A replica that fails to compact goes on, and does so later.
+// A replica whose journal compaction fails keeps running, and compacts later.
 func TestCompactionFails(t *testing.T) {
 	for _, rule := range []string{"fail-before label=journal.compact.write", "fail-before label=journal.reclaim"} {
 		r, err := faultfs.Parse(rule)

@@ -115,7 +115,7 @@ type TransferOptions struct {
 	ChunkBytes, Window, Budget int
 }
 
-// Volatile reports whether op numbers restart when the group loses power.
+// Volatile reports whether the log is lost, and op numbers restart, when all replicas lose power.
 func (c *Config) Volatile() bool { return !c.design().Rejoins && c.Policy.acksBeforeSync() }
 
 func (c *Config) identity() record.Identity {

@@ -12,8 +12,8 @@ import (
 )
 
 // If verification finds corruption in old segments, the replica stops, and the next startup scans
-// them all. It then becomes suspect, refuses to start if it is the only replica, or continues if
-// only the read was faulty.
+// them all. The replica then rejoins as a new member, refuses to start if it is the only replica,
+// or continues if only the read was faulty.
 func TestDamageOfWhatABootTakesOnTrust(t *testing.T) {
 	const file, note = "p0/gen-0/seg-00000000000000000000.log", "p0/doubt"
 	for _, n := range []int{1, 3} {

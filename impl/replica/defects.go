@@ -20,7 +20,8 @@ import (
 // defectIgnoreIncarnation serves a request for an earlier incarnation.
 func (r *Replica) defectIgnoreIncarnation() bool { return r.cfg.Defects.Has(defect.IncarnationIgnored) }
 
-// defectMishandleHeld reorders or drops the held requests before they are proposed.
+// defectMishandleHeld reverses or drops the requests that were held back during a purge, before
+// they are proposed.
 func (r *Replica) defectMishandleHeld() {
 	switch p := &r.proposer; r.cfg.Defects {
 	case defect.HeldReordered:
@@ -30,8 +31,9 @@ func (r *Replica) defectMishandleHeld() {
 	}
 }
 
-// defectDecideEarly stores in the command what two defects decide at proposal: the offset of
-// an append, or the offset after the last message of an auto-commit poll.
+// defectDecideEarly computes an offset when a command is proposed instead of when it is applied,
+// and stores it in c.Hint for two injected bugs. It is the offset of an append, or the offset after
+// the last message of an auto-commit poll.
 func (r *Replica) defectDecideEarly(c *command) {
 	if r.cfg.Defects == 0 {
 		return
@@ -78,8 +80,9 @@ func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, 
 	}
 }
 
-// belowInheritedBoundary wrongly compares the raft index of op n with the boundary of a purge
-// of an earlier incarnation.
+// belowInheritedBoundary reports whether op n seems to precede a purge of an earlier incarnation.
+// It serves an injected bug: it compares a raft index, which restarts in each incarnation, with the
+// op number of that purge.
 func (r *Replica) belowInheritedBoundary(n op.Number) bool {
 	b, l := r.eng.Facts().Boundary, r.lineage
 	return n > l.baseLast() && b <= l.baseLast() && l.indexOf(n) <= b
@@ -106,7 +109,8 @@ func (r *Replica) defectCompactPastCheckpoint() {
 
 // Reads.
 
-// defectSkipReadIndex activates the new reads without confirming leadership.
+// defectSkipReadIndex lets newly arrived reads proceed without confirming that this replica still
+// leads.
 func (r *Replica) defectSkipReadIndex() bool {
 	if !r.cfg.Defects.Has(defect.StaleRead) {
 		return false
@@ -129,7 +133,7 @@ func (r *Replica) defectEndFromRecords(req *op.Request, reply *op.Reply) {
 	}
 }
 
-// defectMoveRead replaces the refusal of a poll below the start offset with a range at the start.
+// defectMoveRead makes a poll below the start offset read from the start offset instead of failing.
 func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Offset, count *uint32) bool {
 	belowStart := req.Strategy == op.AtOffset && refusal.Code == op.OffsetOutOfRange && req.At.Offset < refusal.Start
 	if !belowStart || !r.cfg.Defects.Has(defect.ReadMoved) {
@@ -144,13 +148,14 @@ func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Of
 // defectTrustSyncRetry allows a failed fsync of a directory to be retried.
 func (c *Config) defectTrustSyncRetry() bool { return c.Defects.Has(defect.SyncRetried) }
 
-// defectKeepFloor keeps the floor when op numbers restart.
+// defectKeepFloor keeps the floor (the last op that a purge covers) when op numbers restart after a
+// power loss, so that new ops count as purged.
 func (c *Config) defectKeepFloor() bool { return c.Defects.Has(defect.FloorKeptAcrossSequences) }
 
 // defectIgnoreShortJournal starts a member whose journal lacks ops that it has applied.
 func (r *Replica) defectIgnoreShortJournal() bool { return r.cfg.Defects.Has(defect.CommitClamped) }
 
-// defectJoinOnce never repeats a Join.
+// defectJoinOnce makes a rejoining replica send its join request only once, without retries.
 func (r *Replica) defectJoinOnce() {
 	if r.cfg.Defects.Has(defect.JoinOnce) {
 		r.group.joinDelay = math.MaxInt
@@ -159,7 +164,8 @@ func (r *Replica) defectJoinOnce() {
 
 // State transfer.
 
-// defectOfferStaleState offers the last checkpoint as the state of the last committed op.
+// defectOfferStaleState makes a leader that is behind offer its last checkpoint as a snapshot,
+// falsely labelled with the last committed op.
 func (r *Replica) defectOfferStaleState(state *engine.Engine, standing *transfer.Standing) {
 	if r.cfg.Defects.Has(defect.EmptyLeaderOverwrites) && r.applied < r.committed {
 		*state, standing.Applied = mislabeledEngine{r.eng, r.committed}, r.committed
@@ -182,7 +188,8 @@ func (e mislabeledEngine) Export() (engine.Export, error) {
 // defectKeepStaleFetch continues to fetch a snapshot that is no longer offered.
 func (r *Replica) defectKeepStaleFetch() bool { return r.cfg.Defects.Has(defect.StalePullKept) }
 
-// defectCompareWithApplied compares a snapshot with the last applied op, not the last committed one.
+// defectCompareWithApplied accepts a snapshot that is ahead of the last applied op, even if it is
+// not ahead of the last committed op.
 func (r *Replica) defectCompareWithApplied(own *transfer.Own) {
 	if r.cfg.Defects.Has(defect.JournaledOpsDropped) {
 		own.Committed = r.applied

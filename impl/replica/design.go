@@ -33,10 +33,11 @@ func ParseDesign(s string) (Design, error) {
 	return Design(i), err
 }
 
-// Intents reports whether the metadata plane numbers the purges of this design.
+// Intents reports whether, in this design, a purge request is first committed by the metadata
+// plane, which assigns its generation.
 func (d Design) Intents() bool { return d.with(Variants{}).UsesIntents }
 
-// Agrees reports whether all replicas of a partition reach the same state.
+// Agrees reports whether the design guarantees that all replicas of a partition reach the same state.
 func (d Design) Agrees() bool { return d.with(Variants{}).LogsPurges }
 
 func (d Design) with(v Variants) design.Design {

@@ -18,7 +18,8 @@ func TestParseDesign(t *testing.T) {
 	require.ErrorContains(t, err, "must be one of ordered, reset-record, advance")
 }
 
-// In the design advance, a purge moves the start offset, and its session deduplicates retries.
+// In the "advance" design, a purge moves the start offset, and the client's session deduplicates a
+// retried purge.
 func TestAdvance(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.cfg.Design = Advance

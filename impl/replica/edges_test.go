@@ -60,8 +60,8 @@ func TestForgottenJournalIsRefused(t *testing.T) {
 	require.Greater(t, forgotten.Front, forgotten.Last)
 }
 
-// A leader that is deposed while its purge is outstanding, and leads again later
-// without a restart, proposes it again: the first proposal was dropped.
+// A leader that is deposed while its purge proposal is uncommitted, and later leads again without a
+// restart, proposes the purge again, because the first proposal was dropped.
 func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

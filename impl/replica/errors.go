@@ -52,7 +52,8 @@ func (c *Config) fatal(err error) error { return fmt.Errorf("replica %d: %w", c.
 // retryTicks is the delay before a failed step is retried.
 const retryTicks = 10
 
-// retryLater sets a delay of the scheduler if err permits a retry, and returns err otherwise.
+// retryLater handles the error of a step. If the step can be retried, it sets *delay to the ticks
+// to wait and returns nil. Otherwise it returns err.
 func (r *Replica) retryLater(delay *int, err error) error {
 	if errors.Is(err, engine.ErrPending) {
 		*delay = storeDelay
@@ -112,7 +113,8 @@ type LostError struct{ Machine int }
 
 func (e *LostError) Error() string { return (*datadir.LostError)(e).Error() }
 
-// publicError converts the errors of package datadir that callers can match.
+// publicError converts errors of the internal package datadir to this package's types, so that
+// callers can match them.
 func publicError(err error) error {
 	switch e := err.(type) {
 	case *datadir.UncleanError:
@@ -138,8 +140,8 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// StatelessError means that the base starts from a snapshot that the data directory does
-// not hold. Used says whether the member's journal was ever written.
+// StatelessError means that the log inherited from the previous incarnation starts from a snapshot
+// that the data directory does not hold. Used says whether the member's journal was ever written.
 type StatelessError struct {
 	Used          bool
 	Applied, Base op.Number

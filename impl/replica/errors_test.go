@@ -35,7 +35,7 @@ func (c *cluster) rules(id int, rules ...string) *faultfs.Set {
 	return s
 }
 
-// wait lets ticks pass until the token is answered.
+// wait ticks the cluster until the request with the given token is answered, and returns the reply.
 func (c *cluster) wait(token uint64, ticks int) op.Reply {
 	for range ticks {
 		c.settle()
@@ -199,7 +199,7 @@ func TestFailedCheckpointIsTakenAgain(t *testing.T) {
 	}
 }
 
-// checkpointed is what replica 1 had applied when its last checkpoint ended.
+// checkpointed returns the op that replica 1 had applied when its last checkpoint ended.
 func checkpointed(c *cluster) (n op.Number) {
 	for _, e := range c.events {
 		if e.Action == "Checkpoint" {
@@ -297,8 +297,8 @@ func TestRestartOfTheProcessAfterAFailedSyncLies(t *testing.T) {
 	}
 }
 
-// A leader whose purge keeps failing gives up leadership. Its successor finishes the purge, and
-// it catches up once its disk works.
+// A leader whose purge keeps failing on disk errors gives up leadership. The next leader finishes
+// the purge, and the old one catches up once its disk works.
 func TestStuckLeaderLetsAnotherLead(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

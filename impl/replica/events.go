@@ -30,7 +30,8 @@ func (r *Replica) emit(e observe.Event) {
 	r.cfg.Sink.Observe(e)
 }
 
-// emitCopying is emit for a replica that is copying its base and has no state yet.
+// emitCopying is like emit, for a replica that is still copying the log inherited from the previous
+// incarnation and so has no state to add.
 func (r *Replica) emitCopying(e observe.Event) {
 	if r.cfg.Sink != nil {
 		e.Time, e.Replica, e.Partition, e.Incarnation = r.now, r.cfg.ID, r.cfg.Partition, r.cfg.Incarnation
@@ -70,9 +71,9 @@ func (r *Replica) traceStartup() {
 	}
 }
 
-// traceStartsAtSnapshot emits the NewIncarnation event for an incarnation that began exactly
-// where the copied snapshot ends. Replay normally emits it on passing that point, but this
-// replica starts after it, and no other replica may have emitted it.
+// traceStartsAtSnapshot emits the NewIncarnation trace event for an incarnation that began exactly
+// where the copied snapshot ends. Replay normally emits the event when it passes that point, but
+// this replica starts after it, and perhaps no other replica has emitted the event.
 func (r *Replica) traceStartsAtSnapshot() {
 	l := r.lineage
 	for k := range l.starts {
@@ -89,7 +90,8 @@ func (r *Replica) traceJournal(entries []raftlog.Entry) {
 	}
 }
 
-// traceHeld traces that a request is held, released or refused.
+// traceHeld emits the trace event for a request that is held back during a purge, or later released
+// or refused.
 func (r *Replica) traceHeld(action observe.Action, q Request) {
 	if r.design.TracesPending {
 		r.emit(requestEvent(action, q.Op))

@@ -22,7 +22,8 @@ func moving(cfg *Config) {
 	cfg.Transfer = TransferOptions{ChunkBytes: 120, Window: 2, Budget: 600}
 }
 
-// count is how often an action was seen on a machine, of a kind if that is not empty.
+// count returns how many trace events with the given action a machine has emitted. If kind is not
+// empty, only events of that kind count.
 func (c *cluster) count(id int, a observe.Action, kind string) (n int) {
 	for _, e := range c.events {
 		if e.Replica == id && e.Action == a && (kind == "" || e.Kind == kind) {
@@ -181,7 +182,7 @@ func (c *cluster) crashesAt(id, nth int) *vfs.Label {
 	return hit
 }
 
-// pulls runs the cluster long enough for a transfer to be in progress.
+// pulls runs the cluster until a snapshot transfer is in progress.
 func (c *cluster) pulls() {
 	for range 12 {
 		c.now += 10

@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A replica refuses a disk that belongs to another replica, with or without its member record,
-// and changes nothing on it.
+// A replica refuses a disk that belongs to another replica, whether or not the disk has its
+// "member" file, and changes nothing on it.
 func TestLostAndForeign(t *testing.T) {
 	for _, p := range policies {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = p })
@@ -33,8 +33,8 @@ func TestLostAndForeign(t *testing.T) {
 	}
 }
 
-// A replica refuses a disk on which the other engine has purged. It cannot use that purge's
-// records, and ignoring them would bring purged data back.
+// A replica refuses a disk on which the other storage engine (flat or tagged) has purged. It cannot
+// use that purge's records, and ignoring them would bring purged data back.
 func TestAnotherDesign(t *testing.T) {
 	for _, d := range []struct {
 		was, is Design

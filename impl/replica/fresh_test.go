@@ -17,8 +17,9 @@ func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 	return c.refusals(id, before)
 }
 
-// A replica refuses a snapshot whose op is already in its log, even uncommitted, because the
-// install would discard later acknowledged entries. The same op in another term does not count.
+// A replica refuses a snapshot whose last op is already in its log, even uncommitted, because the
+// install would discard later acknowledged entries. An entry with the same number but another term
+// does not count.
 func TestRefusesWhatItsLogHolds(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

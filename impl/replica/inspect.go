@@ -12,14 +12,15 @@ import (
 // These functions examine the disk of a replica without starting it. They use only the
 // identity, the design, the base and the directory of the Config.
 
-// LastWord returns the recovery status that a replica would report to the metadata plane if it
-// were sealed now.
+// LastWord returns the recovery status that a replica would report if the metadata plane ended its
+// incarnation now.
 func LastWord(cfg Config) (Standing, error) {
 	dir := cfg.directory()
 	return cfg.survey(&dir, dir.Load())
 }
 
-// PurgedTo returns the generation in the reset record of a reset-record replica, or 0.
+// PurgedTo returns the generation of the last purge on the disk of a replica of the reset-record
+// design, or 0 if there was none.
 func PurgedTo(c *Config) (op.Generation, error) {
 	dir := c.directory()
 	if err := dir.Load(); err != nil {
@@ -28,7 +29,7 @@ func PurgedTo(c *Config) (op.Generation, error) {
 	return design.PurgedTo(inspectOptions(&dir))
 }
 
-// Proved lists the bytes that later data proves to have been durable. If one of them is
+// Proved lists the byte ranges on a replica's disk that are known to be durable. If one of them is
 // corrupted, the replica must detect that or no longer need it. Terms and votes are not listed.
 func Proved(cfg *Config) ([]corrupt.Span, error) {
 	dir := cfg.directory()

@@ -54,8 +54,8 @@ type behind struct {
 	suspects int // boots of a member that had lost its memory
 }
 
-// shows formats a replica's visible state. It omits a floor that the replica chose itself, and
-// the membership if a rejoin changes it.
+// shows formats a replica's visible state for comparison. It omits what may rightly differ: a purge
+// boundary that the replica chose itself, and the membership if a rejoin changes it.
 func (c *cluster) shows(r *Replica) string {
 	f := r.eng.Facts()
 	records, err := r.eng.Read(f.Start, 1<<20)
@@ -184,7 +184,8 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	return at, true
 }
 
-// judge requires a member that has just started to have exactly the old or the new state.
+// judge requires a member that has just restarted to have exactly the state from before the
+// snapshot install, or exactly that from after it.
 func (l *life) judge(name string) {
 	r := l.replicas[l.of.id-1]
 	require.Contains(l.t, l.of.shown[min(r.applied, l.of.last)], l.shows(r), "%s: as of op %d", name, r.applied)
@@ -208,9 +209,9 @@ func (l *life) judge(name string) {
 	require.False(l.t, l.news, "%s: the old state is back after the new one was seen", name)
 }
 
-// judgeOther checks a member that lost power: it must rejoin under a new ID and not serve until
-// then. It must keep its old or its new data directory, and the new one if the install was
-// reported.
+// judgeOther checks a member that lost power during a snapshot install. The member must rejoin
+// under a new ID and not serve until then. It must keep its old or its new data directory, and the
+// new one if it had reported the install as done.
 func (l *life) judgeOther(name string, r *Replica) {
 	if l.lost {
 		require.True(l.t, r.View().Joining, name)
@@ -233,8 +234,8 @@ func (l *life) judgeOther(name string, r *Replica) {
 	l.lost, l.other = false, true
 }
 
-// rest runs to the end, cuts the power so that all unsynced writes are lost, and checks what
-// survives.
+// rest runs the snapshot transfer to its end, cuts the power so that all unsynced writes are lost,
+// and checks what survives.
 func (l *life) rest(name string) {
 	l.lives(name, nil)
 	l.replicas[l.of.id-1] = nil

@@ -8,9 +8,9 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// If the write that commits an install reports an error, whether or not it took effect, the
-// replica stops. It restarts from the directory that the member record names, which is still
-// complete.
+// If the write that commits a snapshot install reports an error, the replica stops, whether or not
+// the write took effect. It restarts from the data directory that the file "member" names, which is
+// still complete.
 func TestInstallFails(t *testing.T) {
 	for rule, stops := range map[string]bool{
 		"fail-before op=create label=replica.member":             true,
@@ -98,7 +98,8 @@ func TestInstallOfATermNotHeardOf(t *testing.T) {
 	c.same()
 }
 
-// A delayed drop of an earlier offer does not end the receiver's current one.
+// A delayed message that withdraws an earlier snapshot offer does not end the receiver's current
+// transfer.
 func TestLateDrop(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -116,7 +117,7 @@ func TestLateDrop(t *testing.T) {
 	require.False(t, r.offers.sender.Holds(member))
 }
 
-// offerTo makes an offer to a member.
+// offerTo makes r offer a snapshot to the given member.
 func (r *Replica) offerTo(member uint64) (*transfer.Manifest, error) {
 	if err := r.serveSnapshot(&Message{From: int(member), Member: member}, &transfer.Request{}); err != nil {
 		return nil, err

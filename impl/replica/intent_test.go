@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// tell delivers purge intents to all replicas, as the metadata plane would.
+// tell delivers committed purge requests (intents) to all replicas, as the metadata plane would.
 func (c *cluster) tell(intents ...Intent) {
 	for _, id := range c.cfg.Members {
 		c.step(id, Input{Intents: intents})
@@ -29,8 +29,8 @@ func (c *cluster) purges() []op.Generation {
 
 func wrong() *op.Position { return &op.Position{Incarnation: 1, Generation: 9, Offset: 9} }
 
-// A conditional intent waits for a lower unconditional one that arrives later. Otherwise its
-// mismatch would settle both.
+// A conditional purge request waits for an unconditional one of a lower generation that arrives
+// later. Otherwise a failed condition would mark both as done, without any purge.
 func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	for _, plane := range []bool{true, false} {
 		c := newCluster(t, 1, 0)
@@ -57,8 +57,8 @@ func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	}
 }
 
-// A conditional intent also waits if the leader learns of the lower one only from the metadata
-// plane.
+// A conditional purge request waits for one of a lower generation even if the leader learns of that
+// one only from the metadata plane.
 func TestConditionalIntentWaitsForTheOneBefore(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -90,8 +90,8 @@ func TestHighestUnconditionalIntentSettlesAll(t *testing.T) {
 	require.Equal(t, []op.Generation{4}, c.purges(), "nothing is proposed for what is settled")
 }
 
-// Only one purge is in progress at a time, however often intents and client requests are
-// repeated.
+// Only one purge is in progress at a time, however often the metadata plane and clients repeat
+// their purge requests.
 func TestOnePurgeIsOutstanding(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -108,8 +108,8 @@ func TestOnePurgeIsOutstanding(t *testing.T) {
 	require.Equal(t, []op.Generation{1, 2, 3, 4, 5, 6}, c.purges())
 }
 
-// An intent is settled despite a leader change between any two steps, and no leader proposes it
-// twice.
+// A committed purge request is carried out despite a leader change between any two steps, and no
+// leader proposes it twice.
 func TestReconcilerSurvivesLeaderChanges(t *testing.T) {
 	for cut := 0; cut < 12; cut++ {
 		c := newCluster(t, 3, 0)
@@ -151,7 +151,7 @@ func proposals(events []observe.Event) int {
 	return len(seen)
 }
 
-// Requests that arrive during a purge execute after it, in order. With Hold they do not even
+// Requests that arrive during a purge execute after it, in order. With Config.Hold they do not even
 // enter the log until the purge is complete.
 func TestHoldOfAdmission(t *testing.T) {
 	for _, hold := range []bool{true, false} {
@@ -189,7 +189,8 @@ func TestHoldOfAdmission(t *testing.T) {
 	}
 }
 
-// When a leader steps down, it tells the clients of held requests that they had no effect.
+// When a leader steps down, it tells the clients whose requests it was holding back during a purge
+// that those requests had no effect.
 func TestHeldRequestsAreRefusedWhenTheLeadIsLost(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.cfg.Hold = true

@@ -34,7 +34,7 @@ func TestNoCheckpointOfAVersionThatIsGone(t *testing.T) {
 	require.NoError(t, c.boot(1))
 }
 
-// stored sets the bookmark of a consumer and returns the op that did.
+// stored sets a consumer's bookmark, and returns the number of the op that stored it.
 func (c *cluster) stored(id uint32, at op.Offset) op.Number {
 	c.do(&op.Request{Kind: op.StoreBookmark, Key: op.Key{ID: id}, At: op.Position{Offset: at}, Bare: true})
 	return c.replicas[c.leader()-1].applied

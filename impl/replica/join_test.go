@@ -139,7 +139,8 @@ func TestCrashAtEveryCallOfARejoin(t *testing.T) {
 	}
 }
 
-// A replica that was stopped cleanly before a power loss is not suspect.
+// A replica that was stopped cleanly before a power loss keeps its member ID, because it cannot
+// have lost acknowledged writes.
 func TestCleanStop(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -152,8 +153,8 @@ func TestCleanStop(t *testing.T) {
 	require.Equal(t, "ok i1:g0:0 a", c.first())
 }
 
-// A disk that is damaged, or gone, makes its member suspect under any policy; that
-// of another replica is refused.
+// Under any durability policy, a replica whose disk is corrupt or was replaced must rejoin as a new
+// member. A disk that belongs to another replica is refused.
 func TestDisks(t *testing.T) {
 	for name, spoil := range map[string]func(c *cluster, fs vfs.FS){
 		"gone": func(c *cluster, fs vfs.FS) {
@@ -207,8 +208,9 @@ func TestEvidence(t *testing.T) {
 	require.True(t, Evidence{Intact: true, Term: 2, Last: 5}.Above(Evidence{Intact: true, Term: 1, Last: 9}))
 }
 
-// A delayed Join of an abandoned ID can displace the machine's current ID before that is a voter.
-// A removed ID is never added again, so the machine rejoins under yet another.
+// A delayed join request for a member ID that a machine has abandoned can remove the machine's
+// current ID before that becomes a voter. A removed ID is never added again, so the machine rejoins
+// under yet another.
 func TestLateJoin(t *testing.T) {
 	for _, stale := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
@@ -248,9 +250,8 @@ func TestLateJoin(t *testing.T) {
 	}
 }
 
-// A member that was down while another one rejoined gets the change of membership
-// together with the commit that covers it. After a crash of the process it knows
-// the members by itself.
+// A member that was down while another one rejoined receives the membership change together with
+// its commit. After a process crash it knows the new membership from its own disk.
 func TestMissedChangeIsNotForgotten(t *testing.T) {
 	c := newClusterOf(t, 5, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

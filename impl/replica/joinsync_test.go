@@ -6,8 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// If a member learns of its removal during a journal fsync, it takes a new ID only when it hears
-// so again afterwards. The running fsync must not count as one of the new member's journal.
+// A joining member that learns of its removal during a journal fsync does not take a new ID until
+// it is told again after the fsync. Otherwise the running fsync would be credited to the new
+// member's journal.
 func TestJoinBackDuringSync(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

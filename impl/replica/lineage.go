@@ -24,7 +24,8 @@ import (
 // be confused with new ones, because every replica copies the whole base from the one machine
 // that the metadata plane chose. In the first incarnation the two numberings are equal.
 
-// lineage relates the current incarnation to the earlier ones.
+// lineage tracks what the partition's current incarnation inherited from earlier ones, and maps its
+// raft indexes to op numbers.
 type lineage struct {
 	spans []datadir.Span   // of the base, one per earlier incarnation
 	base  *journal.Journal // ops of the base; nil if there are none
@@ -44,16 +45,17 @@ type incarnationStart struct {
 	Agreed      op.Position
 }
 
-// baseLast returns the last op of the base, or the bootstrap op if there is none.
+// baseLast returns the last op inherited from earlier incarnations, or op 1 if nothing was inherited.
 func (l *lineage) baseLast() op.Number { return journal.Bootstrap + l.shift }
 
 // opOf converts a raft index to an op number.
 func (l *lineage) opOf(index op.Number) op.Number { return index + l.shift }
 
-// indexOf converts an op number to a raft index. Ops of the base map to the bootstrap.
+// indexOf converts an op number to a raft index. Ops inherited from earlier incarnations map to
+// index 1.
 func (l *lineage) indexOf(n op.Number) op.Number { return max(n, l.baseLast()) - l.shift }
 
-// restore sets the applied part from a checkpoint.
+// restore loads from a checkpoint the record of the incarnations that replay had already passed.
 func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 	l.starts, l.agreed = starts, agreed
 	if len(starts) > 0 {
@@ -61,8 +63,9 @@ func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 	}
 }
 
-// stillValid reports whether a position names the same message in generation g of the current
-// incarnation. Every incarnation since must have started in that generation and inherited it.
+// stillValid reports whether position p, possibly from an earlier incarnation, still names the same
+// message in the current incarnation and generation g. That requires every incarnation since p's to
+// have started in generation g and to have inherited the message.
 func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	first := l.current
 	if len(l.spans) > 0 {
@@ -79,7 +82,7 @@ func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	return true
 }
 
-// openBase loads the base at startup, if this incarnation has one.
+// openBase loads, at startup, the log that this incarnation inherited from the previous one, if any.
 func (r *Replica) openBase() error {
 	if r.cfg.Base == nil {
 		return nil
@@ -141,9 +144,9 @@ func (r *Replica) advanceLineage() {
 	}
 }
 
-// announceIncarnation emits the NewIncarnation event of this incarnation, and of any empty ones
-// before it, when n is its first op. Only then is it certain that a majority has copied the
-// inherited log.
+// announceIncarnation emits the NewIncarnation trace event when op n is the first that this
+// incarnation committed itself. Only then is it certain that a majority has copied the inherited
+// log. It also emits the event for directly preceding incarnations that committed no op.
 func (r *Replica) announceIncarnation(n op.Number) {
 	l := r.lineage
 	if l.announced || n <= l.baseLast() {

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/replica/internal/datadir"
 )
 
-// movesHome has a way to move a member into each kind of data directory: "m" by a rejoin, "h" by
-// a state transfer.
+// movesHome maps each kind of data directory to a function that moves a member into one: "m" by a
+// rejoin, "h" by a state transfer.
 var movesHome = map[string]func(c *cluster, id int){
 	"m": func(c *cluster, id int) {
 		c.crash(id, true)
@@ -22,7 +22,7 @@ var movesHome = map[string]func(c *cluster, id int){
 	},
 }
 
-// moved returns a cluster in which one member has the named kind of data directory.
+// moved returns a cluster in which one member has the named kind of data directory; see movesHome.
 func moved(t *testing.T, name string) (c *cluster, id int) {
 	c = newClusterOf(t, 3, func(cfg *Config) {
 		if cfg.Policy = allReplicated; name == "h" {
@@ -37,8 +37,9 @@ func moved(t *testing.T, name string) (c *cluster, id int) {
 	return c, id
 }
 
-// If the member record is corrupt after a total power loss, the log is still found in whichever
-// data directory holds it, and the next incarnation can start from it.
+// If the file "member", which names the active data directory, is corrupt after all machines lost
+// power, the log is still found in whichever directory holds it. The next incarnation can start
+// from that log.
 func TestRottenMemberRecord(t *testing.T) {
 	for name := range movesHome {
 		t.Run(name, func(t *testing.T) {
@@ -69,8 +70,9 @@ func TestRottenMemberRecord(t *testing.T) {
 	}
 }
 
-// If the member record of a sealed replica is corrupt, the replica still reports the log in its
-// data directory, and the next incarnation starts from that log if it is the best.
+// A replica that was stopped for a new incarnation (sealed) reports its log even if the file
+// "member", which names the active data directory, is corrupt. The next incarnation starts from
+// that log if it is the most up to date.
 func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	for name := range movesHome {
 		t.Run(name, func(t *testing.T) {
@@ -100,10 +102,12 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	}
 }
 
-// emptyCopy is the report of a sealed new member that has received nothing yet.
+// emptyCopy is the recovery status of a rejoining member that is stopped for a new incarnation
+// before it has received any entry.
 var emptyCopy = Standing{Suspect: true, Sealed: true, Copied: true, Evidence: Evidence{Intact: true, Term: 1, Last: 1}}
 
-// A sealed suspect reports its previous member's log, if that log is still complete.
+// If a rejoining replica is stopped for a new incarnation (sealed), it reports the log that it had
+// under its previous member ID, provided that log is still complete.
 func TestSealedShowsWhatIsThere(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -129,7 +133,8 @@ func TestSealedShowsWhatIsThere(t *testing.T) {
 	require.Equal(t, emptyCopy, c.replicas[0].Standing())
 }
 
-// If both policies are persisted, a suspect reports no log, whether or not it is sealed.
+// If both messages and bookmarks are fsynced before acknowledgement, a replica that may have lost
+// such writes reports no log, whether or not it was stopped for a new incarnation (sealed).
 func TestSealedShowsNoDoubtfulLog(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = Policy{} })
 	c.elect()

@@ -82,7 +82,8 @@ func (r *Replica) joinGroup() {
 	}
 }
 
-// receiveJoin handles another machine's Join, or the echo of this replica's own.
+// receiveJoin handles a request to join the Raft group. That is either another machine's request,
+// or this replica's own, which the leader sends back to refuse it.
 func (r *Replica) receiveJoin(id uint64) error {
 	if datadir.MachineOf(id) != r.cfg.ID {
 		r.admitMember(id)

@@ -41,10 +41,10 @@ func Format(cfg Config) error {
 
 // Open recovers a replica from its disk. It never repairs data by guessing.
 //
-// If the disk is corrupt, or the member may have lost acknowledged writes, Open renounces
-// the member and returns a new one, which joins the group with an empty log. It fails on
-// another replica's disk, and on a corrupt disk if there is no other replica; the error is
-// then that of the journal, the engine, a record or consensus.
+// If the disk is corrupt, or the member may have lost acknowledged writes, Open gives up the
+// member's ID and returns a new member, which joins the group with an empty log. It fails on
+// another replica's disk, and on a corrupt disk if there is no other replica; the error is then
+// that of the journal, the engine, a record or consensus.
 func Open(cfg Config) (*Replica, error) {
 	cfg.Incarnation = max(cfg.Incarnation, 1)
 	if cfg.Engine != nil && !cfg.Design.Agrees() {
@@ -89,7 +89,8 @@ func (s *startup) open() (*Replica, error) {
 	return r, nil
 }
 
-// recover chooses the mode in which the replica starts.
+// recover opens the replica in the mode that its disk calls for: stopped because its incarnation
+// has ended, copying an inherited log, running as before, or rejoining as a new member.
 func (s *startup) recover() (r *Replica, err error) {
 	err = s.dir.Load()
 	if sealed, e := s.dir.Sealed(); e != nil {
@@ -127,10 +128,10 @@ func (s *startup) recover() (r *Replica, err error) {
 	return s.openNewMember(err)
 }
 
-// restartOpNumbers is how a volatile replica recovers from a power loss. The broker that
-// the reset-record design models keeps no journal under such a policy. Messages and
-// bookmarks are lost, only the records of purges remain, and op numbers restart in the same
-// incarnation. That is sound only if the whole group loses power together.
+// restartOpNumbers recovers a reset-record replica from a power loss, under a policy that acknowledges
+// writes before an fsync. The broker that the reset-record design models keeps no journal under such a
+// policy. Messages and bookmarks are lost, only the records of purges remain, and op numbers restart in
+// the same incarnation. That is sound only if the whole group loses power together.
 func (s *startup) restartOpNumbers() error {
 	return s.dir.Wipe(design.ResetFiles, func() error {
 		if s.cfg.Variants.KeepFloor || s.cfg.defectKeepFloor() {
@@ -179,7 +180,7 @@ func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 	return s.openMember()
 }
 
-// newReplica returns the part of a replica that all modes share.
+// newReplica returns a Replica with only those fields set that every mode of startup needs.
 func (s *startup) newReplica() *Replica {
 	return &Replica{
 		cfg: s.cfg, design: s.cfg.design(), log: s.cfg.Logger, dir: s.dir, cause: s.cause,
@@ -187,7 +188,7 @@ func (s *startup) newReplica() *Replica {
 	}
 }
 
-// openMember starts the member that the member record names. On an error it leaves no file open.
+// openMember starts the replica under the ID in the file "member". On an error it leaves no file open.
 func (s *startup) openMember() (*Replica, error) {
 	r := s.newReplica()
 	for _, stage := range []func() error{r.openStorage, r.validateStorage, r.startConsensus, r.resumeWork} {
@@ -198,7 +199,8 @@ func (s *startup) openMember() (*Replica, error) {
 	return r, nil
 }
 
-// openStorage opens the journal, the base log and the engine.
+// openStorage opens the journal, the log inherited from the previous incarnation, and the storage
+// engine.
 func (r *Replica) openStorage() (err error) {
 	cfg := &r.cfg
 	if cfg.Volatile() {
@@ -298,8 +300,8 @@ func (r *Replica) resumeWork() error {
 	return nil
 }
 
-// bootLog raises the saved commit index to what the engine proves: an op is applied, and a
-// purge marker written, only after the op was committed.
+// bootLog wraps the journal at startup. It raises the saved commit index to the last op that the
+// storage engine has seen, because an op is applied, or its purge begun, only after it was committed.
 type bootLog struct {
 	*journal.Journal
 	front op.Number

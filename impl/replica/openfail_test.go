@@ -26,8 +26,8 @@ func (f *failingList) List(dir string) ([]string, error) {
 	return f.FS.List(dir)
 }
 
-// Open closes all its files when it fails, at any directory listing or because the replica is
-// suspect.
+// Open closes all its files when it fails, whether because a directory listing fails or because the
+// replica may have lost acknowledged writes.
 func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -71,7 +71,8 @@ func TestFailedOpenLetsAllFilesGo(t *testing.T) {
 	require.Empty(t, h.open)
 }
 
-// If the machine's boot ID is unknown, a replica that was not stopped cleanly is suspect.
+// If the machine's boot ID is unknown, a replica that was not stopped cleanly must assume that a
+// power loss cost it acknowledged writes.
 func TestUnknownBootProvesNothing(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -109,7 +110,8 @@ func TestUnusableMembershipIsRefused(t *testing.T) {
 	require.ErrorIs(t, roundTrip(), corrupt.ErrCorrupt)
 }
 
-// When op numbers restart within an incarnation, the incarnation's base log is kept.
+// When a power loss makes op numbers restart (reset-record design), the files of the log inherited
+// from the previous incarnation are kept.
 func TestSequenceKeepsTheBase(t *testing.T) {
 	c := newVolatile(t, 1, allReplicated, Variants{}, 0)
 	c.elect()

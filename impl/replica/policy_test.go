@@ -23,8 +23,8 @@ func TestParseDurability(t *testing.T) {
 	require.ErrorContains(t, err, "must be one of persisted, replicated")
 }
 
-// Each replica has synced its journal when it acknowledges an op that is
-// persisted, and has not for one that is replicated.
+// A replica fsyncs its journal before it acknowledges an op under the "persisted" policy, but not
+// under the "replicated" policy.
 func TestWhatIsSynced(t *testing.T) {
 	for _, p := range policies {
 		for _, n := range []int{1, 3} {
@@ -71,7 +71,8 @@ func TestWhatIsSynced(t *testing.T) {
 	}
 }
 
-// One fsync covers all pending ops, including replicated ones that do not need it.
+// One fsync covers all pending ops, including those under the "replicated" policy, which do not
+// need it.
 func TestOneSyncForMany(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()

@@ -42,7 +42,7 @@ func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerB
 	}
 }
 
-// Intents returns the purge intents that the replica knows and has not settled.
+// Intents returns the committed purge requests that the replica knows of and has not completed.
 func (r *Replica) Intents() (list []Intent) {
 	if r.running() {
 		for _, in := range r.purger.Intents() {

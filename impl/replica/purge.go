@@ -37,8 +37,9 @@ func (r *Replica) learnIntents(intents []Intent) {
 	}
 }
 
-// awaitPurge makes a client wait until its intent is settled. The replica learns the
-// intent from the request, unless only the metadata plane may deliver it (Config.Plane).
+// awaitPurge makes a client wait for the outcome of its purge, which the metadata plane has already
+// committed. The replica learns of the purge from q itself, unless Config.Plane says that only the
+// metadata plane may announce it.
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
 		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
@@ -90,7 +91,8 @@ func (e *UnmatchedError) Error() string {
 		e.Marker, e.Marker.Generation, e.Marker.Boundary, e.Got)
 }
 
-// checkMarker verifies at startup that an unfinished purge is where its marker says.
+// checkMarker verifies at startup that the op which the marker of an unfinished purge names is that
+// purge in the log.
 func (r *Replica) checkMarker(f *engine.Facts) error {
 	if f.Pending == nil || !r.design.LogsPurges {
 		return nil

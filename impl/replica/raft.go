@@ -19,7 +19,7 @@ type raftState struct {
 	leading bool
 }
 
-// stage says how far the current batch has come.
+// stage says how far the replica has come in writing and fsyncing the current batch of raft work.
 type stage uint8
 
 const (
@@ -102,9 +102,9 @@ func (r *Replica) writeBatch() error {
 	return nil
 }
 
-// commitEarlier hands over the committed entries that earlier batches made durable, so
-// that they can be applied during the fsync. It stops at a change of membership, which
-// takes effect only after the fsync.
+// commitEarlier releases for applying those committed entries of the current raft batch that
+// earlier batches wrote, so that they can be applied during this batch's fsync. It stops at a
+// membership change, which takes effect only after the fsync.
 func (r *Replica) commitEarlier() {
 	b := &r.raft.batch
 	for i := range b.Committed {
@@ -116,7 +116,7 @@ func (r *Replica) commitEarlier() {
 	}
 }
 
-// synced continues after the caller has run Output.Sync.
+// synced continues the current raft batch after the caller has run the fsync in Output.Sync.
 func (r *Replica) synced(err error) error {
 	if r.raft.stage != syncing {
 		panic("replica: received Input.Sync, but no fsync was requested")
@@ -128,7 +128,8 @@ func (r *Replica) synced(err error) error {
 	return r.endBatch()
 }
 
-// endBatch sends the messages that waited for the fsync and hands over what is committed.
+// endBatch sends the raft messages that waited for the fsync, and releases the committed entries
+// for applying.
 func (r *Replica) endBatch() error {
 	b := r.raft.batch
 	r.raft.stage, r.raft.batch = idle, consensus.Batch{}

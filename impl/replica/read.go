@@ -37,7 +37,8 @@ type read struct {
 	stale      bool      // the request targets an earlier incarnation and is only refused
 }
 
-// fixed reports whether the range of the read can no longer change.
+// fixed reports whether the read's offset range can no longer change, as for an auto-commit poll
+// whose op was applied.
 func (rd *read) fixed() bool { return rd.op != 0 }
 
 // reads holds the reads in progress. One round of ReadIndex serves all that arrived since
@@ -57,7 +58,7 @@ type readRound struct {
 	age   int // ticks since it was requested
 }
 
-// readRetryTicks is the age at which a round counts as lost.
+// readRetryTicks is the number of ticks after which an unanswered ReadIndex request counts as lost.
 const readRetryTicks = 10
 
 func (q *reads) add(rd *read) { q.active = append(q.active, rd) }
@@ -68,7 +69,7 @@ func (r *Replica) Look(q Request) {
 	r.reads.add(&read{token: q.Token, req: q.Op, phase: planning, index: r.applied})
 }
 
-// beginReadRound requests a round for the reads that arrived since the previous one.
+// beginReadRound sends one ReadIndex request for all reads that arrived since the previous one.
 func (r *Replica) beginReadRound() {
 	q := &r.reads
 	if len(q.fresh) == 0 || r.defectSkipReadIndex() {
@@ -83,7 +84,7 @@ func (r *Replica) beginReadRound() {
 	}
 }
 
-// readRoundDone activates the reads of a confirmed round.
+// readRoundDone lets the reads proceed for which ReadIndex request ctx has confirmed leadership.
 func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
 	q := &r.reads
 	for i, round := range q.rounds {
@@ -99,7 +100,7 @@ func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
 	}
 }
 
-// retryReads moves the reads of lost rounds to the next round.
+// retryReads moves the reads whose ReadIndex request got no answer to the next such request.
 func (r *Replica) retryReads() {
 	q := &r.reads
 	for i := 0; i < len(q.rounds); i++ {
@@ -112,8 +113,8 @@ func (r *Replica) retryReads() {
 	}
 }
 
-// failReads refuses the reads of a former leader. Reads have no effect, so the refusal is
-// definite. A poll whose auto-commit was applied continues.
+// failReads refuses the pending reads when the replica stops leading. Reads have no effect, so
+// clients can safely retry. A poll whose auto-commit was already applied continues.
 func (r *Replica) failReads() {
 	q := &r.reads
 	for _, rd := range q.fresh {
@@ -235,7 +236,7 @@ func (r *Replica) lostRange(rd *read) bool {
 	return rd.generation != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
 }
 
-// replan returns a read to its first phase, or answers Gone if its range is fixed.
+// replan makes a read choose its offset range again, or answers Gone if the range cannot change.
 func (r *Replica) replan(rd *read) (done bool) {
 	rd.reply.Records = nil
 	if !rd.fixed() {

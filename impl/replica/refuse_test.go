@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// refusals returns the reasons of a machine's transfer refusals, from the given event on.
+// refusals returns the reasons for which a machine refused snapshot transfers, starting at the
+// trace event with index from.
 func (c *cluster) refusals(id, from int) (out []string) {
 	for _, e := range c.events[from:] {
 		if e.Replica == id && e.Action == "RefuseTransfer" {
@@ -20,8 +21,8 @@ func (c *cluster) refusals(id, from int) (out []string) {
 	return out
 }
 
-// A replica that may not offer a snapshot reports the reason, whether it leads or not. A healthy
-// follower reports nothing.
+// A replica that is not allowed to offer a snapshot reports the reason, whether it leads or not. A
+// healthy follower reports nothing.
 func TestRefusesToOffer(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated; moving(cfg) })
 	c.elect()

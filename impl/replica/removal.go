@@ -20,7 +20,7 @@ import (
 // removalTicks is the time from a deletion to the checkpoint that lets its removal begin.
 const removalTicks = 10
 
-// removal is the progress of freeing space.
+// removal tracks the freeing of the disk space of deleted and purged messages.
 type removal struct {
 	delay int // ticks until a checkpoint is due for a deletion; 0 if none is
 
@@ -35,7 +35,7 @@ type removal struct {
 	backlog engine.Backlogger // nil if the engine is none
 }
 
-// endMark says that the ops up to op appended the messages below end.
+// endMark records the partition's end offset as of one op.
 type endMark struct {
 	op  op.Number
 	end op.Offset
@@ -45,7 +45,8 @@ func (r *Replica) dropsObsolete() bool { return r.cfg.PromptRemoval && r.cfg.Com
 
 func (r *Replica) journalFileBytes() int { return cmp.Or(r.cfg.JournalBytes, journal.DefaultFileBytes) }
 
-// noteApplied follows each applied op, whose entry had that many bytes.
+// noteApplied is called after each applied op, with the size of its entry. About once per journal
+// file it records the end offset, to tell later which ops hold only deleted messages.
 func (r *Replica) noteApplied(bytes int) {
 	m := &r.removal
 	r.upkeep.bytesSinceCheckpoint += int64(bytes)
@@ -57,8 +58,8 @@ func (r *Replica) noteApplied(bytes int) {
 	m.marks, m.unmarked = append(m.marks, endMark{r.applied, r.eng.Facts().End}), 0
 }
 
-// noteDeletion follows a deletion of records or a purge. checkpointed is true if that has written
-// a checkpoint itself.
+// noteDeletion is called after a deletion of records or a purge, and schedules the freeing of disk
+// space. checkpointed is true if the deletion or purge has already written a checkpoint.
 func (r *Replica) noteDeletion(checkpointed bool) {
 	m := &r.removal
 	m.deletion = r.applied
@@ -74,7 +75,8 @@ func (r *Replica) noteDeletion(checkpointed bool) {
 	}
 }
 
-// findObsolete advances removal.obsolete to the applied state.
+// findObsolete updates r.removal.obsolete, the op up to which the journal holds no message that is
+// still readable.
 func (r *Replica) findObsolete() {
 	if !r.dropsObsolete() {
 		return
@@ -88,8 +90,9 @@ func (r *Replica) findObsolete() {
 	}
 }
 
-// rollDue reports whether the journal's last file holds only obsolete ops, and enough of them to
-// be worth a new file. The journal cannot roll while a batch is being written.
+// rollDue reports whether to begin a new journal file so that the current one can be removed: it
+// holds only ops whose messages are deleted, and enough of them. That is not possible while a batch
+// is being written.
 func (r *Replica) rollDue() bool {
 	return r.dropsObsolete() && r.raft.stage == idle && r.lineage.indexOf(r.removal.obsolete) >= r.jr.Last() &&
 		r.jr.First() <= r.jr.Last() && r.jr.LastFileBytes() > int64(r.journalFileBytes()/64)
@@ -109,7 +112,8 @@ func (r *Replica) tickRemoval() {
 	m.delay = max(0, m.delay-1)
 }
 
-// removalFailed is retryUpkeep for a step that removes a file. err may be nil.
+// removalFailed records the result err, which may be nil, of removing a file. It schedules a retry
+// if the error permits one, and otherwise returns the error.
 func (r *Replica) removalFailed(err error) error {
 	if r.removal.status.Err = err; err != nil {
 		r.removal.status.Failures++

@@ -13,8 +13,8 @@ import (
 
 var kilobyte = strings.Repeat("x", 1000)
 
-// promptly configures prompt removal as the server does, with thresholds so high that only a
-// deletion triggers it.
+// promptly configures a replica to free disk space right after a deletion, as the server does. Its
+// other thresholds are so high that only a deletion triggers the removal.
 func promptly(d Design) func(*Config) {
 	return func(cfg *Config) {
 		cfg.Design, cfg.PromptRemoval, cfg.JournalBytes, cfg.SegmentBytes = d, true, 8<<10, 16<<10

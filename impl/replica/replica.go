@@ -53,10 +53,11 @@ import (
 	"purgelab/model/op"
 )
 
-// Replica is the state machine. Its methods are not safe for concurrent use.
+// Replica is one replica of one partition, written as a state machine. Its methods are not safe for
+// concurrent use.
 //
-// A replica is in one of three modes. Normally it runs. While copy is set, it is
-// copying the base of a new incarnation; once sealed is set, its incarnation has ended.
+// A replica is in one of three modes. Normally it runs. While the field copy is set, it is copying
+// the log inherited from the previous incarnation; once sealed is set, its incarnation has ended.
 // In those two modes it has no journal, engine, raft node or purger.
 type Replica struct {
 	cfg    Config

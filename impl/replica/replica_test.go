@@ -141,7 +141,7 @@ func TestConditionalPurge(t *testing.T) {
 	require.Equal(t, "ok i1:g2:0", c.first())
 }
 
-// A leader that is cut off does not answer reads, a follower refuses requests.
+// A leader that is cut off from the others does not answer reads, and a follower refuses requests.
 func TestReadsNeedTheLeader(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()
@@ -165,8 +165,8 @@ func TestReadsNeedTheLeader(t *testing.T) {
 	require.Equal(t, op.Offset(1), c.answers[token].Position.Offset, "a lost round is asked again")
 }
 
-// If a purge occurs between the two phases of a poll, a plain poll starts over, and an
-// auto-commit poll returns gone.
+// If a purge occurs after a poll has chosen its offset range but before it reads the records, a
+// plain poll starts over, and an auto-commit poll is answered Gone.
 func TestPurgeBetweenThePhasesOfAPoll(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	c.elect()

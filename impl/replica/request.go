@@ -82,7 +82,7 @@ func (r *Replica) valid(req *op.Request) bool {
 	return false
 }
 
-// admit handles a well-formed request as the purge design says.
+// admit handles a well-formed client request in the way that the partition's purge design prescribes.
 func (r *Replica) admit(q Request) {
 	switch admission := r.purger.Admit(q.Op); {
 	case admission == design.Unsupported:
@@ -113,14 +113,14 @@ func (r *Replica) holdOption(req *op.Request) bool {
 	return false
 }
 
-// hold keeps a mutation out of the log until release.
+// hold keeps a mutation out of the log during a purge, until release proposes it.
 func (r *Replica) hold(q Request) {
 	r.proposer.held = append(r.proposer.held, q)
 	r.traceHeld("Hold", q)
 }
 
-// release proposes the held mutations, in order, once no purge is outstanding. It runs
-// before the next purge is proposed, so that no client waits for more than one.
+// release proposes, in order, the mutations that were held back during a purge, once no purge is
+// outstanding. It runs before the next purge is proposed, so that no client waits for more than one.
 func (r *Replica) release() {
 	p := &r.proposer
 	if len(p.held) == 0 || r.purger.Outstanding() {
@@ -134,7 +134,8 @@ func (r *Replica) release() {
 	p.held = p.held[:0]
 }
 
-// refuseHeld answers the held mutations of a former leader. They were never proposed.
+// refuseHeld refuses the mutations that were held back during a purge, when the replica stops
+// leading. They were never proposed.
 func (r *Replica) refuseHeld() {
 	for _, q := range r.proposer.held {
 		r.traceHeld("Refuse", q)

@@ -75,8 +75,8 @@ func TestResetRecordFiltersWhatItHasJournaled(t *testing.T) {
 	require.Equal(t, "ok i1:g1:0 fresh", c.first())
 }
 
-// During a purge's cleanup, appends continue, bookmark changes are held in order, and auto-commit
-// polls are refused.
+// While a purge is removing the bookmarks, appends continue, bookmark changes are held back in
+// order, and auto-commit polls are refused.
 func TestResetRecordHoldsBookmarks(t *testing.T) {
 	c := newReset(t, 0, "fail-before label=purge.bookmark.unlink times=2")
 	s := c.do(&op.Request{Kind: op.Register}).Session
@@ -103,8 +103,8 @@ func TestResetRecordHoldsBookmarks(t *testing.T) {
 	require.Equal(t, 3, strings.Count(c.actions(1), "Release"))
 }
 
-// A retried purge that has already reset the messages keeps those appended since. With the defect
-// it removes them.
+// A retried purge that has already removed the old messages keeps those appended since. With the
+// injected bug it removes them too.
 func TestResetRecordRetry(t *testing.T) {
 	for d, want := range []string{"ok i1:g1:0 X Y", "ok i1:g1:0"} {
 		c := newReset(t, defect.RetryResetsAgain*defect.Set(d), "fail-before label=purge.bookmark.unlink")
@@ -121,8 +121,8 @@ func TestResetRecordRetry(t *testing.T) {
 	}
 }
 
-// A cleanup that a crash interrupts is finished by the boot, before bookmarks are
-// loaded; a higher generation resets again.
+// If a crash interrupts a purge while it removes the bookmarks, startup finishes the removal before
+// it loads any bookmark. A purge of a higher generation removes the messages again.
 func TestResetRecordBootFinishesTheCleanup(t *testing.T) {
 	c := newReset(t, 0, "fail-before label=purge.bookmark.unlink times=0")
 	c.append("old")
@@ -147,7 +147,7 @@ func (c *cluster) reboot(id int) error {
 	return c.boot(id)
 }
 
-// A replica refuses to start if any of its three records is corrupt.
+// A reset-record replica refuses to start if its checkpoint, purge.reset or purge.gen file is corrupt.
 func TestResetRecordRefusesDamage(t *testing.T) {
 	for _, file := range []string{"purge.reset", "purge.gen", "checkpoint"} {
 		c := newReset(t, 0)
@@ -169,7 +169,8 @@ func TestResetRecordHasNoConditions(t *testing.T) {
 	require.Equal(t, op.PolicyViolation, reply.Code)
 }
 
-// Three replicas whose journals have different lengths choose different floors.
+// In the reset-record design, three replicas whose journals have different lengths purge up to
+// different ops.
 func TestResetRecordFloorsDiffer(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.cfg.Design = ResetRecord
@@ -198,8 +199,8 @@ func TestResetRecordFloorsDiffer(t *testing.T) {
 	require.EqualValues(t, 1, b.End, "the purged message is back")
 }
 
-// An op at or below the floor is answered from the previous generation's bookmarks, even after a
-// power loss during or after the reset. Every replay gives the same answer.
+// An op that a purge covers before the op is applied is answered from the bookmarks as they were before
+// the purge, even after a power loss during or after the purge. Every replay gives the same answer.
 func TestResetRecordAnswersFromTheOldBookmarks(t *testing.T) {
 	for _, at := range []string{"ResetFrontier", "ResetRecord", "Filtered", "never"} {
 		c := newReset(t, 0)

@@ -99,8 +99,8 @@ func TestResetRecordCompletionFails(t *testing.T) {
 	require.Equal(t, "ok i1:g1:0 fresh fresh", c.first())
 }
 
-// If the cleanup fails during startup, the replica does not serve. The next startup resumes it,
-// whichever step failed and however often.
+// If startup fails to finish a purge's removal of bookmarks, the replica does not serve. The next
+// startup resumes the removal, whichever step failed and however often.
 func TestResetRecordRecoveryFailsAgain(t *testing.T) {
 	for _, rule := range []string{
 		"fail-before label=purge.bookmark.unlink", "fail-after label=purge.bookmark.unlink",
@@ -142,8 +142,8 @@ func TestResetRecordRecoveryFailsAgain(t *testing.T) {
 	}
 }
 
-// No checkpoint is begun while a cleanup waits, however many ops are materialized
-// meanwhile; afterwards one is.
+// No checkpoint begins while a purge's removal of bookmarks waits to be retried, however many ops
+// are applied meanwhile. One begins afterwards.
 func TestResetRecordCheckpointWaits(t *testing.T) {
 	c := newReset(t, 0)
 	c.cfg.CheckpointOps = 2

@@ -19,7 +19,7 @@ func newMoving(t *testing.T, p Policy, d defect.Set) *cluster {
 	return c
 }
 
-// learn hands an intent to the replicas that are up.
+// learn gives the running replicas a committed purge request for generation g.
 func (c *cluster) learn(g op.Generation) {
 	for id := range c.replicas {
 		c.step(id+1, Input{Intents: []Intent{{Generation: g}}})
@@ -27,7 +27,8 @@ func (c *cluster) learn(g op.Generation) {
 	c.settle()
 }
 
-// alike requires all replicas to have the same visible state, apart from their floors.
+// alike requires all replicas to have the same visible state, except for the op up to which each
+// has purged.
 func (c *cluster) alike() {
 	c.t.Helper()
 	var want string
@@ -43,8 +44,8 @@ func (c *cluster) alike() {
 	}
 }
 
-// A reset-record follower that missed a purge receives the purge's two records with the snapshot,
-// and does not purge again when it learns of the intent.
+// A reset-record follower that missed a purge receives the files purge.reset and purge.gen with the
+// snapshot. It does not purge again when it later learns of the purge request.
 func TestResetRecordCatchesUpByTransfer(t *testing.T) {
 	for _, p := range []Policy{{}, {Messages: Replicated, Bookmarks: Replicated}} {
 		c := newMoving(t, p, 0)
@@ -109,8 +110,8 @@ func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 	c.alike()
 }
 
-// An install replaces the receiver's floor. That floor may count ops that never committed, and
-// would hide new ones.
+// Installing a snapshot replaces the receiver's floor (the last op that its purge covers) with the
+// sender's. The receiver's floor may count ops that never committed, and would hide new ones.
 func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 	for _, d := range []defect.Set{0, defect.BoundaryNotRebased} {
 		c := newMoving(t, Policy{}, d)
@@ -146,8 +147,8 @@ func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 	}
 }
 
-// After a total power loss under the replicated policy, op numbers and the floor restart, also in
-// a data directory that a transfer created.
+// After all machines lose power under the "replicated" policy, op numbers restart and the floor (the
+// last op that a purge covers) is cleared, also in a data directory that a snapshot transfer created.
 func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	c := newMoving(t, Policy{Messages: Replicated, Bookmarks: Replicated}, 0)
 	c.history(5, 0)

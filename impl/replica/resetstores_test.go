@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// howStored are the ways in which a bookmark is set.
+// howStored lists the ways in which a test can set a bookmark.
 var howStored = []string{"unacknowledged", "quorum", "auto-commit"}
 
 // setBookmark sets a bookmark in one of the ways in howStored, and returns the reply.
@@ -25,10 +25,10 @@ func (c *cluster) setBookmark(how string, k op.Key, s op.Session, n op.Sequence,
 	return c.do(store)
 }
 
-// This test sets consumer and group bookmarks in every way and under both policies: before a
-// purge, during its cleanup and after it. Then it crashes the process, or cuts the power if the
-// policy is persisted. No purged bookmark may return, no acknowledged new one may be lost, and a
-// change during the cleanup must be held or refused.
+// This test sets consumer and group bookmarks in every way and under both policies: before a purge,
+// while the purge removes bookmarks, and after it. Then it crashes the process, or cuts the power
+// if the policy is persisted. No purged bookmark may return, no acknowledged new one may be lost,
+// and a change during the removal must be held or refused.
 func TestResetRecordBookmarks(t *testing.T) {
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {
 		for _, bookmarks := range []Durability{Persisted, Replicated} {

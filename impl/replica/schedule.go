@@ -18,11 +18,12 @@ type scheduler struct {
 	stalledAt    op.Number
 }
 
-// stuckTimeouts is how many election timeouts a leader may go without applying a committed op.
+// stuckTimeouts is how many election timeouts a leader may fail to apply committed ops before it
+// gives up leadership.
 const stuckTimeouts = 4
 
-// tickScheduler counts down the delays. A leader that cannot apply or store what it commits
-// abstains, so that another replica takes over.
+// tickScheduler counts down the delays before failed work is retried. A leader that cannot apply or
+// store what it commits gives up leadership, so that another replica takes over.
 func (r *Replica) tickScheduler() {
 	s := &r.sched
 	s.applyDelay, s.cleanupDelay, s.upkeepDelay = max(0, s.applyDelay-1), max(0, s.cleanupDelay-1), max(0, s.upkeepDelay-1)
@@ -133,15 +134,15 @@ func (r *Replica) localStep() error {
 
 func (r *Replica) applyStep(ops int) error { return r.retryApply(r.applyOps(ops)) }
 
-// exclusivePurgeStep takes a step of a purge that ops wait for. It abandons a checkpoint
-// that is waiting after a disk error.
+// exclusivePurgeStep takes the next step of a purge that blocks later ops. It abandons any
+// checkpoint that is waiting for a retry after a disk error.
 func (r *Replica) exclusivePurgeStep() error {
 	r.upkeep.checkpoint = nil
 	return r.retryApply(r.purgeStep())
 }
 
-// cleanOrApply alternates between the steps of a bookmark cleanup and applying ops. A
-// failed step of the cleanup does not delay the ops.
+// cleanOrApply alternates between applying ops and the steps in which a purge removes bookmarks. A
+// failed removal step does not delay the ops.
 func (r *Replica) cleanOrApply() error {
 	s := &r.sched
 	s.opsTurn = !s.opsTurn

@@ -63,8 +63,8 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// seal stops the replica for good. It reads its log back from the disk, which may hold a
-// corruption that was not noticed yet.
+// seal stops the replica for good, because its incarnation has ended. To report its log to the
+// metadata plane it reads the log back from disk, which may reveal corruption not noticed so far.
 func (r *Replica) seal() error {
 	if r.jr != nil {
 		if err := r.jr.Sync(); err != nil {
@@ -83,8 +83,8 @@ func (r *Replica) seal() error {
 	return err
 }
 
-// openSealed returns a sealed replica, which does nothing but report its log to the metadata
-// plane. loadErr is the result of loading the member record.
+// openSealed returns a replica whose incarnation has ended, which does nothing but report its log
+// to the metadata plane. loadErr is the result of reading the file "member".
 func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	if err := datadir.IOError(loadErr); err != nil {
 		return nil, err // a survey would take it for corruption, and the report of it is final
@@ -98,7 +98,7 @@ func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	return r, nil
 }
 
-// survey finds the best log on the disk.
+// survey finds the most up-to-date log on the disk, and returns the recovery status that describes it.
 func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error) {
 	var h datadir.Holdings
 	if c.Base == nil {

@@ -11,8 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A replica that is sealed during a journal fsync reports its log only after that fsync. If it
-// fails, the replica reports nothing, because a second fsync would prove nothing.
+// A replica that is stopped for a new incarnation (sealed) during a journal fsync reports its log
+// only after that fsync. If the fsync fails, the replica reports nothing, because a second fsync
+// may falsely succeed.
 func TestSealWaitsForTheSync(t *testing.T) {
 	lost := errors.New("lost")
 	for _, failure := range []error{nil, lost} {
@@ -45,7 +46,8 @@ func TestSealWaitsForTheSync(t *testing.T) {
 	}
 }
 
-// The log that a sealed replica reported survives a power loss that drops all unsynced writes.
+// The log that a replica reported when it was stopped for a new incarnation (sealed) survives a
+// power loss that drops all unsynced writes.
 func TestWhatASealShowsIsDurable(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()
@@ -84,8 +86,8 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 	require.True(t, now.Voter(member))
 }
 
-// A member that is abandoned before it has joined keeps its predecessor's log as evidence, unless
-// its own is more up to date.
+// If a rejoining replica must take yet another member ID before it has joined, it keeps the more
+// up-to-date of its two earlier logs, to report if a new incarnation is needed.
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand

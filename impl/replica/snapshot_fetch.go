@@ -46,8 +46,8 @@ type fetch struct {
 	pull  *transfer.Pull // nil until a manifest is accepted
 }
 
-// staged describes the snapshot in the staging directory. It outlives a fetch, so that the
-// next one can resume.
+// staged describes the partly downloaded snapshot in the staging directory. It outlives a download
+// attempt, so that the next attempt can resume.
 type staged struct {
 	op         op.Number
 	generation op.Generation
@@ -88,7 +88,8 @@ func (r *Replica) sendFetchRequest(to int, q *transfer.Request) {
 	r.sendTransfer(to, &transfer.Message{Request: q})
 }
 
-// abandonFetch ends the fetch, if there is one. What it stored stays for the next.
+// abandonFetch ends the snapshot download, if there is one. The data received so far stays on disk
+// for the next attempt.
 func (r *Replica) abandonFetch() {
 	f := r.fetch
 	r.fetch = nil
@@ -166,7 +167,8 @@ func (r *Replica) receiveTransfer(m *Message) error {
 	return nil
 }
 
-// otherIncarnation drops a message of another incarnation. The refusal of a snapshot is traced.
+// otherIncarnation drops a message from another incarnation of the partition. If the message offers
+// a snapshot, the refusal is traced.
 func (r *Replica) otherIncarnation(m *Message) {
 	r.log.Debug("dropped a message of another incarnation", "from", m.From, "incarnation", m.Incarnation)
 	if t := m.Transfer; t != nil && t.Offer != nil && t.CheckOffer() == nil {
@@ -177,7 +179,7 @@ func (r *Replica) otherIncarnation(m *Message) {
 	}
 }
 
-// ownState is the state that a manifest is compared with.
+// ownState returns this replica's state, for deciding whether an offered snapshot is newer.
 func (r *Replica) ownState() transfer.Own {
 	own := transfer.Own{Incarnation: r.cfg.Incarnation, Committed: r.committed, Facts: r.eng.Facts(), Agrees: r.design.LogsPurges, Defects: r.cfg.Defects}
 	r.defectCompareWithApplied(&own)
@@ -201,8 +203,8 @@ func (r *Replica) checkFresh(m *transfer.Manifest) error {
 	return nil
 }
 
-// heldUpTo returns the end of the local log if that holds the last op of the snapshot, and
-// the last committed op otherwise.
+// heldUpTo returns the op that snapshot m must exceed to be accepted: the last op of the local log
+// if the log holds the snapshot's last op, and otherwise the last committed op.
 func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
 	n := m.Point.Applied - r.lineage.shift
 	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {
@@ -211,7 +213,8 @@ func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
 	return r.committed
 }
 
-// beginPull accepts a manifest. It reuses the staging directory of an earlier fetch.
+// beginPull accepts the manifest of a snapshot and begins the download. It reuses the staging
+// directory of an earlier attempt.
 func (r *Replica) beginPull(m *transfer.Manifest) error {
 	if err := r.checkFresh(m); err != nil {
 		return err
@@ -246,8 +249,8 @@ func (r *Replica) pullOptions(dataDir string) transfer.PullOptions {
 	return transfer.PullOptions{Engine: r.dir.EngineOptions(dataDir), Import: r.design.Storage.Import, Window: r.cfg.Transfer.Window}
 }
 
-// fetchFailed handles a refusal or a disk error. After a disk error the staging directory is
-// discarded, and the replica stops if it is unknown what is durable.
+// fetchFailed handles a refused snapshot, or a disk error during its download. After a disk error
+// the staging directory is discarded, and the replica stops if it is unknown what is durable.
 func (r *Replica) fetchFailed(err error) error {
 	if reason, ok := transfer.Refused(err); ok {
 		r.logError(hclog.Debug, "refused a snapshot", err)
@@ -262,7 +265,8 @@ func (r *Replica) fetchFailed(err error) error {
 	return r.retryUpkeep(err)
 }
 
-// obsolete reports whether this replica has reached the op of a snapshot, or a later generation.
+// obsolete reports whether the partly downloaded snapshot s is no longer useful, because this
+// replica has reached its last op or a later generation.
 func (r *Replica) obsolete(s *staged) bool {
 	return r.committed >= s.op || r.eng.Facts().Generation > s.generation
 }
@@ -305,7 +309,8 @@ func (r *Replica) stageStep() (done bool, err error) {
 	return done, nil
 }
 
-// installStep is stageStep, followed by the install once the snapshot is complete.
+// installStep takes one step of writing a downloaded snapshot to disk, and installs the snapshot
+// once it is complete.
 func (r *Replica) installStep() error {
 	if done, err := r.stageStep(); !done || err != nil || r.raft.stage != idle {
 		return err

@@ -18,10 +18,11 @@ import (
 // a budget per tick. It keeps the checkpoint, and the log above it, until that member has
 // installed the snapshot and caught up.
 
-// idleTicks is how long an offer or a part of the log is kept for a member that makes no progress.
+// idleTicks is how long a leader keeps a snapshot offer, or log entries, for a lagging member that
+// makes no progress.
 const idleTicks = 2 * fetchTicks * fetchTries
 
-// offers is what this replica keeps for members that fell behind.
+// offers tracks the snapshots and log entries that this replica keeps for lagging members.
 type offers struct {
 	sender       *transfer.Sender // nil before the first request
 	catchingUp   []catchUp
@@ -61,9 +62,9 @@ func (r *Replica) sendTransfer(to int, m *transfer.Message) {
 
 // serveSnapshot answers a member's request for a manifest or for chunks.
 //
-// Only a leader that is up to date serves, with one exception: any replica that has the base
-// serves one that is copying it. The checkpoint holds only committed ops, and the copier
-// promises nothing beyond the base.
+// Only a leader that is up to date serves, with one exception: any replica that has the log
+// inherited from the previous incarnation serves one that is copying that log. The checkpoint holds
+// only committed ops, and the copier acknowledges nothing beyond the inherited log.
 func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	o, member, committed := &r.offers, from.Member, op.Number(0)
 	state, standing := r.eng, r.senderStanding()
@@ -109,9 +110,9 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	return nil
 }
 
-// senderStanding says whether this replica may offer a snapshot. It need not have committed
-// an op of its own term: it may need the receiver for that, and the checkpoint holds only
-// ops that were committed earlier.
+// senderStanding returns the facts that decide whether this replica may offer a snapshot. The
+// replica need not have committed an op of its own term: it may need the receiver for that, and the
+// checkpoint holds only ops that were committed earlier.
 //
 // A joining member can win an election in the joint configuration that makes it a voter. It
 // then holds every committed op, and may need the receiver to leave that configuration.
@@ -122,7 +123,8 @@ func (r *Replica) senderStanding() transfer.Standing {
 
 func (r *Replica) termOf(n op.Number) (uint64, error) { return r.jr.Term(r.lineage.indexOf(n)) }
 
-// cannotOffer handles a failed offer. If only a suitable checkpoint is missing, it schedules one.
+// cannotOffer handles a failure to offer a snapshot. If only a suitable checkpoint is missing, it
+// schedules one.
 func (r *Replica) cannotOffer(err error) error {
 	reason, refused := transfer.Refused(err)
 	if !refused && !errors.Is(err, engine.ErrNoPoint) {
@@ -153,7 +155,7 @@ func (r *Replica) sendChunk() error {
 	return nil
 }
 
-// offerInstalled drops the offer of a member that has installed it.
+// offerInstalled drops the snapshot offer to a member that has installed the snapshot.
 func (r *Replica) offerInstalled(member uint64) {
 	o := &r.offers
 	if r.raft.leading {
@@ -178,9 +180,9 @@ func (r *Replica) tickOffers() {
 	}
 }
 
-// tickCatchUp stops keeping the log for a member that has reached the last checkpoint. It
-// also gives up on one that is down or slower than the log grows, which would otherwise
-// block compaction forever.
+// tickCatchUp stops holding back compaction for a lagging member once it has reached the last
+// checkpoint. It also gives up on a member that is down or slower than the log grows, which would
+// otherwise block compaction forever.
 func (r *Replica) tickCatchUp() {
 	var rest []catchUp
 	for _, x := range r.offers.catchingUp {

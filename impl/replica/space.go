@@ -31,8 +31,8 @@ type Space struct {
 	Reserve int64
 }
 
-// diskFullMark is the Vote of a response from a replica whose disk is full. Raft does not use
-// that field between members, and earlier releases ignore it.
+// diskFullMark in the Vote field of a raft response says that the sender's disk is full. Raft does
+// not use that field between members, and earlier releases ignore it.
 const diskFullMark = 1
 
 var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full")
@@ -71,8 +71,9 @@ func (s *space) follower(member uint64) *follower {
 	return nil
 }
 
-// noteSpace records what a response says about its sender's disk. It reports whether raft should
-// get the message: each heartbeat response makes raft read the withheld entries again.
+// noteSpace records whether the sender of raft response m has a full disk, and reports whether to
+// pass m to raft. Some heartbeat responses of a full follower are dropped, because each would make
+// raft read again the entries that the leader is withholding from it.
 func (r *Replica) noteSpace(m *raftpb.Message) (deliver bool) {
 	if !isResponse(m) {
 		return true
@@ -126,7 +127,8 @@ func (r *Replica) lacksRoom(req *op.Request) bool {
 	return r.cfg.Space().Spare < 2*bytes
 }
 
-// withholds reports whether the leader drops a message to spare its receiver's disk.
+// withholds reports whether the leader drops raft message m because it carries appends and the
+// receiver's disk is full.
 func (r *Replica) withholds(m *raftpb.Message) bool {
 	f := r.space.follower(m.GetTo())
 	if f == nil || !f.full || r.needsFullFollower() {

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An intent that cannot be settled yet, for lack of a quorum or because it waits for an earlier
-// one, causes no busy loop and is proposed at most once.
+// A purge request that cannot be completed yet, for lack of a quorum or because it waits for an
+// earlier one, causes no busy loop and is proposed at most once.
 func TestReconcilerDoesNotSpin(t *testing.T) {
 	for name, c := range map[string]struct {
 		in       Intent

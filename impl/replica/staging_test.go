@@ -12,8 +12,8 @@ import (
 	"purgelab/impl/internal/codec"
 )
 
-// A transfer may reuse a former data directory. Its old journal and boot record must not affect
-// the installed state.
+// A snapshot transfer may reuse a former data directory. The old journal and boot record in that
+// directory must not affect the installed state.
 func TestStagingThatWasAHome(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

@@ -10,9 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Input is exactly one of: a tick, a message, a request, the intents known to the
-// metadata plane, the order to seal, permission to do one piece of disk work, or the
-// result of an fsync or of a store call.
+// Input is exactly one of: a tick, a message, a request, the purge requests that the metadata plane
+// has committed, the order to stop for a new incarnation (seal), permission to do one piece of disk
+// work, or the result of an fsync or of a store call.
 type Input struct {
 	Now     int64 // milliseconds; never decreases
 	Tick    bool
@@ -48,7 +48,7 @@ type Output struct {
 // SyncResult is the result of Output.Sync.
 type SyncResult struct{ Err error }
 
-// Message is sent from one replica to another. Raft must not be modified after sending.
+// Message is sent from one replica to another. Its field Raft must not be modified after sending.
 type Message struct {
 	From, To    int
 	Partition   op.Partition
@@ -64,7 +64,7 @@ type Message struct {
 	Transfer *transfer.Message
 }
 
-// Request is a client's operation. Token is the caller's name for it.
+// Request is a client's operation. Token is an ID that the caller chooses, to match the Answer.
 type Request struct {
 	Token uint64
 	// Incarnation that the client addresses; 0 means any.
@@ -72,8 +72,8 @@ type Request struct {
 	Op          *op.Request
 }
 
-// Answer is the reply to the request with that token. Leader is a hint, 0 if unknown. Op
-// is the op number of the mutation that is answered, and 0 for other answers.
+// Answer is the reply to the request with the same Token. Leader is a hint, 0 if unknown. Op is the
+// op number of the mutation that is answered, and 0 for other answers.
 type Answer struct {
 	Token  uint64
 	Reply  op.Reply
@@ -81,8 +81,8 @@ type Answer struct {
 	Op     op.Number
 }
 
-// Intent is a purge that the metadata plane has committed and that this partition must
-// eventually settle.
+// Intent is a purge request that the metadata plane has committed. The partition must eventually
+// carry it out, supersede it with a later purge, or find that its condition fails.
 type Intent struct {
 	Generation op.Generation
 	// Previous is the preceding intent of this partition; 0 if there is none or it is not known.
@@ -117,7 +117,8 @@ func (r *Replica) Step(in Input) (out Output, err error) {
 	return r.out, nil
 }
 
-// running reports whether the replica is neither sealed nor copying its base.
+// running reports whether the replica is in its normal mode: its incarnation has not ended, and it
+// is not copying the log inherited from the previous one.
 func (r *Replica) running() bool { return r.sealed == nil && r.copy == nil }
 
 func (r *Replica) dispatch(in *Input) error {

@@ -31,13 +31,15 @@ import (
 // storeDelay is the delay of work that waits for a store call. The call's result ends it early.
 const storeDelay = 1
 
-// storeState is the replica's side of a store.
+// storeState is the replica's state for working with a store, a database that holds its messages in
+// place of segment files.
 type storeState struct {
 	remote engine.Remote  // nil if the messages are in files
 	unsent []unsentAnswer // in the order in which they were made
 }
 
-// unsentAnswer waits until the store has committed the ops up to needs.
+// unsentAnswer is an answer to a client that is held back until the database that holds the
+// messages has committed the ops that the answer depends on.
 type unsentAnswer struct {
 	Answer
 	needs  op.Number
@@ -45,7 +47,8 @@ type unsentAnswer struct {
 	append bool // the answer may leave earlier, if the store keeps up
 }
 
-// storeStatus describes segment files as a store that is never behind.
+// storeStatus returns the status of the database that holds the messages. With segment files, it
+// returns the status of a database that is never behind.
 func (r *Replica) storeStatus() engine.StoreStatus {
 	s := engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
 	if r.store.remote != nil {
@@ -57,8 +60,9 @@ func (r *Replica) storeStatus() engine.StoreStatus {
 	return s
 }
 
-// refusesForOutage reports whether a request gets StorageError. A follower that knows the leader
-// names it instead. A purge with an intent takes effect whatever the answer, so it is not refused.
+// refusesForOutage reports whether a request gets StorageError because the message store is down. A
+// follower that knows the leader redirects the client instead. A purge that the metadata plane has
+// already committed is not refused, because it takes effect whatever the answer.
 func (r *Replica) refusesForOutage(req *op.Request) bool {
 	if r.storeStatus().Outage == nil || req.Kind == op.Purge && r.design.UsesIntents {
 		return false
@@ -131,9 +135,9 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	return nil
 }
 
-// onlyBehindStore reports whether a leader's recovery waits only for the ops that its store
-// already holds. The store answers after consensus has started, so the leader must commit
-// those ops again, perhaps with the help of a follower that needs a snapshot first.
+// onlyBehindStore reports whether a recovering leader only needs to commit and apply ops that its
+// message database already holds. The database responds after consensus has started, so the leader
+// must commit those ops again, perhaps with the help of a follower that needs a snapshot first.
 func (r *Replica) onlyBehindStore() bool {
 	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
 		r.purger.CanServe() && r.applied >= r.lineage.baseLast()

@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// newBusyStoreReplica is a single replica whose store has just committed "a", and then hangs.
+// newBusyStoreReplica returns a single replica whose store has just committed the message "a" and
+// now hangs.
 func newBusyStoreReplica(t *testing.T, change func(*Config)) (*cluster, *memstore.Store) {
 	s := &memstore.Store{}
 	c := newStoreCluster(t, change, over(s))

@@ -208,8 +208,8 @@ func TestSweepDropsOnlyWhatIsNotKept(t *testing.T) {
 	require.Equal(t, []string{"c1-r1-p0-i1-d0-g0", "c1-r3-p0-i1-d0-g0"}, storedLogs(s))
 }
 
-// A store keeps its commits through a power loss that takes the unsynced end of the journal. The
-// rest of that journal, with the checkpoint, can still be the base of a new incarnation.
+// A power loss can drop the unsynced end of the journal while the message database keeps those ops.
+// A new incarnation can still continue from the rest of that journal and the checkpoint.
 func TestLogStaysUsableAfterItsStoreOutlivesAPowerLoss(t *testing.T) {
 	c := newStoreCluster(t, func(cfg *Config) {
 		cfg.Policy, cfg.CheckpointOps, cfg.Compact, cfg.JournalBytes = Policy{Messages: Replicated}, 5, Compaction{Ops: 2}, 256

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// slowRemoval is a store on which chunks above a limit time out.
+// slowRemoval is a store on which a call times out if it removes too many batches at once.
 type slowRemoval struct {
 	memstore.Store
 	limit int

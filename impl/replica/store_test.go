@@ -55,7 +55,8 @@ func newStoreCluster(t *testing.T, change func(*Config), engines ...engine.Facto
 	return c
 }
 
-// quietTicks without a commit make the next append wait for the store.
+// quietTicks is a number of ticks without a store commit after which the answer to the next append
+// waits for the store.
 const quietTicks = 50
 
 // newStoreReplica is an idle single replica whose store holds the batches "a b c", "d e" and "f".
@@ -122,7 +123,8 @@ func storeContents(s *memstore.Store) string {
 	return strings.Join(out, " ")
 }
 
-// failing makes the given methods fail, or all of them.
+// failing returns a fault injector that makes the given store methods fail, or all methods if none
+// is given.
 func failing(fault memstore.Fault, methods ...string) func(method, log string) memstore.Fault {
 	return func(method, _ string) memstore.Fault {
 		if len(methods) == 0 || slices.Contains(methods, method) {

@@ -34,7 +34,8 @@ func CheckVersions(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// headBytes covers the checksum of every format except records, which are read whole.
+// headBytes is how much of a file is read to check its format version. That includes the header's
+// checksum in every format except records, which are read whole.
 const headBytes = 128
 
 // logFormats are the files that begin with a header of package framed.
@@ -65,7 +66,7 @@ func checkVersion(fs vfs.FS, file string) error {
 	return nil // corruption is for Open to handle
 }
 
-// checkHead passes a file to the reader of its format.
+// checkHead checks the format version of a file, whose first bytes are head.
 func checkHead(fs vfs.FS, file string, head []byte) error {
 	name := path.Base(file)
 	for _, f := range logFormats {

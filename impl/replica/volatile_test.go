@@ -44,8 +44,8 @@ func (c *cluster) loseAll() {
 }
 
 // After a total power loss, op numbers restart and messages and bookmarks are gone, but the purge
-// is remembered. New messages are visible, unless the variant keep-floor keeps the floor of the
-// old op numbers.
+// is remembered. New messages are visible, unless the variant keep-floor still treats the old op
+// numbers as purged.
 func TestSequenceBeginsAnew(t *testing.T) {
 	for _, p := range policies[1:] {
 		for _, keep := range []string{"", "variant", "defect"} {
@@ -94,8 +94,8 @@ func TestSequenceBeginsAnew(t *testing.T) {
 	}
 }
 
-// If a replica crashes or loses power while it restarts its op numbers, the next startup repeats
-// that, even if some of its journal files are already gone.
+// If a replica crashes or loses power while it discards its log to restart op numbers, the next
+// startup repeats the work, even if some journal files are already gone.
 func TestCrashAtEveryCallOfANewSequence(t *testing.T) {
 	for _, compact := range []Compaction{{}, {Ops: 3}} {
 		for _, power := range []bool{false, true} {

@@ -52,10 +52,11 @@ func (b *Batch) Transferred(from op.Offset) []byte {
 	return data
 }
 
-// EmptyPiece returns a piece that begins at base and has no batch yet.
+// EmptyPiece returns a snapshot piece (a range of batches) that begins at offset base and has no
+// batch yet.
 func EmptyPiece(base op.Offset) Piece { return Piece{Base: base, End: base, Size: FirstByte} }
 
-// Add extends the piece by the result of Bytes or of Transferred.
+// Add extends the piece by one encoded batch, as Batch.Bytes or Batch.Transferred returns it.
 func (p *Piece) Add(data []byte) {
 	p.End += op.Offset(leUint32(data[12:]))
 	p.Size += int64(len(data))
@@ -79,7 +80,7 @@ func (p *Page) Next() op.Offset { return p.From + op.Offset(len(p.Records)) }
 // Full reports whether the page takes no more records.
 func (p *Page) Full() bool { return len(p.Records) >= p.Max || p.MaxBytes > 0 && p.bytes >= p.MaxBytes }
 
-// Add takes the records of a batch that begins at or below Next.
+// Add appends the records of b that the page still needs. b must begin at or below p.Next().
 func (p *Page) Add(b *Batch) { p.add(&b.b) }
 
 func (p *Page) add(b *batch) {

@@ -7,7 +7,7 @@ import (
 	"purgelab/model/op"
 )
 
-// checkBytes is how much one Check reads, if no batch is longer.
+// checkBytes is how many bytes one call of Check reads, unless a single batch is longer.
 const checkBytes = 64 << 10
 
 // checking is the progress of verifying one segment file.
@@ -49,8 +49,8 @@ func (l *Log) Check() (more bool, err error) {
 	return len(l.unread) > 0, nil
 }
 
-// part verifies the next part of the file, and reports whether it reached the end. A fully
-// verified file gets its index.
+// part verifies the next part of segment file f, and reports whether it reached the end. If so, it
+// stores the offset index that it has built in f.
 func (c *checking) part(f *file, every int) (whole bool, err error) {
 	b, err := c.read.read(f.piece().source(), c.size, checkBytes)
 	if err != nil {
@@ -78,8 +78,8 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 	return true, nil
 }
 
-// is compares the end offset and checksum that were read with those that the next file's header
-// records.
+// is returns a corruption error unless end and sum, computed by reading f, match the end offset and
+// checksum that the next file's header records for f.
 func (f *file) is(end op.Offset, sum uint32) error {
 	if end != f.end {
 		return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: f.end, Got: end}

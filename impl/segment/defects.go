@@ -22,17 +22,20 @@ func (l *Log) defectRepairChecksum(b []byte) []byte {
 	return c
 }
 
-// defectAcceptFileChecksum gives the file that was read the checksum that is expected of it.
+// defectAcceptFileChecksum hides corruption: it replaces the checksum computed by reading a file
+// with the expected one.
 func (l *Log) defectAcceptFileChecksum(read, expected *file) {
 	if l.defectIgnoreChecksums() {
 		read.sum = expected.sum
 	}
 }
 
-// defectReverseRange makes Reclaim call emptyAbove.
+// defectReverseRange makes Reclaim remove the messages at or above the start offset instead of
+// those below it.
 func (l *Log) defectReverseRange() bool { return l.o.Defects.Has(defect.ReversedRange) }
 
-// emptyAbove follows a deletion by emptying the files that hold messages at or above the start.
+// emptyAbove empties the files that hold messages at or above the start offset. An injected bug
+// calls it after a deletion.
 func (l *Log) emptyAbove(start op.Offset) error {
 	for _, f := range l.files {
 		if start > 0 && f.end > start && f.h != nil {

@@ -127,7 +127,7 @@ func appendBatch(b []byte, sum uint32, n op.Number, base op.Offset, ts op.Timest
 	return b
 }
 
-// decodeBatch reads the batch at b[0:]; at is its place in file, for errors.
+// decodeBatch verifies and parses the batch at the start of b. file and at locate the batch in errors.
 func decodeBatch(file string, at int64, b []byte, sum uint32) (batch, error) {
 	b, err := framed.Check(file, "batch", at, b, batchHeader, batchMagic, sum)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Intake writes the pieces of a received snapshot into segment files, in order. It fsyncs each
-// complete piece; the caller must fsync the directory. A crash leaves complete pieces and a
-// prefix of the next.
+// Intake writes a received snapshot into segment files, one file for each piece of the snapshot, in
+// order. It fsyncs each complete file; the caller must fsync the directory. A crash leaves complete
+// files and a prefix of the next.
 type Intake struct {
 	o      Options
 	owner  owner
@@ -32,8 +32,9 @@ type Intake struct {
 	buf  []byte
 }
 
-// NewIntake writes into the existing directory o.Dir, and accepts batches of ops above after. It
-// keeps the intact data of these pieces that is already there, and removes other files.
+// NewIntake returns an Intake that writes the given snapshot pieces into the existing directory
+// o.Dir. It accepts only batches with op numbers greater than after. It keeps intact data of these
+// pieces that is already there, and removes other segment files.
 func NewIntake(o Options, after op.Number, pieces []Piece) (*Intake, error) {
 	own := owner{o.Identity, o.Generation}
 	in := &Intake{o: o, owner: own, sum: own.sum(), pieces: pieces, last: batch{op: after}}
@@ -70,10 +71,12 @@ type Sink interface {
 	Full() bool
 }
 
-// ErrAbandoned means that a piece turned out wrong after a Sink had taken a part of it.
+// ErrAbandoned means that a piece of a snapshot turned out to be invalid after a Sink had stored
+// part of it.
 var ErrAbandoned = errors.New("segment: a partly stored piece of the snapshot is wrong")
 
-// NewIntakeTo is NewIntake, but passes the verified batches to an empty sink.
+// NewIntakeTo is like NewIntake, but passes the verified batches to sink, which must be empty,
+// instead of writing files.
 func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake {
 	in := &Intake{o: o, sink: sink, pieces: pieces, last: batch{op: after}}
 	in.begin(0)
@@ -83,19 +86,21 @@ func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake 
 // Full reports whether the caller should wait before it fetches more.
 func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
 
-// Want returns the piece and byte offset that are needed next, or false if nothing is missing.
+// Want returns the index of the snapshot piece, and the byte offset in it, that are needed next.
+// more is false if nothing is missing.
 func (in *Intake) Want() (piece int, at int64, more bool) {
 	return in.at, in.size, in.at < len(in.pieces)
 }
 
-// begin starts piece i from its first byte.
+// begin starts to receive piece i of the snapshot from its first byte.
 func (in *Intake) begin(i int) {
 	in.at, in.ends = i, in.last
 	in.reset()
 }
 
-// Restart discards what was received of the current piece, which may be the reason why later
-// chunks do not fit. A sink cannot discard data, so Take then returns ErrAbandoned.
+// Restart discards what was received of the current snapshot piece, because a bad earlier chunk may
+// be why later ones are rejected. If the data went to a Sink, which cannot discard it, Take returns
+// ErrAbandoned from then on.
 func (in *Intake) Restart() {
 	if in.sink != nil && in.size > fileHeader {
 		in.failed = ErrAbandoned
@@ -111,7 +116,8 @@ func (in *Intake) reset() {
 	}
 }
 
-// before returns the summary of the previous piece, for the header of the current one.
+// before returns the summary of the snapshot's previous segment file, which the header of the
+// current one records.
 func (in *Intake) before() summary {
 	if in.at == 0 {
 		return summary{}
@@ -120,8 +126,8 @@ func (in *Intake) before() summary {
 	return summary{base: p.Base, number: uint32(in.at - 1), size: p.Size, sum: p.Sum, op: in.ends.op, ts: in.ends.ts}
 }
 
-// resume reads what the disk holds of the current piece. It fsyncs a complete file again, because
-// the earlier attempt may not have.
+// resume reads what an interrupted transfer left on disk of the current segment file. It fsyncs a
+// complete file, because the earlier attempt may not have done so.
 func (in *Intake) resume() (whole bool, err error) {
 	p := &in.pieces[in.at]
 	name := in.name()
@@ -161,9 +167,9 @@ func (in *Intake) resume() (whole bool, err error) {
 	return false, nil
 }
 
-// Take stores a chunk of batches that begins at Want. It stores nothing of a chunk that it
-// rejects. If the completed piece has the wrong checksum, the piece is discarded and requested
-// again.
+// Take stores a chunk of a snapshot's batches, which must begin where Want says. It stores nothing
+// of a chunk that it rejects. If the chunk completes a piece (one segment file) with the wrong
+// checksum, that piece is discarded and requested again.
 func (in *Intake) Take(data []byte) error {
 	if in.failed != nil {
 		return in.failed
@@ -252,7 +258,7 @@ func (in *Intake) pass() error {
 	return nil
 }
 
-// sync makes the present piece durable and turns to the next.
+// sync fsyncs the segment file just received, and moves on to the snapshot's next piece.
 func (in *Intake) sync() error {
 	if in.sink == nil && !in.defectSkipSync() {
 		if err := in.h.Sync("transfer.chunk.sync"); err != nil {
@@ -287,7 +293,7 @@ func (in *Intake) fits(x *batch) error {
 	return nil
 }
 
-// take advances the current piece by batch x, whose encoding is b.
+// take adds batch x, whose encoding is b, to the received part of the current snapshot piece.
 func (in *Intake) take(x *batch, b []byte) {
 	in.size += x.size
 	in.got = addSum(in.got, b)

@@ -114,7 +114,7 @@ func (l *Log) load(head *header, next *op.Offset, r *Report) (torn *corrupt.Erro
 	return torn, nil
 }
 
-// take adds batch x, whose encoding begins b, to the size, checksum and index of f.
+// take updates the size, checksum and index of f for batch x. b begins with the encoding of x.
 func (f *file) take(x *batch, b []byte, every int) {
 	f.note(f.end, x.ts, every)
 	f.sum = addSum(f.sum, b[:x.size])
@@ -122,7 +122,7 @@ func (f *file) take(x *batch, b []byte, every int) {
 	f.end, f.ts, f.op = x.end(), x.ts, x.op
 }
 
-// fits checks that batch x may follow what was read of f.
+// fits checks that batch x validly follows the batches read so far from file f.
 func (l *Log) fits(f *file, x *batch) error {
 	bad := func(off int64, what string, want, got any) error {
 		return &corrupt.Error{File: f.name, Offset: f.size + off, What: what, Want: want, Got: got}

@@ -8,7 +8,7 @@ const (
 	openFiles = 16
 )
 
-// thin reduces the index of a file that is no longer written to.
+// thin drops entries from the offset index of a file that is no longer written to, to save memory.
 func (f *file) thin() {
 	step := (len(f.index) + fullPoints - 1) / fullPoints
 	if step <= 1 {
@@ -21,8 +21,9 @@ func (f *file) thin() {
 	f.index, f.stride = index, int(f.size)/len(index)
 }
 
-// closeSurplus closes the oldest files beyond openFiles, except inUse. The last file stays open,
-// and so do those with unsynced writes, whose errors only their own descriptor is sure to report.
+// closeSurplus closes the oldest segment files while more than openFiles are open. It spares inUse,
+// the last file, and files with unsynced writes, because only the original descriptor is sure to
+// report their write errors.
 func (l *Log) closeSurplus(inUse *file) {
 	open := 0
 	for i := len(l.files) - 2; i >= 0; i-- {

@@ -110,7 +110,7 @@ func (l *Log) open(r *Report) error {
 	return l.finish(r, nil, nil)
 }
 
-// list returns the bases of the files, ascending.
+// list returns the base offsets of the segment files, in ascending order.
 func (l *Log) list() ([]op.Offset, error) {
 	names, err := l.o.FS.List(l.o.Dir)
 	if err != nil {
@@ -137,7 +137,8 @@ func (l *Log) cut(f *file, size int64, r *Report) error {
 	return nil
 }
 
-// finish checks that nothing durable is missing and removes files after a cut.
+// finish ends Open. It checks that no checkpointed message is missing, and removes the files that
+// follow a torn write, whose base offsets are in rest.
 func (l *Log) finish(r *Report, torn *corrupt.Error, rest []op.Offset) error {
 	r.Torn, r.Files = torn, len(l.files)
 	if k := len(l.files); k > 0 && l.files[k-1].end < l.o.End {

@@ -26,7 +26,7 @@ type Piece struct {
 	Sum       uint32 // CRC-32C of the batches as they travel
 }
 
-// FirstByte is where the batches of a piece begin.
+// FirstByte is the byte offset of the first batch in a segment file or a snapshot piece.
 const FirstByte = fileHeader
 
 // Mark is the end of the log at a checkpoint.
@@ -35,8 +35,8 @@ type Mark struct {
 	last  Piece // zero if there was no file
 }
 
-// Mark returns the current end of the log. It is unknown while the disk holds batches that replay
-// has not reached.
+// Mark returns the current end of the log, for a checkpoint. The result is flagged as unknown while
+// the disk holds batches that journal replay has not reached.
 func (l *Log) Mark() Mark {
 	m := Mark{known: len(l.ahead) == 0}
 	if k := len(l.files); k > 0 {
@@ -45,12 +45,12 @@ func (l *Log) Mark() Mark {
 	return m
 }
 
-// Found is the mark of the checkpoint that Open was given.
+// Found returns the end of the log as of the checkpoint that Open was given.
 func (l *Log) Found() Mark { return l.found }
 
 func (f *file) piece() Piece { return Piece{Base: f.base, End: f.end, Size: f.size, Sum: f.sum} }
 
-// addSum adds the batch b to the checksum of a piece.
+// addSum returns sum, the checksum of a snapshot piece, extended by the encoded batch b.
 func addSum(sum uint32, b []byte) uint32 {
 	sum = crc32.Update(sum, framed.Castagnoli, b[:8])
 	sum = crc32.Update(sum, framed.Castagnoli, noSum[:])
@@ -59,7 +59,7 @@ func addSum(sum uint32, b []byte) uint32 {
 
 var noSum [4]byte
 
-// Reader reads the pieces of one generation from its directory, independently of an open Log.
+// Reader reads the segment files of one generation for a snapshot, independently of an open Log.
 type Reader struct {
 	o     Options
 	owner owner
@@ -74,7 +74,7 @@ func NewReader(o Options) *Reader {
 	return &Reader{o: o, owner: own, sum: own.sum()}
 }
 
-// ErrGone: what is to be read was deleted.
+// ErrGone means that the requested messages have been deleted.
 var ErrGone = errors.New("segment: the messages were deleted")
 
 // Read returns whole batches of s from byte offset at, in transfer format: as many as fit in max

@@ -12,16 +12,16 @@ import (
 
 func leUint32(b []byte) uint32 { return binary.LittleEndian.Uint32(b) }
 
-// readAhead is the least that one read of a scan asks for.
+// readAhead is the minimum number of bytes that a scan reads from a file at a time.
 const readAhead = 2048
 
-// Read returns records from an offset up to limit, at most max.
+// Read returns at most max records, with offsets in [from, limit).
 func (l *Log) Read(from, limit op.Offset, max int) ([]op.Record, error) {
 	return l.ReadBytes(from, limit, max, 0)
 }
 
-// ReadBytes is Read, but ends with the record that brings the size of the payloads to maxBytes
-// or more. 0 is no limit.
+// ReadBytes is like Read, but stops after the record that brings the total payload size to maxBytes
+// or more. A maxBytes of 0 means no limit.
 func (l *Log) ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if int64(max) > int64(limit-from) {
 		max = int(limit - from)
@@ -120,7 +120,7 @@ func (f *file) beforeTime(ts op.Timestamp) point {
 	return f.index[max(i-1, 0)]
 }
 
-// decode reads the batch at b[0:]; at is its place in file, for errors.
+// decode verifies and parses the batch at the start of b. file and at locate the batch in errors.
 func (l *Log) decode(file string, at int64, b []byte) (batch, error) {
 	return decodeBatch(file, at, l.defectRepairChecksum(b), l.sum)
 }

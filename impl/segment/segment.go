@@ -120,7 +120,8 @@ type file struct {
 	dirty     bool    // has bytes that were not synced
 }
 
-// ahead is a batch found at Open above the checkpoint.
+// ahead is a batch that Open found on disk after the checkpoint, and that journal replay has yet to
+// reach.
 type ahead struct {
 	op   op.Number
 	file string
@@ -150,18 +151,17 @@ type Log struct {
 	buf     []byte
 }
 
-// LastOp is the highest op that has a batch on the disk, 0 if there is none
-// above the checkpoint.
+// LastOp returns the highest op after the checkpoint that has a batch on disk, or 0.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
 // NewNames reports whether a file was created since the directory was last fsynced.
 func (l *Log) NewNames() bool { return l.newName }
 
-// Named records that the directory was fsynced.
+// Named records that the directory was fsynced, so that the names of new files are durable.
 func (l *Log) Named() { l.newName = false }
 
-// Append stores the batch of op n at base, which is the end of the log as of
-// n. After an error the log is as before.
+// Append stores the messages of op n at offset base, which must be the log's end offset before that
+// op. After an error the log is unchanged.
 func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error {
 	if l.failed != nil {
 		return l.failed
@@ -235,7 +235,8 @@ func (f *file) summary() summary {
 	return summary{base: f.base, number: f.number, size: f.size, sum: f.sum, op: f.op, ts: f.ts}
 }
 
-// note adds an index point for the batch that begins at the end of f, if one is due.
+// note adds an entry to f's sparse index for the batch about to be appended, if the last entry is
+// far enough back.
 func (f *file) note(offset op.Offset, ts op.Timestamp, every int) {
 	if k := len(f.index); k == 0 || f.size-f.index[k-1].at >= int64(every) {
 		f.index = append(f.index, point{offset: offset, ts: ts, at: f.size, sum: f.sum})
@@ -258,8 +259,8 @@ func (l *Log) match(n op.Number) error {
 	return nil
 }
 
-// Passed is called after op n is applied. It fails if the disk has a batch for an op up to n that
-// replay did not produce.
+// Passed must be called after op n is applied. It fails if the disk holds a batch for an op up to
+// n, but replaying the journal did not append that batch.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].op <= n {
 		a := l.ahead[0]
@@ -268,8 +269,8 @@ func (l *Log) Passed(n op.Number) error {
 	return nil
 }
 
-// SyncNext syncs the first file with unsynced bytes whose base is at least from
-// and below end, and returns the from of the next call; done when there is none.
+// SyncNext fsyncs the first file with unsynced bytes whose base offset is in [from, end). next is
+// the value of from for the following call. done is true if there was no such file.
 func (l *Log) SyncNext(from, end op.Offset) (next op.Offset, done bool, err error) {
 	if l.failed != nil {
 		return from, false, l.failed
@@ -288,8 +289,9 @@ func (l *Log) SyncNext(from, end op.Offset) (next op.Offset, done bool, err erro
 	return end, true, nil
 }
 
-// Reclaim removes one file wholly below start, which must be checkpointed;
-// false when there is none. The last file stays, except with Options.RemoveLast.
+// Reclaim removes one file whose messages all lie below start, and returns false if there is none.
+// A checkpoint must already record that start offset. The last file stays unless Options.RemoveLast
+// is set.
 func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	if l.defectReverseRange() {
 		return false, l.emptyAbove(start)
@@ -312,8 +314,8 @@ func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	return true, nil
 }
 
-// remove unlinks a file. One that is gone is fine: an unlink that failed before
-// may have had its effect.
+// remove unlinks a file. A missing file is no error, because an earlier unlink that reported a
+// failure may have taken effect.
 func (l *Log) remove(name string) error {
 	if err := l.o.FS.Remove("segment.reclaim", name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return fmt.Errorf("segment: reclaim: %w", err)
@@ -321,8 +323,8 @@ func (l *Log) remove(name string) error {
 	return nil
 }
 
-// Lowest is the base of the first file that is there, or where the first one will
-// begin.
+// Lowest returns the base offset of the first segment file on disk or, if there is none, the offset
+// at which the first will begin.
 func (l *Log) Lowest() op.Offset {
 	switch {
 	case len(l.below) > 0:
@@ -338,8 +340,8 @@ func (l *Log) Reclaimable(start op.Offset) bool {
 	return len(l.below) > 0 || (len(l.files) > 1 || len(l.files) == 1 && l.o.RemoveLast) && l.files[0].end <= start
 }
 
-// BytesBelow returns the size of the files that lie wholly below an offset. A file that was not
-// looked at since Open counts as full.
+// BytesBelow returns the size of the files that lie wholly below an offset. A file whose size has
+// not been read since Open is assumed to be full.
 func (l *Log) BytesBelow(o op.Offset) int64 {
 	bytes := int64(len(l.below)) * int64(l.o.SegmentBytes)
 	for _, f := range l.files {

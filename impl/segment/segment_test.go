@@ -67,7 +67,7 @@ func flip(t require.TestingT, fs vfs.FS, file string, at int64) {
 	require.NoError(t, err)
 }
 
-// again applies ops from n on, as replay does.
+// again appends the sample log's ops from n on once more, as journal replay does.
 func again(t require.TestingT, l *Log, n op.Number) {
 	for ; n <= 9; n++ {
 		require.NoError(t, l.Append(n, op.Offset(3*(n-2)), op.Timestamp(n), payloads(n, 3)))
@@ -151,7 +151,8 @@ func TestDamageOneByte(t *testing.T) {
 	require.Positive(t, cut)
 }
 
-// TestCutAtEveryByte is TestDamageOneByte for files that are truncated or missing.
+// TestCutAtEveryByte truncates each file at each length, or removes it. Losing checkpointed data
+// must be detected, and replay must restore the rest.
 func TestCutAtEveryByte(t *testing.T) {
 	d, _ := sample(t)
 	names, err := d.FS().List("g")
@@ -266,7 +267,7 @@ func TestRandomAgainstSlice(t *testing.T) {
 	}
 }
 
-// TestIndexIsSparse: the index grows with bytes, not with messages.
+// TestIndexIsSparse checks that the index grows with the bytes stored, not with the number of messages.
 func TestIndexIsSparse(t *testing.T) {
 	o := options(newDisk(t).FS())
 	o.SegmentBytes, o.IndexEvery = 1<<20, 4096

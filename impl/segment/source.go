@@ -28,10 +28,12 @@ type Source struct {
 	rest int64     // where in the file the batches lie that travel as they are
 }
 
-// source returns the location of a piece that is a whole file or a prefix of one.
+// source returns the location on disk of snapshot piece p, which must be a whole segment file or a
+// prefix of one.
 func (p Piece) source() Source { return Source{Piece: p, file: p.Base, rest: fileHeader} }
 
-// Travelling returns the pieces of the given sources, without their locations.
+// Travelling returns the snapshot pieces that sources describe, as they are sent: without their
+// locations on disk.
 func Travelling(sources []Source) (out []Piece) {
 	for i := range sources {
 		out = append(out, sources[i].Piece)
@@ -39,8 +41,8 @@ func Travelling(sources []Source) (out []Piece) {
 	return out
 }
 
-// Pieces returns the pieces that hold the messages from start up to a mark, or false if the mark
-// is unknown.
+// Pieces returns the segment files, or parts of them, that a snapshot needs for the messages from
+// offset start up to mark m. It returns false if m is flagged as unknown.
 func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	if !m.known || start >= m.last.End {
 		return nil, m.known, nil
@@ -70,7 +72,8 @@ func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	panic(fmt.Sprintf("segment: the last file of the checkpoint, with base offset %d, is missing", m.last.Base))
 }
 
-// above trims piece p, which is file f or a prefix of it, so that it begins at offset start.
+// above trims snapshot piece p, which is segment file f or a prefix of it, so that it begins at
+// offset start.
 func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	if err := l.indexed(f); err != nil {
 		return Source{}, err

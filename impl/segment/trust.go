@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// trust registers, without reading them, the files that end below the checkpoint, and checks that
-// their numbers have no gap. It returns the files that Open must still read, from the one in
-// which the checkpoint ends.
+// trust registers, without reading them, the files that end before the checkpoint's end offset, and
+// checks that their numbers have no gap. It returns the files that Open must still read, beginning
+// with the one in which the checkpoint ends.
 func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) {
 	k := 0
 	for k+1 < len(bases) && bases[k+1] < l.needed {
@@ -44,8 +44,8 @@ func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) 
 	return bases[k:], nil
 }
 
-// learn finds the size of a file that Open skipped, and its summary in the next file's header. If
-// the two disagree, it reads the file itself.
+// learn fills in the size and checksum of a file that Open skipped, from the summary in the next file's
+// header. If that summary does not match the file's actual size, learn reads the file itself.
 func (l *Log) learn(f *file) error {
 	if !f.trusted {
 		return nil
@@ -81,7 +81,7 @@ func (l *Log) learn(f *file) error {
 	return nil
 }
 
-// hold opens a file that is not open.
+// hold opens segment file f unless it is already open.
 func (l *Log) hold(f *file) (err error) {
 	if f.h != nil {
 		return nil
@@ -124,7 +124,8 @@ func (l *Log) whole(f *file) (*file, error) {
 	return g, nil
 }
 
-// read reads the first bytes of a file, up to the end of a batch.
+// read reads and verifies the first size bytes of segment file f, which must end with a whole
+// batch, and returns a description of them.
 func (l *Log) read(f *file, size int64) (*file, error) {
 	b, err := readFull(f.h, size)
 	if err == io.EOF {

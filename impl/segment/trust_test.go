@@ -51,8 +51,7 @@ func (f countingFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// long is a log of ops 2 to n, one message each, of which all but the last 20 are below
-// a checkpoint.
+// long builds a log of ops 2 to n, with one message each. A checkpoint covers all but the last 20.
 func long(t *testing.T, n op.Number) Options {
 	d := newDisk(t)
 	o := options(d.FS())

@@ -14,7 +14,7 @@ import (
 // replicas, so a short run brings the plane to decisions that real faults would cause only rarely.
 // The administrator awaits no reply, so its commands overlap and overtake each other.
 
-// admin is the state of the administrator.
+// admin is the state of a simulated administrator, who sends random commands to the metadata plane.
 type admin struct {
 	rand     *rand.Rand
 	tokens   uint64
@@ -25,12 +25,13 @@ type admin struct {
 	seen     []meta.Partition // spare partitions, some of them deleted since
 }
 
-// maxCommandPause is the longest time between two commands on spare topics.
+// maxCommandPause is the longest time between two of the simulated administrator's commands.
 const maxCommandPause = 30 * Millisecond
 
 var spareNames = []string{"a", "b"}
 
-// scheduleCommand sends the next command on a spare topic after a pause, or at once.
+// scheduleCommand schedules the administrator's next random command, at once or after a pause. The
+// commands concern spare topics, which exist only in the metadata plane.
 func (c *Cluster) scheduleCommand() {
 	a := &c.admin
 	if len(a.sent) == c.o.PlaneCommands || c.patient {
@@ -46,8 +47,8 @@ func (c *Cluster) scheduleCommand() {
 	})
 }
 
-// sendAsAdmin sends a command to the plane's leader. A barrier goes to every machine, because a
-// deposed leader must not answer it.
+// sendAsAdmin sends a command to the metadata plane's leader. A read barrier goes to every machine,
+// to test that a deposed leader does not answer it.
 func (c *Cluster) sendAsAdmin(r *meta.Request) {
 	leader := c.MetaLeader()
 	for id := 1; id <= c.o.Replicas; id++ {
@@ -66,8 +67,8 @@ func (c *Cluster) deliverAsAdmin(id int, delay int64, r *meta.Request) {
 	c.schedule(delay, event{kind: evMetaRequest, who: uint16(id), slot: c.asks.put(metaRequest{noClient | c.admin.tokens, r})})
 }
 
-// greetLeader follows a step of the plane. It gives a new leader commands before that has applied
-// the log of its predecessor.
+// greetLeader runs after each step of a metadata replica. If the replica has just become leader,
+// greetLeader sends it commands before it has applied the previous leader's entries.
 func (c *Cluster) greetLeader(m *machine) {
 	a, v := &c.admin, m.meta.plane.View()
 	if v.Role != consensus.Leader || v.Term <= a.term || c.patient {
@@ -80,8 +81,9 @@ func (c *Cluster) greetLeader(m *machine) {
 	}
 }
 
-// isolateLeader follows the deletion of a topic. In a run with stalls, it silences the leader
-// once, before the others learn that the deletion is committed.
+// isolateLeader runs when a metadata replica has applied a topic deletion. If that replica leads
+// and the run injects stalls, its outgoing links are cut for a while, before the others learn that
+// the deletion is committed. This happens once per run.
 func (c *Cluster) isolateLeader(id int) {
 	a := &c.admin
 	if a.isolated || c.o.Stalls == 0 || c.patient || id != c.MetaLeader() {
@@ -101,8 +103,8 @@ func (c *Cluster) adminAnswered(reply *meta.Reply) {
 	}
 }
 
-// numbered returns r as the next command of a session, usually the latest. Without any session it
-// returns a registration instead.
+// numbered returns r with the next sequence number of one of the administrator's sessions, usually
+// the latest. If there is no session, it returns a request to register one instead.
 func (a *admin) numbered(r meta.Request) *meta.Request {
 	if len(a.sessions) == 0 {
 		return &meta.Request{Kind: meta.Register}
@@ -116,7 +118,7 @@ func (a *admin) numbered(r meta.Request) *meta.Request {
 	return &r
 }
 
-// drawCommand returns a command that suits the state s, or nearly does.
+// drawCommand returns a random metadata command that is valid in state s, or sometimes slightly wrong.
 func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 	a := &c.admin
 	p, found := a.target(s)
@@ -168,7 +170,8 @@ func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 	return a.numbered(r)
 }
 
-// target returns a spare partition: usually the oldest that exists, so that its reports add up.
+// target chooses the partition for the administrator's next command, among those that no machine
+// runs. It usually picks the oldest, so that reports on one partition accumulate.
 func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
 	for _, t := range s.Topics() {
 		if !slices.Contains(spareNames, t.Name) || found && a.rand.IntN(8) > 0 {
@@ -187,7 +190,8 @@ func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
 	return p, found
 }
 
-// drawSpec returns a small topic, or now and then one that just fits or just does not.
+// drawSpec returns a random topic specification: usually a small topic, and sometimes one that
+// exactly reaches the partition limit or exceeds it by one.
 func (a *admin) drawSpec(s *meta.State) *meta.TopicSpec {
 	spec := &meta.TopicSpec{Partitions: 1 + a.rand.IntN(3), Design: uint8(a.rand.IntN(3)), Internal: a.rand.IntN(4) == 0}
 	if a.rand.IntN(16) == 0 {
@@ -196,8 +200,8 @@ func (a *admin) drawSpec(s *meta.State) *meta.TopicSpec {
 	return spec
 }
 
-// drawStanding invents a report. Logs differ little, so that a choice between them often
-// depends on the last rule.
+// drawStanding returns a random recovery report for a replica of p. The reported logs differ
+// little, so that the metadata plane often needs its last tie-breaking rule to choose among them.
 func (a *admin) drawStanding(p *meta.Partition, machines int) *meta.Standing {
 	oneIn := func(n int) bool { return a.rand.IntN(n) == 0 }
 	x := &meta.Standing{Machine: 1 + a.rand.IntN(machines), Suspect: oneIn(2), Sealed: p.Sealed != oneIn(8), Copied: oneIn(5), Baseless: oneIn(12)}

@@ -36,10 +36,10 @@ type Auditor interface {
 	PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State)
 }
 
-// noClient marks the tokens of requests and commands whose reply no client awaits.
+// noClient is a bit that is set in the token of a request or command if no client waits for the reply.
 const noClient uint64 = 1 << 63
 
-// command identifies a command of a session of the plane.
+// command identifies a metadata command by its session and sequence number.
 type command struct {
 	session  op.Session
 	sequence op.Sequence
@@ -57,7 +57,8 @@ func (c *Cluster) initAudit() {
 	c.scheduleRepair()
 }
 
-// executedBy returns the replica.Config.Executed of a replica.
+// executedBy returns the callback for replica.Config.Executed, which passes each op that the
+// replica executes to the auditor. It returns nil if the run has no auditor.
 func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Request, op.Reply) {
 	if c.o.Audit == nil {
 		return nil
@@ -67,7 +68,8 @@ func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Re
 	}
 }
 
-// planeExecuted follows each command that a replica of the plane applies, also during a boot.
+// planeExecuted is called for each command that a metadata replica applies, also during a boot. It
+// passes the command to the auditor and records the outcome.
 func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
 	c.o.Audit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
 	if reply.Code != op.OK || len(reply.Results) == 0 {
@@ -89,7 +91,8 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 	}
 }
 
-// auditTick follows a tick of a machine's replica of a shard.
+// auditTick runs after each tick of machine m's replica of partition h. It informs the auditor and
+// checks the replica's background work.
 func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	s := &m.members[h]
 	if s.Replica == nil {

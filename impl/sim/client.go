@@ -8,7 +8,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Times of a client, in microseconds.
+// Timing constants of simulated clients, in microseconds.
 const (
 	answerWait    = 80 * Millisecond // before it resends a request
 	answerWaitMax = 120 * Millisecond
@@ -103,7 +103,7 @@ func (c *Cluster) next(cl *client) {
 	c.schedule(1+o.Think, event{kind: evWake, who: uint16(cl.id), epoch: cl.epoch})
 }
 
-// wake starts a call, or resends it after a pause.
+// wake starts a client's call, or resends the call after a pause.
 func (c *Cluster) wake(id int, epoch uint32) {
 	cl := &c.clients[id]
 	if cl.epoch != epoch {
@@ -151,13 +151,15 @@ func (c *Cluster) begin(cl *client) {
 	c.invoke(cl, cl.call)
 }
 
-// numbered reports whether a request carries a session and a sequence number. A purge with
-// an intent does not, because the intent makes it idempotent, and a producer has its own.
+// numbered reports whether a request carries a session and a sequence number. A purge that goes
+// through the metadata plane does not, because its generation makes it idempotent. Neither does the
+// batch of a Kafka producer, which has its own sequence numbers.
 func (c *Cluster) numbered(r *op.Request) bool {
 	return r.Mutates() && r.Kind != op.Register && !c.byIntent(r) && !ofProducer(r)
 }
 
-// byIntent reports whether the request needs an intent from the metadata plane first.
+// byIntent reports whether r is a purge that the metadata plane must commit before it is sent to
+// the partition.
 func (c *Cluster) byIntent(r *op.Request) bool {
 	return r.Kind == op.Purge && c.o.Design.Intents()
 }
@@ -184,8 +186,8 @@ func (cl *client) current() *Call {
 	return cl.call
 }
 
-// attempt sends the current request once, or asks for the intent of a purge that
-// has none yet.
+// attempt sends the client's current request once. A purge that the metadata plane has yet to
+// commit goes to the metadata plane instead.
 func (c *Cluster) attempt(cl *client) {
 	call := cl.current()
 	r := call.Request
@@ -248,7 +250,8 @@ func (c *Cluster) expired(cl *client) bool {
 	return cl.order.Patience > 0 && !c.patient && c.now >= cl.began+cl.order.Patience
 }
 
-// timeout tries another replica, or gives up.
+// timeout handles a client's request that got no reply in time: the client tries another replica,
+// or gives up.
 func (c *Cluster) timeout(id int, wait uint32) {
 	cl := &c.clients[id]
 	if cl.wait != wait || cl.state != waiting && cl.state != asking {
@@ -313,7 +316,7 @@ func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
 	}
 }
 
-// deliverAnswer ends a call, or retries it.
+// deliverAnswer gives a replica's reply to a client, which then ends its call or retries it.
 func (c *Cluster) deliverAnswer(id int, slot int32) {
 	a := c.answers.take(slot)
 	cl := &c.clients[id]
@@ -369,7 +372,7 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	c.finish(cl, call, Answered, a.reply)
 }
 
-// GiveUp ends all open calls on a shard.
+// GiveUp makes clients abandon all their open calls to partition p.
 func (c *Cluster) GiveUp(p int) {
 	for i := range c.clients {
 		cl := &c.clients[i]

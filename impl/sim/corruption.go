@@ -22,8 +22,8 @@ import (
 // other bytes is indistinguishable from a torn write. A replica may keep running until it
 // reads the damage, and must then stop.
 
-// proved returns the byte ranges of a machine's replica of a shard (one partition's lifetime)
-// that are known to be durable, and may therefore be corrupted.
+// proved returns the byte ranges of machine m's replica of partition h that are known to be
+// durable. Faults corrupt only these, because the replica must be able to detect the damage.
 func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	cfg, d := c.config(m, c.runningShard(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)
@@ -44,8 +44,8 @@ type site struct {
 	of   corrupt.Kind
 }
 
-// drawSite chooses the kind of data first, so that small kinds are hit as often as large
-// ones.
+// drawSite chooses a random byte to corrupt within spans. It chooses the kind of data first, so
+// that small kinds are hit as often as large ones.
 func drawSite(spans []corrupt.Span, r *rand.Rand) (site, bool) {
 	var kinds []corrupt.Kind
 	for _, k := range []corrupt.Kind{corrupt.Journal, corrupt.Messages, corrupt.Bookmarks, corrupt.Record} {
@@ -150,9 +150,9 @@ func (c *Cluster) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), wh
 	return mend, fmt.Sprintf("%s byte %d", x.file, x.at)
 }
 
-// Deceive applies a rule that silently corrupts the calls of one shard, until mend is
-// called. It calls hit, if not nil, for each corrupted call. It returns nil if the fault
-// is not allowed.
+// Deceive applies a fault rule that silently corrupts the disk calls of machine id's replica of
+// partition h, until mend is called. It calls hit, if not nil, for each corrupted call. It returns
+// nil if the fault is not allowed.
 func (c *Cluster) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()) {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, h) {

@@ -2,8 +2,8 @@ package sim
 
 import "purgelab/impl/defect"
 
-// defectKeepsDeletedFiles reports whether a deleted partition's files stay on disk.
-// These defects need them: the next incarnation reads its predecessor's state.
+// defectKeepsDeletedFiles reports whether a deleted partition's files must stay on disk, because
+// the injected bug makes a recreated partition read them.
 func (c *Cluster) defectKeepsDeletedFiles() bool {
 	return c.o.Defects.Has(defect.NamesakeBookmarks, defect.FloorKeptAcrossIncarnations)
 }

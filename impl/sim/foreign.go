@@ -16,7 +16,8 @@ import (
 // This file swaps a machine's data disk for that of another replica. The replicas must
 // refuse it without changing it, and must recover when their own disk is back.
 
-// Whose names the one part of its identity in which a foreign disk differs.
+// Whose says whether a wrongly attached (foreign) disk belongs to another cluster, another
+// partition or another replica.
 type Whose string
 
 const (
@@ -28,9 +29,9 @@ const (
 // Whoses lists all values of Whose.
 var Whoses = []Whose{OfCluster, OfPartition, OfReplica}
 
-// ForeignDisk powers a machine off and swaps in a foreign data disk. mend restores its
-// own. The result is nil if the machine is down, runs no replica, or has a silent disk
-// fault armed.
+// ForeignDisk powers a machine off and swaps its data disk for one of another cluster, partition or
+// replica. mend restores the machine's own disk. mend is nil if the machine is down, runs no
+// replica, or has a silent disk fault armed.
 func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 	m := &c.machines[id]
 	if !m.up || m.foreign != nil || m.doubts > 0 {
@@ -171,7 +172,7 @@ func copyFile(from, to vfs.FS, path string) error {
 	return g.Sync("sim.copy.sync")
 }
 
-// refusedForeign reports whether err is a correct refusal of a foreign disk.
+// refusedForeign reports whether err is a replica's correct refusal of a disk that belongs to another.
 func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 	var foreign *record.ForeignError
 	if m.foreign == nil || h == metaSlotNumber || !errors.As(err, &foreign) {
@@ -182,7 +183,7 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 	return true
 }
 
-// tookForeign fails the run because a replica accepted a foreign disk.
+// tookForeign fails the run because a replica accepted a disk that belongs to another.
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].Stop()
 	c.fail(m.ID, op.Partition(h), errors.New("the replica started on another replica's disk instead of rejecting it"))

@@ -2,7 +2,8 @@ package sim
 
 import "math/bits"
 
-// eventKind selects the handler of an event. The comments name the fields that each uses.
+// eventKind selects the handler of an event. The comment on each kind names the event fields that
+// it uses.
 type eventKind uint8
 
 const (

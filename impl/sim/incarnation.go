@@ -24,7 +24,7 @@ type Incarnations interface {
 	Began(at int64, p op.Partition, reply op.Reply)
 }
 
-// lineage tracks the incarnations of a shard.
+// lineage tracks the incarnations of one partition, from its creation to its deletion.
 type lineage struct {
 	host.Lineage
 	// sealed is the latest incarnation that the operator has asked to seal, and forced the latest
@@ -36,10 +36,11 @@ type lineage struct {
 // mayLoseWrites reports whether the policy lets replicas lose acknowledged writes.
 func (c *Cluster) mayLoseWrites() bool { return c.o.Policy != (replica.Policy{}) }
 
-// mayIncarnate reports whether a shard can have several incarnations.
+// mayIncarnate reports whether, in this run, a partition can restart as a new incarnation.
 func (c *Cluster) mayIncarnate() bool { return c.mayLoseWrites() || c.o.Repairs > 0 }
 
-// runningShard returns shard h in the incarnation that a machine runs, or ran last.
+// runningShard returns the partition and the incarnation that machine m runs, or ran last, for
+// shard h (one partition from its creation to its deletion).
 func (c *Cluster) runningShard(m *machine, h int) shard {
 	at := c.shards[h]
 	if i := m.members[h].Incarnation; i != 0 {
@@ -48,7 +49,8 @@ func (c *Cluster) runningShard(m *machine, h int) shard {
 	return at
 }
 
-// notifyEnded notifies the script of the incarnations that p shows to have ended.
+// notifyEnded tells the workload script which incarnations of partition h have ended, according to
+// the partition's metadata p.
 func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 	for ended := range c.lines[h].NewlyEnded(p) {
 		lose := host.MayLose(c.o.Policy)
@@ -78,8 +80,9 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 }
 
-// opened runs after a boot, and after each step of a replica that is copying its base log. Once
-// the replica has the base, opened passes it to the watcher and removes earlier incarnations.
+// opened runs after a replica boots, and after each step while it copies the log inherited from the
+// previous incarnation. Once the copy is complete, opened shows the replica to Options.Watch and
+// removes the files of earlier incarnations.
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	hasBase := s.Inspect()
@@ -100,7 +103,7 @@ func (c *Cluster) opened(m *machine, h int) {
 	}
 }
 
-// cachedIncarnation returns the incarnation of a shard that the client last saw.
+// cachedIncarnation returns the incarnation of partition p that the client last saw.
 func (c *Cluster) cachedIncarnation(cl *client, p op.Partition) op.Incarnation {
 	if i := cl.incarnations[p]; i != 0 {
 		return i
@@ -119,8 +122,8 @@ func (c *Cluster) setIncarnation(cl *client, r *op.Request) {
 	}
 }
 
-// learnIncarnation reports whether i is an incarnation of shard p. If so, the client
-// adopts it and drops its session.
+// learnIncarnation reports whether i is an incarnation of partition p itself, and not of a
+// recreated partition. If so, the client adopts i and drops its session.
 func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation) bool {
 	if l := &c.lines[p]; l.First == 0 || i < l.First || i > c.shards[p].incarnation {
 		return false
@@ -150,8 +153,9 @@ func (c *Cluster) reopen(m *machine, h int, err error) {
 	})
 }
 
-// settling reports whether a shard is changing incarnation or has replicas that may cause
-// it to. A single copy of its log may then be the only base that it has.
+// settling reports whether partition h is changing to a new incarnation, or has recovering replicas
+// that may force such a change. A single machine may then hold the only log from which the
+// partition can continue.
 func (c *Cluster) settling(h int) bool {
 	if !c.mayIncarnate() {
 		return false

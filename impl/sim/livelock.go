@@ -6,16 +6,16 @@ import (
 	"purgelab/model/op"
 )
 
-// Replicas whose logs have diverged can exchange messages without end, and every heartbeat
-// starts another such exchange. Simulated time then almost stops, so no limit on it ends
-// the run. The steps have a budget instead, far above what correct replicas need.
+// Replicas whose logs have diverged can exchange messages without end, and every heartbeat starts
+// another such exchange. Simulated time then almost stops, so a time limit would never end the run.
+// The number of steps is limited instead, far above what correct replicas need.
 const (
 	spareSteps     = 1_000_000
 	stepsPerTick   = 20  // for each client and each replica, including the metadata plane's
 	stepsPerAnswer = 200 // for each machine
 )
 
-// checkLivelock ends the run, with a refusal, if it has used up its steps.
+// checkLivelock fails the run if the replicas have taken far more steps than correct ones would need.
 func (c *Cluster) checkLivelock(id, p int) {
 	actors := uint64(c.o.Clients + c.o.Replicas*(c.o.Partitions+1))
 	budget := spareSteps + uint64(c.now/Tick)*stepsPerTick*actors + c.answered*stepsPerAnswer*uint64(c.o.Replicas)
@@ -24,7 +24,7 @@ func (c *Cluster) checkLivelock(id, p int) {
 	}
 }
 
-// fail ends the run because of a replica.
+// fail ends the run with err, and attributes it to machine id's replica of partition p.
 func (c *Cluster) fail(id int, p op.Partition, err error) {
 	c.Refusals = append(c.Refusals, Refusal{At: c.now / Millisecond, Replica: id, Partition: p, Err: err})
 }

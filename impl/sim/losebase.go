@@ -7,16 +7,16 @@ import (
 	"purgelab/model/op"
 )
 
-// baseLoss is an armed LoseBase fault.
+// baseLoss is a pending fault that destroys the log chosen for a new incarnation; see LoseBase.
 type baseLoss struct {
 	down int64
 	hit  func()
 }
 
-// LoseBase arms a fault that replaces the data disk of the machine whose log is the base
-// of a new incarnation, before any other replica has copied it. The fault fires at most
-// once, when all machines know of the incarnation, and only if the others can continue
-// without an operator. It then calls hit. The result disarms it.
+// LoseBase arms a fault that replaces the data disk of the machine whose log was chosen for a new
+// incarnation to continue from, before any other replica has copied it. The fault fires at most
+// once, when all machines know of the incarnation, and only if the others can continue without an
+// operator. It then calls hit. The returned function disarms the fault.
 func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
 	l := &baseLoss{down, hit}
 	c.baseLoss = l
@@ -27,7 +27,7 @@ func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
 	}
 }
 
-// loseBase fires the armed fault if its conditions hold. It is called after each boot.
+// loseBase fires the fault that LoseBase armed, if its conditions hold. It is called after each boot.
 func (c *Cluster) loseBase() {
 	if c.baseLoss == nil || c.baseHolder() == nil {
 		return
@@ -43,7 +43,8 @@ func (c *Cluster) loseBase() {
 	})
 }
 
-// baseHolder returns a machine on which the fault may fire, or nil.
+// baseHolder returns a machine that holds the only copy of the log chosen for a new incarnation and
+// may lose its disk now, or nil.
 func (c *Cluster) baseHolder() *machine {
 	plane := c.Plane()
 	if plane == nil || c.o.Replicas == 1 {
@@ -62,8 +63,8 @@ func (c *Cluster) baseHolder() *machine {
 	return nil
 }
 
-// onlyHolder reports whether all machines run the current incarnation of a shard, and all
-// except m are still copying its base.
+// onlyHolder reports whether all machines run the current incarnation of partition h, and all
+// except m are still copying the log that this incarnation inherits.
 func (c *Cluster) onlyHolder(m *machine, h int, p *meta.Partition) bool {
 	for id := 1; id <= c.o.Replicas; id++ {
 		s := &c.machines[id].members[h]
@@ -99,7 +100,8 @@ func (c *Cluster) othersIntact(m *machine, plane *meta.State) bool {
 	return true
 }
 
-// hasOldLog reports whether a machine that is copying a base has an intact log of its own.
+// hasOldLog reports whether machine m, which is copying the log chosen for a new incarnation, still
+// has an intact log of its own from an earlier one.
 func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
 	cfg := c.config(m, c.runningShard(m, h))
 	cfg.FS, cfg.Base = m.Disk.Clone().FS(), host.Base(p)
@@ -107,7 +109,7 @@ func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
 	return err == nil && s.Evidence.Intact && !s.Copied
 }
 
-// mayLoseDisk reports whether the damaged machines would remain a minority.
+// mayLoseDisk reports whether the damaged machines would remain a minority if m lost its disk.
 func (c *Cluster) mayLoseDisk(m *machine) bool {
 	others := 0
 	for i := range c.machines {

@@ -35,7 +35,7 @@ func (d *DiskSpeed) defaults() {
 	}
 }
 
-// machine is a host.Machine with the state of its schedule.
+// machine is a simulated machine: a host.Machine plus the simulator's scheduling state for it.
 type machine struct {
 	*host.Machine
 	up      bool
@@ -56,7 +56,8 @@ type machine struct {
 	clock    clock
 }
 
-// slot is a host.Node with the state of its schedule.
+// slot holds one partition replica on a machine: a host.Node plus the simulator's scheduling state
+// for it.
 type slot struct {
 	*host.Node[Member]
 	config     *replica.Config // of the last boot
@@ -71,10 +72,10 @@ type slot struct {
 	intents    []meta.Intent // those that the plane has had for it since then
 }
 
-// metaSlotNumber stands for the metadata plane's replica in place of a shard number.
+// metaSlotNumber is passed in place of a partition number to mean the metadata replica.
 const metaSlotNumber = -1
 
-// Aim is a crash at a disk call.
+// Aim describes a crash to inject at a chosen disk call.
 type Aim struct {
 	Label string // prefix of the call's label; empty matches all
 	Nth   int    // 1: the first matching call from now on
@@ -384,8 +385,8 @@ func (c *Cluster) Crash(ids []int, power bool, down int64) int {
 	return n
 }
 
-// AimAt arms a crash at a disk call of a running machine, replacing any earlier one. The
-// result disarms it.
+// AimAt arms a crash at a disk call of a running machine, replacing any earlier one. The returned
+// function disarms the crash.
 func (c *Cluster) AimAt(id int, a Aim) (drop func()) {
 	m := &c.machines[id]
 	if m.up {
@@ -404,7 +405,7 @@ func (c *Cluster) arm(m *machine, a *Aim) {
 	host.Trigger{Label: a.Label, Nth: a.Nth, After: a.After}.Arm(m.Disk)
 }
 
-// Leader returns the machine that leads shard p in the latest incarnation and term, or 0.
+// Leader returns the machine that leads partition p in the latest incarnation and term, or 0.
 func (c *Cluster) Leader(p int) int { return c.hosts.Groups[p].Leader() }
 
 // Heal removes all faults and restarts the machines that are down. It does not cancel

@@ -30,7 +30,7 @@ type metaSlot struct {
 	joining bool  // it lost writes and is not a voter again yet
 }
 
-// metaRequest is a command in flight to the plane, and metaReply its reply.
+// metaRequest is a command in flight to the metadata plane, and metaReply its reply.
 type metaRequest struct {
 	token uint64
 	req   *meta.Request
@@ -42,7 +42,7 @@ type metaReply struct {
 	leader int
 }
 
-// metaConfig returns the configuration of a machine's replica of the plane.
+// metaConfig returns the configuration of a machine's metadata replica.
 func (c *Cluster) metaConfig(m *machine) meta.Config {
 	cfg := meta.Config{
 		ID: m.ID, Members: host.Members(c.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
@@ -63,7 +63,7 @@ func (c *Cluster) metaConfig(m *machine) meta.Config {
 	return cfg
 }
 
-// bootMeta opens the plane's replica and reports whether the machine is still up.
+// bootMeta opens the metadata replica and reports whether the machine is still up.
 func (c *Cluster) bootMeta(m *machine) bool {
 	s := &m.meta
 	s.boots++
@@ -83,7 +83,7 @@ func openMeta(cfg meta.Config) (m *meta.Machine, err error) {
 	return meta.Open(cfg)
 }
 
-// stepMeta gives one input to the plane's replica of a machine and schedules its outputs.
+// stepMeta gives one input to the metadata replica of a machine and schedules its outputs.
 func (c *Cluster) stepMeta(id int, in meta.Input) {
 	m := &c.machines[id]
 	s := &m.meta
@@ -164,7 +164,7 @@ func (c *Cluster) deliverMeta(slot int32) {
 	c.stepMeta(x.To, meta.Input{Message: &x})
 }
 
-// sendCommand sends or resends a client's command to the plane. A client without a session
+// sendCommand sends or resends a client's command to the metadata plane. A client without a session
 // there registers first.
 func (c *Cluster) sendCommand(cl *client) {
 	if cl.metaSession == 0 {
@@ -219,7 +219,7 @@ func (c *Cluster) sendCommand(cl *client) {
 	c.startTimer(cl)
 }
 
-// deliverCommand gives a command to a replica of the plane.
+// deliverCommand gives a command to a metadata replica.
 func (c *Cluster) deliverCommand(to int, slot int32) {
 	q := c.asks.take(slot)
 	c.asking--
@@ -230,7 +230,7 @@ func (c *Cluster) deliverCommand(to int, slot int32) {
 	c.stepMeta(to, meta.Input{Call: &meta.Call{Token: q.token, Request: q.req}})
 }
 
-// deliverMetaReply handles a reply of the plane: the client continues or retries.
+// deliverMetaReply handles a reply of the metadata plane: the client continues or retries.
 func (c *Cluster) deliverMetaReply(id int, slot int32) {
 	g := c.grants.take(slot)
 	cl := &c.clients[id]
@@ -307,8 +307,8 @@ func (c *Cluster) deliverMetaReply(id int, slot int32) {
 	}
 }
 
-// invokeSiblings starts a call for each other partition of a topic purge. In the history,
-// each is an operation of its own process.
+// invokeSiblings starts a call for each other partition that a client's topic purge covers. The
+// history records each call as an operation of a separate process.
 func (c *Cluster) invokeSiblings(cl *client) {
 	cl.siblings = []*Call{}
 	for _, p := range c.known() {
@@ -326,7 +326,8 @@ func (c *Cluster) invokeSiblings(cl *client) {
 	}
 }
 
-// accept ends the call of one partition of a topic purge.
+// accept ends the call for one partition of a topic purge, with the result that the metadata plane
+// returned for that partition.
 func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	r := c.resultOf(results, call.Request.Partition)
 	if r.Code != op.OK {
@@ -338,13 +339,14 @@ func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	c.script.Returned(c.now, call, Accepted, promise(r))
 }
 
-// promise returns the reply that a purge will have when it takes effect.
+// promise returns the reply that a purge, which the metadata plane has accepted with result r, will
+// have when it takes effect.
 func promise(r meta.Result) op.Reply {
 	return op.Reply{Position: op.Position{Incarnation: r.Incarnation, Generation: r.Generation}}
 }
 
-// resultOf returns a command's result for a shard, or UnknownPartition if the partition
-// was recreated in the meantime.
+// resultOf returns the result for one partition from a metadata command's results, or
+// UnknownPartition if the partition was recreated in the meantime.
 func (c *Cluster) resultOf(list []meta.Result, shard op.Partition) meta.Result {
 	at := c.shards[shard]
 	for _, r := range list {
@@ -356,8 +358,7 @@ func (c *Cluster) resultOf(list []meta.Result, shard op.Partition) meta.Result {
 	return meta.Result{Partition: at.partition, Code: op.UnknownPartition}
 }
 
-// otherMeta chooses the next replica of the plane to ask: the hinted one, or a random
-// other.
+// otherMeta chooses the next metadata replica to ask: the hinted one, or a random other.
 func (c *Cluster) otherMeta(cl *client, hint int) {
 	switch {
 	case hint != 0 && hint != cl.metaLeader:
@@ -384,8 +385,8 @@ func (c *Cluster) MetaLeader() int {
 	return leader
 }
 
-// Granted returns the intent of a purge whose client gave up before the plane replied, or
-// 0 if it has none. Call it when the cluster is at rest.
+// Granted returns the generation that the metadata plane assigned to a purge whose client gave up
+// before the reply, or 0 if it assigned none. Call it when the cluster has converged (AtRest).
 func (c *Cluster) Granted(call *Call) op.Generation {
 	if c.o.Audit != nil { // the plane may have evicted the session
 		return c.resultOf(c.outcomes[command{call.MetaSession, call.MetaSequence}], call.Request.Partition).Generation
@@ -401,8 +402,7 @@ func (c *Cluster) Granted(call *Call) op.Generation {
 	return c.resultOf(reply.Results, call.Request.Partition).Generation
 }
 
-// metaAtRest reports whether all replicas of the plane have caught up and no command is in
-// flight.
+// metaAtRest reports whether all metadata replicas have caught up and no command is in flight.
 func (c *Cluster) metaAtRest() (bool, string) {
 	if c.asking > 0 {
 		return false, "a metadata plane command is still in flight"

@@ -153,5 +153,5 @@ func (c *Cluster) Mend(from, to int) {
 	}
 }
 
-// Dropped counts the messages that met a cut on this link.
+// Dropped returns the number of messages that were dropped on a link because it was cut.
 func (c *Cluster) Dropped(from, to int) uint64 { return c.net.dropped[from*c.net.ends+to] }

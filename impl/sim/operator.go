@@ -16,7 +16,8 @@ import (
 //	force    follows a seal, and begins the next incarnation from the reports so far
 //	rebuild  replaces one replica with a new member
 
-// operator is the state of a simulated operator, who seals, forces and rebuilds partitions.
+// operator is the state of a simulated operator, who stops (seals) partitions, forces new
+// incarnations and rebuilds replicas.
 type operator struct {
 	rand    *rand.Rand
 	repairs int // so far
@@ -43,7 +44,8 @@ func (c *Cluster) scheduleRepair() {
 	})
 }
 
-// repair starts a repair of a shard, unless it could need a second one to become available again.
+// repair has the simulated operator start a random repair of partition h, and reports whether it
+// did. It does nothing if the partition might then need a second repair to become available.
 func (c *Cluster) repair(h int) bool {
 	rand := c.operator.rand
 	m := &c.machines[1+rand.IntN(c.o.Replicas)]
@@ -64,7 +66,8 @@ func (c *Cluster) repair(h int) bool {
 	return true
 }
 
-// force waits for the first report after a seal, and then forces the next incarnation.
+// force waits until the first replica of the stopped (sealed) partition h has reported its log, and
+// then forces the next incarnation to start without waiting for the others.
 func (c *Cluster) force(h, attempts int) {
 	c.After(forcePause, func() {
 		s, ending := c.Plane(), c.lines[h].forced
@@ -81,8 +84,8 @@ func (c *Cluster) force(h, attempts int) {
 	})
 }
 
-// rebuild replaces a machine's replica of a shard. That counts as a corruption of the machine, so
-// it happens only to a minority.
+// rebuild discards machine m's replica of partition h, so that it is rebuilt from the others. That
+// counts as corrupting the machine, so it happens only on a minority.
 func (c *Cluster) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
 	if c.o.Replicas == 1 || s.Replica == nil || !c.healthy() || !c.mayCorrupt(m, h) {

@@ -29,8 +29,8 @@ import (
 // After a reboot the plane's replica may lag, so a machine can briefly run a deleted partition
 // for which it has no tombstone yet.
 
-// shard identifies the latest known incarnation of a shard. The zero value means that it
-// has not been created.
+// shard holds the partition number and the latest known incarnation of a shard, which is one partition
+// from its creation to its deletion. The zero value means that the shard has not been created.
 type shard struct {
 	partition   op.Partition
 	incarnation op.Incarnation
@@ -43,10 +43,12 @@ const (
 	removeLabel = "sim.retire.remove"
 )
 
-// Shards returns the number of shards that a run can have.
+// Shards returns the most shards that a run can have. A shard is one partition from its creation to
+// its deletion.
 func (o *Options) Shards() int { return o.creatable() + o.Partitions*o.Losses }
 
-// creatable returns the number of shards that the plane can create.
+// creatable returns the number of partitions that the metadata plane can create in a run, counting
+// each recreation.
 func (o *Options) creatable() int {
 	if o.Topics || o.PlaneCommands > 0 {
 		return o.Partitions * (1 + o.Recreations)
@@ -64,8 +66,8 @@ func (c *Cluster) initShards() {
 	}
 }
 
-// shardOf records what the plane knows of a partition and returns its current shard. It
-// returns false if the run has no room for that many shards.
+// shardOf records the metadata p of a partition, and returns the partition's current shard number,
+// which changes with each recreation. It returns false if the run has no room for that many shards.
 func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	h := int(p.Serial)
 	if h >= c.o.creatable() {
@@ -78,8 +80,8 @@ func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	return c.latestOf(h), true
 }
 
-// Live returns the existing shards in partition order, or nil while the plane has no
-// leader.
+// Live returns the shard number of each existing partition, in partition order, or nil while the
+// metadata plane has no leader. A recreated partition has a new shard number.
 func (c *Cluster) Live() []int {
 	plane := c.Plane()
 	if plane == nil {
@@ -95,7 +97,8 @@ func (c *Cluster) Live() []int {
 	return out
 }
 
-// Created returns the number of shards created so far. Their numbers have no gaps.
+// Created returns the number of partitions created so far, counting each recreation. Their shard
+// numbers have no gaps.
 func (c *Cluster) Created() int {
 	n := 0
 	for h, s := range c.shards {
@@ -106,8 +109,8 @@ func (c *Cluster) Created() int {
 	return n
 }
 
-// loadTombstones reads a machine's tombstones and resumes the removal of their
-// directories.
+// loadTombstones reads the tombstone files that mark a machine's deleted partition directories, and
+// resumes the removal of those directories.
 func (c *Cluster) loadTombstones(m *machine) error {
 	m.current = make([]int, c.o.Partitions)
 	m.tombs = make([]op.Incarnation, c.o.Partitions)
@@ -140,8 +143,8 @@ func (c *Cluster) loadTombstones(m *machine) error {
 	return nil
 }
 
-// incarnationOf returns the incarnation of shard h whose directory is dir, if there is
-// one.
+// incarnationOf returns the incarnation whose directory is dir, among those of shard h (one
+// partition from its creation to its deletion), if there is one.
 func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 	at := c.shards[h]
 	for first := max(1, min(c.lines[h].First, at.incarnation)); at.incarnation >= first; at.incarnation-- {
@@ -154,8 +157,8 @@ func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 
 const noShard = -1
 
-// followPlane makes a machine follow its replica of the plane: it retires and opens replicas,
-// seals them and passes on purge intents.
+// followPlane makes a machine act on the state of its metadata replica. The machine removes and opens
+// partition replicas, stops those whose incarnation has ended, and passes on committed purge requests.
 func (c *Cluster) followPlane(m *machine) {
 	if c.placeReplicas(m); !m.up || !m.meta.trusted() {
 		return
@@ -178,7 +181,8 @@ func (c *Cluster) followPlane(m *machine) {
 	}
 }
 
-// placeReplicas retires and opens replicas until they match the plane.
+// placeReplicas removes and opens a machine's partition replicas until they match its metadata
+// replica's state.
 func (c *Cluster) placeReplicas(m *machine) {
 	if !m.meta.trusted() {
 		return
@@ -213,7 +217,8 @@ func (c *Cluster) placeReplicas(m *machine) {
 	}
 }
 
-// retire writes the tombstone of an incarnation, stops its replica and removes its files.
+// retire marks one incarnation of a partition as deleted on machine m with a tombstone file, stops
+// its replica and removes its files.
 func (c *Cluster) retire(m *machine, s shard) error {
 	fs := m.FS()
 	f, err := fs.Create("sim.retire.create", s.dir()+tombstone)
@@ -242,7 +247,8 @@ func (c *Cluster) retire(m *machine, s shard) error {
 	return c.sweepStore(m)
 }
 
-// config locates a machine's replica of a shard and describes its storage.
+// config returns the configuration of machine m's replica of a partition, with the run's settings
+// for design and storage.
 func (c *Cluster) config(m *machine, at shard) replica.Config {
 	return m.Config(at.partition, at.incarnation, replica.Config{
 		Members: host.Members(c.o.Replicas), Design: c.o.Design, Engine: c.engineOf(m), Variants: c.o.Variants, Policy: c.o.Policy,
@@ -252,7 +258,7 @@ func (c *Cluster) config(m *machine, at shard) replica.Config {
 	})
 }
 
-// openShard opens a machine's replica of a shard, and creates its directory if necessary.
+// openShard opens a machine's replica of partition h, and creates its directory if necessary.
 func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	s, at := &m.members[h], shard{p.ID, p.Incarnation}
 	c.hosts.Groups[h].Partition = p.ID

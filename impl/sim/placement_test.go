@@ -13,7 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// orders is a sequential script for one client. Shard -1 means the latest shard.
+// orders is a script that gives one client a fixed list of operations. A partition number of -1
+// means the most recently created partition.
 type orders struct {
 	list    []Order
 	latest  op.Partition
@@ -166,8 +167,9 @@ func TestTombstonesOutliveEveryCrash(t *testing.T) {
 	}
 }
 
-// A tombstone belongs to the shard of the incarnation that it names, even an earlier one.
-// Otherwise a lagging metadata replica would reopen that shard.
+// A tombstone file, which marks a directory as deleted, is matched to the right lifetime (shard) of
+// a recreated partition, even if it names an earlier incarnation. Otherwise a machine whose
+// metadata lags would reopen the deleted partition.
 func TestTombstonesOfEveryIncarnation(t *testing.T) {
 	c := &Cluster{shards: []shard{{0, 4}, {1, 1}, {0, 2}}, lines: []lineage{{Lineage: host.Lineage{First: 3}}, {}, {Lineage: host.Lineage{First: 1}}}}
 	for dir, want := range map[string][3]op.Incarnation{

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/meta"
 )
 
-// Unsettled describes a purge intent that an idle, caught-up leader has not completed, or
-// returns "".
+// Unsettled describes a committed purge request that an idle, caught-up leader has not completed,
+// or returns "".
 func (c *Cluster) Unsettled() string {
 	plane := c.Plane()
 	if plane == nil {
@@ -38,8 +38,8 @@ func (c *Cluster) Plane() *meta.State {
 	return c.machines[leader].meta.plane.State()
 }
 
-// trusted reports whether the machine may follow this replica of the plane. One that is
-// rejoining may have forgotten decisions.
+// trusted reports whether the machine may act on the state of this metadata replica. A replica that
+// is rejoining may have forgotten committed decisions.
 func (s *metaSlot) trusted() bool { return s.plane != nil && !s.joining }
 
 // openedMeta runs after a metadata replica boots, and resends its machine's reports on all
@@ -58,7 +58,7 @@ func (c *Cluster) openedMeta(m *machine) {
 	}
 }
 
-// joinedMeta reports whether the plane's replica has just become a voter again.
+// joinedMeta reports whether the metadata replica has just become a voter again.
 func (c *Cluster) joinedMeta(m *machine) bool {
 	s := &m.meta
 	if !s.joining || s.plane.Joining() {
@@ -69,7 +69,7 @@ func (c *Cluster) joinedMeta(m *machine) bool {
 	return true
 }
 
-// reopenMeta restarts a replica of the plane that stopped on corruption, as a new member.
+// reopenMeta restarts a metadata replica that stopped on corruption, as a new member.
 func (c *Cluster) reopenMeta(m *machine, err error) {
 	epoch := m.epoch
 	c.After(diskRestart, func() {
@@ -83,13 +83,13 @@ func (c *Cluster) reopenMeta(m *machine, err error) {
 	})
 }
 
-// mayLosePlane reports whether a majority of the plane's replicas stays intact without m.
+// mayLosePlane reports whether a majority of the metadata replicas stays intact without m.
 func (c *Cluster) mayLosePlane(m *machine) bool {
 	return c.o.Replicas > 1 && c.mayCorrupt(m, int(meta.OwnPartition))
 }
 
-// ReplacePlaneDisk powers a machine off and erases its system disk, which holds the
-// plane's replica and the tombstones. The replica must detect that itself. It reports
+// ReplacePlaneDisk powers a machine off and erases its system disk, which holds the metadata
+// replica and the markers of deleted partitions. The replica must detect that itself. It reports
 // whether the fault was allowed.
 func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	m := &c.machines[id]
@@ -108,8 +108,8 @@ func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	return true
 }
 
-// RotPlane flips a bit in the journal of a machine's replica of the plane, where the
-// damage is detectable. It returns the location, or "" if the fault is not allowed.
+// RotPlane flips a bit in the journal of a machine's metadata replica, where the damage is
+// detectable. It returns the location, or "" if the fault is not allowed.
 func (c *Cluster) RotPlane(id int, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayLosePlane(m) {

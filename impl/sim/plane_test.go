@@ -20,7 +20,8 @@ func (s suspectToy) Standing() replica.Standing {
 	return replica.Standing{Suspect: true}
 }
 
-// When only the plane's replica restarts, it receives the standings of its machine again.
+// When only the metadata replica restarts, it is given the recovery status of its machine's
+// partition replicas again.
 func TestStandingsAreReportedAgain(t *testing.T) {
 	reported := false
 	open := func(c replica.Config) (Member, error) {

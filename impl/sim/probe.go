@@ -21,7 +21,8 @@ import (
 // restart the replica after a process crash, because what that replica finds in the page cache
 // is not durable yet. The run itself is not affected.
 
-// Recovery is a replica that a probe opened on a copy of a disk.
+// Recovery is a replica that was recovered from a copy of a disk after a simulated power loss. Such
+// a test, called a probe, leaves the run itself undisturbed.
 type Recovery struct {
 	// Failure names what happened to the copy, such as "a power loss".
 	Failure string
@@ -34,7 +35,8 @@ type Recovery struct {
 	Restarted *replica.View
 }
 
-// prober chooses the moments of probes.
+// prober chooses when to probe a replica: to copy its disk, simulate a power loss on the copy, and
+// check recovery from it.
 type prober struct {
 	rand     *rand.Rand
 	calls    map[vfs.Label]int // disk calls so far, by label
@@ -53,14 +55,15 @@ const (
 	earlyChanges = 8
 )
 
-// mayProbe leaves out the replicas that may rightly fail to recover, and those whose recovery
-// would write to a store.
+// mayProbe reports whether recovery from a power loss may be tested on a copy of m's disk. It may
+// not if the replica could rightly fail to recover, or if recovery would write to a message store.
 func (c *Cluster) mayProbe(m *machine) bool {
 	return c.listener != nil && !c.volatile() && !m.mayBeCorrupt() && m.foreign == nil && m.store == nil
 }
 
-// watchCalls precedes a step. The nth disk call with a label is probed with a chance of about
-// 1/n, so that a rare step gets nearly as many probes as a common one.
+// watchCalls runs before a replica's step, and picks disk calls at which to test a power loss on a
+// copy of the disk. It picks the nth call with a given label with a chance of about 1/n, so that
+// rare calls are tested nearly as often as common ones.
 func (c *Cluster) watchCalls(m *machine) {
 	p := &c.prober
 	m.Disk.Watch(func(label vfs.Label) {
@@ -74,7 +77,8 @@ func (c *Cluster) watchCalls(m *machine) {
 	})
 }
 
-// probeCall follows a step, before its messages promise what an earlier copy cannot hold.
+// probeCall tests recovery from the disk copy that watchCalls took during a step, if any. It runs
+// before the step's messages are sent, because they may acknowledge writes that the copy lacks.
 func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	image := c.prober.image
 	c.prober.image = nil
@@ -84,8 +88,9 @@ func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	}
 }
 
-// probeStep follows a step and its messages. It probes every vote, and a falling share of the
-// checkpoints and purges. Options.TransferCrashes makes every install due.
+// probeStep runs after a step's messages are sent, and may test recovery from a power loss on a
+// copy of the disk. It does so after every vote, and after a decreasing share of checkpoints and
+// purges. With Options.TransferCrashes it also does so after every snapshot install.
 func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	p := &c.prober
 	due := p.due
@@ -136,8 +141,8 @@ func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
 	report()
 }
 
-// recoverFrom opens a replica on disk. It is an error if the replica renounces its member,
-// unless mayForget is set and the only reason is the power loss.
+// recoverFrom opens a replica on the given disk. It is an error if the replica gives up its member ID
+// because it may have lost writes, unless mayForget is set and the only reason is the power loss.
 func (c *Cluster) recoverFrom(disk *crashfs.Disk, cfg replica.Config, mayForget bool) (Member, error) {
 	cfg.FS = disk.FS()
 	m, err := c.hosts.Open(cfg)
@@ -176,8 +181,9 @@ func (c *Cluster) workAlone(m Member) error {
 	return nil
 }
 
-// probeSeal probes a replica once after it is sealed. The plane relies on its report, so after a
-// power loss it must still be sealed and hold the same log.
+// probeSeal tests a power loss on a copy of the disk, once, after a replica was stopped for a new
+// incarnation (sealed). The metadata plane relies on the replica's report, so the recovered replica
+// must still be sealed and hold the same log.
 func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
 	live, ok := s.Replica.(*replica.Replica)
@@ -198,8 +204,9 @@ func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// probePlane follows a step of the plane. It probes each vote, and a falling share of the
-// acknowledgements and replies: a copy of the disk that loses all unsynced writes must hold them.
+// probePlane runs after a metadata replica's step, and checks that what it sent is durable: a copy
+// of its disk that loses all unsynced writes must still hold it. It checks every vote, and a
+// decreasing share of acknowledgements and replies.
 func (c *Cluster) probePlane(m *machine, out *meta.Output) {
 	if !c.o.PowerProbes || m.mayBeCorrupt() {
 		return

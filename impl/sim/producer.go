@@ -47,7 +47,8 @@ func (c *Cluster) mayRepeat(r *op.Request) bool {
 	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && c.o.Sessions < neverEvicts
 }
 
-// maybeBatch turns some appends into batches.
+// maybeBatch randomly turns the append r into a Kafka record batch, usually one of an idempotent
+// producer.
 func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
 	rand := c.producers.rand
 	if c.o.Producers == 0 || c.patient || r.Kind != op.Append || r.Batch != nil || rand.IntN(100) >= c.o.Producers {
@@ -71,7 +72,8 @@ func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
 	r.Batch.Producer, r.Batch.Epoch, r.Batch.Sequence, p.open = p.id, p.epoch, p.next, false
 }
 
-// abandonsBatch reports whether a client must give up r instead of sending another copy.
+// abandonsBatch reports whether a client must give up the Kafka batch r instead of resending it,
+// because two copies could both be appended.
 func (c *Cluster) abandonsBatch(cl *client, r *op.Request) bool {
 	if cl.copies == 0 || !c.mayRepeat(r) {
 		return false
@@ -80,7 +82,8 @@ func (c *Cluster) abandonsBatch(cl *client, r *op.Request) bool {
 	return true
 }
 
-// batchAppended follows a successful request. It removes from the reply what histories lack.
+// batchAppended runs after request r has succeeded. For a Kafka batch, it advances the producer's
+// sequence number and clears the reply's start offset, which histories do not record.
 func (cl *client) batchAppended(r *op.Request, reply *op.Reply) {
 	if r.Batch != nil {
 		reply.Start = 0

@@ -2,9 +2,9 @@ package sim
 
 import "fmt"
 
-// AtRest reports whether the cluster has converged: all machines are up, except after
-// LeaveDown, and all replicas serve the same committed state with every purge intent
-// completed. If not, it returns the first reason.
+// AtRest reports whether the cluster has converged: all machines are up, except after LeaveDown,
+// and all replicas serve the same committed state with every committed purge request completed. If
+// not, it returns the first reason.
 func (c *Cluster) AtRest() (bool, string) {
 	if len(c.Refusals) > 0 {
 		return false, c.Refusals[0].String()
@@ -80,7 +80,7 @@ func (c *Cluster) LeaveDown(ids []int) bool {
 // Member returns a replica for inspection, or nil if it is down.
 func (c *Cluster) Member(id, p int) Member { return c.machines[id].members[p].Replica }
 
-// Committed returns the highest op of a shard that any replica knew to be committed.
+// Committed returns the highest op of partition p that any replica knew to be committed.
 func (c *Cluster) Committed(p int) uint64 { return uint64(c.trace.committed[p]) }
 
 // Resume makes clients that had finished ask the script for more operations.

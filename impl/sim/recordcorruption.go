@@ -12,9 +12,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Damage corrupts a small durable record whose name matches pattern, by flipping a bit or
-// cutting off its second half. It has the same limits as Rot. It returns the file, or ""
-// if the fault is not allowed.
+// Damage corrupts a small durable record whose name matches pattern, by flipping a bit or cutting
+// off its second half. Like Rot, it is allowed only on a minority of the machines (or the only
+// one), and in one partition on each. It returns the file, or "" if the fault is not allowed.
 func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, p) {

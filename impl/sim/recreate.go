@@ -8,8 +8,8 @@ import (
 // A client recreates a partition through the metadata plane, and that is not an operation
 // of the history. Other clients find out from the replies to their requests.
 
-// renew starts a recreation, unless the run has reached Options.Recreations. A topic is
-// deleted by its name, so only one client at a time recreates it.
+// renew makes a client start to delete and recreate a partition, unless the run has reached the
+// limit Options.Recreations. A topic is deleted by name, so only one client at a time recreates it.
 func (c *Cluster) renew(cl *client) {
 	if c.renewals == c.o.Recreations || c.o.Topics && c.renewing() {
 		c.next(cl)
@@ -53,8 +53,8 @@ func (c *Cluster) renewed(cl *client, r meta.Result) {
 	c.next(cl)
 }
 
-// moved notifies the script of the shard that succeeds from in the given incarnation, if
-// any.
+// moved tells the workload script that the partition numbered from was recreated, and the number of
+// the successor that has the given incarnation, if there is one.
 func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	s, ok := c.script.(Mover)
 	if !ok || incarnation == 0 {
@@ -77,9 +77,10 @@ func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 	return reply.Code == op.UnknownPartition || reply.Code == op.StaleIncarnation && reply.Position.Incarnation != means
 }
 
-// abandon ends a call whose partition has moved away. The outcome is unknown if another
-// copy or a committed intent may take effect. Otherwise a later incarnation of the same
-// shard counts as a reply, and a recreated partition as no effect.
+// abandon ends a call whose partition was deleted or is in another incarnation. The outcome is
+// unknown if another copy of the request, or a committed purge, may still take effect. Otherwise
+// the refusal is recorded as the reply if the partition only changed incarnation, and the call as
+// having no effect if the partition was recreated.
 func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.Effects.Stale++
 	o, answer := NoEffect, op.Reply{}
@@ -96,7 +97,8 @@ func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.finish(cl, call, o, answer)
 }
 
-// known returns the latest known shard of each partition.
+// known returns the latest known shard number of each partition. A partition gets a new shard
+// number whenever it is recreated.
 func (c *Cluster) known() []int {
 	latest := make([]int, c.o.Partitions)
 	for h, s := range c.shards {
@@ -107,5 +109,6 @@ func (c *Cluster) known() []int {
 	return latest
 }
 
-// Latest returns the latest known shard of partition p.
+// Latest returns the latest known shard number of partition p. A partition gets a new shard number
+// whenever it is recreated.
 func (c *Cluster) Latest(p int) int { return c.known()[p] }

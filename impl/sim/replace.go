@@ -6,9 +6,9 @@ import (
 	"purgelab/impl/host"
 )
 
-// ReplaceDisk powers a machine off and replaces its data disk with an unformatted one. The
-// system disk, with the plane's replica and the tombstones, is kept. The fault is allowed
-// only while all replicas are healthy, and on a minority of machines per run, so that no
+// ReplaceDisk powers a machine off and replaces its data disk with an unformatted one. The system
+// disk, with the metadata replica and the markers of deleted partitions, is kept. The fault is
+// allowed only while all replicas are healthy, and on a minority of machines per run, so that no
 // committed op is lost. It reports whether it was allowed.
 func (c *Cluster) ReplaceDisk(id int, down int64) bool {
 	m := &c.machines[id]
@@ -39,7 +39,8 @@ func (c *Cluster) healthy() bool {
 	return true
 }
 
-// ofPartitions reports whether a top-level entry belongs to the data disk.
+// ofPartitions reports whether a top-level file or directory belongs to the data disk, which holds
+// the partitions, and not to the system disk.
 func ofPartitions(name string) bool { return strings.HasSuffix(name, "/") && name != metaDir+"/" }
 
 // emptyDisk removes the chosen top-level entries of a stopped machine. Call syncRoot

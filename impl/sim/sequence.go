@@ -15,8 +15,8 @@ import (
 //
 // Such a run must not power off only some machines, because the design does not handle that.
 
-// Sequences is a Script or a Watch that is notified when a partition's op numbers restart.
-// g is the generation in the surviving purge records.
+// Sequences is a Script or a Watch that is notified when a partition's op numbers restart because
+// all machines lost power. The argument g is the generation of the last purge, which survives.
 type Sequences interface {
 	SequenceLost(at int64, from, to op.Partition, g op.Generation)
 }
@@ -80,10 +80,12 @@ func (c *Cluster) beginSequence(h int) {
 	c.GiveUp(h)
 }
 
-// superseded reports whether a shard's op numbers have restarted.
+// superseded reports whether partition h lost its log to a power loss, and continues under another
+// number with restarted op numbers.
 func (c *Cluster) superseded(h int) bool { return c.after[h] != 0 }
 
-// latestOf follows the restarts of op numbers from a shard to its current successor.
+// latestOf returns the number under which partition h runs now. A partition gets a new number each
+// time that a power loss restarts its op numbers.
 func (c *Cluster) latestOf(h int) int {
 	for c.after[h] != 0 {
 		h = c.after[h]

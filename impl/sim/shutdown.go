@@ -1,8 +1,8 @@
 package sim
 
-// shutDown stops a machine's replicas in order, as a server does on SIGTERM, before one in
-// three planned crashes (Options.CleanShutdowns). A replica that waits for an fsync is not
-// stopped. The caller then takes the machine down, unless a fault during the shutdown has.
+// shutDown stops a machine's replicas cleanly, as a server does on SIGTERM. With Options.CleanShutdowns
+// it does so before one in three planned crashes. A replica that waits for an fsync is not stopped. The
+// caller then takes the machine down, unless a fault during the shutdown already has.
 func (c *Cluster) shutDown(m *machine) {
 	if !c.o.CleanShutdowns || c.powerRand.IntN(3) > 0 {
 		return

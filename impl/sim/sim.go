@@ -177,7 +177,8 @@ type Watch interface {
 	Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number)
 }
 
-// Listener is a Watch that also sees the messages between replicas, and the probes.
+// Listener is a Watch that also sees the messages between replicas, and each replica that a
+// power-loss test recovers from a copy of a disk.
 type Listener interface {
 	// Sent is called for each one. Adding shift to its raft indexes gives op numbers.
 	Sent(p op.Partition, m *replica.Message, shift op.Number)
@@ -247,7 +248,7 @@ type Cluster struct {
 	Stopped []Refusal
 }
 
-// Refusal is a replica that stopped although its machine did not crash.
+// Refusal records that a replica stopped with an error although its machine did not crash.
 type Refusal struct {
 	At        int64 // milliseconds
 	Replica   int
@@ -262,7 +263,8 @@ func (r Refusal) String() string {
 	return fmt.Sprintf("replica %d of partition %d stopped at %d ms: %v", r.Replica, r.Partition, r.At, r.Err)
 }
 
-// Split returns the generator for one purpose.
+// Split returns a random generator derived from seed and purpose, so that draws for one purpose do
+// not affect the others.
 func Split(seed uint64, purpose string) *rand.Rand {
 	// FNV-1a of the name selects the stream.
 	h := uint64(14695981039346656037)

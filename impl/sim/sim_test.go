@@ -18,7 +18,8 @@ func toyCluster(t testing.TB, seed uint64, hasty bool, s *appender) *Cluster {
 	return c
 }
 
-// runWithCrashes runs a toy under crashes and power losses until it is quiescent.
+// runWithCrashes runs a minimal fake replica (toy) under crashes and power losses until the cluster
+// is idle.
 func runWithCrashes(t testing.TB, seed uint64, hasty bool, s *appender) *Cluster {
 	c := toyCluster(t, seed, hasty, s)
 	for i := int64(1); i < 12; i++ {

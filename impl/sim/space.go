@@ -13,8 +13,9 @@ const (
 	diskReserve = 1000
 )
 
-// spaceOf returns the replica.Config.Space of a machine. Its disk is full in Options.FullDisks
-// percent of the periods. Writes still succeed, as they do within a real disk's reserve.
+// spaceOf returns the function that reports a machine's free disk space to its replicas. It reports
+// a full disk in Options.FullDisks percent of all time periods. Writes still succeed, as they do
+// within a real disk's reserve.
 func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 	if c.o.FullDisks == 0 {
 		return nil

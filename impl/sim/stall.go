@@ -34,8 +34,8 @@ func (c *Cluster) initStalls() {
 	}
 }
 
-// noteStallPoint is called for each event, and may schedule a pause after it. After a commit,
-// only a leader pauses.
+// noteStallPoint is called for each trace event, and may schedule a pause in the replica's disk
+// work after it. After a commit event, only a leader pauses.
 func (c *Cluster) noteStallPoint(e *observe.Event) {
 	s := &c.stalls
 	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == c.trace.leader[e.Partition]) {
@@ -43,7 +43,7 @@ func (c *Cluster) noteStallPoint(e *observe.Event) {
 	}
 }
 
-// stall returns the additional delay of the next piece of work.
+// stall returns the injected delay, if any, for a replica's next piece of disk work.
 func (c *Cluster) stall() int64 {
 	s := &c.stalls
 	if !s.due {

@@ -54,7 +54,7 @@ func (c *Cluster) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
 	}
 }
 
-// brokeCall counts a call that a rule affected.
+// brokeCall counts a disk call that a fault rule affected.
 func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 	n := &c.Effects.DiskFaults
 	switch a := e.Rule.Action; {
@@ -91,8 +91,8 @@ const diskRestart = 200 * Millisecond
 // restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The
 // reboot is a power loss, because the page cache may hold data that the disk does not.
 //
-// An I/O error while a corrupt member is renounced counts too, because a server would try again.
-// Runs without an auditor leave that replica down, which keeps their digests.
+// An I/O error while a corrupt replica takes a new member ID counts too, because a server would try
+// again. Runs without an auditor leave that replica down, so that their recorded digests do not change.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false
@@ -122,7 +122,8 @@ func (c *Cluster) Unreadable(id, p int) bool {
 	return errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// Lost reports whether too many replicas of a shard are Missing for a quorum.
+// Lost reports whether so many replicas of partition p have stopped on injected corruption that no
+// quorum remains.
 func (c *Cluster) Lost(p int) bool {
 	missing := 0
 	for id := 1; id <= c.o.Replicas; id++ {

@@ -55,8 +55,9 @@ func (c *Cluster) engineOf(m *machine) engine.Factory {
 	return nil
 }
 
-// runCall runs a store call of a replica after a delay, and returns the result after another.
-// Only such calls fail, so that watchers, which read with blocking calls, draw nothing.
+// runCall runs a replica's store call after a random delay, and delivers the result after another.
+// Faults are injected only into these calls, so that the blocking reads of checkers consume no
+// randomness.
 func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	s, member := m.store, m.members[h].Replica
 	latency := int64(maxStoreLatency)
@@ -97,7 +98,8 @@ func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
 	return fault
 }
 
-// delayed schedules the effect of a delayed request.
+// delayed schedules a store request to take effect after a random delay, and returns the fault that
+// defers it until then.
 func (c *Cluster) delayed(s *machineStore) memstore.Fault {
 	c.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
 	return memstore.Delayed
@@ -114,8 +116,9 @@ func (c *Cluster) sweepStore(m *machine) error {
 	})
 }
 
-// storeAtRest says what is wrong with the store of a replica that has nothing left to do. It must
-// hold the replica's watermarks, and no batch that a deletion or a purge has made unnecessary.
+// storeAtRest describes what is wrong with the message store of an idle replica, if anything. The
+// store must hold the replica's start and end offsets, and no batch that a deletion or a purge has
+// made unnecessary.
 func (c *Cluster) storeAtRest(id int, p op.Partition, v *replica.View) string {
 	s, f := c.machines[id].store, &v.Facts
 	if s == nil {
@@ -142,6 +145,6 @@ func (c *Cluster) storeAtRest(id int, p op.Partition, v *replica.View) string {
 	return ""
 }
 
-// refused reports whether a client sends its request again after that answer. A store's outage
-// ends, so StorageError is worth a retry too.
+// refused reports whether a client resends its request after a reply with this code. A store's
+// outage ends eventually, so StorageError is retried too.
 func refused(code op.Code) bool { return code.Retriable() || code == op.StorageError }

@@ -78,7 +78,7 @@ func (c *Cluster) boundedPoll(p op.Partition, i op.Incarnation) op.Request {
 	return op.Request{Kind: op.Poll, Partition: p, Incarnation: i, Strategy: op.First, Max: 1 + rand.Uint32N(20), MaxBytes: 1 + rand.Uint32N(120)}
 }
 
-// malformed returns a malformed request for the partition of another.
+// malformed returns a random malformed request for the same partition and incarnation as like.
 func (c *Cluster) malformed(like *op.Request) op.Request {
 	one := []op.Payload{c.strayPayload()}
 	list := []op.Request{
@@ -96,7 +96,8 @@ func (c *Cluster) malformed(like *op.Request) op.Request {
 	return r
 }
 
-// misnumber turns an appended batch into one that its producer can never have next.
+// misnumber alters r, a Kafka batch that was already appended, so that it can never be its
+// producer's next batch.
 func (c *Cluster) misnumber(r *op.Request) {
 	b, next := *r.Batch, max(1, sequenceAfter(r))
 	r.Batch, r.Payloads = &b, slices.Repeat([]op.Payload{c.strayPayload()}, len(r.Payloads))

@@ -14,13 +14,14 @@ import (
 
 const topicName = "run"
 
-// creation holds the plane's numbers for the topic and for the first of its partitions.
+// creation records one creation of the run's topic: the numbers that the metadata plane gave to the
+// topic and to its first partition.
 type creation struct {
 	topic meta.Topic
 	first op.Partition
 }
 
-// topicOf returns the plane's number for the topic of a shard.
+// topicOf returns the metadata plane's number for the topic of the simulator's partition h.
 func (c *Cluster) topicOf(h int) meta.Topic {
 	if !c.o.Topics {
 		return topic
@@ -28,7 +29,7 @@ func (c *Cluster) topicOf(h int) meta.Topic {
 	return c.creations[h/c.o.Partitions].topic
 }
 
-// planeID returns the plane's number for the partition of a shard.
+// planeID returns the metadata plane's number for the simulator's partition h.
 func (c *Cluster) planeID(h int) op.Partition {
 	if n := h / c.o.Partitions; c.o.Topics && n < len(c.creations) {
 		return c.creations[n].first + c.shards[h].partition
@@ -36,7 +37,8 @@ func (c *Cluster) planeID(h int) op.Partition {
 	return c.shards[h].partition
 }
 
-// shardWithID returns the shard of a partition of the plane, or false if no machine runs it.
+// shardWithID converts the metadata plane's number for a partition to the simulator's (its shard
+// number). It returns false if no machine runs that partition.
 func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
 	if !c.o.Topics {
 		return int(serial), true
@@ -49,8 +51,8 @@ func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
 	return 0, false
 }
 
-// planned returns what a state of the plane says about the partition with an index. Its ID is that
-// index, and its Serial is its shard.
+// planned returns what the metadata state s says about the partition with the given index in its
+// topic. In the result, ID is that index and Serial is the simulator's shard number.
 func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
 	if !c.o.Topics {
 		return s.Partition(index)
@@ -68,7 +70,8 @@ func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
 	return &p
 }
 
-// byIndex returns results with the index of each partition in place of its number.
+// byIndex returns the results of a metadata command with each partition's cluster-wide number
+// replaced by its index in the topic.
 func (c *Cluster) byIndex(results []meta.Result) []meta.Result {
 	if !c.o.Topics {
 		return results
@@ -82,7 +85,8 @@ func (c *Cluster) byIndex(results []meta.Result) []meta.Result {
 	return results
 }
 
-// topicCreated adds the shards of a creation when the first replica of the plane applies it.
+// topicCreated registers the partitions of a recreated topic with the simulator, when the first
+// metadata replica applies the creation.
 func (c *Cluster) topicCreated(results []meta.Result, s *meta.State) {
 	n, first := len(c.creations), s.Partition(results[0].Partition)
 	if first == nil || first.ID <= c.creations[n-1].first || n > c.o.Recreations {
@@ -101,7 +105,7 @@ func (c *Cluster) renewing() bool {
 	return slices.ContainsFunc(c.clients, func(cl client) bool { return cl.order.Renew != NoRenewal && cl.call != nil })
 }
 
-// topicCommand returns the next command of a recreation.
+// topicCommand returns the client's next metadata command for deleting and recreating the topic.
 func (c *Cluster) topicCommand(cl *client) *meta.Request {
 	r := &meta.Request{Kind: meta.DeleteTopic, Name: topicName, Session: cl.metaSession, Sequence: cl.metaSequence}
 	if cl.deleted {
@@ -111,8 +115,8 @@ func (c *Cluster) topicCommand(cl *client) *meta.Request {
 	return r
 }
 
-// topicRenewed handles the reply to such a command. NotFound and Mismatch mean that a copy took
-// effect before its session expired.
+// topicRenewed handles the reply to a command that deletes or recreates the topic. NotFound and
+// Mismatch mean that an earlier copy of the command took effect before its session expired.
 func (c *Cluster) topicRenewed(cl *client, code op.Code) {
 	if !cl.deleted || code == op.PolicyViolation {
 		cl.deleted, cl.sent, cl.copies = true, 0, 0

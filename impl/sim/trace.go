@@ -5,8 +5,8 @@ import (
 	"purgelab/model/op"
 )
 
-// recorder stamps events with the simulated time, tracks the commit index of each shard,
-// counts effects and forwards the events to the sink.
+// recorder stamps events with the simulated time, tracks the commit index of each partition, counts
+// effects and forwards the events to the sink.
 type recorder struct {
 	c         *Cluster
 	sink      observe.Sink
@@ -19,7 +19,7 @@ type recorder struct {
 	changed   bool             // the current step had an event that the watcher should inspect
 }
 
-// source receives the events of one replica.
+// source receives the trace events of one replica.
 type source struct {
 	r  *recorder
 	id int

@@ -13,7 +13,8 @@ import (
 // headers and Raft messages are never corrupted. They have no checksum of their own, so a
 // real transport must add one.
 
-// Spoil holds the probabilities of transfer faults, in addition to those of Network.
+// Spoil holds the probabilities of faults in snapshot transfer messages, which come on top of the
+// Network faults.
 type Spoil struct {
 	Chunk    float64 `json:"chunk"`    // a bit of a chunk's messages flips
 	Manifest float64 `json:"manifest"` // a bit of a manifest flips
@@ -27,16 +28,16 @@ type transferFaults struct {
 	late    []latePacket // at most one per kind of message and pair of replicas
 }
 
-// A latePacket is a retained duplicate. Requests and offers are delivered twice after each
-// restart of the receiver. Offers and chunks are also delivered just before those of
-// another offer.
+// A latePacket is a duplicate of a snapshot transfer message, kept to be delivered late. Requests
+// and offers are delivered twice after each restart of the receiver. Offers and chunks are also
+// delivered just before those of another snapshot.
 type latePacket struct {
 	packet
 	offer uint64 // the ID of its offer; 0 for a request
 }
 
-// SpoilTransfers changes the probabilities. Duplicates that are already retained still
-// arrive.
+// SpoilTransfers sets the probabilities of faults in snapshot transfer messages. Duplicates that
+// are already kept for late delivery still arrive.
 func (c *Cluster) SpoilTransfers(s Spoil) { c.spoil.Spoil = s }
 
 // injectTransferFaults returns the packet to send in place of p, which it does not modify.
@@ -90,8 +91,8 @@ func flipped(m *transfer.Manifest, r *rand.Rand) *transfer.Manifest {
 	return nil
 }
 
-// lateOf wraps an offer, chunk or request for retention. It returns false for other
-// messages.
+// lateOf wraps a snapshot offer, chunk or request so that a duplicate can be delivered late. It
+// returns false for other messages.
 func lateOf(p packet) (l latePacket, ok bool) {
 	l.packet = p
 	switch t := p.m.Transfer; {
@@ -124,7 +125,8 @@ func (s *transferFaults) keep(p packet) {
 	s.late = append(s.late, l)
 }
 
-// deliverStaleFirst delivers a retained duplicate of another offer just before p.
+// deliverStaleFirst delivers a kept duplicate that belongs to another snapshot, just before the
+// transfer message p.
 func (c *Cluster) deliverStaleFirst(p packet) {
 	s := &c.spoil
 	l, ok := lateOf(p)
@@ -140,8 +142,8 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 	}
 }
 
-// deliverLateAfterBoot delivers the retained requests and offers to a replica that has
-// booted.
+// deliverLateAfterBoot delivers the kept duplicates of snapshot requests and offers to a replica
+// that has just booted.
 func (c *Cluster) deliverLateAfterBoot(id, h int) {
 	for i := range c.spoil.late {
 		if x := &c.spoil.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
@@ -151,15 +153,15 @@ func (c *Cluster) deliverLateAfterBoot(id, h int) {
 	}
 }
 
-// deliverLate delivers a retained duplicate after d microseconds.
+// deliverLate delivers p, a kept duplicate of a snapshot transfer message, after d microseconds.
 func (c *Cluster) deliverLate(p packet, d int64) {
 	c.Effects.Moves.Late++
 	c.schedule(d+1, event{kind: evMessage, slot: c.messages.put(p)})
 }
 
 // followTransfer crashes the receivers of some transfers just before an fsync, and restarts them
-// while the snapshot is still on offer. A probe after the install shows whether the resumed
-// transfer made the earlier files durable.
+// while the snapshot is still on offer. A power loss on a copy of the disk after the install shows
+// whether the resumed transfer made the earlier files durable.
 func (c *Cluster) followTransfer(e *observe.Event) {
 	s, m := &c.spoil, &c.machines[e.Replica]
 	switch {

@@ -40,8 +40,8 @@ func chunk(offer uint64) *transfer.Message {
 	return &transfer.Message{Chunk: c}
 }
 
-// Corruption flips one bit in a copy of the message. A corrupted manifest no longer
-// matches its name.
+// Injected corruption flips one bit in a copy of a transfer message. A corrupted snapshot manifest
+// no longer matches its ID.
 func TestSpoilFlips(t *testing.T) {
 	c := spoiling(t, Spoil{Chunk: 1, Manifest: 1})
 	sealed := 0
@@ -77,8 +77,9 @@ func TestSpoilFlips(t *testing.T) {
 	require.Equal(t, 100, c.Effects.Moves.FlippedManifests)
 }
 
-// A delayed chunk arrives before a chunk of another offer, but not of its own. A delayed
-// request arrives when its replica is opened. After Heal nothing arrives.
+// A delayed duplicate of a snapshot chunk arrives just before a chunk of another snapshot, but not
+// before one of its own. A delayed request arrives when its receiver boots. After Heal, no
+// duplicate arrives.
 func TestSpoilKeeps(t *testing.T) {
 	c := spoiling(t, Spoil{Late: 1})
 	c.injectTransferFaults(moved(chunk(7)))

@@ -27,15 +27,15 @@ type Moves struct {
 	Refused []int `json:"refused,omitempty"`
 }
 
-// transfers tracks the transfers of one shard, by receiving machine.
+// transfers tracks the snapshot transfers of one partition, by receiving machine.
 type transfers struct {
 	on     []bool
 	from   []int     // the sender of the staged data
 	purged op.Number // the last purge that was counted
 }
 
-// note counts an event of a shard. A purge counts when the first replica applies it. In
-// the advance design, every deletion of records counts as a purge.
+// note updates the transfer counters for a trace event. A purge counts when the first replica
+// applies it. In the "advance" design, every deletion of records counts as a purge.
 func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 	pulling := p.on
 	end := func() {

@@ -11,9 +11,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Unfinished describes background work that some replica has not completed, or returns "". No
-// reply depends on that work, and later requests often trigger it again, so call Unfinished on a
-// cluster that is at rest and gets none.
+// Unfinished describes background work that some replica has not completed, or returns "". No reply
+// depends on that work, and later requests often restart it, so call Unfinished only on a cluster
+// that has converged and receives no requests.
 func (c *Cluster) Unfinished() string {
 	for id := 1; id <= c.o.Replicas; id++ {
 		dirs := slices.DeleteFunc(c.machines[id].list(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })
@@ -107,7 +107,8 @@ func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 }
 
 // checkReadable returns an error if a replica cannot read its messages between the steps of a
-// purge, for a reason other than a fault. Clients rarely poll then, and only the leader.
+// purge, for a reason other than an injected fault. Clients would rarely notice, because they
+// seldom poll at that moment and poll only the leader.
 func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
 	if !v.Purging || m.store != nil || m.mayBeCorrupt() {
 		return nil

@@ -45,7 +45,7 @@ func (k kind) sync() bool  { return k == syncForget || k == syncEvict }
 
 func (k kind) fits(c crashfs.Call) bool { return !k.sync() || c.Op == "sync" }
 
-// machine is a receiver on one disk.
+// machine is the receiver of a snapshot, with its disk.
 type machine struct {
 	l       layout
 	disk    *crashfs.Disk
@@ -60,7 +60,7 @@ type machine struct {
 	news     bool // a boot found the new state
 }
 
-// before names the state that a receiver has before the transfer.
+// before names the kind of state that a receiver has before the snapshot transfer.
 type before string
 
 const (
@@ -95,8 +95,8 @@ func newMachine(t require.TestingT, l layout, b before, s *Sender, m *Manifest, 
 	return x
 }
 
-// life starts the receiver, checks that it has the old or the new state, and completes the
-// install if necessary.
+// life starts the receiver, checks that it has the state from either before or after the snapshot
+// install, and completes the install if necessary.
 func (x *machine) life(t require.TestingT) error {
 	fs := x.set.Wrap(x.disk.FS())
 	id := on(fs, other, dir, 0).Identity
@@ -153,7 +153,7 @@ func (x *machine) life(t require.TestingT) error {
 	return nil
 }
 
-// point is one fault at one call.
+// point is one fault to inject at one disk call.
 type point struct {
 	kind kind
 	call int
@@ -253,7 +253,7 @@ type matrix struct {
 	result         string
 }
 
-// red runs one case and records its first failed assertion, if any.
+// red runs one test case and records its first failed assertion, if any.
 func (m *matrix) red(name string, run func(t require.TestingT)) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -268,7 +268,7 @@ func (m *matrix) red(name string, run func(t require.TestingT)) {
 
 type failed string
 
-// thrower turns a failed assertion into a panic, which red recovers.
+// thrower turns a failed assertion into a panic, which the method matrix.red recovers.
 type thrower struct{}
 
 func (thrower) Errorf(format string, args ...any) { panic(failed(fmt.Sprintf(format, args...))) }

@@ -10,8 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// With a defect that commits an install before its files are durable, a power loss leaves neither
-// the old nor the new state.
+// With an injected bug that commits a snapshot install before its files are durable, a power loss
+// leaves neither the old nor the new state.
 func TestNotDurableBeforeTheRecord(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, d := range []defect.Set{defect.InstallBeforeSync, defect.StagedRenameWithoutSync} {

@@ -48,8 +48,8 @@ func latest(fs vfs.FS) (n uint64, err error) {
 
 func isHome(name string) bool { return name[0] == 'h' && name[len(name)-1] == '/' }
 
-// stagingFor returns the data directory for an offer: the one in which it was partly staged, or a
-// new one.
+// stagingFor returns the data directory into which to download snapshot m: the one that already
+// holds part of it, or a new one.
 func stagingFor(fs vfs.FS, id record.Identity, m *Manifest) (home, error) {
 	n, err := latest(fs)
 	if err != nil {

@@ -41,9 +41,9 @@ type Pull struct {
 // offerFile returns the path of the staged manifest in a data directory.
 func offerFile(home string) string { return home + "/offer" }
 
-// Begin stages a manifest in a data directory, which it creates if necessary, and resumes from
-// the messages that are already there. A manifest that is inconsistent, or not newer than the
-// receiver's state, gives a *Refusal and changes nothing.
+// Begin starts a snapshot download. It saves the manifest in a data directory, which it creates if
+// necessary, and resumes from the messages that are already there. A manifest that is inconsistent,
+// or not newer than the receiver's state, gives a *Refusal and changes nothing.
 func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	if o.Window == 0 {
 		o.Window = DefaultWindow
@@ -95,9 +95,9 @@ func (p *Pull) Left() int64 {
 	return left
 }
 
-// Ask returns the next request for chunks. It returns nil while the engine's store is behind, or
-// while requested chunks are outstanding, unless again is set to repeat the request. Any replica
-// with the same offer can serve it.
+// Ask returns the next request for chunks of the snapshot. It returns nil while the receiver's
+// message store is behind. It also returns nil while requested chunks are outstanding, unless again
+// is set to repeat the request. Any replica that offers the same snapshot can serve the request.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
 	if !more || p.coming > 0 && !again || p.in.Full() {
@@ -107,8 +107,8 @@ func (p *Pull) Ask(again bool) *Request {
 	return &Request{Offer: p.id, Piece: piece, At: at, Chunks: p.o.Window}
 }
 
-// Take stores a chunk, and ignores one that is out of order. A chunk that is invalid or of
-// another offer gives a *Refusal; if it completes a piece with a wrong checksum, that piece is
+// Take stores a chunk, and ignores one that is out of order. A chunk that is invalid or of another
+// offer gives a *Refusal; if it completes a segment file with a wrong checksum, that file is
 // requested again. Any other error is a disk error and ends the download: the caller must abandon
 // the directory or restart.
 func (p *Pull) Take(c *Chunk) (stored bool, err error) {

@@ -54,7 +54,7 @@ func drawn(t *rapid.T) history {
 	return h
 }
 
-// goOn applies the ops of a history up to last.
+// goOn applies the ops of history h to engine e, up to op last.
 func goOn(t require.TestingT, e engine.Engine, h history, last op.Number) {
 	for n := e.Facts().Applied + 1; n <= last; n++ {
 		if g, purge := h[n-2].(op.Generation); purge {

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Reason is the code of a refusal, by which reports count refusals.
+// Reason says why a snapshot transfer was refused. Reports count refusals by reason.
 type Reason string
 
 // The reasons for a refusal. Only a sender gives the first three, and either side the fourth.
@@ -32,10 +32,11 @@ const (
 	WrongChunk    Reason = "wrong-chunk"
 )
 
-// Reasons lists all of them.
+// Reasons lists every reason for refusing a snapshot transfer.
 var Reasons = []Reason{Suspect, Recovering, Behind, TooLarge, OlderIncarnation, OtherIncarnation, NotAbove, Rewinds, Contradiction, AnotherOffer, WrongChecksum, WrongChunk}
 
-// Again reports whether only one message was refused, so that it should be requested again.
+// Again reports whether the reason concerns only one message and not the whole snapshot, so that
+// the receiver should request that message again.
 func (r Reason) Again() bool { return r == AnotherOffer || r == WrongChecksum || r == WrongChunk }
 
 // Refusal says why a snapshot is not sent or not accepted. Want and Got are the two values
@@ -62,7 +63,7 @@ func Refused(err error) (Reason, bool) {
 	return "", false
 }
 
-// Standing is the state of a replica that decides whether it may offer a snapshot.
+// Standing holds the facts about a replica that decide whether it may offer a snapshot.
 type Standing struct {
 	Suspect bool // it cannot prove that it holds all that it acknowledged
 	Serving bool // it has finished its recovery
@@ -83,7 +84,7 @@ func (s Standing) Check() error {
 	return nil
 }
 
-// Own is the receiver's state, with which an offer is compared.
+// Own is the receiver's state, with which an offered snapshot is compared.
 type Own struct {
 	Incarnation op.Incarnation
 	Committed   op.Number
@@ -96,8 +97,9 @@ type Own struct {
 	Defects defect.Set
 }
 
-// Fresh refuses a manifest that is not above the receiver's commit index, or that would move its
-// state backwards. It is called before the download and again before the commit.
+// Fresh refuses a snapshot that is not ahead of the receiver's commit index, or that would move the
+// receiver's state backwards. It is called before the download and again before the install is
+// committed.
 func (o *Own) Fresh(m *Manifest) error {
 	p, f := &m.Point, &o.Facts
 	switch {
@@ -135,9 +137,9 @@ func (m *Message) CheckOffer() error {
 	return nil
 }
 
-// A manifest is sent as one message, so it is limited to MaxManifest bytes. Each piece counts as
-// pieceBytes, each bookmark as bookmarkBytes, and the caller's data at its size. One GiB in 16
-// KiB segments uses half of the limit.
+// A manifest is sent as one message, so it is limited to MaxManifest bytes. Each piece (segment
+// file) counts as pieceBytes, each bookmark as bookmarkBytes, and the caller's data at its size.
+// One GiB in 16 KiB segments uses half of the limit.
 const (
 	MaxManifest = 4 << 20
 
@@ -166,7 +168,7 @@ func (m *Manifest) Check() error {
 	return nil
 }
 
-// check refuses a chunk of another offer, or one that was changed on its way.
+// check refuses a chunk that belongs to another snapshot offer, or that was altered in transit.
 func (c *Chunk) check(offer uint64) error {
 	if c.Offer != offer {
 		return &Refusal{AnotherOffer, "snapshot ID of the chunk", fmt.Sprintf("%016x", offer), fmt.Sprintf("%016x", c.Offer)}

@@ -133,7 +133,7 @@ func TestStanding(t *testing.T) {
 	require.ErrorIs(t, err, engine.ErrNoPoint, "a replica that holds nothing")
 }
 
-// Piece sizes whose sum overflows do not make Left report that nothing is missing.
+// If the file sizes in a manifest overflow when added up, Left must not report that nothing is missing.
 func TestLeftOfTooMuch(t *testing.T) {
 	m := sound()
 	m.Point.Pieces[0].Size, m.Point.Pieces[1].Size = 1<<62, 1<<62
@@ -221,8 +221,8 @@ func TestChunks(t *testing.T) {
 	})
 }
 
-// A changed payload in a chunk with a valid checksum is detected when its piece is complete, and
-// the piece is downloaded again.
+// A changed payload in a chunk with a valid checksum is detected once the whole segment file has
+// arrived, and that file is downloaded again.
 func TestPieceThatTurnsOutWrong(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		_, s, p, c := pulling(t, l, 3)
@@ -245,8 +245,8 @@ func TestPieceThatTurnsOutWrong(t *testing.T) {
 	})
 }
 
-// A chunk with a raised op number and a valid checksum is accepted, but the next one no longer
-// fits, so the piece is downloaded again.
+// A chunk whose op number was raised, with a valid checksum, is accepted. The next chunk then fails
+// to follow it, so the segment file is downloaded again.
 func TestChunkThatMakesTheRestWrong(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		_, s, p, c := pulling(t, l, 2)
@@ -271,8 +271,8 @@ func TestChunkThatMakesTheRestWrong(t *testing.T) {
 	})
 }
 
-// Arbitrary bytes as a manifest give a refusal or a download, never a panic. Equal manifests have
-// equal encodings.
+// Decoding arbitrary bytes as a manifest leads to a refusal or a download, never to a panic. Equal
+// manifests have equal encodings.
 func TestManifests(t *testing.T) {
 	encoded := sound().Encode()
 	rapid.Check(t, func(rt *rapid.T) {

@@ -61,8 +61,8 @@ func NewSender(o SenderOptions) *Sender {
 	return &Sender{o: o, left: o.Budget}
 }
 
-// Offer offers the last durable checkpoint of e, replacing any earlier offer to that receiver.
-// term returns the term of an op. The caller must first check Standing. Offer returns
+// Offer offers the last durable checkpoint of e, replacing any earlier offer to that receiver. term
+// returns the term of an op. The caller must first call Standing.Check. Offer returns
 // engine.ErrNoPoint if there is no checkpoint.
 func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64, error)) (*Manifest, error) {
 	held, err := e.Export()
@@ -84,10 +84,10 @@ func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64,
 	return m, nil
 }
 
-// Holds tells whether there is an offer for a receiver.
+// Holds reports whether a snapshot is on offer to the given receiver.
 func (s *Sender) Holds(to uint64) bool { return s.find(to) != nil }
 
-// Manifest is what is offered to a receiver, nil if nothing is.
+// Manifest returns the manifest of the snapshot offered to a receiver, or nil if there is none.
 func (s *Sender) Manifest(to uint64) *Manifest {
 	if x := s.find(to); x != nil {
 		return x.m
@@ -134,16 +134,16 @@ func (s *Sender) Work() bool {
 	return (s.o.Budget == 0 || s.left > 0) && slices.ContainsFunc(s.offers, (*offer).ready)
 }
 
-// Wake makes Next try the offers again that waited for the engine's store.
+// Wake makes Next retry the offers that were waiting for a read from the engine's message store.
 func (s *Sender) Wake() {
 	for _, x := range s.offers {
 		x.waiting = false
 	}
 }
 
-// Next returns the next message to send within the budget: a chunk, or a notice that an offer was
-// purged. A read failure ends the offer, which the receiver learns at its next request. The
-// returned error is a disk error or corruption.
+// Next returns the next message to send within this tick's byte budget: a chunk, or a notice that
+// the offered messages were purged. A read failure ends the offer, which the receiver learns at its
+// next request. The returned error is a disk error or corruption.
 func (s *Sender) Next() (to uint64, m *Message, err error) {
 	for i, x := range s.offers {
 		if !x.ready() || !s.Work() {
@@ -177,8 +177,8 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 	return 0, nil, nil
 }
 
-// Tick renews the budget, drops the offers that have been idle for too long, and returns their
-// receivers.
+// Tick renews the budget of bytes to send, drops the offers that have been idle for too long, and
+// returns their receivers.
 func (s *Sender) Tick() (dropped []uint64) {
 	s.left = s.o.Budget
 	for _, x := range slices.Clone(s.offers) {
@@ -190,8 +190,8 @@ func (s *Sender) Tick() (dropped []uint64) {
 	return dropped
 }
 
-// Drop ends the offer for a receiver, if there is one: it has installed it, or does
-// not want it any more.
+// Drop ends the snapshot offer to a receiver, if there is one. Call it when the receiver has
+// installed the snapshot or no longer wants it.
 func (s *Sender) Drop(to uint64) {
 	s.offers = slices.DeleteFunc(s.offers, func(x *offer) bool {
 		if x.to == to {

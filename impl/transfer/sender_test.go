@@ -96,7 +96,7 @@ func TestRequests(t *testing.T) {
 	require.False(t, s.Holds(other))
 }
 
-// TestBadNetwork: chunks that are lost, repeated and late do no harm.
+// TestBadNetwork checks that lost, repeated and late chunks do no harm.
 func TestBadNetwork(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		e := source(t, l, 0)
@@ -171,8 +171,9 @@ func purgeEndsTheOffer(t *testing.T, l layout) {
 	}
 }
 
-// If the sender has not applied up to its floor, the snapshot includes the floor and the previous
-// generation's state, and the receiver executes the remaining ops as the sender does.
+// In the reset-record design, a sender may have purged ops that it has not applied yet. Its
+// snapshot then includes the last purged op (the floor) and the state from before the purge, and
+// the receiver executes the remaining ops as the sender does.
 func TestFloorAboveTheState(t *testing.T) {
 	l := layouts[1]
 	e := source(t, l, 0)
@@ -196,8 +197,8 @@ func TestFloorAboveTheState(t *testing.T) {
 	require.EqualValues(t, 2, got.Facts().End)
 }
 
-// After a deletion at the sender, only chunks without deleted messages are sent. The receiver
-// reuses what it has for the offer that follows the next checkpoint.
+// After a deletion at the sender, only chunks without deleted messages are sent. When the sender
+// offers its next checkpoint, the receiver reuses the data that it already has.
 func TestDeletionAtTheSender(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		for _, c := range []struct {

@@ -59,7 +59,7 @@ func on(fs vfs.FS, replica uint32, at string, defects defect.Set) engine.Options
 	}
 }
 
-// history is ops from 2 on: an effect, or a purge.
+// history is a sequence of ops, numbered from 2. Each is an engine effect or a purge.
 type history []any
 
 // lives returns a history with two purges, bookmarks in each generation, and a start above 0.
@@ -107,8 +107,7 @@ func finish(t require.TestingT, task engine.Task) {
 	}
 }
 
-// applied opens the engine at a path and applies a history up to an op, with a
-// checkpoint there.
+// applied opens an engine, applies history h up to the given op, and writes a checkpoint there.
 func applied(t require.TestingT, l layout, o engine.Options, h history, last op.Number) engine.Engine {
 	e, err := l.open(o)
 	require.NoError(t, err)
@@ -135,7 +134,7 @@ func newDisk(t require.TestingT) *crashfs.Disk {
 	return d
 }
 
-// source is a replica that is up to date.
+// source returns the engine of an up-to-date replica, from which snapshots are sent.
 func source(t require.TestingT, l layout, defects defect.Set) engine.Engine {
 	return applied(t, l, on(newDisk(t).FS(), first, dir, defects), lives(), newerOp)
 }
@@ -198,7 +197,7 @@ func move(s *Sender, p *Pull, limit int) (bool, error) {
 	}
 }
 
-// install ends a pull, and commits it.
+// install finishes a snapshot download and commits the install.
 func install(p *Pull, fs vfs.FS, h home) error {
 	for done := false; !done; {
 		var err error

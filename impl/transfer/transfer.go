@@ -54,8 +54,8 @@ type Manifest struct {
 	Point engine.Point
 }
 
-// Request asks for consecutive chunks, starting at a byte offset of a piece and continuing into
-// later pieces.
+// Request asks for consecutive chunks of a snapshot. They start at a byte offset in one piece (a
+// segment file or part of one) and may continue into later pieces.
 type Request struct {
 	Offer  uint64
 	Piece  int
@@ -63,7 +63,8 @@ type Request struct {
 	Chunks int
 }
 
-// Chunk holds whole batches of one piece, in transfer format.
+// Chunk holds whole message batches from one piece of a snapshot (a segment file or part of one),
+// in transfer format.
 type Chunk struct {
 	Offer uint64
 	Piece int
@@ -72,7 +73,7 @@ type Chunk struct {
 	Sum   uint32 // CRC-32C of all of it
 }
 
-// Drop says that an offer is not served any more.
+// Drop tells the receiver that a snapshot is no longer on offer.
 type Drop struct{ Offer uint64 }
 
 // Message holds one of an offer, a request, a chunk or a drop. With an offer, ID is the
@@ -88,8 +89,8 @@ type Message struct {
 // Encode returns the manifest's encoding, which is the same on every replica with the same state.
 func (m *Manifest) Encode() []byte { return codec.Encode(m) }
 
-// DecodeManifest reads what Encode gave; from is for the error, which is a
-// *corrupt.Error or a *framed.VersionError. It may still contradict itself: see Check.
+// DecodeManifest parses what Encode returned. from names the source in errors, which are a
+// *corrupt.Error or a *framed.VersionError. The manifest may still be inconsistent; see Check.
 func DecodeManifest(from string, b []byte) (*Manifest, error) {
 	m := &Manifest{}
 	if err := codec.Decode(b, m); errors.Is(err, framed.ErrVersion) {
@@ -106,7 +107,7 @@ func (m *Manifest) ID() uint64 {
 	return binary.LittleEndian.Uint64(sum[:])
 }
 
-// Bytes returns the total size of the snapshot's pieces.
+// Bytes returns the total size of the snapshot's message data.
 func (m *Manifest) Bytes() (n int64) {
 	for i := range m.Point.Pieces {
 		n += m.Point.Pieces[i].Size
@@ -117,7 +118,7 @@ func (m *Manifest) Bytes() (n int64) {
 // Seal sets the checksum of a chunk.
 func (c *Chunk) Seal() { c.Sum = c.checksum() }
 
-// checksum of a chunk.
+// checksum computes the checksum of the chunk.
 func (c *Chunk) checksum() uint32 {
 	b := binary.LittleEndian.AppendUint64(nil, c.Offer)
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.Piece))

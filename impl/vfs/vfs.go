@@ -12,7 +12,7 @@ import (
 	"io/fs"
 )
 
-// Label names the step of an algorithm that makes a call.
+// Label names the step of an algorithm that makes a disk call, such as "journal.open.sync".
 type Label string
 
 // Sentinel errors. Implementations wrap them with the operation and the path.

@@ -38,7 +38,7 @@ func RunTransfer(t *testing.T, open Open, imp Import) {
 	}
 }
 
-// history fills a fixture with every kind of state that a snapshot must carry.
+// history fills the fixture with every kind of state that a snapshot must carry.
 func (b *bench) history() {
 	for i := range 6 {
 		b.append(1 + i%3)
@@ -56,7 +56,7 @@ func (b *bench) history() {
 	b.cut(8)
 }
 
-// export checkpoints the current state with extra, and exports it.
+// export writes a checkpoint with extra as the caller's data, and exports it as a snapshot.
 func (b *bench) export(extra string) engine.Export {
 	b.finish(b.e.Checkpoint([]byte(extra)))
 	x, err := b.e.Export()
@@ -95,7 +95,7 @@ func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	return false
 }
 
-// take imports a whole snapshot and opens it, with the journal of from.
+// take imports the whole snapshot x, copies the journal of the fixture from, and opens the engine.
 func (b *bench) take(imp Import, x engine.Export, from *bench) {
 	m := imp(b.importOptions(), x.Point())
 	require.NoError(b, m.Begin())

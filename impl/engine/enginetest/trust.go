@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// trusted fills a fixture, checkpoints it and reopens it, so that Open skips most segment files.
-// It returns the first skipped file.
+// trusted fills the fixture, checkpoints it and reopens it, so that Open skips reading most segment
+// files. It returns the path of the first skipped file.
 func (b *bench) trusted() string {
 	b.append(2)
 	b.purge(1)

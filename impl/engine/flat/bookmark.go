@@ -104,8 +104,8 @@ func (m *marks) lastOp() op.Number {
 	return n
 }
 
-// write sets or removes a bookmark as of v.op. It leaves a file that already has a later op
-// unchanged.
+// write sets or removes bookmark k as of op v.op. If the bookmark's file already records that op or
+// a later one, only the value in memory changes.
 func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) error {
 	i, ok := m.search(k)
 	x := &mark{key: k}
@@ -137,7 +137,7 @@ func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) erro
 	return nil
 }
 
-// latest is the newest version at or below op n.
+// latest returns the newest bookmark version in list that was written at or before op n.
 func latest(list []version, n op.Number) version {
 	var out version
 	for _, v := range list {
@@ -166,7 +166,7 @@ func (m *marks) sync() error {
 	return nil
 }
 
-// count is how many bookmarks there are as of op n.
+// count returns the number of bookmarks that exist as of op n.
 func (m *marks) count(n op.Number) uint32 {
 	var out uint32
 	for _, x := range m.list {

@@ -16,7 +16,8 @@ import (
 // defectIgnoreCorruptRecord treats a corrupt record as missing.
 func (o *Options) defectIgnoreCorruptRecord() bool { return o.Defects.Has(defect.DamagedRecordAbsent) }
 
-// defectWrongFloor forgets the floor, or takes that of a deleted partition of the same name.
+// defectWrongFloor falsifies the floor, the last op that the latest purge covers. It either clears
+// the floor or takes that of a deleted partition of the same name.
 func (e *Engine) defectWrongFloor() {
 	switch e.o.Defects {
 	case defect.FloorNotKept:
@@ -26,8 +27,9 @@ func (e *Engine) defectWrongFloor() {
 	}
 }
 
-// deletedPartitionFloor returns the highest floor of the earlier incarnations, whose
-// directories are <dir> for the first and <dir>-i<number> for the others.
+// deletedPartitionFloor returns the highest floor (the last op that a purge covers) stored by
+// deleted partitions of the same name. Their directories are <dir> for the first incarnation and
+// <dir>-i<number> for the others.
 func deletedPartitionFloor(o Options) (highest op.Number) {
 	first, _, _ := strings.Cut(o.Dir, "-i")
 	for i := o.Identity.Incarnation - 1; i > 0; i-- {
@@ -43,20 +45,23 @@ func deletedPartitionFloor(o Options) (highest op.Number) {
 
 // Purges.
 
-// defectResetAgain resets the messages again when only the cleanup of a purge is left.
+// defectResetAgain makes a retried purge remove the messages again, although only the removal of
+// bookmarks was left to do.
 func (e *Engine) defectResetAgain() bool { return e.o.Defects.Has(defect.RetryResetsAgain) }
 
-// defectCommitDuringCleanup allows a bookmark to be stored during the cleanup.
+// defectCommitDuringCleanup allows a bookmark to be stored while a purge is removing the bookmarks.
 func (e *Engine) defectCommitDuringCleanup() bool { return e.o.Defects.Has(defect.CommitDuringCleanup) }
 
-// defectCompleteFirst moves the completion before the two steps of the cleanup.
+// defectCompleteFirst records a purge as complete before it has unlinked the bookmark files and
+// fsynced their directories.
 func (t *wipe) defectCompleteFirst() {
 	if t.e.o.Defects.Has(defect.CompleteBeforeCleanup) {
 		t.steps = append(t.steps[:len(t.steps)-3], (*wipe).complete, (*wipe).unlinkBookmarks, (*wipe).syncBookmarks)
 	}
 }
 
-// defectAdvanceEarly advances the generation before the reset record is written.
+// defectAdvanceEarly advances the generation before purge.reset, the file that commits the purge,
+// is written.
 func (t *wipe) defectAdvanceEarly() {
 	if t.e.o.Defects.Has(defect.AdvancedOnFailure) {
 		t.e.facts.Generation = t.reset.generation
@@ -85,7 +90,8 @@ func (t *wipe) ignores(d defect.Set, err error) bool {
 
 // Snapshots.
 
-// defectKeepOwnFloor installs a snapshot with the receiver's floor.
+// defectKeepOwnFloor makes the receiver of a snapshot keep its own floor (the last op that its
+// latest purge covers) instead of taking the sender's.
 func (m *imported) defectKeepOwnFloor() {
 	if m.o.Defects.Has(defect.BoundaryNotRebased) && m.own.Boundary > 0 {
 		m.floor = m.own.Boundary

@@ -157,7 +157,8 @@ func (o *Options) segmentOptions(cp checkpoint) segment.Options {
 	}
 }
 
-// pending reports whether a purge has reset the messages but not yet removed the bookmarks.
+// pending records in the engine's facts that a purge has removed the messages but not yet the
+// bookmarks.
 func (e *Engine) pending() {
 	f := &e.facts
 	f.Pending = &engine.Marker{State: purge.Begun, Generation: f.Generation, Before: f.Settled, Incarnation: f.Incarnation, Boundary: f.Boundary}
@@ -206,8 +207,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// Apply implements engine.Engine. An op at or below the floor changes only the saved state of the
-// previous generation.
+// Apply implements engine.Engine. An op that the last purge covers (one at or below the floor)
+// changes only the saved state from before that purge.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
@@ -254,7 +255,8 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// setOld changes a bookmark of the previous generation; nil removes it.
+// setOld sets bookmark k to b in list, which holds the bookmarks from before the last purge. A nil
+// b removes the bookmark.
 func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []engine.BookmarkEntry {
 	kept := make([]engine.BookmarkEntry, 0, len(list)+1)
 	for _, x := range list {

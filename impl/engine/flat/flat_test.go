@@ -159,7 +159,8 @@ func TestBrokenOffBookmark(t *testing.T) {
 	}
 }
 
-// Open rejects a purge.gen record whose generation is above that of purge.reset.
+// Open fails if the file purge.gen, which records a completed purge, has a higher generation than
+// purge.reset, which a purge writes first.
 func TestCompletionAboveReset(t *testing.T) {
 	d, _ := filled(t)
 	o := options(d)
@@ -168,8 +169,8 @@ func TestCompletionAboveReset(t *testing.T) {
 	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 }
 
-// Corruption of any byte that Proved lists is detected, whichever unsynced writes a power loss
-// drops. Proved lists no bookmarks.
+// Proved lists the bytes that are known to be durable. Corruption of any of them is detected,
+// whichever unsynced writes a power loss drops. The list includes no bookmarks.
 func TestProved(t *testing.T) {
 	d, e := filled(t)
 	finish(t, e.Purge(9, 1, nil))

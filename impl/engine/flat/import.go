@@ -30,8 +30,8 @@ type imported struct {
 //	checkpoint                   a record
 //	purge.reset, purge.gen       records, if there was a purge
 //
-// The sender's floor replaces the receiver's, because the snapshot was built from the sender's
-// ops.
+// The sender's floor (the last op that its latest purge covers) replaces the receiver's, because
+// the snapshot was built from the sender's ops.
 func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Import {
 	return func(o engine.ImportOptions, p *engine.Point) engine.Import {
 		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{

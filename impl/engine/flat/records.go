@@ -183,8 +183,8 @@ func (o *Options) write(label vfs.Label, file string, value []byte) error {
 	return record.Write(o.FS, label, file, o.Identity, value)
 }
 
-// DropFloor resets the floor in purge.reset to 0, if that record exists. The engine must not be
-// open.
+// DropFloor resets the floor (the last op that the latest purge covers) to 0 in the file
+// purge.reset, if that file exists. The engine must not be open.
 func DropFloor(o Options) error {
 	r, err := readReset(&o)
 	if err != nil || r.floor == 0 {

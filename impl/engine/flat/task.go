@@ -110,8 +110,9 @@ type wipe struct {
 	kind  op.ConsumerKind // whose folder is synced next
 }
 
-// Purge implements engine.Engine. n is the floor: ops at or below it have no effect in generation
-// g, even if they are not yet applied. Repeating the purge of a generation keeps its first floor.
+// Purge implements engine.Engine. Ops up to n, which is called the floor, have no effect in the new
+// generation g, even if they are not yet applied. Repeating the purge of a generation keeps the
+// floor of the first attempt.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()

@@ -6,8 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// EstimateBytes estimates the size of the batches of a log that end in (after, upTo]. It assumes
-// that all their records are as large as the first ones that are left.
+// EstimateBytes estimates the size of those batches of a log whose end offset is in (after, upTo].
+// It assumes that all their records are as large as the first remaining ones.
 func EstimateBytes(ctx context.Context, s Store, log string, after, upTo op.Offset) (int64, error) {
 	if after >= upTo {
 		return 0, nil

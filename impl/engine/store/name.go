@@ -24,7 +24,8 @@ func (n Name) String() string {
 	return fmt.Sprintf(nameFormat, n.Cluster, n.Replica, n.Partition, n.Incarnation, n.Directory, n.Generation)
 }
 
-// Prefix is common to all logs of the same identity, and to no others.
+// Prefix returns the name prefix that all logs of this replica and incarnation share, and no other
+// log has.
 func (n Name) Prefix() string {
 	return fmt.Sprintf("c%x-r%d-p%d-i%d-", n.Cluster, n.Replica, n.Partition, n.Incarnation)
 }

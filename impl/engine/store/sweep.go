@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// sweepChunk is the limit of each Drop of Sweep. After a failure it is divided by sweepShrink, in
-// case the chunk was too large for the database.
+// sweepChunk is the most rows, keys or objects that Sweep removes in one call of Drop. After a
+// failure the limit is divided by sweepShrink, in case the call was too large for the database.
 const sweepChunk, sweepShrink = 512, 8
 
 // Sweep drops one machine's logs of deleted partitions and of earlier incarnations. It calls
@@ -19,8 +19,8 @@ func Sweep(ctx context.Context, s Store, cluster uint64, machine int, keep func(
 	return SweepWatched(ctx, s, cluster, machine, keep, nil)
 }
 
-// SweepWatched is Sweep, and tells left, unless that is nil, an estimate of the bytes that remain.
-// The estimate costs calls, so it is made only once a log needs a second chunk.
+// SweepWatched is like Sweep, but also calls left, if not nil, with an estimate of the bytes still
+// to be removed. Estimating costs store calls, so it begins only once a log needs a second Drop.
 func SweepWatched(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool, left func(bytes int64)) error {
 	logs, err := s.Logs(ctx, fmt.Sprintf("c%x-r%d-", cluster, machine))
 	if err != nil {
@@ -56,7 +56,8 @@ func SweepWatched(ctx context.Context, s Store, cluster uint64, machine int, kee
 	return nil
 }
 
-// estimateLogs returns the sums of the sizes of logs[i:], for each i from first on, or nil after an error.
+// estimateLogs returns, at each index i from first on, the estimated total size of logs[i:]. It
+// returns nil after an error.
 func estimateLogs(ctx context.Context, s Store, logs []string, first int) []int64 {
 	sums := make([]int64, len(logs)+1)
 	for i := len(logs) - 1; i >= first; i-- {

@@ -28,7 +28,7 @@ func effect(e *Engine, n op.Number) Effect {
 	return Effect{Kind: Append, Payloads: []op.Payload{"a payload of about forty bytes, as clients"}, Timestamp: op.Timestamp(n)}
 }
 
-// BenchmarkApply materializes ops, with a checkpoint and a reclaim every 1000.
+// BenchmarkApply measures applying ops to the engine, with a checkpoint and a Reclaim every 1000 ops.
 func BenchmarkApply(b *testing.B) {
 	e := benchOpen(b, crashfs.New())
 	b.ReportAllocs()

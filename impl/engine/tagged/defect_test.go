@@ -100,8 +100,8 @@ func TestMarkerNoDirSyncTakesTheCompletionBack(t *testing.T) {
 	}
 }
 
-// With the defect, a crash can leave a completed marker without its generation's directory, so
-// Open fails.
+// With the injected bug, a crash can leave a purge marked as complete although the new generation's
+// directory does not exist, so Open fails.
 func TestCompleteEarlyNamesNoFolder(t *testing.T) {
 	for _, defects := range []defect.Set{0, defect.CompleteEarly} {
 		d := crashfs.New()

@@ -17,8 +17,8 @@ import (
 
 // Startup.
 
-// defectDiscardCheckpoint empties a generation that a purge began, so that the whole journal
-// is replayed into it. Without the defect it returns cp.
+// defectDiscardCheckpoint discards, at startup, everything stored since the last purge, so that the
+// whole journal is replayed into the current generation. With the defect off it returns cp.
 func defectDiscardCheckpoint(o engine.Options, cp checkpoint, m engine.Marker) (checkpoint, error) {
 	if !o.Defects.Has(defect.ReplayBelowBoundary) || m.State != purge.Complete {
 		return cp, nil
@@ -33,7 +33,7 @@ func defectDiscardCheckpoint(o engine.Options, cp checkpoint, m engine.Marker) (
 	return cp, writeCheckpoint(o.FS, "engine.open.forget", o.Dir, o.Identity, &cp)
 }
 
-// defectReplayPurgedOps lets that replay apply the ops below the boundary too.
+// defectReplayPurgedOps makes journal replay at startup also apply the ops from before the last purge.
 func (e *Engine) defectReplayPurgedOps(m engine.Marker) {
 	if e.o.Defects.Has(defect.ReplayBelowBoundary) && m.State == purge.Complete {
 		e.skip = 0
@@ -112,10 +112,11 @@ func loadDeletedBookmarks(o engine.Options, applied op.Number, into *bookmark.Lo
 
 // Deleting records.
 
-// defectStartFromRecords reports whether Facts returns factsFromRecords.
+// defectStartFromRecords reports whether Facts wrongly takes the start offset from the first stored
+// batch.
 func (e *Engine) defectStartFromRecords() bool { return e.o.Defects.Has(defect.EarliestFromRecords) }
 
-// factsFromRecords takes the start offset from the first stored batch.
+// factsFromRecords returns the engine's facts, but with the start offset of the first stored batch.
 func (e *Engine) factsFromRecords() engine.Facts {
 	f := e.facts
 	if base, _, ok := e.msgs.BatchAt(f.Start); ok {
@@ -124,8 +125,8 @@ func (e *Engine) factsFromRecords() engine.Facts {
 	return f
 }
 
-// defectDeleteTooMuch follows a deletion of records: it deletes the rest of the batch, or
-// moves every bookmark to the last message.
+// defectDeleteTooMuch runs after a deletion of records. It wrongly deletes the rest of the batch
+// that contains the cutoff, or moves every bookmark to the last message.
 func (e *Engine) defectDeleteTooMuch(kind engine.EffectKind) {
 	if kind != engine.Advance {
 		return
@@ -143,7 +144,8 @@ func (e *Engine) defectDeleteTooMuch(kind engine.EffectKind) {
 	}
 }
 
-// defectKeepLeftovers does not reclaim what startup found until the next purge or deletion.
+// defectKeepLeftovers leaves the obsolete files that startup found on disk until the next purge or
+// deletion.
 func (e *Engine) defectKeepLeftovers() bool {
 	return e.o.Defects.Has(defect.ReclaimNotResumed) && e.facts.Generation == e.opened.Generation && e.facts.Start == e.opened.Start
 }
@@ -157,24 +159,26 @@ func (t *Task) defectSkipMessageSync() {
 	}
 }
 
-// defectLocalBoundary takes the end of the local journal as the boundary.
+// defectLocalBoundary makes a purge cover every op in the local journal, instead of ending at the
+// purge's own op.
 func (t *Task) defectLocalBoundary() {
 	if t.e.o.Defects.Has(defect.LocalBoundary) {
 		t.marker.Boundary = max(t.marker.Boundary, t.e.o.HighestOp())
 	}
 }
 
-// defectSkipMarkerDirSync does not make the rename of a marker durable.
+// defectSkipMarkerDirSync skips the directory fsync after the purge marker is renamed into place.
 func (e *Engine) defectSkipMarkerDirSync() bool { return e.o.Defects.Has(defect.MarkerNoDirSync) }
 
-// defectStartOver recreates the new generation's directory after a failed write of the marker.
+// defectStartOver recreates the new generation's directory after the write of the purge's
+// completion marker has failed, although that marker may already be on disk.
 func (t *Task) defectStartOver() {
 	if t.e.o.Defects.Has(defect.CompletionStartedOver) {
 		t.next = (*Task).change
 	}
 }
 
-// defectCompleteEarly makes completeEarly the next step of a purge.
+// defectCompleteEarly makes a purge record its completion before it creates the new generation.
 func (t *Task) defectCompleteEarly() {
 	if t.e.o.Defects.Has(defect.CompleteEarly) {
 		t.next = (*Task).completeEarly
@@ -196,8 +200,8 @@ func (t *Task) completeEarly() (bool, observe.Action, error) {
 
 // Snapshots.
 
-// defectKeepOldGenerations delays the removal of purged generations. That is legal, and gives
-// defectAddOldBookmarks something to find.
+// defectKeepOldGenerations delays the removal of purged generations. That alone is harmless, but it
+// leaves old bookmarks on disk for defectAddOldBookmarks to put into a snapshot.
 func (e *Engine) defectKeepOldGenerations() bool {
 	return e.o.Defects.Has(defect.OldGenerationBookmarksTransferred)
 }
@@ -235,14 +239,15 @@ func (e *Engine) defectAddOldBookmarks(marks []engine.BookmarkEntry) ([]engine.B
 	return marks, err
 }
 
-// defectSendDeleted ignores deletions since the snapshot was offered.
+// defectSendDeleted lets a snapshot send messages that were deleted after it was offered.
 func (x *export) defectSendDeleted(start *op.Offset) {
 	if x.e.o.Defects.Has(defect.DeletedTravels) {
 		*start = 0
 	}
 }
 
-// defectKeepOwnBoundary installs a snapshot with the receiver's boundary.
+// defectKeepOwnBoundary makes the receiver of a snapshot keep the op number of its own last purge
+// instead of taking the sender's.
 func (m *imported) defectKeepOwnBoundary() {
 	if m.o.Defects.Has(defect.BoundaryNotRebased) && m.o.Own.Boundary > 0 {
 		m.cp.Boundary = m.o.Own.Boundary

@@ -86,8 +86,8 @@ func (e *Engine) Bookmark(k op.Key) (op.Position, bool) { return e.marks.Get(k) 
 // Bookmarks lists all bookmarks by key.
 func (e *Engine) Bookmarks() []engine.BookmarkEntry { return e.marks.All() }
 
-// Read returns at most max records from an offset on, from disk. An offset
-// outside of start and end is a *RangeError, whatever the disk still holds.
+// Read returns at most max records from disk, beginning at the offset from. An offset outside the
+// range from the start to the end offset gives a *RangeError, even if the disk still holds it.
 func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
 	return e.ReadBytes(from, max, 0)
 }
@@ -105,8 +105,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.msgs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// MarkerMismatchError means that ops were committed past the boundary of a
-// purge that had begun, and the op at the boundary was not that purge.
+// MarkerMismatchError means that the marker of an unfinished purge names an op as that purge, but
+// the op that was committed with this number is something else.
 type MarkerMismatchError struct {
 	Want engine.Marker
 	Got  op.Number
@@ -116,7 +116,7 @@ func (e *MarkerMismatchError) Error() string {
 	return fmt.Sprintf("engine: marker %v is not finished: want the purge at op %d, got op %d", e.Want, e.Want.Boundary, e.Got)
 }
 
-// Apply materializes op n, which must be the one after Applied. After an error
+// Apply stores the effect of op n, which must directly follow the last applied op. After an error
 // nothing has changed.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts

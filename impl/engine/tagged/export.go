@@ -56,7 +56,8 @@ func (x *export) deletedSince() error {
 	return fmt.Errorf("%w: records were deleted since the checkpoint of op %d (start offset %d, now %d)", engine.ErrNoPoint, cp.Applied, cp.Start, x.e.facts.Start)
 }
 
-// findSegments returns the pieces of the checkpoint in segment files, and prepares to read them.
+// findSegments returns the segment files, or parts of them, that hold the exported checkpoint's
+// messages, and prepares to read them.
 func (x *export) findSegments() ([]segment.Piece, error) {
 	e, cp := x.e, &x.e.cp
 	sources, known, err := e.msgs.segs.Pieces(cp.Start, e.mark.segs)
@@ -74,7 +75,7 @@ func (x *export) findSegments() ([]segment.Piece, error) {
 	return segment.Travelling(sources), nil
 }
 
-// findStored is findSegments for a store.
+// findStored is like findSegments, for messages that are kept in a database instead of segment files.
 func (x *export) findStored() (pieces []segment.Piece, err error) {
 	e, cp := x.e, &x.e.cp
 	if cp.Start < cp.End {

@@ -107,9 +107,9 @@ func (f Factory) writeBinding(o engine.Options, directory uint64) error {
 	return record.Write(o.FS, "engine.store", bindingFile(o.Dir), o.Identity, codec.Encode(&binding{Kind: f.Kind, Directory: directory}))
 }
 
-// bind checks that a data directory belongs to this kind of storage, and returns its ID in the
-// store. found says whether cp was read from the disk. With a store there always is a checkpoint
-// afterwards, and its flag keeps an engine with segment files out.
+// bind checks that a data directory was created for this kind of storage, and returns the directory's
+// ID in the store. found says whether the checkpoint cp was read from disk. With a store, bind leaves a
+// checkpoint on disk whose InStore flag makes an engine with segment files refuse the directory.
 func (f Factory) bind(o engine.Options, cp *checkpoint, found bool) (directory uint64, err error) {
 	if f.Store == nil && !cp.InStore {
 		return 0, nil
@@ -178,7 +178,7 @@ func (f Factory) startOver(o engine.Options) error {
 
 func newDirectory(o engine.Options) uint64 { return max(o.Store.NewID(), 2) }
 
-// logOptions describes the log of a checkpoint's generation.
+// logOptions returns the options for opening the store's log for the generation of checkpoint cp.
 func (f Factory) logOptions(o engine.Options, directory uint64, cp *checkpoint) storelog.Options {
 	lo := storelog.Options{
 		Store: f.Store, Name: store.Name{Identity: o.Identity, Directory: directory, Generation: cp.Generation},

@@ -14,7 +14,8 @@ type messageStore struct {
 	log  *storelog.Log
 }
 
-// messageLog is what segment files and a store do alike. Package segment documents the methods.
+// messageLog holds the methods that segment files and a log in a database have in common. Package
+// segment documents them.
 type messageLog interface {
 	Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error
 	ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error)
@@ -51,8 +52,8 @@ func (m *messageStore) now() mark {
 	return mark{segs: m.segs.Mark()}
 }
 
-// found returns the mark of the checkpoint that the messages were opened with. It is called
-// before any op is applied.
+// found returns the state of the messages as of the checkpoint from which they were opened. It must
+// be called before any op is applied.
 func (m *messageStore) found() mark {
 	if m.log != nil {
 		return m.now()

@@ -113,7 +113,7 @@ func byTime(t require.TestingT, e *Engine) {
 	}
 }
 
-// script builds ops with the state after each; index 0 is op 2.
+// script builds a sequence of test ops, and records the expected state after each. Index 0 is op 2.
 type script struct {
 	steps  []step
 	states []state  // states[i] is before steps[i]
@@ -210,8 +210,8 @@ func (v *driver) check() {
 	}
 }
 
-// run applies the script from where the engine is up to op last, with a step of
-// a checkpoint or a reclaim after each op.
+// run applies the script's remaining ops up to op last. After each op it takes one step of a
+// checkpoint or of removing obsolete files.
 func (v *driver) run(last op.Number) error {
 	for v.e.Facts().Applied < last {
 		n := v.e.Facts().Applied + 1
@@ -275,7 +275,7 @@ func (v *driver) finishTask() error {
 	return nil
 }
 
-// folders lists generations on the disk.
+// folders lists the generations that have a directory on the disk.
 func (v *driver) folders() []op.Generation {
 	g, err := purge.Folders(v.d.FS(), "p0")
 	require.NoError(v.t, err)

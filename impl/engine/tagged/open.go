@@ -130,7 +130,7 @@ func bookmarkOptions(o engine.Options, cp *checkpoint) bookmark.Options {
 	}
 }
 
-// use sets the engine's facts from a checkpoint.
+// use sets the engine's summary of the partition's state (Facts) from checkpoint cp.
 func (e *Engine) use(cp *checkpoint) {
 	e.cp = *cp
 	f := &e.facts

@@ -21,9 +21,9 @@ type Task struct {
 	marker   engine.Marker // of a purge
 }
 
-// Step performs the next step; did names it if it is traced. After an error nothing has changed
-// and Step may be retried. After a failed fsync it fails until the engine is reopened, because a
-// repeated fsync may falsely succeed.
+// Step performs the task's next step. did is the step's name in traces, if it has one. After an
+// error nothing has changed and Step may be retried. After a failed fsync, however, Step fails
+// until the engine is reopened, because a repeated fsync may falsely succeed.
 func (t *Task) Step() (done bool, did observe.Action, err error) { return t.next(t) }
 
 // Checkpoint begins to make the current state durable, together with extra, which the caller must
@@ -114,10 +114,9 @@ func (t *Task) record() (bool, observe.Action, error) {
 	return true, "Checkpoint", nil
 }
 
-// Purge begins the purge of op n, which starts generation g: every op below n is
-// materialized. extra goes into the checkpoint of the new generation and must
-// not change. Its steps are PurgeBegin, PurgeSwitch and PurgeComplete; the last
-// one applies n.
+// Purge begins the purge that op n requests, which starts generation g. Every earlier op must have
+// been applied. extra goes into the new generation's checkpoint and must not be modified. The
+// task's steps are PurgeBegin, PurgeSwitch and PurgeComplete; the last one applies op n.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	if n != f.Applied+1 && n != f.Applied {
@@ -197,7 +196,7 @@ func (t *Task) complete() (bool, observe.Action, error) {
 	return true, "PurgeComplete", nil
 }
 
-// writeMarker makes a marker durable.
+// writeMarker durably writes m, the record of a purge's progress.
 func (e *Engine) writeMarker(m engine.Marker) error {
 	if e.defectSkipMarkerDirSync() {
 		return purge.WriteLoose(e.o.FS, e.o.Dir, e.o.Identity, m)

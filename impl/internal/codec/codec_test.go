@@ -8,7 +8,7 @@ import (
 	"purgelab/impl/framed"
 )
 
-// The library's default limit is 131,072 elements.
+// Decode accepts arrays that are longer than the CBOR library's default limit of 131,072 elements.
 func TestLargeValuesDecode(t *testing.T) {
 	type value struct {
 		List  []string

@@ -71,8 +71,8 @@ func BenchmarkPowerLoss(b *testing.B) {
 	}
 }
 
-// TestMemory: a disk takes at most about twice the bytes of its files, synced or
-// not.
+// TestMemory checks that a Disk uses at most about twice as much memory as its files hold, synced
+// or not.
 func TestMemory(t *testing.T) {
 	for _, sync := range []bool{true, false} {
 		var before, after runtime.MemStats

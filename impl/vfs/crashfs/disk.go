@@ -38,7 +38,8 @@ import (
 // Sector is the largest piece of a write that survives a power loss as a whole.
 const Sector = 512
 
-// Action is what an armed hook decides for one mutating call.
+// Action is the decision of the hook given to Arm: whether and when a mutating disk call crashes
+// the machine.
 type Action uint8
 
 const (
@@ -64,7 +65,7 @@ type Disk struct {
 	calls   []Call
 }
 
-// Call is one mutating call that had its effect or was stopped by the hook.
+// Call records one mutating disk call, whether it took effect or the crash hook stopped it.
 type Call struct {
 	Label  vfs.Label
 	Op     string // create, rename, remove, mkdir, link, syncdir, write, sync, truncate
@@ -102,8 +103,8 @@ func (d *Disk) node(dir bool) *node {
 // FS returns the file system for a process that starts now. It stops working at the next crash.
 func (d *Disk) FS() vfs.FS { return &files{d: d, boot: d.boot} }
 
-// Arm makes hook decide about each mutating call from now on; nil disarms. The
-// hook must not call the disk.
+// Arm installs a hook that decides, for each mutating call from now on, whether the machine crashes
+// there. nil removes the hook. The hook must not call the disk.
 func (d *Disk) Arm(hook func(label vfs.Label, path string) Action) { d.hook = hook }
 
 // Watch calls f before each mutating call from now on; nil stops that. f may Clone the
@@ -126,8 +127,8 @@ func (d *Disk) ProcessCrash() {
 	d.crashed = false
 }
 
-// before is called at the start of every mutating call, and consults the crash hook. If it
-// succeeds, the call must perform its change and return the result of after.
+// before is called at the start of every mutating call, and consults the crash hook. If it succeeds,
+// the call must perform its change and then call the returned function after, and return its result.
 func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 	if d.crashed || boot != d.boot {
 		return nil, d.fail(c, vfs.ErrCrashed)

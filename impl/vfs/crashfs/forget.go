@@ -23,8 +23,8 @@ const (
 	kept                  // stable, but kept in the list because an earlier one is lost
 )
 
-// or returns a function that decides whether a change survives: by its fate if it has one, and
-// otherwise by draw.
+// or returns a function that decides whether an unsynced change survives a power loss. If f has
+// already fixed the outcome, the function returns that; otherwise it calls draw.
 func (f fate) or(draw func(i int) bool) func(i int) bool {
 	switch f {
 	case lost:
@@ -35,8 +35,8 @@ func (f fate) or(draw func(i int) bool) func(i int) bool {
 	return draw
 }
 
-// syncRest syncs a file or directory on which an earlier fsync failed. The changes that were lost
-// then stay unsynced.
+// syncRest fsyncs a file or directory on which an earlier fsync failed. The changes that the failed
+// fsync dropped remain non-durable.
 func (n *node) syncRest() {
 	for i := range n.pending {
 		if n.pending[i].fate == undecided {
@@ -50,7 +50,7 @@ func (n *node) syncRest() {
 	}
 }
 
-// Forgetter is a vfs.File whose unsynced changes can be made to be lost.
+// Forgetter is a vfs.File that can be told to lose its unsynced changes, as after a failed fsync.
 type Forgetter interface {
 	vfs.File
 	// Forget makes the next power loss drop the unsynced changes. Evict drops them at once.

@@ -15,7 +15,7 @@ type Change struct {
 	Offset, End int64
 }
 
-// Names tells whether it is a change of names.
+// Names reports whether c changes a directory entry, as opposed to a file's data or length.
 func (c Change) Names() bool { return c.From != "" || c.To != "" }
 
 // PowerLossKeeping is PowerLoss, with keep deciding whether each change survives. For a write it

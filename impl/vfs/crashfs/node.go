@@ -24,7 +24,7 @@ type node struct {
 	listed  string // the name under which List last showed it, with its slash
 }
 
-// undo takes back one change of a file's bytes or length.
+// undo holds what is needed to revert one unsynced change to a file's bytes or length.
 type undo struct {
 	off   int64  // where old goes; of a truncation, the new size
 	n     int64  // bytes written; 0 of a truncation
@@ -40,8 +40,8 @@ type entry struct {
 	n    *node
 }
 
-// nameOp is one change to the names in a directory: it removes from and points to at n. Either
-// name may be empty.
+// nameOp is one change to a directory: it removes the name "from", and binds the name "to" to node
+// n. Either name may be empty.
 type nameOp struct {
 	from, to string
 	n        *node
@@ -50,10 +50,11 @@ type nameOp struct {
 	fate fate
 }
 
-// decision is the shared outcome of the two halves of a rename between directories.
+// decision records whether a rename between directories survives a power loss. The changes to both
+// directories share it.
 type decision struct{ made, keep bool }
 
-// write changes the cache and remembers how to take that back.
+// write changes the file's cached contents and records how to revert the change at a power loss.
 func (n *node) write(p []byte, off int64) {
 	if len(p) == 0 {
 		return
@@ -112,7 +113,7 @@ func (n *node) resize(size int64) {
 	n.data = grown
 }
 
-// sync makes what the cache shows stable.
+// sync makes the file's cached contents durable.
 func (n *node) sync() {
 	if n.lost {
 		n.syncRest()
@@ -126,7 +127,7 @@ func (n *node) sync() {
 	n.undo = n.undo[:0]
 }
 
-// syncNames makes the names of a directory stable.
+// syncNames makes the entries of a directory durable.
 func (n *node) syncNames() {
 	if n.lost {
 		n.syncRest()
@@ -143,7 +144,7 @@ func (n *node) change(op nameOp) {
 	n.pending = append(n.pending, op)
 }
 
-// apply makes the change in a list of names.
+// apply returns the directory entries in names with this change applied.
 func (op nameOp) apply(names []entry) []entry {
 	if op.from != "" {
 		if i, found := search(names, op.from); found {

@@ -103,8 +103,8 @@ func (n *node) keepBytes(draw func(i int) bool) {
 	n.undo, n.lost = nil, false
 }
 
-// rewind takes all changes back, newest first, so that data is the stable
-// image, and returns what each of them had written.
+// rewind reverts all unsynced changes, newest first, so that n.data holds the durable contents. It
+// returns the bytes that each change had written.
 func (n *node) rewind() [][]byte {
 	written := make([][]byte, len(n.undo))
 	for i := len(n.undo) - 1; i >= 0; i-- {
@@ -172,8 +172,8 @@ func (d *Disk) reachable() []*node {
 	return out
 }
 
-// Digest hashes the whole disk as the cache shows it, with the number of
-// unsynced changes of every file and directory.
+// Digest hashes the disk's current contents, including unsynced data, and the number of unsynced
+// changes of every file and directory.
 func (d *Disk) Digest() uint64 {
 	h := xxhash.New()
 	var num [8]byte

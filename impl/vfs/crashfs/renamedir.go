@@ -37,7 +37,7 @@ func (d *Disk) RenameDir(from, to string) error {
 	return after()
 }
 
-// move renames n. The two halves of a move between directories share one draw.
+// move renames n. For a move between directories, a power loss keeps the changes to both or to neither.
 func move(source *node, from string, destination *node, to string, n *node) {
 	if source == destination {
 		source.change(nameOp{from: from, to: to, n: n})

@@ -109,7 +109,7 @@ func (f *files) SyncDir(label vfs.Label, path string) error {
 	return f.under.SyncDir(label, path)
 }
 
-// ForgetNames passes on to the file system below, so that wrappers compose.
+// ForgetNames forwards the call to the wrapped file system, so that wrappers can be stacked.
 func (f *files) ForgetNames(path string) error {
 	if u, ok := f.under.(interface{ ForgetNames(string) error }); ok {
 		return u.ForgetNames(path)
@@ -246,7 +246,7 @@ type forgetter interface {
 	Evict() error
 }
 
-// Forget passes on to the file below, so that wrappers compose.
+// Forget forwards the call to the wrapped file, so that wrappers can be stacked.
 func (f *file) Forget() error {
 	if u, ok := f.under.(forgetter); ok {
 		return u.Forget()
@@ -254,7 +254,7 @@ func (f *file) Forget() error {
 	return ErrCannotForget
 }
 
-// Evict passes on to the file below.
+// Evict forwards the call to the wrapped file.
 func (f *file) Evict() error {
 	if u, ok := f.under.(forgetter); ok {
 		return u.Evict()

@@ -69,10 +69,10 @@ const (
 	StaleRead   Action = "stale-read"
 )
 
-// mutating are the calls that change the disk and carry a label.
+// mutating lists the calls that change the disk and carry a label.
 var mutating = []string{"create", "rename", "remove", "mkdir", "link", "syncdir", "write", "sync", "truncate"}
 
-// fits lists the calls that an action can break.
+// fits maps each fault action to the kinds of disk call that it can affect.
 var fits = map[Action][]string{
 	FailBefore:  append([]string{"open", "read", "list"}, mutating...),
 	FailAfter:   mutating,
@@ -87,10 +87,10 @@ var fits = map[Action][]string{
 	StaleRead:   {"read"},
 }
 
-// Actions in the order of the package comment.
+// Actions lists all fault actions, in the order of the package comment.
 var Actions = []Action{FailBefore, FailAfter, NoSpace, ShortWrite, SyncForget, SyncEvict, NamesForget, DropWrite, Misdirect, BitFlip, StaleRead}
 
-// Rule says which calls break, and how.
+// Rule says which disk calls get an injected fault, and which fault.
 type Rule struct {
 	Action Action
 	Op     string // empty: all that the action fits
@@ -150,7 +150,7 @@ func (r Rule) String() string {
 	return strings.Join(out, " ")
 }
 
-// Parse reads one rule. An error names the column, from 1.
+// Parse parses one rule. An error gives the column of the problem, counted from 1.
 func Parse(line string) (Rule, error) {
 	var r Rule
 	at := 0
@@ -215,7 +215,7 @@ func legal(pattern string) bool {
 	return err == nil
 }
 
-// Matches tells whether a call is one of those that the rule counts.
+// Matches reports whether the rule applies to a disk call with this operation, label and file.
 func (r *Rule) Matches(op, label, file string) bool {
 	if r.Op != "" && r.Op != op || !slices.Contains(fits[r.Action], op) || !strings.HasPrefix(label, r.Label) {
 		return false

@@ -10,7 +10,7 @@ import (
 // ErrInjected matches every error that a rule makes.
 var ErrInjected = errors.New("injected fault")
 
-// Error is a call that a rule broke.
+// Error describes a fault that a rule injected into a disk call.
 type Error struct {
 	Rule  Rule
 	Op    string
@@ -56,7 +56,7 @@ func NewSet(rules ...Rule) *Set {
 	return s
 }
 
-// Add arms more rules; they count from now on.
+// Add adds rules to the set. They count matching calls from now on.
 func (s *Set) Add(rules ...Rule) {
 	for _, r := range rules {
 		s.rules = append(s.rules, counted{Rule: r})
@@ -66,7 +66,7 @@ func (s *Set) Add(rules ...Rule) {
 // Clear drops all rules.
 func (s *Set) Clear() { s.rules = nil }
 
-// Drop takes one rule back; the others go on counting.
+// Drop removes one rule. The others keep their call counts.
 func (s *Set) Drop(r Rule) {
 	for i := range s.rules {
 		if s.rules[i].Rule == r {
@@ -76,7 +76,7 @@ func (s *Set) Drop(r Rule) {
 	}
 }
 
-// Rules as they were added.
+// Rules returns the rules as they were added.
 func (s *Set) Rules() []Rule {
 	var out []Rule
 	for _, c := range s.rules {
@@ -85,7 +85,7 @@ func (s *Set) Rules() []Rule {
 	return out
 }
 
-// Hits is how many calls broke.
+// Hits returns the number of calls into which a fault was injected.
 func (s *Set) Hits() int { return s.hits }
 
 // Wrap returns a file system that injects the set's faults into under.
@@ -113,7 +113,8 @@ func (s *Set) due(op string, label vfs.Label, path string) *Error {
 	return hit
 }
 
-// remembers tells whether writes must be kept for a stale read.
+// remembers reports whether overwritten data must be saved, because a rule may later inject a stale
+// read.
 func (s *Set) remembers() bool {
 	for i := range s.rules {
 		if s.rules[i].Action == StaleRead {

@@ -22,8 +22,8 @@ type gathering struct {
 	open  map[string][]*file
 }
 
-// New buffers up to limit bytes for each open file whose path which accepts. Only one handle of a
-// file may write at a time.
+// New returns a file system that buffers up to limit appended bytes for each open file, if
+// which(path) is true. Only one handle of a file may write at a time.
 func New(fs vfs.FS, limit int, which func(path string) bool) vfs.FS {
 	return &gathering{fs, limit, which, map[string][]*file{}}
 }

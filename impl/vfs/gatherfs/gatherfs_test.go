@@ -72,7 +72,7 @@ func TestLikeAPlainFile(t *testing.T) {
 	})
 }
 
-// TestSyncedIsDurable: bytes that were appended and synced survive a loss of power.
+// TestSyncedIsDurable checks that bytes that were appended and fsynced survive a power loss.
 func TestSyncedIsDurable(t *testing.T) {
 	d := crashfs.New()
 	f, err := New(d.FS(), 1000, gathered).Create("t", "seg-1")

@@ -12,7 +12,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// The kernel produces these errors, and package os gives them three different types.
+// This test uses real kernel errors, which package os reports as three different Go types. All must
+// be classified as I/O errors.
 func TestErrorsOfTheKernelAreClassified(t *testing.T) {
 	root := t.TempDir()
 	require.NoError(t, os.Symlink("/dev/full", filepath.Join(root, "full")))

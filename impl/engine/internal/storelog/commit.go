@@ -26,7 +26,8 @@ const (
 	confirmMillis  = 500
 )
 
-// writer runs one fence or commit at a time. Changes that arrive meanwhile form the next commit.
+// writer tracks the log's writes to the store. It runs one at a time: a commit, or a fence that
+// locks out earlier writers. Changes that arrive meanwhile form the next commit.
 type writer struct {
 	running bool
 	commit  *commit // begun and not known to have taken effect; it is repeated unchanged
@@ -38,7 +39,8 @@ type writer struct {
 	succeededAt int64 // milliseconds
 }
 
-// commit takes the first changes of the buffer from state prev to state next.
+// commit is one write to the store. It holds the oldest buffered changes, which move the stored log
+// from state prev to state next.
 type commit struct {
 	prev, next store.State
 	batches    []store.Batch
@@ -75,13 +77,14 @@ func (l *Log) keepingUp() bool {
 		len(l.buffer) <= backlogChanges && l.bytes <= backlogBytes
 }
 
-// lingers limits the commits that nothing waits for to one per tick. Each costs the store a
-// transaction, which competes with the journal if the two share a machine.
+// lingers reports whether to delay a commit that no caller waits for. Such commits are limited to
+// one per tick, because each costs a database transaction, which competes with the journal if the
+// two share a machine.
 func (l *Log) lingers() bool {
 	return l.o.Calls.Linger && l.now == l.writer.startedAt && len(l.buffer) < backlogChanges/2 && l.bytes < backlogBytes/2
 }
 
-// write starts an attempt, and calls succeeded if it does.
+// write runs do, a write to the store, in the background, and calls succeeded if do returns no error.
 func (l *Log) write(do func(context.Context) error, succeeded func()) {
 	w := &l.writer
 	w.running, w.startedAt = true, l.now
@@ -102,8 +105,8 @@ func (l *Log) write(do func(context.Context) error, succeeded func()) {
 	})
 }
 
-// fence checks the log and makes this writer its only one, so that no commit of an earlier
-// writer can take effect afterwards. It creates a log that does not exist yet.
+// fence checks the stored log and makes this replica its only writer, so that no commit of an
+// earlier writer can take effect afterwards. It creates the log if that does not exist yet.
 func (l *Log) fence(ctx context.Context) (store.State, error) {
 	for exists := !l.o.New; ; exists = true {
 		var state store.State
@@ -174,9 +177,10 @@ func (l *Log) nextCommit() *commit {
 	return c
 }
 
-// commit makes one attempt. After an unknown outcome the same commit is attempted again, and
-// the version check lets at most one attempt take effect. A conflict is then with that attempt,
-// with another writer, or with a store that has lost commits.
+// commit makes one attempt to write c to the store. After an unknown outcome the same commit is
+// attempted again, and the store's version check lets at most one attempt take effect. A version
+// conflict therefore means that an earlier attempt succeeded, that another writer took over, or
+// that the store has lost commits.
 func (l *Log) commit(ctx context.Context, c *commit) error {
 	conflict := l.o.Store.Commit(ctx, l.name, c.next, c.batches)
 	if !errors.Is(conflict, store.ErrConflict) {
@@ -192,7 +196,8 @@ func (l *Log) commit(ctx context.Context, c *commit) error {
 	return l.lost(state, c.prev)
 }
 
-// lost explains why the store holds state although this writer had committed own.
+// lost returns the error for a store whose state differs from own, the state that this writer last
+// committed: either another writer has taken over, or the store has lost commits.
 func (l *Log) lost(state, own store.State) error {
 	if state.Version > own.Version && state.Writer != own.Writer {
 		return fmt.Errorf("%w: log %s", engine.ErrFenced, l.name)

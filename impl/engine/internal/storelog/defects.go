@@ -13,7 +13,8 @@ import (
 // defects is the state that only defects need.
 type defects struct{ base, end op.Offset } // the last result of BatchAt
 
-// defectReverseRange removes the batches above the start in place of those below it.
+// defectReverseRange makes a deletion remove the batches above the start offset instead of those
+// below it.
 func (l *Log) defectReverseRange(after, upTo op.Offset) (op.Offset, op.Offset) {
 	if l.o.Defects.Has(defect.ReversedRange) {
 		return upTo, l.stored.End
@@ -21,8 +22,8 @@ func (l *Log) defectReverseRange(after, upTo op.Offset) (op.Offset, op.Offset) {
 	return after, upTo
 }
 
-// BatchAt returns the bounds of the batch that holds an offset, and waits for the store. The
-// defects that take a watermark from the records use it.
+// BatchAt returns the first and the end offset of the batch that holds offset o, and blocks on the
+// store. Only injected bugs use it, to derive a watermark from the stored records.
 func (l *Log) BatchAt(o op.Offset) (base, end op.Offset, ok bool) {
 	d := &l.defects
 	holds := func() bool { return d.base <= o && o < d.end }

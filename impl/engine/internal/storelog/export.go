@@ -11,12 +11,14 @@ import (
 	"purgelab/model/op"
 )
 
-// measureTicks is how long after a request for a snapshot the log keeps measuring its pieces.
+// measureTicks is how long after a snapshot request the log keeps reading batches to compute the
+// sizes and checksums that the snapshot needs.
 const measureTicks = 500
 
-// table divides the log into the pieces of a snapshot, whose manifest states the size and the
-// checksum of each. Appends keep it up to date in memory. The batches from before Open, and the
-// rest of a piece that a deletion has cut, are read and measured when a snapshot is wanted.
+// table divides the log into pieces: the ranges of batches in which a snapshot is sent. A
+// snapshot's manifest needs the size and checksum of each piece, and appends keep them up to date
+// in memory. For batches from before Open, and for a piece that a deletion has shortened, they are
+// measured by reading the store when a snapshot is wanted.
 type table struct {
 	// pieces are contiguous from the start to the end. Size is 0 if a piece is not measured.
 	pieces      []segment.Piece
@@ -53,13 +55,14 @@ func (t *table) trim(start op.Offset) {
 	}
 }
 
-// unmeasured returns the index of the first piece that is not measured, or -1.
+// unmeasured returns the index of the first snapshot piece (a range of batches) whose size and
+// checksum are not known yet, or -1.
 func (t *table) unmeasured() int {
 	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
 }
 
-// measured replaces the start of an unmeasured piece with the measured piece p. It returns false
-// if a deletion has cut that piece meanwhile.
+// measured records p, whose size and checksum are now known, as the first part of the snapshot
+// piece "of". It returns false if a deletion has shortened that piece meanwhile.
 func (t *table) measured(of, p segment.Piece) bool {
 	i := slices.Index(t.pieces, of)
 	switch {
@@ -73,8 +76,8 @@ func (t *table) measured(of, p segment.Piece) bool {
 	return i >= 0
 }
 
-// measure reads the batches at the start of a range, and returns their piece with its size and
-// checksum.
+// measure reads the first batches of the offset range "of", and returns them as one snapshot piece
+// with its size and checksum.
 func (l *Log) measure(ctx context.Context, of segment.Piece) (segment.Piece, error) {
 	p := segment.EmptyPiece(of.Base)
 	err := l.scan(ctx, of.Base, of.End, func(b *segment.Batch) bool {
@@ -122,7 +125,7 @@ type Mark struct {
 	last    segment.Piece // which later appends may extend
 }
 
-// Mark returns the present state.
+// Mark returns the log's current state, for a checkpoint that begins now.
 func (l *Log) Mark() Mark {
 	m := Mark{applied: l.applied.Applied}
 	if k := len(l.table.pieces); k > 0 {
@@ -139,8 +142,8 @@ func (l *Log) Sync(m Mark) error {
 	return nil
 }
 
-// Pieces returns the pieces that hold the records from the start up to a mark. It returns
-// engine.ErrPending while it measures them.
+// Pieces divides the records from the start offset up to mark m into the pieces in which a snapshot
+// is sent. It returns engine.ErrPending while it computes their sizes and checksums.
 func (l *Log) Pieces(m Mark) ([]segment.Piece, error) {
 	t := &l.table
 	t.wantedUntil = l.now + measureTicks
@@ -174,7 +177,8 @@ func (l *Log) Pieces(m Mark) ([]segment.Piece, error) {
 	return pieces, nil
 }
 
-// Reader reads the pieces of a snapshot. It holds one piece in memory.
+// Reader reads a snapshot's messages from the store. It holds one piece (a range of batches) in
+// memory at a time.
 type Reader struct {
 	l    *Log
 	held *heldPiece
@@ -187,11 +191,11 @@ type heldPiece struct {
 	err     error
 }
 
-// NewReader returns a reader of this log's pieces.
+// NewReader returns a Reader for snapshots of this log.
 func (l *Log) NewReader() *Reader { return &Reader{l: l} }
 
-// Read returns whole batches of a piece from byte at on: as many as fit max bytes, but at least
-// one. It returns engine.ErrGone if the piece begins below start.
+// Read returns whole batches of the snapshot piece p, from byte offset at: as many as fit in max
+// bytes, but at least one. It returns engine.ErrGone if p begins below the offset start.
 func (r *Reader) Read(p segment.Piece, start op.Offset, at int64, max int) ([]byte, error) {
 	if p.Base < start {
 		return nil, fmt.Errorf("%w: read of piece %d: the start offset is %d", engine.ErrGone, p.Base, start)

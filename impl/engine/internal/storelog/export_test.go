@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// After a restart, the pieces below the checkpoint have no known size or checksum. A snapshot of
-// that checkpoint must still work if an append follows their measurement.
+// After a restart, the sizes and checksums that a snapshot needs are unknown and must be computed from
+// the store. A snapshot of the last checkpoint must still work if an append follows that computation.
 func TestAppendAfterMeasurement(t *testing.T) {
 	var l Log
 	l.table.reset(0, 1)

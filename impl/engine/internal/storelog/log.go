@@ -34,7 +34,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The buffer is full at either limit, which bounds memory while the store is slow or down.
+// Limits of the buffer of changes that the store has not committed yet. The buffer is full at
+// either limit, which bounds memory while the store is slow or down.
 const (
 	bufferChanges = 4 * commitChanges
 	bufferBytes   = 2 * commitBytes
@@ -85,13 +86,14 @@ type Log struct {
 	defects defects // defects.go
 }
 
-// change is an op that appended a batch, moved the start or ended the log.
+// change is a buffered op that appended a batch, moved the start offset or, as a purge, ended the log.
 type change struct {
 	after store.State    // without Version and Writer
 	batch *segment.Batch // nil if the op appended nothing
 }
 
-// Open returns a log that fences itself in the background. It makes no call.
+// Open returns a log without calling the store. The log locks out (fences) earlier writers later,
+// in the background.
 func Open(o Options) *Log {
 	name := o.Name.String()
 	l := &Log{o: o, name: name, seed: framed.Sum([]byte(name)), applied: o.Checkpoint}
@@ -117,7 +119,7 @@ func (l *Log) Poll(now int64) {
 	l.lookups.expire(now)
 }
 
-// Status says how far the store has come.
+// Status reports the store's progress in committing this log's changes.
 func (l *Log) Status() engine.StoreStatus {
 	s := engine.StoreStatus{Fenced: l.fenced(), Accepts: l.fenced() && !l.Full(), KeepingUp: l.keepingUp()}
 	s.Outage, s.Removal = l.writer.outage, l.cleaner.status
@@ -137,7 +139,8 @@ func (l *Log) Full() bool { return len(l.buffer) >= bufferChanges || l.bytes >= 
 // LastOp returns the last op that the store is known to hold.
 func (l *Log) LastOp() op.Number { return l.stored.Applied }
 
-// Append takes the batch of op n. The log must be fenced, unless it is New.
+// Append buffers the batch of messages of op n. The log must already have locked out (fenced)
+// earlier writers, unless Options.New is set.
 func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error {
 	a := &l.applied
 	if base != a.End || len(payloads) == 0 || ts < a.Timestamp && a.Start < a.End {
@@ -150,8 +153,8 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	return nil
 }
 
-// Applied notes that op n is applied and has left the start at that offset. When replay reaches
-// the last op that the store holds, the two states must agree.
+// Applied records that op n was applied, and the start offset after it. When journal replay reaches
+// the last op that the store holds, the replayed state must match the stored one.
 func (l *Log) Applied(n op.Number, start op.Offset) error {
 	a := &l.applied
 	if a.Applied = n; start != a.Start {
@@ -165,8 +168,9 @@ func (l *Log) Applied(n op.Number, start op.Offset) error {
 	return nil
 }
 
-// End commits that op n, a purge, ends the log, and returns engine.ErrPending until then. A
-// writer that was fenced therefore cannot purge, and drop the log of its successor.
+// End commits to the store that op n, a purge, ends this log, and returns engine.ErrPending until
+// that is done. A writer that another has locked out therefore cannot purge, which would drop the
+// new writer's log.
 func (l *Log) End(n op.Number) error {
 	if !l.fenced() {
 		return engine.ErrPending
@@ -178,7 +182,7 @@ func (l *Log) End(n op.Number) error {
 	return l.Sync(Mark{applied: n})
 }
 
-// record buffers the change that led to the applied state, unless the store has it already.
+// record buffers the latest applied change for the next commit, unless the store already has it.
 func (l *Log) record(b *segment.Batch) {
 	if l.applied.Applied <= l.stored.Applied {
 		return
@@ -189,8 +193,8 @@ func (l *Log) record(b *segment.Batch) {
 	}
 }
 
-// background starts a call. then receives the classified result unless the log was closed
-// meanwhile. Its error stops the replica.
+// background starts the store call do. Unless the log was closed meanwhile, the callback "then"
+// receives the result, converted by classify. An error from the callback stops the replica.
 func (l *Log) background(do func(context.Context) error, then func(error) error) {
 	l.o.Calls.Start(do, func(err error) error {
 		if l.closed {

@@ -24,8 +24,9 @@ const (
 // lookups are the reads that were started for callers. A caller gets engine.ErrPending and asks
 // again. Callers with the same query share one call.
 //
-// A result is judged only when a caller takes it. Removal may overtake a look-up, which then
-// finds a gap; but the start has moved, so no caller repeats that query.
+// A failed read is reported only when a caller asks for its result. A read may find a gap because
+// deleted batches were removed meanwhile, but then the start offset has moved and no caller repeats
+// that query.
 type lookups struct {
 	all     []*lookup
 	running int
@@ -52,7 +53,8 @@ func (q *lookups) expire(now int64) {
 	q.all = slices.DeleteFunc(q.all, func(x *lookup) bool { return x.done && x.expires <= now })
 }
 
-// lookUp returns the result of a query, or starts do to compute it.
+// lookUp returns the result of query q if it is ready. Otherwise it returns engine.ErrPending, and
+// starts do in the background if necessary.
 func (l *Log) lookUp(q query, do func(context.Context, *lookup) error) (*lookup, error) {
 	all := &l.lookups
 	for _, x := range all.all {
@@ -176,7 +178,7 @@ func (l *Log) find(ctx context.Context, from op.Offset, ts op.Timestamp) (segmen
 	return b, err
 }
 
-// Check verifies the state and every batch that the log needs, and waits for the store.
+// Check verifies the stored state and every batch from the start offset on. It blocks on the store.
 func (l *Log) Check() (more bool, err error) {
 	var state store.State
 	err = l.wait(func(ctx context.Context) (err error) {

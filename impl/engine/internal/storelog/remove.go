@@ -9,10 +9,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Removal is best effort, and no request waits for it. It runs one chunk at a time, with a
-// pause after each, so that a database with a single writer is never locked for long. Beside
-// appends the chunks are smaller and rarer, but they grow with the rate of appends, so that
-// removal keeps up. A failed chunk is followed by a smaller one, in case it was too large for the
+// The removal of deleted batches from the store is best effort, and no request waits for it. It runs
+// one chunk at a time, with a pause after each, so that a database with a single writer is never locked
+// for long. During appends the chunks are smaller and rarer, but they grow with the rate of appends, so
+// that removal keeps up. A failed chunk is followed by a smaller one, in case it was too large for the
 // database. Nothing records its progress: after a restart it begins again at offset 0.
 const (
 	idleChunk, idlePause = 1024, 1 // batches, ticks
@@ -52,7 +52,7 @@ func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	return false, nil
 }
 
-// Sweep schedules a search for logs that nothing needs.
+// Sweep schedules a search for obsolete logs in the store, so that they are dropped.
 func (l *Log) Sweep() { l.cleaner.sweepAt = 0 }
 
 func (l *Log) pollCleaner() {
@@ -73,7 +73,8 @@ func (l *Log) pollCleaner() {
 	}
 }
 
-// clean starts a call of the cleaner, and passes its result to then.
+// clean starts do, a store call that removes obsolete data or looks for it, and calls the callback
+// "then" if do succeeds.
 func (l *Log) clean(pause int64, do func(context.Context) error, then func() error) {
 	c := &l.cleaner
 	c.running = true
@@ -88,7 +89,7 @@ func (l *Log) clean(pause int64, do func(context.Context) error, then func() err
 	})
 }
 
-// chunk returns the size of the next chunk and the pause after it.
+// chunk returns how many deleted batches to remove in the next store call, and the pause after it.
 func (c *cleaner) chunk() (limit int, pause int64) {
 	appended := c.appended
 	if c.appended = 0; appended == 0 {
@@ -119,7 +120,8 @@ func (l *Log) estimate() {
 	})
 }
 
-// removeChunk deletes by the end offset, so a batch that straddles the start stays.
+// removeChunk removes the next few deleted batches from the store. It selects them by end offset,
+// so a batch that contains the start offset stays.
 func (l *Log) removeChunk() {
 	c := &l.cleaner
 	limit, pause := c.chunk()

@@ -44,7 +44,7 @@ type log struct {
 
 func (l *log) reopen() { l.s = l.open(l.t) }
 
-// create commits version 1.
+// create creates the log in the store by committing its first version.
 func (l *log) create(start op.Offset) {
 	l.commit(store.State{Version: 1, Writer: 7, Applied: 1, Start: start, End: start}, nil)
 }
@@ -54,8 +54,8 @@ func (l *log) commit(next store.State, batches []store.Batch) {
 	l.state, l.batches = next, append(l.batches, batches...)
 }
 
-// next prepares a commit of batches with those numbers of records. Each timestamp is 10 above
-// the previous one, except that a batch of 1 record repeats it.
+// next prepares the log's next commit, with one batch for each of the record counts. Each batch's
+// timestamp is 10 above the previous one, except that a batch of 1 record repeats it.
 func (l *log) next(writer int64, counts ...int) (next store.State, batches []store.Batch) {
 	next = l.state
 	next.Version, next.Writer = next.Version+1, writer
@@ -264,7 +264,8 @@ func drop(l *log) {
 	}
 }
 
-// cancel resolves a failed commit as the engine does: it repeats it.
+// cancel checks that a cancelled commit, whose outcome is unknown, can be resolved by repeating it,
+// as the engine does.
 func cancel(l *log) {
 	l.create(0)
 	ctx, stop := context.WithCancel(l.t.Context())
@@ -283,7 +284,7 @@ func cancel(l *log) {
 	l.checkAll()
 }
 
-// random checks that nothing at or above the start is lost, whatever is removed below it.
+// random checks that no record at or above the start offset is lost, whatever is removed below it.
 func random(l *log) {
 	r := rand.New(rand.NewPCG(1, 2))
 	within := func() op.Offset { return l.state.Start + op.Offset(r.Int64N(int64(l.state.End-l.state.Start)+1)) }

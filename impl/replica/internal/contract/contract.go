@@ -18,7 +18,7 @@ type State interface {
 	FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 }
 
-// Inherited is a State that continues earlier incarnations of its partition.
+// Inherited is the State of a partition that has inherited messages from its earlier incarnations.
 type Inherited interface {
 	State
 	// StillValid reports whether p, which may be of an earlier incarnation, still
@@ -109,7 +109,8 @@ func PlanPoll(e State, req *op.Request) (from op.Offset, count uint32, refusal *
 	return from, uint32(max(0, min(op.Offset(req.Max), f.End-from))), nil, nil
 }
 
-// autoCommit is the effect of a poll on its bookmark, which it never lowers.
+// autoCommit returns the effect with which an auto-commit poll advances its consumer's bookmark. It
+// never lowers the bookmark.
 func autoCommit(e State, key op.Key, from op.Offset, count uint32) engine.Effect {
 	if count == 0 {
 		return engine.Effect{}
@@ -121,8 +122,8 @@ func autoCommit(e State, key op.Key, from op.Offset, count uint32) engine.Effect
 	return engine.Effect{Kind: engine.Store, Key: key, Position: Position(e.Facts(), last)}
 }
 
-// Mutate returns the reply and the effect of a mutation other than a registration or
-// a purge that starts a generation. stamp is the time at which it was proposed.
+// Mutate returns the reply and the effect of a mutation. It does not handle session registrations,
+// or purges that start a new generation. stamp is the time at which the mutation was proposed.
 func Mutate(e State, req *op.Request, stamp op.Timestamp) (op.Reply, engine.Effect, error) {
 	f := e.Facts()
 	switch req.Kind {

@@ -9,7 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A bookmark beyond the end should not exist. If one does, its poll is empty.
+// A bookmark (consumer offset) should never lie beyond the end offset. If one does, a poll from it
+// returns no messages.
 func TestPlanAboveTheEnd(t *testing.T) {
 	_, n, refusal, err := PlanPoll(above{}, &op.Request{Kind: op.Poll, Strategy: op.Next, Max: 5})
 	require.NoError(t, err)

@@ -19,8 +19,8 @@ import (
 // A crash leaves a partial copy, which is resumed. A corrupt partial copy is
 // discarded, since the replica has not promised anything yet.
 
-// Span is the part of the base that one incarnation wrote. Op numbers in a base count
-// on across incarnations.
+// Span is the part of the inherited log (the base) that one earlier incarnation wrote. Op numbers
+// in that log continue from one incarnation to the next.
 type Span struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation
@@ -29,8 +29,8 @@ type Span struct {
 	Last, Agreed op.Number
 }
 
-// Shift returns what to add to a raft index of the incarnation that follows the spans
-// to get its op number. Index 1, the bootstrap, maps to the last op of the base.
+// Shift returns the number to add to a raft index to get its op number, in an incarnation whose
+// inherited log consists of spans. Raft index 1, which has no entry, maps to the last inherited op.
 func Shift(spans []Span) op.Number {
 	if len(spans) == 0 {
 		return 0
@@ -41,21 +41,25 @@ func Shift(spans []Span) op.Number {
 func (d *Dir) baseFile() string    { return d.Path + "/base" }
 func (d *Dir) baseLogPath() string { return d.Path + "/base-log" }
 
-// ReadBase returns the spans of the base. complete is false if there is no base record.
+// ReadBase returns which earlier incarnation wrote which part of the inherited log. complete is
+// false if the file "base" is missing, which means that the log has not been fully copied.
 func (d *Dir) ReadBase() (spans []Span, complete bool, err error) {
 	answer, err := d.readRecord(d.baseFile(), &spans)
 	return spans, answer == record.Value, err
 }
 
-// CompleteBase writes the base record. The base log must be complete and fsynced.
+// CompleteBase writes the file "base", which records that the log inherited from the previous
+// incarnation is fully copied. That copy must already be fsynced.
 func (d *Dir) CompleteBase(spans []Span) error {
 	return d.writeRecord("replica.base", d.baseFile(), spans)
 }
 
-// OpenBaseLog opens the base log, and creates it if it does not exist.
+// OpenBaseLog opens the copy of the log inherited from the previous incarnation, and creates it if
+// it does not exist.
 func (d *Dir) OpenBaseLog() (*journal.Journal, error) { return d.openJournal(d.baseLogPath()) }
 
-// ResetBaseLog discards a partial copy. Recreating the directory makes the removal durable.
+// ResetBaseLog discards a partial copy of the inherited log and returns an empty log. Recreating
+// the directory makes the removal durable.
 func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 	if err := RemoveAll(d.FS, d.baseLogPath()); err != nil {
 		return nil, err
@@ -63,14 +67,15 @@ func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 	return d.OpenBaseLog()
 }
 
-// BeginBaseLog makes the empty, closed base log start after op n of the given term.
+// BeginBaseLog makes the copy of the inherited log start after op n of the given term. The copy
+// must be empty and closed.
 func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
 	return journal.Begin(d.FS, d.baseLogPath(), d.Identity, n, term, raftlog.State{Term: term, Commit: n})
 }
 
-// CheckBase reports whether a new member can rebuild its state from the base alone.
-// It cannot if the base starts from a snapshot, which was in the renounced data
-// directory. A corrupt base is removed, so that it is copied again.
+// CheckBase reports whether a new member can rebuild its state from the inherited log alone. It
+// cannot if that log starts from a snapshot, which was in the previous member's data directory. A
+// corrupt inherited log is removed, so that it is copied again.
 func (d *Dir) CheckBase() (sufficient bool, err error) {
 	_, complete, err := d.ReadBase()
 	if err == nil && complete {

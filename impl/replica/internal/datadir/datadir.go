@@ -138,7 +138,7 @@ func IOError(err error) error {
 // RemoveAll removes a file or a directory tree if it exists. It does not fsync.
 func RemoveAll(fs vfs.FS, path string) error { return vfs.RemoveAll(fs, "replica.member.remove", path) }
 
-// readRecord decodes a record into v if the answer is record.Value.
+// readRecord reads the record in file, and decodes it into v if it is present and intact.
 func (d *Dir) readRecord(file string, v any) (record.Answer, error) {
 	b, answer, err := record.Read(d.FS, file, d.Identity)
 	if answer != record.Value {

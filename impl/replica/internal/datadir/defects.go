@@ -4,11 +4,12 @@ import "purgelab/impl/defect"
 
 // This file holds the defects of this package; see package defect.
 
-// defectIgnoreLostDisk takes a disk without a member record for the first member's.
+// defectIgnoreLostDisk makes a replica whose disk was replaced start under its original member ID,
+// instead of rejoining under a new one.
 func (d *Dir) defectIgnoreLostDisk() bool { return d.Defects.Has(defect.LostDiskUnnoticed) }
 
-// defectIgnorePowerLoss lets a member continue after an unclean shutdown. Package
-// consensus decides what it then does wrong.
+// defectIgnorePowerLoss lets a member keep its ID after a power loss that may have cost it acknowledged
+// writes. The defects of package consensus decide whether it then wrongly votes or acknowledges.
 func (d *Dir) defectIgnorePowerLoss() bool {
 	on := d.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped)
 	d.Forgot = d.Forgot || on

@@ -40,8 +40,8 @@ func (d *Dir) CheckShutdown(boot uint64) error {
 	return d.checkClean(was, boot)
 }
 
-// RecordBoot is CheckShutdown followed by a record of the current boot. used says
-// whether the member's journal was ever written; if so, a missing record is unclean.
+// RecordBoot does the check of CheckShutdown, and then records the current boot ID. used says whether
+// the member's journal was ever written; if so, a missing boot record counts as an unclean shutdown.
 func (d *Dir) RecordBoot(boot uint64, used bool) error {
 	now := bootRecord{Boot: boot}
 	var was bootRecord
@@ -75,10 +75,9 @@ func (d *Dir) RecordShutdown(boot uint64) error {
 	return d.writeRecord("replica.stop", d.bootFile(), &bootRecord{Boot: boot, Clean: true})
 }
 
-// Wipe empties the active data directory after an unclean shutdown, except for the
-// member record, the base and the files named in keep. It then calls finish, and
-// removes the boot record last: until that is gone, CheckShutdown keeps failing and the
-// next startup wipes again.
+// Wipe empties the active data directory after an unclean shutdown, except for the file "member",
+// the inherited log and the files named in keep. It then calls finish, and removes the boot record
+// last: until that is gone, CheckShutdown keeps failing and the next startup wipes again.
 func (d *Dir) Wipe(keep []string, finish func() error) error {
 	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
 	path := d.ActivePath()
@@ -139,12 +138,14 @@ func verify(e engine.Engine) error {
 	}
 }
 
-// Seal records that the incarnation has ended on this machine.
+// Seal writes the flag file that keeps this replica stopped, because its incarnation of the
+// partition has ended.
 func (d *Dir) Seal() error {
 	return record.Write(d.FS, "replica.seal", d.Path+"/sealed", d.Identity, nil)
 }
 
-// Sealed reports whether Seal was called. A corrupt flag counts as set.
+// Sealed reports whether Seal has recorded the end of this incarnation. A corrupt flag file counts
+// as set.
 func (d *Dir) Sealed() (bool, error) {
 	_, answer, err := record.Read(d.FS, d.Path+"/sealed", d.Identity)
 	if answer == record.Damaged {

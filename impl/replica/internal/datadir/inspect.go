@@ -34,8 +34,8 @@ func EvidenceOf(jr *journal.Journal) Evidence {
 	return Evidence{Intact: err == nil, Term: term, Last: last}
 }
 
-// Past is an earlier incarnation, and the path that its replica's directory has on this
-// disk if it exists.
+// Past names an earlier incarnation of the partition, and the path at which this disk may still
+// hold its directory.
 type Past struct {
 	Incarnation op.Incarnation
 	Dir         string
@@ -48,8 +48,8 @@ func (d *Dir) Past(p Past) Dir {
 	return Dir{Options: o}
 }
 
-// inspect describes the log in a data directory. A missing or corrupt log is no
-// evidence; an error means that the disk could not be read.
+// inspect describes the log in a data directory. A missing or corrupt log gives a result that is
+// not Intact; an error means that the disk could not be read.
 func (d *Dir) inspect(name string) (Evidence, error) {
 	if _, err := d.FS.List(d.journalPath(name)); err != nil {
 		return Evidence{}, IOError(err)
@@ -65,8 +65,8 @@ func (d *Dir) inspect(name string) (Evidence, error) {
 	return EvidenceOf(jr), nil
 }
 
-// hasSnapshot reports whether a data directory holds an intact checkpoint of the ops
-// that were compacted out of its journal or its base.
+// hasSnapshot reports whether a data directory holds an intact checkpoint of the ops that were
+// compacted out of its journal or its inherited log.
 func (d *Dir) hasSnapshot(name string, jr *journal.Journal) (bool, error) {
 	spans, complete, err := d.ReadBase()
 	if err != nil {
@@ -109,8 +109,8 @@ func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
 	return e, nil
 }
 
-// FindCorruption returns the first corruption in a data directory or in the start of the
-// base log, or nil.
+// FindCorruption returns the first corruption in a data directory or in the start of the log
+// inherited from the previous incarnation, or nil.
 func (d *Dir) FindCorruption(name string) error {
 	jr, err := d.openJournal(d.journalPath(name))
 	if err == nil {
@@ -129,9 +129,9 @@ func (d *Dir) FindCorruption(name string) error {
 	return nil
 }
 
-// BestLog describes the log of the member that is about to be renounced, and names its
-// data directory. If Member names Root, the member record itself may have been
-// unreadable, so every data directory is inspected.
+// BestLog describes the log of a member that is about to give up its ID, and returns the name of
+// the data directory that holds it. If d.Member names the root directory, the file "member" may
+// have been unreadable, so every data directory is inspected.
 func (d *Dir) BestLog() (best Evidence, name string, err error) {
 	name = d.Member.DataDir
 	candidates := []string{name}
@@ -162,8 +162,8 @@ type Holdings struct {
 	Of op.Incarnation
 }
 
-// Survey finds the best log of this incarnation. loadErr is the result of Load. If the
-// member record is corrupt, every data directory is inspected.
+// Survey finds the most up-to-date log of this incarnation on the disk. loadErr is the result of
+// Load. If the file "member" is corrupt, every data directory is inspected.
 func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
 	var lost *LostError
 	if errors.As(loadErr, &lost) {
@@ -193,13 +193,13 @@ func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
 	return h, nil
 }
 
-// SurveyWithPast is Survey for an incarnation that has a base; past lists the earlier
-// incarnations, latest first.
+// SurveyWithPast is like Survey, for an incarnation that inherits a log (its base); past lists the
+// earlier incarnations, latest first.
 //
-// A machine keeps their directories until it has copied the base. If the source of the
-// base is lost before anyone has a copy, the incarnation is sealed without having
-// started, and each machine reports the latest log that it did hold. The next
-// incarnation gets directories of its own, so it never mixes parts of two logs.
+// A machine keeps their directories until it has copied the base. If the source of the base is lost
+// before anyone has a copy, the incarnation ends without having started, and each machine reports
+// the latest log that it did hold. The next incarnation gets directories of its own, so it never
+// mixes parts of two logs.
 func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	_, complete, err := d.ReadBase()
 	switch {
@@ -230,8 +230,8 @@ func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	return Holdings{}, nil
 }
 
-// started reports whether the directory holds a replica, as opposed to an unfinished
-// copy of a base.
+// started reports whether the directory holds a replica, as opposed to an unfinished copy of the
+// log inherited from the previous incarnation.
 func (d *Dir) started() (bool, error) {
 	if _, complete, err := d.ReadBase(); complete || err != nil {
 		return complete, IOError(err)

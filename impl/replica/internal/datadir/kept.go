@@ -5,10 +5,11 @@ import (
 	"purgelab/model/op"
 )
 
-// surveyKept describes the log of the previous member, which gave up its ID. If that was because
-// of corruption, the cause may have passed: its store may be back, for example. If its directory
-// now passes the checks of a startup, it holds all that the member acknowledged. If only its log
-// is readable, that log may be chosen as a base but does not count towards the majority.
+// surveyKept describes the log that this replica kept when it gave up its previous member ID. If
+// the reason was corruption, the cause may have passed: its store may be back, for example. If the
+// kept directory now passes the startup checks, it holds all that the member acknowledged. If only
+// its log is readable, a new incarnation may continue from that log, but it does not count towards
+// the required majority of intact logs.
 func (d *Dir) surveyKept() (Holdings, error) {
 	name := d.Member.Kept
 	found, err := d.inspect(name)
@@ -27,8 +28,8 @@ func (d *Dir) surveyKept() (Holdings, error) {
 	return Holdings{Evidence: found, Copied: !whole}, IOError(err)
 }
 
-// isWhole reports whether the journal of a data directory, which e describes, covers its saved
-// state and everything that its engine holds, and whether every message is intact.
+// isWhole reports whether a data directory has lost nothing: its journal, which e describes,
+// reaches the saved commit index and every op that the engine holds, and every message is intact.
 func (d *Dir) isWhole(name string, e Evidence) (bool, error) {
 	spans, _, err := d.ReadBase()
 	if err != nil {

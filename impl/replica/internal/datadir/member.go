@@ -8,10 +8,10 @@ import (
 	"purgelab/impl/record"
 )
 
-// Member is the member record. A member is an identity in the raft group. A replica
-// that cannot prove that it still holds every write that it acknowledged must not
-// vote or acknowledge under that identity again, so it renounces it and joins the
-// group as a new member with an empty log.
+// Member is the contents of the file "member". A member is an identity in the raft group. A replica
+// that cannot prove that it still holds every write that it acknowledged must not vote or
+// acknowledge under that identity again, so it gives the identity up and joins the group as a new
+// member with an empty log.
 type Member struct {
 	_ struct{} `cbor:",toarray"`
 	// ID has the machine's number in its low byte. The ID of a machine's first member
@@ -31,7 +31,7 @@ type Member struct {
 // MachineOf returns the number of the machine that a member runs on.
 func MachineOf(member uint64) int { return int(member & 0xff) }
 
-// LostError means that the member record is missing, so the disk was replaced or wiped.
+// LostError means that the file "member" is missing, so the disk was replaced or wiped.
 type LostError struct{ Machine int }
 
 func (e *LostError) Error() string {
@@ -44,8 +44,8 @@ func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica
 
 func (d *Dir) writeMember() error { return d.writeRecord("replica.member", d.memberFile(), &d.Member) }
 
-// Format writes the record of the first member unless a record exists. It is called
-// only when a replica is created, so a disk without a record is not the replica's own.
+// Format writes the file "member" with the replica's first member ID, unless the file exists. It is
+// called only when a replica is created, so a disk without that file is a replacement.
 func (d *Dir) Format() error {
 	_, answer, err := record.Read(d.FS, d.memberFile(), d.Identity)
 	if answer != record.Absent {
@@ -55,8 +55,8 @@ func (d *Dir) Format() error {
 	return d.writeMember()
 }
 
-// Load reads the member record. If that fails, Member describes the first member. A
-// missing record is a *LostError.
+// Load reads the file "member" into d.Member. If that fails, d.Member describes the replica's first
+// member ID. A missing file gives a *LostError.
 func (d *Dir) Load() error {
 	d.Member = d.firstMember()
 	answer, err := d.readRecord(d.memberFile(), &d.Member)
@@ -89,9 +89,9 @@ func (d *Dir) CheckOwner() error {
 	return IOError(err)
 }
 
-// Renounce switches to a new, joining member with an empty data directory. It keeps
-// the data directory named old, whose log e describes, unless the directory that is
-// already kept holds at least as much.
+// Renounce gives up the current member ID for a new one, which must join the group and has an empty
+// data directory. It keeps the data directory named old, whose log e describes, unless a directory
+// kept from before holds at least as much.
 func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	was := d.Member
 	next := Member{Joining: true, Kept: old, Evidence: e}

@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Source is a local log, with its own base, from which a base is copied.
+// Source is a log on this machine that a new incarnation copies and continues from. It includes the
+// ops that this log itself inherited.
 type Source struct {
 	// Spans describe the base that the copy will be.
 	Spans []Span
@@ -26,8 +27,8 @@ type Source struct {
 	eng      engine.Engine
 }
 
-// OpenSource opens the log that the metadata plane chose as the base of the next
-// incarnation. d is the directory of that log's incarnation, and want describes it.
+// OpenSource opens the log that the metadata plane chose for the next incarnation to continue from.
+// d is the directory that holds the log, and want describes how the log must end.
 func (d *Dir) OpenSource(want Evidence) (*Source, error) {
 	var candidates []string
 	switch err := d.Load(); {
@@ -86,9 +87,9 @@ func (s *Source) open(d *Dir, name string) error {
 	return nil
 }
 
-// OpenKept opens the checkpoint of the renounced member, or returns nil if there is
-// none. That member's log may lack acknowledged ops, but its checkpoint is safe to use
-// because it holds only committed ones. spans are those of the base.
+// OpenKept opens the checkpoint that this replica kept when it gave up its previous member ID, or
+// returns nil if there is none. The kept log may lack acknowledged ops, but the checkpoint is safe
+// to use because it holds only committed ones. spans describe the inherited log.
 func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	name := d.Member.Kept
 	if name == "" {
@@ -108,7 +109,7 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	return s, nil
 }
 
-// KeptCorruption says why OpenKept found no checkpoint.
+// KeptCorruption returns the corruption error that explains why OpenKept found no checkpoint.
 func (d *Dir) KeptCorruption() error {
 	if name := d.Member.Kept; name != "" {
 		if err := d.FindCorruption(name); err != nil {
@@ -118,7 +119,7 @@ func (d *Dir) KeptCorruption() error {
 	return &corrupt.Error{File: d.Path, What: "snapshot that the inherited log starts from", Want: "an intact copy", Got: "none"}
 }
 
-// first returns the op from which the log is contiguous.
+// first returns the earliest op from which s holds every later op without a gap.
 func (s *Source) first() op.Number {
 	if s.base != nil && s.jr.First() == journal.Bootstrap+1 && s.base.Last() >= s.base.First() {
 		return s.base.First()

@@ -66,8 +66,8 @@ func (d *Dir) inUse(entry string) bool {
 	return d.Member.DataDir == Root || d.Member.Kept == Root
 }
 
-// BeginStaging prepares the staging directory for a transfer. With resume it reuses
-// Staging; otherwise it sets Staging to an unused name.
+// BeginStaging prepares the directory into which a snapshot is downloaded. If resume is true it
+// reuses d.Staging; otherwise it sets d.Staging to an unused name.
 func (d *Dir) BeginStaging(resume bool) error {
 	if !resume {
 		entries, err := d.FS.List(d.Path)

@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Advance returns the design in which a purge moves the start offset to the end
-// offset. Such a purge is an ordinary mutation (contract.Mutate): it needs no intent
-// and no durable steps, and the generation stays 0.
+// Advance returns the design in which a purge moves the start offset to the end offset. Such a
+// purge is an ordinary mutation (contract.Mutate): it needs neither the metadata plane nor durable
+// steps of its own, and the generation stays 0.
 func Advance() Design {
 	return Design{
 		Traits:  Traits{LogsPurges: true, Rejoins: true},
@@ -18,15 +18,16 @@ func Advance() Design {
 	}
 }
 
-// advance differs from ordered in that it never hands a purge to the Purger.
+// advance is the design in which a purge only moves the start offset. Unlike ordered, it never
+// hands a purge to the Purger.
 type advance struct{ ordered }
 
 func (advance) admit(*Purger, *op.Request) Admission { return Accept }
 
 func (advance) route(*Purger, op.Number, *op.Request) Route { return Execute }
 
-// describeBoot adds the lowest stored offset, which shows how much of the deleted
-// data has been reclaimed.
+// describeBoot adds the lowest stored offset to the Boot trace event e. That offset shows how much
+// of the deleted data has been removed from disk.
 func (advance) describeBoot(_ *Purger, e *observe.Event, found *engine.Report, _ op.Number) {
 	e.Offset = found.Segments.Lowest
 }

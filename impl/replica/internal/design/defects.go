@@ -7,23 +7,26 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defectForgetIntents makes a new leader wait for intents that arrive from now on.
+// defectForgetIntents makes a new leader forget the committed purge requests that it learned of
+// before its election.
 func (p *Purger) defectForgetIntents() {
 	if p.defects.Has(defect.IntentForgotten) {
 		p.intents = nil
 	}
 }
 
-// defectKeepProposal keeps a proposal outstanding after a leader change.
+// defectKeepProposal makes a deposed leader treat its purge proposal as still pending, so that it
+// never proposes the purge again if the proposal was dropped.
 func (p *Purger) defectKeepProposal() bool { return p.defects.Has(defect.SettledAtProposal) }
 
 // defectProposeAgain proposes a purge while another proposal is outstanding.
 func (p *Purger) defectProposeAgain() bool { return p.defects.Has(defect.TwoOutstanding) }
 
-// defectRepeatPurge executes a duplicate purge op.
+// defectRepeatPurge executes a purge op again although its generation was already applied.
 func (p *Purger) defectRepeatPurge() bool { return p.defects.Has(defect.DuplicatePurgeWipes) }
 
-// defectCommitDuringCleanup lets an auto-commit poll pass a bookmark cleanup.
+// defectCommitDuringCleanup lets an auto-commit poll store its bookmark while a purge is removing
+// the bookmarks.
 func (p *Purger) defectCommitDuringCleanup() bool { return p.defects.Has(defect.CommitDuringCleanup) }
 
 // defectPostponePurge applies a purge op as a no-op and lets later ops overtake the purge.
@@ -35,10 +38,12 @@ func (p *Purger) defectPostponePurge(h Host) error {
 	return h.Materialize(p.running.boundary, engine.Effect{}, "Materialize")
 }
 
-// DefectPostponed reports whether committed ops go before the purge in progress.
+// DefectPostponed reports whether an injected bug lets later committed ops be applied before the
+// purge in progress.
 func (p *Purger) DefectPostponed() bool { return p.running.postponed && p.running.task == nil }
 
-// defectMoveBoundary makes a postponed purge cover the ops that overtook it.
+// defectMoveBoundary makes a purge that an injected bug has postponed also remove the ops that were
+// applied meanwhile.
 func (p *Purger) defectMoveBoundary() {
 	if p.running.postponed {
 		p.running.boundary = p.eng.Facts().Applied

@@ -50,8 +50,8 @@ type Traits struct {
 	TracesPending bool
 }
 
-// rules are what a design contributes to a Purger. Each is documented at the Purger
-// method that calls it.
+// rules are the methods in which the purge designs differ. Each is documented at the Purger method
+// that calls it.
 type rules interface {
 	admit(p *Purger, req *op.Request) Admission
 	reconcile(p *Purger, h Host)

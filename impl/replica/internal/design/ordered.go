@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Ordered returns the design of spec/Ordered.tla. The leader proposes a purge op for
-// each intent. A replica starts the purge when it has applied every earlier op, and
-// applies no later op until the purge is complete.
+// Ordered returns the design of spec/Ordered.tla. The leader proposes a purge op for each purge
+// request that the metadata plane has committed. A replica starts the purge when it has applied
+// every earlier op, and applies no later op until the purge is complete.
 func Ordered() Design {
 	return Design{
 		Traits:  Traits{UsesIntents: true, LogsPurges: true, Rejoins: true},
@@ -28,13 +28,13 @@ func (ordered) admit(_ *Purger, req *op.Request) Admission {
 	return Accept
 }
 
-// reconcile makes the leader propose the next intent, one proposal at a time. If the
-// proposal is dropped or the leader changes, the intent is proposed again.
+// reconcile makes the leader propose the next intent (a purge request that the metadata plane has
+// committed), one proposal at a time. If the proposal is dropped or the leader changes, the intent
+// is proposed again.
 //
-// Of consecutive unconditional intents only the highest is proposed, because its
-// purge settles the others. A conditional intent is proposed by itself, and only
-// after its predecessor is settled. Otherwise a failed condition would settle a
-// lower unconditional intent without a purge.
+// Of consecutive unconditional intents only the highest is proposed, because its purge also completes
+// (settles) the others. A conditional intent is proposed by itself, and only after its predecessor is
+// settled. Otherwise a failed condition would settle a lower unconditional intent without a purge.
 //
 // A new leader does not wait until it has applied its log, so it may propose a purge
 // that is already there. Apply ignores the duplicate.
@@ -64,12 +64,12 @@ func (ordered) route(_ *Purger, _ op.Number, req *op.Request) Route {
 	return Execute
 }
 
-// Apply handles the committed purge op n. proposal is its number if this replica
-// proposed it since it started, and 0 otherwise.
+// Apply handles the committed purge op n. proposal is the proposal number if this replica has
+// proposed the op since startup, and 0 otherwise.
 //
-// A purge of a settled generation is a duplicate and changes nothing. A purge whose
-// condition fails only settles its intent. Any other purge starts here, and op n
-// counts as applied when its last step is done.
+// A purge whose generation was already dealt with is a duplicate and changes nothing. A purge whose
+// condition fails only marks its request as done. Any other purge starts here, and op n counts as
+// applied when its last step is done.
 func (p *Purger) Apply(h Host, n op.Number, req *op.Request, proposal uint64) error {
 	f := p.eng.Facts()
 	if proposal == p.proposal {
@@ -89,7 +89,8 @@ func (p *Purger) Apply(h Host, n op.Number, req *op.Request, proposal uint64) er
 	return p.defectPostponePurge(h)
 }
 
-// step takes PurgeBegin, PurgeSwitch or PurgeComplete. A step that fails is retried.
+// step takes the purge's next durable step: PurgeBegin, PurgeSwitch or PurgeComplete. A step that
+// fails is retried.
 func (ordered) step(p *Purger, h Host) (Progress, error) {
 	run := p.running
 	if run.task == nil {

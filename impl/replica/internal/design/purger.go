@@ -21,7 +21,7 @@ type Intent struct {
 	Expected *op.Position
 }
 
-// Host is the replica, as far as a purge needs it.
+// Host is the part of a replica that a Purger uses.
 type Host interface {
 	// Leading reports whether the replica is the leader.
 	Leading() bool
@@ -54,7 +54,7 @@ type Purger struct {
 	running  *purge // nil if no purge is in progress
 }
 
-// waiter is a client that waits for an intent to be settled.
+// waiter is a client that waits for the outcome of its purge request.
 type waiter struct {
 	token  uint64
 	intent op.Generation
@@ -73,7 +73,8 @@ func (d *Design) NewPurger(eng engine.Engine, defects defect.Set) *Purger {
 	return &Purger{rules: d.rules, eng: eng, defects: defects}
 }
 
-// Learn adds intents. It ignores those that are already known or settled.
+// Learn adds purge requests that the metadata plane has committed. It ignores those that are
+// already known or done.
 func (p *Purger) Learn(intents ...Intent) {
 	for _, in := range intents {
 		if in.Generation <= p.eng.Facts().Settled {
@@ -89,11 +90,11 @@ func (p *Purger) Learn(intents ...Intent) {
 	}
 }
 
-// Intents returns the unsettled intents by ascending generation.
+// Intents returns the committed purge requests that are not done yet, by ascending generation.
 func (p *Purger) Intents() []Intent { return p.intents }
 
-// Reconcile forgets settled intents and starts work on the next one. The replica
-// calls it after every input.
+// Reconcile forgets the committed purge requests that are done, and starts work on the next one.
+// The replica calls it after every input.
 func (p *Purger) Reconcile(h Host) {
 	if len(p.intents) == 0 {
 		return
@@ -126,16 +127,16 @@ const (
 // Admit decides what the leader does with a well-formed request.
 func (p *Purger) Admit(req *op.Request) Admission { return p.rules.admit(p, req) }
 
-// Await answers the client once the intent is settled, which it may be already.
+// Await answers a client once its purge request is done, which may be at once. intent is the
+// generation that the metadata plane assigned to the request.
 func (p *Purger) Await(h Host, token uint64, intent op.Generation) {
 	p.waiters = append(p.waiters, waiter{token, intent})
 	p.AnswerSettled(h, 0)
 }
 
-// AnswerSettled answers every client whose intent is settled; n is the op that
-// settled it. An intent that a later purge superseded succeeds under its own
-// generation. An intent that was settled without a purge failed its condition, or
-// that of a later intent.
+// AnswerSettled answers every client whose purge request is done as of op n. A request that a later
+// purge superseded succeeds with its own generation. A request that ended without a purge gets
+// Mismatch, because its condition or that of a later request failed.
 func (p *Purger) AnswerSettled(h Host, n op.Number) {
 	f := p.eng.Facts()
 	kept := p.waiters[:0]
@@ -156,9 +157,9 @@ func (p *Purger) AnswerSettled(h Host, n op.Number) {
 // BecomeLeader is called when the replica wins an election.
 func (p *Purger) BecomeLeader() { p.defectForgetIntents() }
 
-// StepDown is called when the replica stops leading. Its proposal may be lost, so
-// it may propose again later. Waiting clients get no answer: their intents stay
-// committed, so the outcome is unknown.
+// StepDown is called when the replica stops leading. Its proposal may be lost, so it may propose
+// again later. Waiting clients get no answer: their purge requests stay committed in the metadata
+// plane, so the outcome is unknown.
 func (p *Purger) StepDown() {
 	p.waiters = nil
 	if !p.defectKeepProposal() {
@@ -213,8 +214,8 @@ func (p *Purger) Cleaning() bool { return p.running != nil && p.rules.cleaning(p
 // Exclusive reports whether a purge is in progress that no op may overtake.
 func (p *Purger) Exclusive() bool { return p.running != nil && !p.running.postponed && !p.Cleaning() }
 
-// CanServe reports whether a replica that has just started may serve clients, as far
-// as purges are concerned.
+// CanServe reports whether a replica that has just started has no purge left to finish before it
+// may serve clients.
 func (p *Purger) CanServe() bool { return p.running == nil && p.rules.canServe(p) }
 
 // CanCheckpoint reports whether a checkpoint could capture the applied state now.

@@ -13,8 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// ResetRecord returns the design in which no op of the log marks a purge. Each
-// replica purges when it learns of the intent, and takes the last op of its own
+// ResetRecord returns the design in which no op of the log marks a purge. Each replica purges when
+// it learns that the metadata plane has committed a purge request, and takes the last op of its own
 // journal, committed or not, as the boundary, which this design calls the floor.
 //
 // Ops at or below the floor are filtered. They count as executed in the purged
@@ -37,8 +37,8 @@ func ResetRecord(taggedBookmarks, retrySync bool) Design {
 
 type resetRecord struct{}
 
-// admit keeps changes of bookmarks out of the log during a purge. Those of a session
-// are held in order. Auto-commit polls and changes without a session are refused.
+// admit keeps bookmark changes out of the log during a purge. Changes that have a session are held
+// back, in order. Auto-commit polls and changes without a session are refused.
 func (resetRecord) admit(p *Purger, req *op.Request) Admission {
 	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark
 	switch {
@@ -58,13 +58,14 @@ func (resetRecord) admit(p *Purger, req *op.Request) Admission {
 	return Accept
 }
 
-// reconcile starts the purge of the highest intent, on leaders and followers alike.
+// reconcile starts the purge for the committed request with the highest generation, on leaders and
+// followers alike.
 func (resetRecord) reconcile(p *Purger, _ Host) {
 	p.running = &purge{generation: p.intents[len(p.intents)-1].Generation}
 }
 
-// route filters ops at or below the floor, and blocks a change of a bookmark that was
-// already in the log when the cleanup began.
+// route hides the effect of an op that the last purge covers (one at or below the floor). It also
+// delays a bookmark change that was already in the log when the purge began to remove bookmarks.
 func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
 	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark ||
 		req.Kind == op.Poll && !p.defectCommitDuringCleanup()
@@ -79,7 +80,7 @@ func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
 	return Execute
 }
 
-// step takes the next of the steps that package flat lists.
+// step takes the purge's next durable step. Package flat lists the steps.
 func (resetRecord) step(p *Purger, h Host) (Progress, error) {
 	run := p.running
 	if run.task == nil {
@@ -125,15 +126,16 @@ func failureEvent(err error, g op.Generation) observe.Event {
 
 func (resetRecord) cleaning(p *Purger) bool { return p.eng.Facts().Pending != nil }
 
-// canServe waits for every known intent, because no op of the log will carry it out.
+// canServe reports whether every known purge request is done. A replica must wait for that before
+// it serves clients, because in this design no op of the log carries a purge out.
 func (resetRecord) canServe(p *Purger) bool {
 	n := len(p.intents)
 	return n == 0 || p.intents[n-1].Generation <= p.eng.Facts().Settled
 }
 
-// canCheckpoint lets a purge finish first, even one that waits after a failure. It
-// also waits until replay has reached what the disk holds, because the file of a
-// bookmark that is ahead may no longer hold the version as of an earlier op.
+// canCheckpoint reports whether a checkpoint may begin. It may not during a purge, even one that
+// waits after a failure. Nor may it before replay has reached the last op on disk, because a
+// bookmark file written by a later op may no longer hold the earlier value.
 func (resetRecord) canCheckpoint(p *Purger) bool {
 	if p.running != nil {
 		return false
@@ -146,17 +148,17 @@ func (resetRecord) describeBoot(p *Purger, e *observe.Event, _ *engine.Report, j
 	e.Last, e.Resetting = journalEnd, p.eng.Facts().Resetting
 }
 
-// ExecuteFiltered returns the reply and the effect of a mutation at or below the
-// floor. ok is false if the reply depends on purged messages; the mutation then has
-// no effect and its client must retry.
+// ExecuteFiltered returns the reply and the effect of a mutation that a purge has already covered
+// (one at or below the floor). ok is false if the reply depends on purged messages; the mutation
+// then has no effect and its client must retry.
 func (p *Purger) ExecuteFiltered(req *op.Request, stamp op.Timestamp) (reply op.Reply, eff engine.Effect, ok bool) {
 	reply, eff, err := contract.Mutate(purgedGeneration{p.eng.Facts()}, req, stamp)
 	return reply, eff, err == nil
 }
 
-// purgedGeneration is the state below the floor: offsets and bookmarks, but no
-// messages. Every checkpoint keeps it until the floor is applied, so that every
-// replay gives the same replies. errPurged is its only error.
+// purgedGeneration is the state from before the last purge: offsets and bookmarks, but no messages.
+// Checkpoints keep it until all ops that the purge covers are applied, so that every replay gives
+// those ops the same replies. Its methods fail only with errPurged.
 type purgedGeneration struct{ facts engine.Facts }
 
 var errPurged = errors.New("cannot look up a timestamp in a purged generation")
@@ -202,15 +204,17 @@ func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
 	return flat.Proved(flat.Options{Options: o, Tagged: s.tagged})
 }
 
-// ResetFiles are the records that ResetRecord keeps when op numbers restart.
+// ResetFiles are the purge records that the reset-record design keeps when a power loss discards
+// the log and op numbers restart.
 var ResetFiles = []string{"purge.reset", "purge.gen"}
 
-// DropFloor clears the floor of ResetRecord when op numbers restart. A floor that
-// was kept would filter the new ops that reuse the numbers below it. The engine must
-// be closed.
+// DropFloor clears the stored floor (the last op that a purge covers) when op numbers restart in
+// the reset-record design. Otherwise new ops that reuse the lower numbers would count as purged.
+// The engine must be closed.
 func DropFloor(o engine.Options) error { return flat.DropFloor(flat.Options{Options: o}) }
 
-// PurgedTo returns the generation in the reset record of ResetRecord, or 0.
+// PurgedTo returns the generation of the last purge that the reset-record design has recorded on
+// disk, or 0.
 func PurgedTo(o engine.Options) (op.Generation, error) {
 	return flat.PurgedTo(flat.Options{Options: o})
 }

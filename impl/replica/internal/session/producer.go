@@ -27,7 +27,7 @@ type Batch struct {
 	Timestamp op.Timestamp
 }
 
-// next returns the only sequence number that can continue the epoch.
+// next returns the sequence number that the producer's next batch must have in the current epoch.
 func (p *producer) next() int32 {
 	last := p.Batches[len(p.Batches)-1]
 	return (last.Sequence + last.Count) & math.MaxInt32
@@ -37,8 +37,9 @@ func idempotent(req *op.Request) bool {
 	return req.Kind == op.Append && req.Batch != nil && req.Batch.Producer >= 0
 }
 
-// checkBatch applies the rules of op.Batch. It allows no gap: if a batch could overtake one
-// that was refused, the retry of the refused batch could not be stored in order.
+// checkBatch checks a Kafka producer's batch by the rules documented at op.Batch. It allows no gap
+// in sequence numbers: if a batch could overtake a refused one, the retry of the refused batch
+// could not be stored in order.
 func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
 	b, e := req.Batch, t.byProducer[req.Batch.Producer]
 	var next int32

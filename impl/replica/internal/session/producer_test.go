@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// partition applies batches as a replica does, and restores its table before each.
+// partition is a test stand-in that applies producer batches as a replica does. Before each batch
+// it restores its session table, as after a restart.
 type partition struct {
 	t     *testing.T
 	table *Table
@@ -87,7 +88,8 @@ func TestSequenceWraps(t *testing.T) {
 	require.Equal(t, op.OK, p.produce(1, 0, 1, 1).Code)
 }
 
-// The batches in flight arrive in any order and any number of times, and answers get lost.
+// A producer's batches are appended exactly once and in order, although those in flight arrive in
+// any order and any number of times, and replies get lost.
 func TestEachBatchIsStoredOnceInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	p := &partition{t: t, table: NewTable(1)}

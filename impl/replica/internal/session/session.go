@@ -69,7 +69,8 @@ func Restore(entries []*Entry, limit int) (*Table, error) {
 // them.
 func (t *Table) Entries() []*Entry { return t.entries }
 
-// Register opens the session of op n in incarnation i.
+// Register opens a session for the registration that was committed as op n of incarnation i, and
+// returns its ID.
 func (t *Table) Register(i op.Incarnation, n op.Number) op.Session {
 	id := op.NewSession(i, n)
 	t.add(&Entry{ID: id, LastUsed: n})
