@@ -38,7 +38,7 @@ type entry[V any] struct {
 	Value *V      `json:"value"`
 }
 
-// ErrUnusable marks a file that is corrupt or holds the results of another owner. Open
+// ErrUnusable marks a result file that is corrupt, or that a different computation wrote. Open
 // leaves such a file unchanged.
 var ErrUnusable = errors.New("cannot resume")
 
@@ -122,8 +122,8 @@ func (s *Store[V]) Put(key string, result V) error {
 	return s.writeLine(os.O_APPEND, entry[V]{&key, &result})
 }
 
-// Revision returns the commit that the program was built from, or "unknown". Results that
-// depend on the code include it in their owner.
+// Revision returns the commit that the program was built from, or "unknown". Callers include it in
+// the owner string of a Store, so that another build does not reuse the results.
 func Revision() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {

@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestAcceptedPurges checks what other clients may observe of a purge that was acknowledged
-// when its intent was committed.
+// TestAcceptedPurges checks what other clients may observe of a purge that was acknowledged as soon
+// as its request was committed, before the partition applied it.
 func TestAcceptedPurges(t *testing.T) {
 	const (
 		appended = `{"process":0,"type":"invoke","f":"append","value":{"payloads":["a"]},"time":T1}

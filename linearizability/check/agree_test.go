@@ -91,7 +91,8 @@ type smallHistory struct {
 	ops       []model.Operation
 }
 
-// smallHistories returns a seed's history as recorded, distorted once and distorted twice.
+// smallHistories returns three versions of a seed's history: as recorded, with one reply randomly
+// changed, and with two such changes.
 func smallHistories(t *testing.T, seed uint64) (out [3]smallHistory) {
 	r := rand.New(rand.NewPCG(seed, 11))
 	s := smallShape(r)

@@ -7,7 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// remember saves the current state as one from which a new incarnation may start.
+// remember saves the current state as one from which the partition may continue after it loses
+// writes (a new incarnation).
 func (g *generator) remember(before *model.State, r *op.Request) {
 	if g.state == before || g.shape.begins == 0 {
 		return
@@ -21,8 +22,8 @@ func (g *generator) remember(before *model.State, r *op.Request) {
 	g.log = append(g.log, g.state)
 }
 
-// loses reports whether a new incarnation may lose an op of kind k. It implements the rule
-// of docs/contract.md independently of the model.
+// loses reports whether a partition that restarts after data loss (a new incarnation) may lose an
+// operation of kind k. It implements the rule of docs/contract.md independently of the model.
 func loses(l op.Losses, k op.Kind) bool {
 	switch {
 	case l&op.LosesSynced != 0:
@@ -35,8 +36,8 @@ func loses(l op.Losses, k op.Kind) bool {
 	return l&op.LosesMessages != 0
 }
 
-// named addresses a request to the incarnation that its client last saw. A client learns of a new
-// incarnation after a random delay.
+// named addresses a request to the incarnation of the partition that the client last saw. A client
+// learns of a new incarnation, which follows data loss, after a random delay.
 func (g *generator) named(x *client, r *op.Request) *op.Request {
 	if g.shape.begins == 0 {
 		return r
@@ -49,7 +50,8 @@ func (g *generator) named(x *client, r *op.Request) *op.Request {
 	return &c
 }
 
-// begin starts a new incarnation from a saved state and some of the delayed requests.
+// begin simulates data loss: it starts a new incarnation of the partition from an earlier state,
+// after applying some of the delayed requests to that state.
 func (g *generator) begin() {
 	g.begins--
 	cut := len(g.log) - 1 - min(g.r.IntN(len(g.log)), g.r.IntN(len(g.log)))

@@ -14,9 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestManyOutcomesEnd checks a history with twenty operations of unknown outcome around new
-// incarnations. They have too many combinations to enumerate, but the check must still
-// finish.
+// TestManyOutcomesEnd checks a history with twenty operations of unknown outcome around restarts
+// after data loss. They have too many combinations to enumerate, but the check must still finish.
 func TestManyOutcomesEnd(t *testing.T) {
 	ops, err := history.ReadFile("testdata/many-outcomes.jsonl")
 	require.NoError(t, err)

@@ -101,8 +101,8 @@ func Check(ctx context.Context, ops []history.Op, o Options) (verdict.Result, []
 	return Total(all), all, failed
 }
 
-// Total returns the worst verdict of the partitions, with the reason of the first partition
-// that has it. A pass becomes undecided if no reply was checked.
+// Total returns the worst verdict among the partitions, with the reason from the first partition
+// that has this verdict. A pass becomes undecided if no reply was checked.
 func Total(partitions []Result) verdict.Result {
 	total := verdict.Result{Verdict: verdict.Pass, Property: Property}
 	replies := 0

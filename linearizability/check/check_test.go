@@ -213,8 +213,8 @@ func TestForeignHistories(t *testing.T) {
 	}
 }
 
-// TestGone checks that a gone reply is valid only if some operation can have removed the
-// range.
+// TestGone checks that the reply "gone" (the requested messages were removed) is valid only if some
+// operation can have removed them.
 func TestGone(t *testing.T) {
 	const text = `
 {"process":0,"type":"invoke","f":"append","value":{"payloads":["a","b"]},"time":1}

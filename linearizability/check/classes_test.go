@@ -8,7 +8,7 @@ import (
 	"purgelab/model/op"
 )
 
-// TestClasses checks, for each class, one history with that violation and similar histories
+// TestClasses checks, for each class of violation, one history that has it and similar histories
 // that pass.
 func TestClasses(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a")
@@ -108,7 +108,7 @@ func TestRetriesHideNothing(t *testing.T) {
 	)
 }
 
-// Data loss is a violation unless a new incarnation declares it.
+// Data loss is a violation unless the history declares it with a new-incarnation operation.
 func TestLossesAroundIncarnations(t *testing.T) {
 	a, b := in(1, appended(1, 2, pos(0, 0), "a")), in(1, appended(3, 4, pos(0, 1), "b"))
 	begin := begun(5, 6, 2, pos(0, 0), 1)
@@ -166,8 +166,8 @@ func TestUnrequestedChanges(t *testing.T) {
 	)
 }
 
-// The checker uses replies that imply a bookmark without showing its value, such as a successful
-// delete.
+// The checker uses replies that prove that a bookmark (a stored consumer offset) existed without
+// showing its value, such as a successful delete.
 func TestImpliedBookmarks(t *testing.T) {
 	a, set := appended(1, 2, pos(0, 0), "a"), stored(3, 4, pos(0, 0))
 	explained(t, broker.OldBookmark, []int64{3, 5, 7},
@@ -247,8 +247,8 @@ func TestMessagesNeedAppends(t *testing.T) {
 	)
 }
 
-// It is a violation if replies name different incarnations without a new-incarnation operation
-// between them.
+// It is a violation if two replies name different incarnations (lifetimes) of a partition, and the
+// history has no new-incarnation operation between them.
 func TestOneIncarnation(t *testing.T) {
 	a := in(1, appended(1, 2, pos(0, 0), "a"))
 	explained(t, broker.StaleRead, []int64{1, 5},
@@ -268,7 +268,8 @@ func TestRefusedNumbers(t *testing.T) {
 	)
 }
 
-// A purge deletes a bookmark even if its store had no reply.
+// A purge deletes a bookmark (a stored consumer offset) even if the request that stored it got no
+// reply.
 func TestPurgeDeletesUnconfirmedBookmarks(t *testing.T) {
 	a, found := appended(1, 2, pos(0, 0), "a"), deleted(9, 10, op.OK)
 	late := unknown(3, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)})
@@ -281,7 +282,8 @@ func TestPurgeDeletesUnconfirmedBookmarks(t *testing.T) {
 	)
 }
 
-// A deletion of everything removes at least what was stored before its call.
+// An unanswered request to delete all records, if it takes effect, removes at least the records
+// that were stored before its call.
 func TestUnansweredDeletions(t *testing.T) {
 	abc, d := appended(1, 2, pos(0, 0), "a", "b", "c"), appended(4, 5, pos(0, 3), "d")
 	cut := func(call int64) model.Operation {
@@ -294,7 +296,8 @@ func TestUnansweredDeletions(t *testing.T) {
 	)
 }
 
-// A poll with reset=latest may jump to the end only if its bookmark is below the start.
+// A poll with reset=latest may jump to the end of the log only if the consumer's stored offset is
+// below the log's start.
 func TestPollsThatBeginAtTheEnd(t *testing.T) {
 	abcd, set := appended(1, 2, pos(0, 0), "a", "b", "c", "d"), stored(3, 4, pos(0, 1))
 	late := operation(20, 21, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 4)})

@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// With many clients, the search needs the order of purge intents to prune; without it, this
-// history takes over a million steps.
+// With many clients, the search must use the known order of the purge requests to prune. Without
+// that, this history takes over a million steps.
 func TestEffortWithManyClients(t *testing.T) {
 	r, err := run.Run(t.Context(), run.Settings{Seed: 6, Faults: "all", Clients: 64, Ops: 2000, CompactOps: 1000, NoTrace: true})
 	require.NoError(t, err)

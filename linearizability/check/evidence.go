@@ -9,7 +9,8 @@ import (
 	"purgelab/model/broker"
 )
 
-// Evidence counts what a passing history exercised, along the order that the fast search found.
+// Evidence counts what a passing history exercised, such as the messages read and the purges whose
+// effect was seen. The counts follow the linearization that the fast search found.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int `json:"messages_read"`

@@ -120,7 +120,7 @@ func numbered(n op.Sequence, o model.Operation) model.Operation {
 	return o
 }
 
-// in assigns an operation to incarnation n.
+// in assigns an operation to incarnation n, the n-th lifetime of the partition.
 func in(n op.Incarnation, o model.Operation) model.Operation {
 	o.Request.Incarnation = n
 	if o.Reply != nil {

@@ -103,7 +103,8 @@ func script(t *testing.T, text string) string {
 	return b.String()
 }
 
-// TestNewIncarnations checks what clients may observe across a new incarnation.
+// TestNewIncarnations checks what clients may observe when a partition restarts after possible data
+// loss (a new incarnation).
 func TestNewIncarnations(t *testing.T) {
 	const ab = "append a@i1:g0:0\nappend b@i1:g0:1\n"
 	for name, c := range map[string]struct {

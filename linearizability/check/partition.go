@@ -11,13 +11,13 @@ import (
 	"purgelab/model/search"
 )
 
-// ReplayLimit is the number of operations up to which Partition replays an order on the
-// reference model, which needs a second copy of them. Check replays every order.
+// ReplayLimit is the largest number of operations for which Partition double-checks a linearization on
+// the reference model, since that needs a second copy of the operations. Check always double-checks.
 const ReplayLimit = 250_000
 
-// Partition checks one partition of any system; package contract builds its model. A history that
-// records too little to show a violation is undecided. The order is nil unless the fast search
-// found one.
+// Partition checks the history of one partition of any broker; package contract builds p. A history
+// that records too little to show a violation is undecided. The returned linearization is nil
+// unless the fast search found one.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -35,7 +35,7 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 	return r, d.Order
 }
 
-// checkPartition checks one partition of a replica.
+// checkPartition checks the history of one partition that purgelab's own replicas served.
 func checkPartition(ctx context.Context, ops []model.Operation, o Options) Result {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -67,8 +67,8 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 	return r
 }
 
-// replay executes the order of a pass on the reference model, which is tested against the
-// specification. If that rejects the order, the two models disagree and nothing is decided.
+// replay executes the linearization of a passing history on the reference model, which is tested
+// against the specification. If the model rejects it, the result becomes undecided.
 func (r *Result) replay(sem model.Semantics, ops []model.Operation) {
 	if err := model.Replay(sem, ops, r.Order); err != nil {
 		r.Result, r.Order, r.Evidence = decide.Internal(err).Summary(Property), nil, nil

@@ -22,8 +22,8 @@ func alone(t *testing.T, rec *history.Recorder, o Options) Result {
 	return checkPartition(context.Background(), Operations(ops, 0), o)
 }
 
-// Either of two concurrent stores may apply last, and a store of unknown outcome may take
-// effect later or never.
+// Of two concurrent stores of a consumer offset, either may apply last. A store of unknown outcome
+// may take effect later or never.
 func TestConcurrentStores(t *testing.T) {
 	key := op.Key{ID: 1}
 	store := func(o op.Offset) *op.Request { return &op.Request{Kind: op.StoreBookmark, Key: key, At: at(o)} }

@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// TestOrdersOfNewIncarnations checks that judge.Judge finds an order for most linearizable
-// histories with new incarnations.
+// TestOrdersOfNewIncarnations checks that judge.Judge finds a linearization for most correct
+// histories in which the partition restarts after data loss.
 func TestOrdersOfNewIncarnations(t *testing.T) {
 	begun, ordered, lost := 0, 0, 0
 	for seed := uint64(1); seed <= max(seeds.Count(), 100); seed++ { // the test asserts ratios, so it needs many seeds
@@ -52,8 +52,8 @@ func TestOrdersOfNewIncarnations(t *testing.T) {
 	require.Greater(t, 10*lost, ordered)
 }
 
-// In this history a new incarnation loses a purge. The repeated purge then removes the
-// records of a poll, which is answered with gone.
+// In this history the partition loses a purge in a restart after data loss. The purge is then
+// repeated and removes the records that a poll asks for, so the poll's reply "gone" is valid.
 func TestGoneByRepeatedPurge(t *testing.T) {
 	rec, _ := generate(113, shape{clients: 4, ops: 300, unknown: 0.05, keys: 2, begins: 3, loses: op.LosesMessages | op.LosesBookmarks})
 	ops, err := rec.Ops()

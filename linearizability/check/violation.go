@@ -11,9 +11,9 @@ import (
 	"purgelab/model/broker"
 )
 
-// Violation is a broken guarantee, with the operations that show it. If it has a class, those
-// operations have no order by themselves. Otherwise it cites the first reply that no order
-// explains.
+// Violation is a broken guarantee, with the operations that show it. If the violation is
+// classified, those operations alone are not linearizable. Otherwise it cites the first reply that
+// no linearization explains.
 type Violation struct {
 	Class   judge.Class     `json:"class,omitempty"`
 	Promise string          `json:"promise"`

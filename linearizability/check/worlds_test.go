@@ -8,16 +8,17 @@ import (
 	"purgelab/model/op"
 )
 
-// worlds is the nondeterministic model that naive searches. To cover new incarnations, it
-// keeps every earlier state that one may start from and tries every continuation.
+// worlds is the nondeterministic model that the brute-force checker (naive) searches. To cover
+// restarts after data loss, it keeps every earlier state that the partition may restart from, and
+// tries every continuation.
 type worlds struct {
 	sem    model.Semantics
 	ops    []model.Operation
 	stamps []op.Timestamp
 }
 
-// world is one possible state of the partition. past holds the states from which a new
-// incarnation may start, ending with the current one.
+// world is one possible state of the partition. past holds the states from which the partition may
+// restart after data loss, ending with the current one.
 type world struct {
 	state *model.State
 	past  []moment
@@ -86,7 +87,8 @@ func (w *worlds) mayLose(i op.Incarnation) op.Losses {
 	return 0
 }
 
-// intended returns a and every world that results from executing lost purge intents again.
+// intended returns world a, and every world that results from executing again the purges that a
+// restart after data loss has lost.
 func (w *worlds) intended(a world) []world {
 	out := []world{a}
 	if a.state.Incarnation() == 1 {
@@ -105,7 +107,8 @@ func (w *worlds) intended(a world) []world {
 	return out
 }
 
-// before reports whether operation i was called before incarnation in had started.
+// before reports whether operation i was called before the partition started the given incarnation
+// (its lifetime between two data losses).
 func (w *worlds) before(i int, in op.Incarnation) bool {
 	for _, o := range w.ops {
 		if o.Request.Kind == op.NewIncarnation && o.Reply.Position.Incarnation == in {
@@ -134,8 +137,8 @@ func (w *worlds) step(a world, i int) []world {
 	return []world{w.after(a, i, next)}
 }
 
-// begin starts a new incarnation from every state in a.past, followed by every sequence of
-// up to four operations that another replica's log may hold.
+// begin returns the worlds that o, a restart after data loss, can lead to. It tries every state in
+// a.past, followed by every sequence of up to four operations that another replica's log may hold.
 func (w *worlds) begin(a world, o *model.Operation) []world {
 	var out []world
 	in := o.Reply.Agreed.Incarnation
@@ -164,8 +167,8 @@ func (w *worlds) begin(a world, o *model.Operation) []world {
 	return out
 }
 
-// agrees reports whether s holds, below the agreed position of o, the messages that the
-// replies show.
+// agrees reports whether state s contains the messages that clients saw in the part of the log that
+// survived o, a restart after data loss. That part ends at o.Reply.Agreed.
 func (w *worlds) agrees(s *model.State, o *model.Operation) bool {
 	a := o.Reply.Agreed
 	if a.Generation != s.Generation() {
@@ -195,6 +198,6 @@ func (w *worlds) agrees(s *model.State, o *model.Operation) bool {
 	return true
 }
 
-// TestNewIncarnationsAgreeWithNaive is TestAgreesWithNaive for histories with new
-// incarnations.
+// TestNewIncarnationsAgreeWithNaive compares the checker with a brute-force search, on histories in
+// which the partition restarts after data loss.
 func TestNewIncarnationsAgreeWithNaive(t *testing.T) { agreeWithNaive(t, true) }

@@ -52,7 +52,7 @@ func TestDocumentedSteps(t *testing.T) {
 	}
 }
 
-// TestDocumentedVariants: docs/purge.md explains each variant.
+// TestDocumentedVariants checks that docs/purge.md explains each variant of the purge designs.
 func TestDocumentedVariants(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/purge.md")
 	require.NoError(t, err)

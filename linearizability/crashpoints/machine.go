@@ -20,7 +20,7 @@ import (
 	"purgelab/model/op"
 )
 
-// machine runs one case: a single replica, its client and the checkers.
+// machine runs one crash-point test case: a single replica, its client and the checkers.
 type machine struct {
 	*host.Node[*replica.Replica]
 	cluster *host.Cluster[*replica.Replica]
@@ -48,7 +48,7 @@ type imageList struct {
 	all  bool
 }
 
-// stepLimit ends a case that makes no progress.
+// stepLimit is the number of steps after which a test case fails for making no progress.
 const stepLimit = 20_000
 
 func newMachine(o Options, points []*Point) *machine {
@@ -66,7 +66,7 @@ func newMachine(o Options, points []*Point) *machine {
 	return m
 }
 
-// arm arms the next fault. skip is the number of calls to ignore first.
+// arm schedules the next fault of the test case. skip is the number of disk calls to let pass first.
 func (m *machine) arm(skip int) {
 	m.Disk.Arm(nil)
 	m.Faults.Clear()
@@ -94,7 +94,7 @@ func (m *machine) strike() {
 	m.arm(skip)
 }
 
-// keepCalls saves the calls that preceded a fault and starts a new log.
+// keepCalls saves the disk calls that preceded a fault, and starts a new log of calls.
 func (m *machine) keepCalls() {
 	m.calls[m.struck] = m.Disk.Calls()
 	m.calls = append(m.calls, nil)
@@ -107,8 +107,8 @@ func (m *machine) Observe(e observe.Event) {
 	m.watch.Observe(e)
 }
 
-// down handles an error of the replica. An injected crash completes as its point specifies,
-// and a disk error causes a power loss. Any other error fails the case.
+// down handles an error that stopped the replica. An injected crash proceeds as its Point
+// specifies, and a disk error causes a power loss. Any other error fails the test case.
 func (m *machine) down(err error) {
 	m.Stop()
 	failure := host.ProcessCrash()
@@ -197,8 +197,8 @@ func (m *machine) tick() bool {
 	return m.Up() && m.settle()
 }
 
-// do sends a request until it gets a reply that is not retriable. A registration has no
-// sequence number, so after a lost reply it is recorded as unknown and sent as a new one.
+// do sends a request until it gets a reply that is not retriable. A session registration has no
+// sequence number, so after a lost reply do records an unknown outcome and registers anew.
 func (m *machine) do(req *op.Request) op.Reply {
 	if m.broken != nil {
 		return op.Reply{}
@@ -240,7 +240,8 @@ func (m *machine) do(req *op.Request) op.Reply {
 	return op.Reply{}
 }
 
-// rest runs the replica until it is idle. After the first fault, that ends the recovery.
+// rest runs the replica until it is idle. The first call after the first fault also saves the disk
+// calls of the recovery, where a second fault can be injected.
 func (m *machine) rest() {
 	for m.broken == nil {
 		m.boot()
@@ -257,7 +258,7 @@ func (m *machine) rest() {
 	}
 }
 
-// judge returns the reason why the case fails, or "".
+// judge returns the reason why the test case fails, or "" if it passes.
 func (m *machine) judge() (failure string) {
 	if m.broken == nil {
 		m.watch.Rest(m.now, 0, []invariant.Subject{m.Replica})

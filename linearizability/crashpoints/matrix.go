@@ -41,7 +41,7 @@ type Options struct {
 	Stop int
 }
 
-// Red is a failing case.
+// Red describes a crash-point test case that failed.
 type Red struct {
 	Points []*Point
 	Reason string
@@ -97,7 +97,8 @@ func Run(o Options) (*Report, error) {
 	return total, err
 }
 
-// tryFirst runs the cases that start with one fault: alone, and with each second fault.
+// tryFirst runs the test cases that begin with the given fault: that fault alone, and followed by
+// each possible second fault during recovery.
 func (r *Report) tryFirst(o *Options, first *Point) {
 	images := []crashfs.Image{nil}
 	for i := 0; i < len(images); i++ {
@@ -127,8 +128,8 @@ func (r *Report) tryFirst(o *Options, first *Point) {
 	}
 }
 
-// recovery returns the calls at which a second fault can be injected. After FailAfter, it
-// omits the failed call, which the disk has also logged.
+// recovery returns the disk calls of the recovery from the first fault, at which a second fault can
+// be injected. If the first is a FailAfter, it omits the failed call, which the disk also logged.
 func (m *machine) recovery(first Kind) []crashfs.Call {
 	if m.struck == 0 || len(m.calls[1]) == 0 {
 		return nil
@@ -139,7 +140,8 @@ func (m *machine) recovery(first Kind) []crashfs.Call {
 	return m.calls[1]
 }
 
-// trySecond runs the cases of a pair of faults, one per disk image of the second.
+// trySecond runs the test cases for a pair of faults: one for each disk state that the second fault
+// can leave.
 func (r *Report) trySecond(o *Options, first, second *Point) {
 	images := []crashfs.Image{nil}
 	for i := 0; i < len(images); i++ {

@@ -42,8 +42,8 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// The matrix catches defects that need a crash. For these three, the final power loss of a
-// case is enough.
+// The crash-point tests catch defects that need a crash. For these three, the power loss that ends
+// every test case is enough.
 func TestTeeth(t *testing.T) {
 	for name, property := range map[string]string{
 		"marker-no-dirsync":           "GenerationMonotone",
@@ -64,7 +64,7 @@ func TestTeeth(t *testing.T) {
 	}
 }
 
-// The crash points must catch each defect of reset-record.
+// The crash-point tests catch each injectable bug of the reset-record purge design.
 func TestTeethOfResetRecord(t *testing.T) {
 	for name, property := range map[string]string{
 		"bookmark-no-dirsync":     "NoResurrectedBookmark",
@@ -85,8 +85,7 @@ func TestTeethOfResetRecord(t *testing.T) {
 	}
 }
 
-// The matrix catches a replica that retries a failed directory fsync and trusts the
-// result.
+// The crash-point tests catch a replica that retries a failed directory fsync and trusts the result.
 func TestTriedSyncOfADirectory(t *testing.T) {
 	for _, d := range []defect.Set{0, defect.SyncRetried} {
 		o := Options{Images: 4, Again: 1, Second: 1 << 30, Stop: 1, Defects: d}
@@ -104,8 +103,8 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 	}
 }
 
-// The retry-sync variant resurrects bookmarks: a directory fsync fails and drops the
-// unlinks, its retry succeeds, and the power fails after the purge completes.
+// The design variant retry-sync brings purged consumer offsets back: a directory fsync fails and
+// drops the unlinks, its retry succeeds, and the power fails after the purge completes.
 func TestTriedSyncOfAFolder(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}

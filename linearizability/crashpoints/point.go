@@ -11,7 +11,8 @@ import (
 // Kind is a kind of fault at a disk call.
 type Kind uint8
 
-// Before and After are relative to the effect of the call.
+// The kinds of fault. "Before" and "After" in a name say whether the fault strikes before or after
+// the disk call takes effect.
 const (
 	FailBefore Kind = iota
 	FailAfter
@@ -68,7 +69,7 @@ func pointAt(k Kind, calls []crashfs.Call, i int) *Point {
 	return p
 }
 
-// target returns the path that fault rules match.
+// target returns the file path of a disk call, as fault rules match it.
 func target(c crashfs.Call) string {
 	if c.To != "" {
 		return c.To

@@ -41,7 +41,7 @@ var Matrix = []Class{
 	DirSync, SyncError, Damaged, Second, Topic, Transfer,
 }
 
-// Met reports whether the fault that the class tests took effect in a run.
+// Met reports whether the fault that class c is meant to test actually took effect in a run.
 func (c Class) Met(took map[Kind]int, e *sim.Effects) bool {
 	switch c {
 	case Retry:

@@ -9,11 +9,11 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Dense repeats two or three kinds of short fault many times. Bugs that need the same rare
-// event twice, such as a second transfer or a second leader change, show up under it.
+// Dense is the fault class that repeats two or three kinds of short fault many times. It finds bugs
+// that need the same rare event twice, such as a second state transfer or leader change.
 const Dense Class = "dense"
 
-// repeated is one kind of fault of a dense plan, with the mean pause between two.
+// repeated is one kind of fault that a Dense plan repeats, with the mean pause between repeats.
 type repeated struct {
 	pause int64
 	draw  generator
@@ -25,8 +25,8 @@ var repeatable = []repeated{
 	{1200, crash(everyone, true)}, {800, drawDivergedOutage},
 }
 
-// denseSpans is how much longer than other plans a dense one is, because its faults slow the
-// clients down.
+// denseSpans is the factor by which a Dense plan lasts longer than other plans, because its many
+// faults slow the clients down.
 const denseSpans = 3
 
 func drawDense(n int, span int64, r *rand.Rand) *Plan {
@@ -44,7 +44,7 @@ func drawDense(n int, span int64, r *rand.Rand) *Plan {
 	return p
 }
 
-// drawReadErrors fails a few reads, of a running replica or of one that restarts.
+// drawReadErrors generates a fault that fails a few disk reads of a running or restarting replica.
 func drawReadErrors(n int, at int64, r *rand.Rand) []Fault {
 	rule := faultfs.New(faultfs.FailBefore)
 	rule.Op, rule.Nth, rule.Times = "read", 1+r.IntN(4), 1+r.IntN(3)
@@ -73,8 +73,9 @@ func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: pickReplicas(n, crashCount(n, r), r), Rule: rule.String()}}
 }
 
-// FailSteps adds errors throughout the plan to the given number of steps that a replica retries,
-// if the plan has disk errors. Pass a separate generator.
+// FailSteps picks the given number of disk steps that a replica retries, and adds faults that fail
+// them throughout the plan. It leaves a plan without disk errors unchanged. Pass a separate random
+// generator.
 func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
 	if !slices.Contains(p.Kinds(), DiskFault) {
 		return
@@ -97,8 +98,8 @@ func drawDeposal(_ int, at int64, r *rand.Rand) []Fault {
 	return []Fault{deaf, {At: at + deaf.For, For: 5 + r.Int64N(50), Kind: ProcessCrash, Replicas: []int{0}}}
 }
 
-// drawLossyTransfer generates a replica that falls behind, like drawBehind, and half of the time
-// loses messages during its state transfer.
+// drawLossyTransfer generates faults that make a replica fall behind and, half of the time, drop
+// messages during its state transfer.
 func drawLossyTransfer(n int, at int64, r *rand.Rand) []Fault {
 	out := drawLaggingReplica(n, at, r)
 	if r.IntN(2) == 0 {
@@ -107,7 +108,7 @@ func drawLossyTransfer(n int, at int64, r *rand.Rand) []Fault {
 	return out
 }
 
-// drawTwoCrashes crashes a process before an fsync, and takes the power soon after its restart.
+// drawTwoCrashes generates a process crash before an fsync, and a power loss soon after the restart.
 func drawTwoCrashes(n int, at int64, r *rand.Rand) []Fault {
 	first := Fault{
 		At: at, For: 5, Kind: CrashAt, Replicas: []int{1 + r.IntN(n)}, Within: 100,
@@ -116,8 +117,8 @@ func drawTwoCrashes(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{first, {At: at + 30 + r.Int64N(200), For: 5 + r.Int64N(50), Kind: PowerLoss, Replicas: first.Replicas}}
 }
 
-// drawDivergedOutage cuts the leader off, and takes the power from all machines soon after the
-// others have elected a new one, while the logs still differ.
+// drawDivergedOutage generates faults that isolate the leader, and then cut the power of all
+// machines soon after the others have elected a new leader, while the logs still differ.
 func drawDivergedOutage(n int, at int64, r *rand.Rand) []Fault {
 	cut := Fault{At: at, For: 150 + r.Int64N(500), Kind: Partition, Replicas: []int{0}}
 	return []Fault{cut, {At: at + cut.For - 1, For: 20 + r.Int64N(100), Kind: PowerLoss, Replicas: pickReplicas(n, n, r)}}

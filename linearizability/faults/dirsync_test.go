@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// In every class with failed directory fsyncs, some of them lose directory entries. The
-// rest of the plan is unchanged.
+// In every fault class with failed directory fsyncs, ForgetNames makes some of the failures lose
+// directory entries. The rest of the plan is unchanged.
 func TestForgetNames(t *testing.T) {
 	for _, class := range []Class{DirSync, Storage, All, Network} {
 		kept, lost := 0, 0

@@ -31,7 +31,7 @@ var crashSteps = []string{
 	"bookmark", "bookmark.rewrite", "segment", "segment.roll", "journal", "journal.sync", "journal.roll",
 }
 
-// electionFaults is a placeholder for the faults of drawElectionFaults.
+// electionFaults is a pseudo-kind: when Draw picks it, drawElectionFaults generates the real faults.
 const electionFaults Kind = "ambush"
 
 // Draw generates a plan that covers span milliseconds for a cluster of n replicas.

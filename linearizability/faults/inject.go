@@ -16,7 +16,7 @@ type Injection struct {
 	stopped bool
 }
 
-// repair ends one fault.
+// repair holds the action that undoes one injected fault.
 type repair struct {
 	undo func()
 	done bool
@@ -62,7 +62,7 @@ func (r *repair) run() bool {
 	return true
 }
 
-// scheduleRepair ends a fault after its duration, unless Stop has ended it.
+// scheduleRepair calls undo when the fault's duration is over, unless Stop has already done so.
 func (in *Injection) scheduleRepair(f *Fault, undo func()) {
 	r := &repair{undo: undo}
 	in.open = append(in.open, r)
@@ -146,7 +146,8 @@ func (in *Injection) begin(f *Fault) {
 	in.changed()
 }
 
-// crashAtCall crashes the first of ids at a disk call, and the others with it.
+// crashAtCall crashes the first machine in ids at a disk call, and the other machines in ids at the
+// same moment.
 func (in *Injection) crashAtCall(f *Fault, ids []int) {
 	down := f.For * sim.Millisecond
 	hit := false

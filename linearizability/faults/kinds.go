@@ -30,8 +30,8 @@ func (p *Plan) Kinds() []Kind {
 	return slices.DeleteFunc(slices.Clone(Kinds), func(k Kind) bool { return !seen[k] })
 }
 
-// addKinds adds the plan's kinds to seen. A permanently unreliable network counts as a
-// storm.
+// addKinds adds the plan's kinds of fault to seen. A permanently unreliable network counts as the
+// kind Storm.
 func (p *Plan) addKinds(seen map[Kind]bool) {
 	for i := range p.Faults {
 		seen[p.Faults[i].Kind] = true

@@ -83,8 +83,8 @@ func atPurgeStep(f Fault, power bool, r *rand.Rand) Fault {
 	return f
 }
 
-// withLeader chooses k replicas, starting with the leader. The leader may occur twice,
-// because it is known only when the fault begins.
+// withLeader chooses k replicas, the first of which is "the current leader". Another choice may
+// turn out to be the same replica, because the leader is known only when the fault begins.
 func withLeader(n, k int, r *rand.Rand) []int {
 	if k == n {
 		return pickReplicas(n, n, r)
@@ -143,7 +143,8 @@ func onDisk(n int, at int64, rule faultfs.Rule, r *rand.Rand) Fault {
 	return Fault{At: at, For: 250 + r.Int64N(250), Kind: DiskFault, Replicas: pickReplicas(n, 1, r), Rule: rule.String()}
 }
 
-// drawDamage corrupts a small record, with extra weight on those of a purge.
+// drawDamage generates a fault that corrupts one of a replica's small metadata files, preferring
+// those that a purge writes.
 func drawDamage(n int, at int64, r *rand.Rand) Fault {
 	return Fault{At: at, For: 20 + r.Int64N(150), Kind: Rot, Replicas: pickReplicas(n, 1, r), Record: []string{"*", "*", "*", "purge.*", "marker"}[r.IntN(5)], Draw: r.Uint64N(1 << 30)}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// drawsOnly describes the faults that each matrix class may generate for five replicas.
+// drawsOnly holds, for each fault class of the guarantee matrix, a predicate for the faults that
+// the class may generate for five replicas.
 var drawsOnly = map[Class]func(f *Fault) bool{
 	Retry:         func(f *Fault) bool { return f.Kind == Storm || f.Kind == Isolate && f.OneWay == "out" },
 	LeaderChange:  func(f *Fault) bool { return f.Kind == Partition && len(f.Replicas) == 1 },

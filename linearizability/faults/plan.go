@@ -135,8 +135,8 @@ type Plan struct {
 	Faults  []Fault     `json:"faults"`
 }
 
-// Shows describes a known weakness: a run with these settings and this plan, whose faults
-// belong to Class, violates Properties.
+// Shows records what a stored fault plan demonstrates: a run with these settings and the plan,
+// whose faults belong to Class, violates Properties.
 type Shows struct {
 	Says       string   `json:"says"`
 	Class      Class    `json:"class"`

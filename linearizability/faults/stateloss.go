@@ -12,17 +12,18 @@ import (
 // in which such a replica can rejoin.
 const Memory Class = "memory"
 
-// stateLoss is a placeholder for one of stateLosses.
+// stateLoss is a pseudo-kind: when Draw picks it, drawLoss chooses a real kind from stateLosses.
 const stateLoss Kind = "loss"
 
-// stateLosses are the faults that take a machine's stored state. Repeats add weight.
+// stateLosses are the kinds of fault that destroy or replace a machine's stored state. A kind that
+// is listed twice is drawn twice as often.
 var stateLosses = []Kind{ReplaceDisk, ReplaceDisk, ForeignDisk, ReplacePlane, RotPlane}
 
 // Forgets reports whether a kind destroys a machine's stored state or replaces it with
 // another machine's.
 func (k Kind) Forgets() bool { return slices.Contains(stateLosses, k) }
 
-// drawLoss generates one of stateLosses.
+// drawLoss generates a fault that destroys or replaces a machine's stored state.
 func drawLoss(n int, at int64, r *rand.Rand) Fault {
 	f := Fault{At: at, For: 20 + r.Int64N(400), Kind: stateLosses[r.IntN(len(stateLosses))], Replicas: pickReplicas(n, 1, r)}
 	switch f.Kind {
@@ -46,8 +47,9 @@ func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 	}
 }
 
-// LoseBases adds a LoseBase fault to a third of the plans of the classes All, Storage,
-// Memory and Mixed. Pass a separate generator.
+// LoseBases adds a LoseBase fault to a third of the plans of the classes All, Storage, Memory and
+// Mixed. That fault wipes the disk whose log was chosen for recovery after data loss. Pass a
+// separate random generator.
 func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 	if class != All && class != Storage && class != Memory && class != Mixed || r.IntN(3) > 0 {
 		return
@@ -55,29 +57,31 @@ func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 	p.Faults = append(p.Faults, Fault{At: warmUp, For: max(1, span-warmUp), Kind: LoseBase})
 }
 
-// loseBase executes a LoseBase fault.
+// loseBase executes a LoseBase fault: it wipes the disk whose log was chosen for recovery after
+// data loss, before another machine has copied that log.
 func (in *Injection) loseBase(f *Fault) {
 	stop := in.c.LoseBase(lostBaseDown, in.once(LoseBase))
 	in.scheduleRepair(f, stop)
 }
 
-// lostBaseDown is how long the machine stays down after it loses the base.
+// lostBaseDown is how long a machine stays down after a LoseBase fault has wiped its disk.
 const lostBaseDown = 60 * sim.Millisecond
 
-// Losing returns the plan's kinds of fault that require a design in which replicas can
-// rejoin.
+// Losing returns the plan's kinds of fault that leave a replica with an empty disk. They require a
+// design in which such a replica can rejoin.
 func (p *Plan) Losing() []Kind {
 	return slices.DeleteFunc(p.Kinds(), func(k Kind) bool { return k != ReplaceDisk })
 }
 
-// Keeping returns a copy of the plan without the faults that Losing reports.
+// Keeping returns a copy of the plan without the faults that replace a replica's disk with an empty
+// one.
 func (p *Plan) Keeping() *Plan {
 	kept := *p
 	kept.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f Fault) bool { return f.Kind == ReplaceDisk })
 	return &kept
 }
 
-// loseState executes one of stateLosses.
+// loseState executes a fault that destroys or replaces the stored state of machine id.
 func (in *Injection) loseState(f *Fault, id int) {
 	down := f.For * sim.Millisecond
 	switch f.Kind {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Some plans of the eligible classes gain losses of state within their span. Their other
-// faults, and all other plans, are unchanged.
+// LoseMemory adds faults that destroy stored state to some plans of the eligible classes, within
+// the plan's time span. The other faults, and all other plans, are unchanged.
 func TestLoseMemory(t *testing.T) {
 	for _, class := range Classes {
 		kinds, losing := map[Kind]int{}, 0
@@ -36,7 +36,8 @@ func TestLoseMemory(t *testing.T) {
 	}
 }
 
-// The same holds for the loss of a base.
+// LoseBases adds a LoseBase fault to about a third of the plans of the eligible classes, and
+// changes nothing else.
 func TestLoseBases(t *testing.T) {
 	for _, class := range Classes {
 		n := 0

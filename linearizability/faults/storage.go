@@ -10,18 +10,18 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Storage makes disks fail, lose unsynced data and corrupt data. Process crashes and power
-// losses expose the damage.
+// Storage is the fault class in which disks fail, lose unsynced data and corrupt data. Process
+// crashes and power losses expose the damage.
 const Storage Class = "storage"
 
 // corrupts reports whether a kind damages durable data. Package sim limits such faults to
 // a minority of the machines.
 func (k Kind) corrupts() bool { return k == Rot || k == Misdirect || k == FlipRead || k == Lie }
 
-// silent are the actions that return no error.
+// silent lists the disk faults that do damage without returning an error.
 var silent = []faultfs.Action{faultfs.DropWrite, faultfs.Misdirect, faultfs.BitFlip, faultfs.StaleRead}
 
-// partitionDir is the directory of the partition whose files a lie may affect.
+// partitionDir is the directory of the only partition that silent disk faults (kind Lie) may affect.
 const partitionDir = "p0/"
 
 func (f *Fault) checkRule() error {
@@ -35,7 +35,7 @@ func (f *Fault) checkRule() error {
 	return nil
 }
 
-// breakDisks executes a disk-fault. It took effect if a call failed.
+// breakDisks executes a DiskFault on the given machines. It counts as effective if a disk call failed.
 func (in *Injection) breakDisks(f *Fault, ids []int) {
 	rule := mustParse(f.Rule)
 	once := in.once(DiskFault)
@@ -76,8 +76,8 @@ func (in *Injection) lie(f *Fault, id int) {
 	}
 }
 
-// corrupt damages durable data, or the record that the fault names, and restarts the
-// replica's process unless the fault is Live.
+// corrupt damages a replica's synced data, or the metadata file that f.Record names. It then
+// restarts the replica's process, unless f.Live is set.
 func (in *Injection) corrupt(f *Fault, id int) {
 	r := rand.New(rand.NewPCG(f.Draw, 0))
 	what := ""
@@ -143,8 +143,8 @@ func drawStorage(n int, at int64, r *rand.Rand) Fault {
 	return f
 }
 
-// dataFiles hold only data that the journal also has, until a checkpoint declares it
-// durable. A silent fault in them is therefore always detectable.
+// dataFiles matches the files that silent disk faults may target. The write-ahead log also has
+// their data until a checkpoint declares it durable, so the damage is always detectable.
 var dataFiles = []string{partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/bookmarks-*.log", partitionDir + "segments/seg-*.log"}
 
 // drawCorruption generates damage to durable data.

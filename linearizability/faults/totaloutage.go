@@ -1,8 +1,8 @@
 package faults
 
-// Together returns a plan for n replicas in which power is lost only by all machines at
-// once. It removes the other power losses and every fault that could restart or stop a
-// single machine in that way. losses is an upper bound on the power losses that remain.
+// Together returns a copy of the plan in which all n machines lose power together or not at all. It
+// removes the other power losses, and the disk faults, which could stop or reboot a single machine.
+// losses is an upper bound on the power losses that remain.
 func (p *Plan) Together(n int) (kept *Plan, losses int) {
 	kept = &Plan{Network: p.Network}
 	for _, f := range p.Faults {

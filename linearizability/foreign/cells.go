@@ -12,7 +12,7 @@ import (
 	"purgelab/linearizability/foreign/form"
 )
 
-// maxColumns is that of common spreadsheets.
+// maxColumns limits the columns of a CSV history. It is the limit of common spreadsheets.
 const maxColumns = 16384
 
 var errLongRow = fmt.Errorf("one row is longer than the limit of %d MiB", form.MaxBytes>>20)
@@ -78,8 +78,8 @@ func (s *rowScanner) errorf(format string, args ...any) error {
 	return (&form.Value{Line: s.line, Column: 1}).Errorf(format, args...)
 }
 
-// split fills cells from the current line, and if multiline, from the following
-// lines that a quoted cell spans. White space around a cell is dropped.
+// split fills s.cells from the current line. If multiline is set, a quoted cell may continue on the
+// following lines. White space around a cell is dropped.
 func (s *rowScanner) split(separator byte, multiline bool) error {
 	s.cells = s.cells[:0]
 	for at := 0; at <= len(s.text); at++ {

@@ -9,9 +9,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Conditions are what the settled, fence and fault events of a history say about one
-// operation. Each field is an instant, or history.Never if there is no such event. An
-// event at instant t follows all calls and returns up to t.
+// Conditions relate one operation to the fault injector's events in the history: faults, settled
+// events (all faults are healed) and fences (earlier requests can no longer take effect). Each
+// field is an instant, or history.Never if there is no such event. An event at instant t follows
+// all calls and returns up to t.
 type Conditions struct {
 	// Settled is the settled event whose period contains the whole operation.
 	Settled int64
@@ -28,7 +29,7 @@ type Conditions struct {
 
 var noConditions = Conditions{history.Never, history.Never, history.Never, history.Never}
 
-// Under returns the conditions of the operation.
+// Under returns the times of the fault injector's events that bear on the operation.
 func (o *Op) Under() Conditions {
 	if o.Conditions == nil {
 		return noConditions
@@ -36,30 +37,32 @@ func (o *Op) Under() Conditions {
 	return *o.Conditions
 }
 
-// Settled reports whether the operation ran while the broker was settled.
+// Settled reports whether the operation ran while all faults were healed and the broker had caught up.
 func (o *Op) Settled() bool { return o.Conditions != nil && o.Conditions.Settled != history.Never }
 
 // Removes reports whether the operation asks for the removal of messages.
 func (o *Op) Removes() bool { return o.F == Purge || o.F == DeleteRecords }
 
-// timeline holds the instants of the nemesis events. Each list is sorted by time.
+// timeline holds the times of the fault injector's events. Each list is sorted.
 type timeline struct {
 	settled []settledPeriod
 	faults  []int64
 	fences  []fence
 }
 
-// settledPeriod runs from a settled event to the next fault.
+// settledPeriod is a period in which all faults are healed and the broker has caught up. It runs
+// from a "settled" event to the next fault.
 type settledPeriod struct {
 	from, to int64
 	// nextFault indexes the first fault after the event.
 	nextFault int
 }
 
-// fence covers the operations that were called up to an instant.
+// fence states that, by the time at, every request called up to calledBy has taken effect or never
+// will.
 type fence struct{ calledBy, at int64 }
 
-// annotate sets the conditions of operations.
+// annotate sets the Conditions of each operation from the fault injector's events.
 func (t *timeline) annotate(ops []Op) {
 	writes := map[op.Partition][]*Op{}
 	for i := range ops {
@@ -85,8 +88,8 @@ func (t *timeline) annotate(ops []Op) {
 	}
 }
 
-// untilWrites returns the settled periods, each cut short at the first write that is called or
-// answered after it began.
+// untilWrites returns the periods in which the broker had caught up. Each is cut short at the call
+// of the first write that was called or answered after the period began.
 func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	last := func(o *Op) int64 {
 		if o.Return == history.Never {

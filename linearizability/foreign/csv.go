@@ -24,7 +24,7 @@ var (
 	textColumns = []string{"payloads", "records", "key", "subject", "note"}
 )
 
-// table finds the header of a table and tells its operations from its other lines.
+// table reads a CSV history: it finds the header, and separates the operations from other lines.
 type table struct {
 	*Reader
 	rows      *rowScanner

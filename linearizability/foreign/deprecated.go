@@ -10,8 +10,8 @@ import (
 
 var errNewIncarnation = errors.New("f: new-incarnation can only be checked in a replica's own history, under the strict restart or continue contract")
 
-// FromNative converts operations of package history. A register is left out; a
-// new-incarnation is an *Error that names file. The result shares memory with ops.
+// FromNative converts operations of package history into Ops. It skips session registrations, and
+// returns an *Error that names file for a new-incarnation operation. The result shares memory with ops.
 //
 // Deprecated: Use OfNative, which converts every operation.
 func FromNative(file string, ops []history.Op) ([]Op, error) {
@@ -26,7 +26,9 @@ func FromNative(file string, ops []history.Op) ([]Op, error) {
 	return out, nil
 }
 
-// withoutProtocol gives a recording the form that it has if Reader.Protocol is false.
+// withoutProtocol handles the operations that only purgelab's replicas have, when Reader.Protocol
+// is false. Unless Reader.Native takes the history, it drops session registrations and rejects
+// new-incarnation operations.
 func (r *Reader) withoutProtocol(out *Recording) error {
 	if r.Native != nil && out.Format == Purgelab && !slices.ContainsFunc(out.Ops, func(o Op) bool { return !o.IsNative() }) {
 		if ops := ToNative(out.Ops); r.Native(ops) {

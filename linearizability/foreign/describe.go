@@ -13,7 +13,7 @@ import (
 // Printable shortens and escapes a name or a payload of a history for use in a message.
 func Printable[T ~string](name T) string { return excerpt.Name(string(name)) }
 
-// DescribeRequest prints the request with the names and positions of its file.
+// DescribeRequest describes the request, using the names and positions of the history file.
 func (o *Op) DescribeRequest() string {
 	a := &o.Ask
 	words := []string{o.F}

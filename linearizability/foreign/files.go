@@ -40,7 +40,8 @@ func (r *Reader) addFile(path string, format Format) error {
 // progress is a file that knows which fraction of it has been read.
 type progress interface{ Progress() float64 }
 
-// estimateFrom is the number of operations from which their total is estimated.
+// estimateFrom is how many operations must have been read before the reader estimates the total
+// number in the file.
 const estimateFrom = 1 << 15
 
 // nextCapacity sizes the list of operations when it is full. Operations are large, so a

@@ -49,7 +49,7 @@ func Detect(r io.Reader) (Format, *bufio.Reader) {
 	return CSV, b
 }
 
-// head is the beginning of a stream without leading white space.
+// head returns the first bytes of a stream, without leading white space.
 func head(b *bufio.Reader) []byte {
 	text, _ := b.Peek(headSize)
 	return bytes.TrimLeft(text, " \t\r\n"+byteOrderMark)

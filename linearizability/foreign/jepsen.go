@@ -9,9 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// workload converts the operations of Jepsen's kafka workload into Ops: one for each send and for
-// each key of a poll, all with the interval of the whole operation. It tracks consumers as the
-// checker in jepsen.tests.kafka does.
+// workload converts the operations of Jepsen's kafka workload into Ops. Each send, and each key of
+// a poll, becomes one Op with the call and return times of the whole Jepsen operation. It tracks
+// consumers as the checker in jepsen.tests.kafka does.
 type workload struct {
 	*Reader
 	ops       []Op
@@ -19,8 +19,9 @@ type workload struct {
 	failed    map[message]bool
 }
 
-// consumer maps keys to where their next poll must begin. It is nil without a manual
-// assignment, because a subscriber can be rebalanced between any two operations.
+// consumer maps each key (a partition, in Jepsen's terms) to where the consumer's next poll of it
+// must begin. It is nil without a manual assignment, because a subscriber can be rebalanced between
+// any two operations.
 type consumer map[int]cursor
 
 // cursor is where a consumer's next poll of a key must begin. The zero value allows any position.
@@ -76,8 +77,9 @@ func (s span) outcome() history.Type {
 	return s.end.kind
 }
 
-// order sorts the events and gives them instants. Jepsen logs events in real-time
-// order, so indexes or else lines decide, unless files are merged or times go back.
+// order sorts the events and assigns their logical times. Jepsen logs events in real-time order, so
+// they are sorted by :index, or else by line. Their times decide only if files are merged or the
+// times go backwards.
 func (w *workload) order(marks []*mark) error {
 	untimed := slices.IndexFunc(marks, func(m *mark) bool { return !w.event(m).timed })
 	merged := len(w.source.files) > 1
@@ -210,9 +212,9 @@ func (w *workload) send(s span, b batch, follows bool) {
 	}
 }
 
-// poll adds what a poll returned of one key; moved has the cursors that earlier polls
-// of the same operation left. Records count even if the operation did not commit,
-// but only a committed read of a failed send is an anomaly.
+// poll adds the records that a poll returned for one key. moved holds the consumer positions after
+// the earlier polls of the same transaction. Records count even if the transaction did not commit,
+// but reading a failed send is an anomaly only if it did.
 func (w *workload) poll(s span, b batch, moved consumer) {
 	from, ok := moved[b.key]
 	if !ok {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ednOperation is both events of an operation of process 3.
+// ednOperation returns the invocation and the completion of an operation of process 3, as EDN.
 func ednOperation(f, outcome, value string) string {
 	return fmt.Sprintf("{:process 3 :type :invoke :f :%[1]s :value %[3]s}\n{:process 3 :type :%[2]s :f :%[1]s :value %[3]s}\n", f, outcome, value)
 }

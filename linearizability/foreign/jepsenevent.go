@@ -30,7 +30,7 @@ type jepsenEvent struct {
 	rewinds    bool      // the assign seeks to the beginning
 }
 
-// microOp is a send, which has one batch of one record, or a poll.
+// microOp is one step of a Jepsen transaction: a poll, or a send of a single record.
 type microOp struct {
 	send    bool
 	batches []batch
@@ -106,7 +106,8 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 	return nil
 }
 
-// key registers a key. 5 and "5" are the same one, because JSON quotes the keys of maps.
+// key registers a Jepsen key (a partition) and returns its index. 5 and "5" are the same key,
+// because JSON quotes the keys of maps.
 func (r *Reader) key(v *form.Value) int {
 	name, ok := v.Name()
 	if !ok {

@@ -60,7 +60,8 @@ func (r *Reader) addOp() int {
 	return len(r.ops) - 1
 }
 
-// addMark records an event of JSON lines or Jepsen; time may be nil.
+// addMark records what is needed to order and pair an event of a JSON-lines or Jepsen history. time
+// may be nil.
 func (r *Reader) addMark(event, process *form.Value, kind history.Type, time *form.Value) (m *mark, err error) {
 	m = r.marks.add()
 	m.line, m.column, m.kind = r.line(event.Line), event.Column, kind

@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// names numbers processes or partitions. While files are read, each name has an
-// index; numbers are assigned at the end, when it is known which ones are taken.
+// names assigns numbers to the names of processes or partitions. While files are read, each name
+// has a provisional index. The numbers are assigned at the end, when it is known which are taken.
 type names struct {
 	all     []numberedName
 	scope   string
@@ -23,11 +23,12 @@ type numberedName struct {
 	numeric     bool // text is number
 }
 
-// newScope makes the names that follow distinct from equal names before.
+// newScope starts a new namespace: names registered from now on are distinct from equal names
+// registered earlier.
 func (n *names) newScope(scope string) { n.scope, n.indexes = scope, nil }
 
-// index registers a name and returns its index. A name that is a number from lowest to highest
-// will keep that number if it is free.
+// index registers a name and returns its provisional index. If the name is itself a number between
+// lowest and highest, it will keep that number unless another name has taken it.
 func (n *names) index(text string, lowest, highest int64) int {
 	if i, ok := n.indexes[text]; ok {
 		return i
@@ -47,8 +48,8 @@ func (n *names) index(text string, lowest, highest int64) int {
 	return i
 }
 
-// assign gives every name its own number if that is free, and else the lowest free
-// one. It returns the names by number, with their scopes if qualified.
+// assign gives every name its final number: the name itself if that is a free number, and otherwise
+// the lowest free one. It returns the names by number, with their scopes if qualified is set.
 func (n *names) assign(qualified bool) map[int]string {
 	byNumber := map[int]string{}
 	take := func(x *numberedName) bool {

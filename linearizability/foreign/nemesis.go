@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// nemesis is the process whose events describe the test instead of an operation. Each of
-// its events is a fault, except for the first four below.
+// nemesis is the process name of the fault injector, whose events describe the test and are not
+// operations. Each of its events is a fault, except for the first four event names below.
 const (
 	nemesis       = fields.Nemesis
 	settledEvent  = "settled"
@@ -24,13 +24,14 @@ const (
 	faultEvent = "fault"
 )
 
-// nemesisEvent is a settled, fence or fault event.
+// nemesisEvent is an event of the fault injector: a fault, "settled" (all faults are healed) or
+// "fence" (earlier requests can no longer take effect).
 type nemesisEvent struct {
 	f            string
 	time, before stamp
 }
 
-// nemesisLine reads a JSON line of the nemesis.
+// nemesisLine reads a JSON line that the fault injector (the nemesis) logged.
 func (r *Reader) nemesisLine(v *form.Value) error {
 	f, value := fields.Where(v, "f").Text, fields.Where(v, "value")
 	if f == contractEvent {
@@ -43,8 +44,8 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 	return r.addNemesis(f, time, time)
 }
 
-// addNemesis records an event. A fault needs a valid time only if the history has settled
-// events, so that other histories may log their faults in any form.
+// addNemesis records an event of the fault injector. A fault needs a valid time only if the history
+// also has "settled" (all healed) events, so other histories may log their faults in any form.
 func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	fault := f != settledEvent && f != fenceEvent && f != omittedEvent
 	c := &r.clock
@@ -69,8 +70,8 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	return nil
 }
 
-// applyNemesis sets the conditions of all operations from the settled, fence and fault events. If
-// an event has the same time as a call or return, the order that claims less is assumed.
+// applyNemesis sets the Conditions of all operations from the fault injector's events. If such an event
+// has the same time as a call or return, it assumes the order that constrains the broker less.
 func (r *Reader) applyNemesis(ops []Op) error {
 	if len(r.nemesis) == 0 {
 		return nil

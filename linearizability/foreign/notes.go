@@ -11,7 +11,8 @@ import (
 // Note names a part of the input that did not become an operation, and says why.
 type Note struct{ What, Why string }
 
-// Notes with a count; Why is a format for it.
+// Notes that report how often something occurred in the input. Their Why is a format string for
+// that count.
 var (
 	emptyFiles      = Note{"empty files", "%d skipped"}
 	titleRows       = Note{"title rows", "%d skipped above the header"}

@@ -49,7 +49,7 @@ const (
 	RecreateTopic = "recreate-topic"
 )
 
-// The operations that only the histories of purgelab's replicas have.
+// The operations that occur only in histories of purgelab's own replicas.
 const (
 	Register       = "register"
 	NewIncarnation = "new-incarnation"
@@ -157,14 +157,14 @@ const noLedger = fields.NoLedger
 // At returns the position with a plain offset.
 func At(offset int64) *Position { return &Position{Ledger: noLedger, Offset: offset} }
 
-// Bare tells whether the position is only a number.
+// Bare reports whether the position is a plain offset, without a generation or a ledger.
 func (p Position) Bare() bool { return p.Ledger == noLedger && p.Incarnation == 0 && !p.Opaque() }
 
 // Entry reports whether the position has the form ledger:entry.
 func (p Position) Entry() bool { return p.Ledger != noLedger }
 
-// Next is the position right after it, in the same ledger or generation. An opaque
-// position has none.
+// Next returns the position that follows p in the same ledger or generation. An opaque (text-only)
+// position has no successor.
 func (p Position) Next() Position {
 	p.Offset++
 	return p

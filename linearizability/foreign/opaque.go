@@ -10,8 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// OpaqueContract is the contract whose histories may have opaque positions. After an event that
-// declares it, a quoted position is opaque even if it reads as a number, so 007 keeps its zeros.
+// OpaqueContract names the contract whose positions may be opaque: arbitrary text, not offsets.
+// Once a history has declared it, a quoted position is text even if it looks like a number, so 007
+// keeps its zeros.
 const OpaqueContract = "redis"
 
 // OpaqueAt is a position that only its text identifies, such as Redis's 1798262467174-0. Such
@@ -44,8 +45,8 @@ func cutField(s string) (field, rest string) {
 	return strings.TrimLeft(s, "0"), rest
 }
 
-// splitOpaqueRecords reads the records of a table as position=payload if some position cell
-// is opaque. In any other table, a=b is a payload.
+// splitOpaqueRecords splits each record of a CSV history as position=payload, if some position cell
+// is text and not an offset. In any other table, a=b is a payload.
 func splitOpaqueRecords(ops []Op) {
 	opaque := func(p *Position) bool { return p != nil && p.Opaque() }
 	if !slices.ContainsFunc(ops, func(o Op) bool { return opaque(o.Answer.Position) || opaque(o.Ask.At) }) {

@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// mark is what ordering and pairing need to know of an event, in any format.
+// mark holds the data of an event that is needed to sort events and to pair calls with returns, in
+// any file format.
 type mark struct {
 	time         stamp
 	instant      int64 // set by rank
@@ -40,7 +41,7 @@ func byTime(a, b *mark) int {
 // noProcess is not the index of any process.
 const noProcess = -1
 
-// rank gives events, which are sorted byTime, the instants 1, 2, ...
+// rank assigns the logical times 1, 2, ... to events that are already sorted with byTime.
 //
 // Among events of equal time calls come first, so their operations overlap. With
 // processOrder, one process keeps its own order: its events go after the others'
@@ -74,8 +75,8 @@ func (r *Reader) rank(marks []*mark, processOrder bool) {
 	r.source.times, r.source.clock = times, r.clock
 }
 
-// firstToCallAgain finds the first process that returns and then calls among events
-// of equal time, and counts the calls of other processes that do.
+// firstToCallAgain returns the first process that has both a return and a later call among events
+// of equal time. It counts such calls of other processes for a note to the user.
 func (r *Reader) firstToCallAgain(tied []*mark) int {
 	first, returned := noProcess, map[int]bool{}
 	for _, m := range tied {
@@ -94,8 +95,8 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 	return first
 }
 
-// useTimesAsInstants uses the file's times as instants if they are distinct positive integers, so
-// that the instants match those of package history.
+// useTimesAsInstants uses the file's own times as logical times if they are distinct positive
+// integers, so that they match the times that package history reads.
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {
@@ -107,7 +108,7 @@ func useTimesAsInstants(marks []*mark) bool {
 	return true
 }
 
-// span is an invocation with its completion, or nil if it has none.
+// span pairs an invocation with its completion. end is nil if there is no completion.
 type span struct{ call, end *mark }
 
 // pair matches invocations with completions, and returns them in call order. function returns the

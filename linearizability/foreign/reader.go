@@ -11,7 +11,7 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// Recording is a history with what is needed to describe it in its files' terms.
+// Recording is a parsed history, with the data needed to cite the lines, names and times of its files.
 type Recording struct {
 	Format Format
 	Ops    []Op
@@ -143,13 +143,13 @@ func (r *Reader) Finish() (*Recording, error) {
 	return out, nil
 }
 
-// line numbers a line of the current file so that it is unique across files.
+// line converts a line number of the current file into a number that is unique across all files.
 func (r *Reader) line(inFile int) int {
 	r.lastLine = r.lineBase + inFile
 	return r.lastLine
 }
 
-// fileLine undoes line.
+// fileLine converts a line number that is unique across all files back to the line in its file.
 func (r *Reader) fileLine(line int) int {
 	_, inFile := r.source.Locate(line)
 	return inFile

@@ -60,8 +60,8 @@ func TestDecimalOrder(t *testing.T) {
 	}
 }
 
-// Ranking events with equal times keeps every order that the times imply, and adds only the order
-// within a process.
+// When events have equal times, sorting keeps every order that the times imply, and adds only the
+// order of events within a process.
 func TestEqualTimes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 300 {
@@ -88,8 +88,8 @@ func TestEqualTimes(t *testing.T) {
 	}
 }
 
-// TestReadersAgree: a replica's history, reversed and with an extra field, gives the
-// operations that the fast path reads from the original.
+// TestReadersAgree checks that the general reader, given a history with its lines reversed and an
+// extra field, returns the operations that the fast reader gets from the original.
 func TestReadersAgree(t *testing.T) {
 	text, err := os.ReadFile("../check/testdata/many-outcomes.jsonl")
 	require.NoError(t, err)

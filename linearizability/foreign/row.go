@@ -74,7 +74,7 @@ func rowOutcome(e *Op, outcome, end *form.Value) (history.Type, error) {
 	return history.Info, nil
 }
 
-// addMarks records the call and the return of the latest operation.
+// addMarks records the call and the return event of the row that was just read, for later sorting.
 func (t *table) addMarks(e *Op, cells []form.Value, kind history.Type) (err error) {
 	call := mark{item: len(t.ops) - 1, line: e.Line, kind: history.Invoke}
 	if call.process, err = t.Reader.process(&cells[t.process]); err != nil {
@@ -100,7 +100,7 @@ func (t *table) addMarks(e *Op, cells []form.Value, kind history.Type) (err erro
 	return nil
 }
 
-// time reads a time, and refuses the ways in which spreadsheets damage one.
+// time parses a time cell, and rejects values that a spreadsheet has damaged by reformatting.
 func (t *table) time(cell *form.Value) (stamp, error) {
 	switch {
 	case allDigits(cell.Text):
@@ -163,8 +163,9 @@ func parseRecord(part string) fields.Record {
 	return fields.Record{Payload: op.Payload(part)}
 }
 
-// nemesisRow reads an event of the nemesis. It happens at its call. A fence that also has
-// a return happens then, and covers the requests before its call.
+// nemesisRow reads a row of the fault injector. The event's time is in the call column. A fence
+// (earlier requests can no longer take effect) may also have a return: it then happens at that
+// time, and covers the requests before its call.
 func (t *table) nemesisRow(cells []form.Value) error {
 	f, time := strings.ToLower(cells[t.f].Text), &cells[t.call]
 	if f == fenceEvent && cells[t.end].Text != "" {

@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Source maps the numbers in operations back to what their files say. In the zero
-// value every number stands for itself.
+// Source maps the line, process, partition and time numbers of operations back to the text of their
+// files. The zero value maps every number to itself.
 type Source struct {
 	files                 []sourceFile
 	processes, partitions map[int]string
@@ -39,10 +39,10 @@ func (s *Source) Locate(line int) (file string, fileLine int) {
 	return "", line
 }
 
-// ProcessName is a process as its file names it; in a merged history, "3 of a.csv".
+// ProcessName returns the name of a process in its file; in a merged history, such as "3 of a.csv".
 func (s *Source) ProcessName(process int) string { return nameOf(s.processes, process) }
 
-// PartitionName is a partition as the files name it.
+// PartitionName returns the name that the history files use for a partition.
 func (s *Source) PartitionName(p op.Partition) string { return nameOf(s.partitions, int(p)) }
 
 func nameOf(names map[int]string, number int) string {
@@ -52,7 +52,7 @@ func nameOf(names map[int]string, number int) string {
 	return strconv.Itoa(number)
 }
 
-// TimeText is the time of a call or return as its file has it, or "never".
+// TimeText returns the time of a call or return as its file writes it, or "never".
 func (s *Source) TimeText(instant int64) string {
 	switch {
 	case instant == history.Never:
@@ -65,8 +65,9 @@ func (s *Source) TimeText(instant int64) string {
 
 func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <= int64(len(s.times)) }
 
-// Delayed returns a function that maps an instant to the last instant not later than
-// its time plus by: a number in the file's unit, or a Go duration for ISO-8601 times.
+// Delayed returns a function that maps an instant (a logical time) to the last instant that is at
+// most a given delay later. The delay, by, is a number in the file's time unit, or a Go duration if
+// the file has ISO-8601 times.
 func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 	delay, err := s.parseDelay(by)
 	if err != nil {
@@ -80,7 +81,7 @@ func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 	}, nil
 }
 
-// instantAt is the last instant whose time is not later than t.
+// instantAt returns the logical time of the last event whose time in the file is not after t.
 func (s *Source) instantAt(t stamp) int64 {
 	if s.times == nil {
 		return min(t.whole, history.Never-1)
@@ -88,7 +89,7 @@ func (s *Source) instantAt(t stamp) int64 {
 	return int64(sort.Search(len(s.times), func(i int) bool { return s.times[i].compare(t) > 0 }))
 }
 
-// instantBefore is the last instant whose time is earlier than t.
+// instantBefore returns the logical time of the last event whose time in the file is before t.
 func (s *Source) instantBefore(t stamp) int64 {
 	if s.times == nil && t.fraction == 0 {
 		return t.whole - 1

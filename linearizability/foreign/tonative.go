@@ -28,8 +28,8 @@ func (o *Op) IsNative() bool {
 	return false
 }
 
-// Partial reports whether a reply lacks its position, a refusal its bounds, or a register
-// its session.
+// Partial reports whether the reply omits a field: its position, the log's start and end in an
+// error reply, or the session ID of a registration.
 func (o *Op) Partial() bool {
 	switch a := &o.Answer; {
 	case o.Outcome != history.Answered:
@@ -43,17 +43,18 @@ func (o *Op) Partial() bool {
 	}
 }
 
-// kind is 0 for the operations of a queue.
+// kind returns the operation's op.Kind, or 0 for an operation that only queues have.
 func (o *Op) kind() op.Kind {
 	kind, _ := op.ParseKind(o.F)
 	return kind
 }
 
-// firstNamedKey is the first id of a consumer that is not consumer-N or group-N.
+// firstNamedKey is the first ID given to consumers whose names are not of the form consumer-N or
+// group-N.
 const firstNamedKey = 1 << 31
 
-// ToNative converts the operations of a log to those of a replica, one for one. It numbers
-// the consumers that have other names, and drops the fields that a replica does not have.
+// ToNative converts the operations of a log, one for one, into those of purgelab's own replicas. It
+// assigns IDs to consumers with free-form names, and drops the fields that replicas do not use.
 func ToNative(ops []Op) []history.Op {
 	out, named := make([]history.Op, len(ops)), map[string]op.Key{"": {}}
 	for i := range ops {

@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// pools hold what the optional fields of operations point to.
+// pools allocate, in blocks, the values that the optional pointer fields of operations refer to.
 type pools struct {
 	positions  fields.Pool[Position]
 	counts     fields.Pool[uint32]
@@ -20,7 +20,7 @@ type pools struct {
 	records    fields.Pool[Record]
 }
 
-// ifWritten returns a pointer to a value, or nil if its field is not among the written ones.
+// ifWritten returns a pointer to a copy of value if the input gave the field, and nil otherwise.
 func ifWritten[T any](pool *fields.Pool[T], written, field fields.Set, value T) *T {
 	if written&field == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// event is a line of JSON as Read takes it.
+// event is one line of a JSON-lines history, in the form that Read accepts.
 type event struct {
 	Process   any            `json:"process"`
 	Type      string         `json:"type"`
@@ -21,7 +21,7 @@ type event struct {
 	Partition op.Partition   `json:"partition"`
 }
 
-// moment is a call, a return or an event of the nemesis.
+// moment is one event to write: a call, a return or an event of the fault injector.
 type moment struct {
 	at   int64
 	rank int    // calls precede returns of the same instant, and the nemesis follows both
@@ -35,7 +35,7 @@ const (
 	nemesisRank
 )
 
-// moments lists what Write writes, in order.
+// moments lists the events that Write writes for ops, in order.
 func moments(ops []Op) []moment {
 	var all []moment
 	listed := map[moment]int{} // events of the nemesis → index in all
@@ -59,8 +59,9 @@ func moments(ops []Op) []moment {
 	return endSettledPeriods(all, ops)
 }
 
-// endSettledPeriods adds an event before the first reply that would wrongly count as settled,
-// because the fault or the write that ended its period is not among the moments.
+// endSettledPeriods inserts events that end the periods in which the broker counts as caught up.
+// One is needed where the fault or write that originally ended the period is not being written,
+// since a later reply would then wrongly fall inside the period.
 func endSettledPeriods(all []moment, ops []Op) []moment {
 	out, since := make([]moment, 0, len(all)), int64(history.Never)
 	for _, m := range all {
@@ -77,12 +78,12 @@ func endSettledPeriods(all []moment, ops []Op) []moment {
 	return out
 }
 
-// Write writes operations as JSON lines, with the events of the nemesis that concern them.
-// Only the order of their instants is kept. An operation that begins while another one of
-// its process is under way, as in a transaction, gets a process of its own.
+// Write writes operations as JSON lines, with the fault injector's events that concern them. It
+// keeps the order of the times, but not their values. An operation that overlaps another of the
+// same process, as in a transaction, is moved to a new process.
 func Write(w io.Writer, ops []Op) error { return write(w, ops, nil) }
 
-// Write is the function Write, but it keeps the times of the files.
+// Write writes operations as the package-level Write does, but keeps the times of the original files.
 func (s *Source) Write(w io.Writer, ops []Op) error { return write(w, ops, s) }
 
 func write(w io.Writer, ops []Op, times *Source) error {

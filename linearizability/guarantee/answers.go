@@ -9,22 +9,22 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Question is a design question, with an answer whose claims are checked against the
-// matrix.
+// Question is a design question, with an answer whose claims are checked against the guarantee matrix.
 type Question struct {
 	Asks   string
 	Claims []Claim
 }
 
-// Claim is one sentence of an answer, with the cells that support it.
+// Claim is one sentence of the answer to a design question, with the cells of the guarantee matrix
+// that support it.
 type Claim struct {
 	Says  string
 	Cells []Ref
 }
 
-// Ref selects cells of one subject and states their outcome. Nil Classes or Properties
-// select all that were checked. With Somewhere, each property needs the outcome under only
-// one of the classes. Lost states whether the runs lost acknowledged operations.
+// Ref selects cells of the guarantee matrix for one configuration, and states their outcome. Nil
+// Classes or Properties select all that were checked. With Somewhere, each property needs the outcome
+// under only one of the fault classes. Lost states whether the runs lost acknowledged operations.
 type Ref struct {
 	Subject    Subject
 	Classes    []faults.Class
@@ -51,7 +51,7 @@ func (m *Matrix) checkLost(r Ref) error {
 	return nil
 }
 
-// check returns an error if the cells contradict r.
+// check returns an error if the cells that r selects do not have the outcome that r states.
 func (m *Matrix) check(r Ref) error {
 	properties := r.Properties
 	if properties == nil {

@@ -6,7 +6,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Problem is a cell that keeps the matrix from passing.
+// Problem is a cell that keeps the guarantee matrix from passing, such as one on which TLC and the
+// simulator disagree.
 type Problem struct {
 	Verdict verdict.Verdict `json:"verdict"` // fail, or undecided
 	Cell    Cell            `json:"cell"`
@@ -47,7 +48,7 @@ func (m *Matrix) Problems() []Problem {
 	return out
 }
 
-// Verdict fails if the two methods disagree, and is undecided if any cell is.
+// Verdict fails if TLC and the simulator disagree, and is undecided if any cell is undecided.
 func (m *Matrix) Verdict() verdict.Verdict {
 	v := verdict.Pass
 	for _, p := range m.Problems() {

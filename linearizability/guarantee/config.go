@@ -17,8 +17,8 @@ type config struct {
 	invariants, properties []string
 }
 
-// config reads the level's configuration, sets its constants, and removes the properties
-// in known. It also removes refinements, unless modelNames maps them to a property.
+// config reads the model's TLC configuration, overrides its constants, and removes the properties
+// listed in known. It also removes refinement properties, except those that modelNames renames.
 func (l *level) config(dir string, known []string) (*config, error) {
 	raw, err := os.ReadFile(tlc.Locate(dir, l.cfg))
 	if err != nil {

@@ -16,8 +16,8 @@ const Data = "linearizability/guarantee/guarantees.json"
 //go:embed guarantees.json
 var data []byte
 
-// dataFile is the format of Data. Blocks refer to models by index, because many share
-// them.
+// dataFile is the format of guarantees.json. Its blocks of results refer to TLC models by index,
+// because many blocks share a model.
 type dataFile struct {
 	Runs   int         `json:"runs"`
 	Models []*Model    `json:"models"`
@@ -29,7 +29,7 @@ type dataBlock struct {
 	Models []int `json:"models,omitempty"`
 }
 
-// Encode returns the contents of Data, with one model or block per line.
+// Encode returns the matrix as the contents of guarantees.json, with one model or block per line.
 func (m *Matrix) Encode() ([]byte, error) {
 	place := map[string]int{}
 	var models, blocks [][]byte

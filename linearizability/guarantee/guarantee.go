@@ -55,7 +55,7 @@ func (s Subject) Name() string {
 	return name
 }
 
-// Outcome is the result of one method for one cell.
+// Outcome is the result of one method (TLC or simulation) for one cell of the guarantee matrix.
 type Outcome string
 
 const (
@@ -68,7 +68,7 @@ const (
 	NotMet Outcome = "not met"
 )
 
-// Finding is the result of one method for one cell, with its evidence.
+// Finding is the result of TLC or of the simulation for one cell of the matrix, with its evidence.
 type Finding struct {
 	Outcome Outcome `json:"outcome"`
 	// Runs counts simulated runs, or the distinct states that TLC explored.
@@ -91,5 +91,5 @@ type Cell struct {
 	Simulation Finding `json:"simulation"`
 }
 
-// Violated reports whether either method found a violation.
+// Violated reports whether TLC or the simulation found a violation.
 func (c *Cell) Violated() bool { return c.TLC.Outcome == Violated || c.Simulation.Outcome == Violated }

@@ -101,8 +101,8 @@ func TestInterruptedAndResumed(t *testing.T) {
 	require.Empty(t, left)
 }
 
-// A partial computation takes the other cells from the base matrix. It also runs those
-// that the base lacks, and checks all with TLC.
+// Recomputing a part of the matrix takes the other cells from an existing matrix. It also simulates
+// the cells which that matrix lacks, and checks all cells with TLC.
 func TestPart(t *testing.T) {
 	withoutAnswers(t)
 	o := few()
@@ -128,8 +128,9 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// The stored form keeps shared data once, and reading restores it: a violation without
-// faults under every class, a violation with generated faults, and a model of many blocks.
+// The encoded matrix stores shared data once, and decoding restores it. The test covers a
+// fault-free violation that counts under every class, a violation that random faults found, and a
+// TLC model that many blocks share.
 func TestDataSayThingsOnce(t *testing.T) {
 	withoutAnswers(t)
 	violated := func(p ...string) map[string]Sighting {
@@ -241,8 +242,8 @@ func TestHalvesThatDisagree(t *testing.T) {
 	require.ErrorContains(t, err, "reset-record, none: no java")
 }
 
-// A violation without faults counts under every class. A class whose faults never took
-// effect is undecided.
+// A violation that needs no fault counts under every fault class. The cells of a class whose faults
+// never took effect are undecided.
 func TestCells(t *testing.T) {
 	violated := map[string]Sighting{"OffsetUnique": {Seed: 3, In: 1, Reason: "two"}}
 	m := &Matrix{Blocks: []*Block{
@@ -277,7 +278,7 @@ func TestAnswersMustBeTrue(t *testing.T) {
 	require.ErrorContains(t, page(Ref{Subject: ordered, Properties: []string{"NextContract"}, Outcome: Violated, Somewhere: true}), "no cell says violated")
 }
 
-// The tables by policy show each policy's violations and losses.
+// The tables that compare durability policies show each policy's violations and lost operations.
 func TestPolicies(t *testing.T) {
 	volatile := ordered.under(policies[3])
 	m := &Matrix{Blocks: []*Block{
@@ -324,7 +325,7 @@ func TestBadPlans(t *testing.T) {
 	require.ErrorContains(t, err, "w/x.json: the run does not violate CommittedPrefixSafe")
 }
 
-// A class's fault takes effect in nearly every run.
+// Under each fault class, the fault that the class tests takes effect in nearly every run.
 func TestClassesAreMet(t *testing.T) {
 	n := 12
 	if testing.Short() {
@@ -354,8 +355,8 @@ func TestEmbeddedMatrix(t *testing.T) {
 	require.Less(t, len(data), 250_000, "shared models and evidence are stored once")
 }
 
-// A run without any reply leaves the client properties undecided for that run only. A run
-// whose check gave up is undecided.
+// A run in which no request got a reply says nothing about the properties that clients observe, and
+// does not affect the other runs. A run whose check gave up is undecided.
 func TestNobodyAnswered(t *testing.T) {
 	gaveUp := verdict.Result{Property: check.Property, Verdict: verdict.Undecided, Reason: "gave up"}
 	for judged, want := range map[int]int{0: 0, 7: 1} {

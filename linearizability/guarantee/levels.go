@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/invariant"
 )
 
-// A level is one model that covers a subject under a class: a module and a base
-// configuration, with some constants overridden.
+// A level is one TLC model of a configuration under a fault class: a module and a base .cfg file,
+// with some constants overridden.
 type level struct {
 	name   string // shown in the matrix
 	dir    string // of the module, relative to the specification
@@ -47,7 +47,7 @@ func (l *level) matrixNames(names []string) []string {
 	return out
 }
 
-// levels returns the models that cover a subject under a class.
+// levels returns the TLC models that cover configuration s under a fault class.
 func levels(s Subject, class faults.Class) []*level {
 	if s.Design != "reset-record" && (s.Messages == replicated || s.Bookmarks == replicated) {
 		return replicatedLevels(s, class)
@@ -73,10 +73,10 @@ func levels(s Subject, class faults.Class) []*level {
 	return nil
 }
 
-// replicatedLevels returns the models of a subject that acknowledges some writes before
-// fsync. Without a power loss it behaves like a persisted one. After a power loss, which
-// includes the reboot after a disk error, replicas rejoin or a new incarnation starts. No
-// model covers a single replica whose journal lacks ops that it has applied.
+// replicatedLevels returns the TLC models of a configuration that acknowledges some writes before
+// fsync. Without a power loss it behaves like one that fsyncs first. After a power loss, which
+// includes the reboot after a disk error, replicas rejoin or the partition restarts from a
+// surviving log. No model covers a single replica whose journal lacks entries that it has applied.
 func replicatedLevels(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.None, faults.Retry, faults.LeaderChange, faults.OneProcess:
@@ -90,9 +90,9 @@ func replicatedLevels(s Subject, class faults.Class) []*level {
 	return list
 }
 
-// transfers returns the models of snapshot transfer: one for the durable steps of a
-// replica, and one for the group. Under a replicated policy, a new incarnation can start
-// during a transfer.
+// transfers returns the TLC models of snapshot transfer: one for the durable steps of a replica,
+// and one for the group. If writes are acknowledged before fsync, the group model also lets the
+// partition restart from a surviving log during a transfer.
 func transfers(s Subject) []*level {
 	local := &level{name: "MCTransfer", module: "MCTransfer", cfg: "MCTransfer.cfg", set: map[string]string{}}
 	group := &level{name: "MCTransferGroup", module: "MCTransferGroup", cfg: "MCTransferGroup.cfg", set: map[string]string{}}
@@ -108,7 +108,8 @@ func transfers(s Subject) []*level {
 	return []*level{local, group}
 }
 
-// succession returns the model of new incarnations for the subject's policy.
+// succession returns the TLC model in which a partition restarts from a surviving log after data
+// loss (a new incarnation), under the durability policy of s.
 func succession(s Subject) *level {
 	l := &level{name: "MCOrderedGroupSuccession", module: "MCOrderedGroup", cfg: "MCOrderedGroupSuccession.cfg", set: map[string]string{}}
 	policy := "<- VolatileAll"
@@ -142,7 +143,7 @@ func crashes(class faults.Class) (names []string, most int, inRecovery bool) {
 	return nil, 0, false
 }
 
-// local returns a model of one replica.
+// local returns a TLC model of a single replica under a fault class.
 func local(module, cfg string, class faults.Class, more ...string) *level {
 	names, most, inRecovery := crashes(class)
 	return &level{
@@ -159,9 +160,9 @@ func advanceLocal(class faults.Class) *level {
 	return local("MatrixAdvance", "matrix/Advance.cfg", class)
 }
 
-// orderedGroup returns the model of three replicas and a consumer. It does not distinguish
-// process crashes from power losses. Without faults it has the four ops that a violation
-// of NoLateProgress needs; with faults it has three.
+// orderedGroup returns the TLC model of the ordered design with three replicas and a consumer. It
+// does not distinguish process crashes from power losses. Without faults its log has the four
+// entries that a violation of NoLateProgress needs; with faults it has three.
 func orderedGroup(s Subject, class faults.Class) *level {
 	l := &level{
 		name: "MatrixOrderedGroup", dir: "matrix", module: "MatrixOrderedGroup", cfg: "matrix/OrderedGroup.cfg",
@@ -212,9 +213,9 @@ var deletionProperties = []string{
 	"SessionOnce", "EarliestIsStart", "StartMonotone", "LatestMonotone", "CommittedPrefixSafe", "NoPhantomEmpty", "Linearizable",
 }
 
-// consensusLevels returns the models of consensus. They allow more faults than any class,
-// so their results apply to every class. The liveness model does not apply to a single
-// replica, or to reset-record, whose purge is not in the log.
+// consensusLevels returns the TLC models of consensus. They allow more faults than any fault class,
+// so their results apply to every class. The liveness model does not apply to a single replica, or
+// to the reset-record design, whose purge is not in the log.
 func consensusLevels(s Subject) []*level {
 	list := []*level{agreedLog(s)}
 	if s.Design == "reset-record" || s.Replicas == 1 {
@@ -235,7 +236,7 @@ func agreedLog(s Subject) *level {
 	return s.sized(l)
 }
 
-// sized reduces a group model to one replica if the subject has only one.
+// sized reduces a TLC model of a replica group to one replica if configuration s has only one.
 func (s Subject) sized(l *level) *level {
 	if s.Replicas == 1 {
 		l.set["Replicas"] = "= {r1}"
@@ -243,7 +244,8 @@ func (s Subject) sized(l *level) *level {
 	return l
 }
 
-// purges returns the liveness model of purges, for classes that leave a replica running.
+// purges returns the TLC model that checks that purges eventually complete, for the fault classes
+// that leave a replica running.
 func purges(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.OneProcess, faults.PowerOne, faults.PowerMinority:
@@ -257,9 +259,10 @@ func purges(s Subject, class faults.Class) []*level {
 	return []*level{s.sized(&level{name: "MCLiveness", module: "MCLiveness", cfg: "MCLiveness.cfg", set: map[string]string{}})}
 }
 
-// inconclusive returns the properties that the reset-record models cannot establish. With
-// keep-floor, the reply to a hidden append carries the previous generation. The models do
-// not record when it was requested, so they cannot show that generations never go back.
+// inconclusive returns the properties that the TLC models of the reset-record design cannot
+// establish. In the variant keep-floor, an append that the last purge wrongly hides is answered
+// with the previous generation. The models do not record when that append was requested, so they
+// cannot show that generations never go back.
 func (s Subject) inconclusive() []string {
 	if s.has("keep-floor") {
 		return []string{"GenerationMonotone"}
@@ -267,9 +270,9 @@ func (s Subject) inconclusive() []string {
 	return nil
 }
 
-// resetLocal returns the reset-record model of one replica. It enables retry-sync only
-// where a directory fsync fails, because a retried step writes a new file, and keep-floor
-// only where op numbers restart.
+// resetLocal returns the TLC model of one replica of the reset-record design. It enables the
+// variant retry-sync only where a directory fsync fails, because a retried step writes a new file,
+// and the variant keep-floor only where log indexes restart.
 func resetLocal(s Subject, class faults.Class) *level {
 	var more []string
 	restartsOps := s.Messages == replicated && class == faults.PowerAll
@@ -318,7 +321,7 @@ func resetGroup(s Subject, class faults.Class) []*level {
 	return []*level{l}
 }
 
-// has reports whether the subject includes a variant.
+// has reports whether the configuration enables the named variant of its design.
 func (s Subject) has(variant string) bool {
 	return slices.Contains(strings.Split(s.Variant, ","), variant)
 }

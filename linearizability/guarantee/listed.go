@@ -16,11 +16,11 @@ var Known = sync.OnceValue(func() *Matrix {
 	return m
 })
 
-// Listed reports whether the embedded matrix expects the subject to violate a property
-// under any class of faults.
+// Listed reports whether the embedded guarantee matrix expects configuration s to violate a
+// property under any class of faults.
 func Listed(s Subject, property string) bool { return Known().Listed(s, property) }
 
-// Listed reports whether the subject violates a property under any class of faults.
+// Listed reports whether configuration s violates a property under any class of faults.
 func (m *Matrix) Listed(s Subject, property string) bool {
 	for _, b := range m.Blocks {
 		if b.Subject != s && !standsFor(b, s) || !slices.Contains(s.Properties(), property) {
@@ -33,15 +33,15 @@ func (m *Matrix) Listed(s Subject, property string) bool {
 	return false
 }
 
-// standsFor reports whether b substitutes for a block of s that is not run. Policies
-// differ only under a power loss, so for process crashes and leader changes the persisted
-// policy represents all of them.
+// standsFor reports whether the results in b also apply to configuration s, which is not simulated
+// under b's fault class. Durability policies differ only under a power loss, so for process crashes
+// and leader changes the policy that fsyncs first represents all of them.
 func standsFor(b *Block, s Subject) bool {
 	ofProcesses := b.Class == faults.LeaderChange || b.Class == faults.OneProcess
 	return ofProcesses && b.Subject == s.family() && Unasked(s, b.Class) != "" && Unasked(b.Subject, b.Class) == ""
 }
 
-// Unlisted returns the properties that the subject is not expected to violate.
+// Unlisted returns those of the properties that configuration s is not expected to violate.
 func Unlisted(s Subject, properties []string) []string {
 	var out []string
 	for _, p := range properties {

@@ -46,7 +46,8 @@ func (o *Options) complete() {
 	}
 }
 
-// builder computes a Matrix. Each block has up to two tasks: its models and its runs.
+// builder computes a Matrix. Each pair of a configuration and a fault class has up to two tasks:
+// checking its TLC models, and simulating its runs.
 type builder struct {
 	o            Options
 	saved        *batch.Store[*Block]
@@ -107,8 +108,8 @@ func Make(ctx context.Context, o Options) (*Matrix, error) {
 	return out, nil
 }
 
-// plan returns a block, from Base or State if possible, and queues its remaining tasks. It
-// returns nil if the options exclude the block.
+// plan returns the block of results for a configuration and a fault class, reusing saved results if
+// possible, and queues the work that remains. It returns nil if the options exclude the block.
 func (j *builder) plan(s Subject, c faults.Class) (b *Block) {
 	if !slices.Contains(j.o.Subjects, s) || !slices.Contains(j.o.Classes, c) {
 		if j.o.Base == nil {
@@ -134,8 +135,8 @@ func (j *builder) plan(s Subject, c faults.Class) (b *Block) {
 	return b
 }
 
-// tasks yields the queued tasks. While runs remain, only one model task is in progress at a
-// time, because blocks share models and would wait for each other.
+// tasks yields the queued tasks. While simulations remain, only one TLC task runs at a time,
+// because TLC tasks share models and would wait for each other.
 func (j *builder) tasks(yield func(task) bool) {
 	for len(j.models)+len(j.runs) > 0 {
 		var t task
@@ -162,8 +163,8 @@ func (j *builder) work(ctx context.Context, t task) (_ struct{}, err error) {
 	return struct{}{}, err
 }
 
-// run makes the runs of a block, first with random faults and then with the plans of the
-// known weaknesses, and saves the result.
+// run simulates one configuration under one fault class, first with random faults and then with the
+// stored fault plans that apply, and saves the result.
 func (j *builder) run(ctx context.Context, b *Block) (err error) {
 	if b.Simulated, err = Simulate(ctx, b.Subject, b.Class, j.o.Runs, 1, nil); err != nil {
 		return err

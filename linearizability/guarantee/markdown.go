@@ -10,8 +10,8 @@ import (
 )
 
 // Markdown renders the full matrix: the answers to the design questions, a table for each
-// subject with the evidence of its violations, and the tables by policy. It returns an
-// error if the cells contradict an answer. The page names command as its source.
+// configuration with the evidence of its violations, and the tables by durability policy. It
+// returns an error if the cells contradict an answer. The page says that command generated it.
 func (m *Matrix) Markdown(command string) (string, error) {
 	p := &page{m: m}
 	p.line("# The guarantee matrix\n")
@@ -183,7 +183,7 @@ func (p *page) evidence(property string, cells []Cell) []string {
 	return append(out, "")
 }
 
-// unasked explains why some classes were not run.
+// unasked explains why configuration s was not simulated under some fault classes.
 func (p *page) unasked(s Subject, classes []faults.Class) string {
 	var out []string
 	for _, c := range classes {

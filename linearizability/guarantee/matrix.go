@@ -33,7 +33,7 @@ type Directed struct {
 	Reason  string `json:"reason"`
 }
 
-// Block returns the block of a subject and a class, or nil.
+// Block returns the results of configuration s under fault class c, or nil.
 func (m *Matrix) Block(s Subject, c faults.Class) *Block {
 	for _, b := range m.Blocks {
 		if b.Subject == s && b.Class == c {
@@ -43,8 +43,8 @@ func (m *Matrix) Block(s Subject, c faults.Class) *Block {
 	return nil
 }
 
-// Cell returns the result for one property of a block. A violation that needs no fault
-// counts under every class, because a class allows its faults but does not require them.
+// Cell returns the result for one property of a configuration under a fault class. A violation that
+// needs no fault counts under every class, because a class allows its faults but does not require them.
 func (m *Matrix) Cell(b *Block, property string) Cell {
 	c := Cell{Subject: b.Subject, Class: b.Class, Property: property}
 	if c.Why = Unasked(b.Subject, b.Class); c.Why != "" {
@@ -114,7 +114,7 @@ func (m *Matrix) prune() {
 	}
 }
 
-// subjects returns the distinct subjects of the blocks, in order.
+// subjects returns the distinct configurations in the matrix, in order.
 func (m *Matrix) subjects() []Subject {
 	var out []Subject
 	for _, b := range m.Blocks {

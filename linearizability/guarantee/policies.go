@@ -38,7 +38,8 @@ func (p policy) mayLose() string {
 	return "any recent operation, including a purge"
 }
 
-// family returns the subject with both policies set to persisted.
+// family returns s with messages and consumer offsets both fsynced before acknowledgement.
+// Configurations that differ only in durability policy have the same family.
 func (s Subject) family() Subject {
 	s.Messages, s.Bookmarks = persisted, persisted
 	return s
@@ -49,7 +50,7 @@ func (s Subject) under(p policy) Subject {
 	return s
 }
 
-// byPolicy renders a table for each family that has several policies.
+// byPolicy renders a table for each set of configurations that differ only in durability policy.
 func (p *page) byPolicy() {
 	p.line("\n## Policies\n")
 	p.line("%s", readingPolicies)
@@ -101,7 +102,7 @@ func (p *page) policiesOf(of Subject, columns []policy) {
 	p.b.WriteString(table.Markdown())
 }
 
-// underAll summarizes one property of a subject over all classes.
+// underAll summarizes one property of a configuration over all fault classes.
 func (m *Matrix) underAll(s Subject, property string) string {
 	var violated []string
 	words := map[string]bool{}
@@ -130,7 +131,7 @@ func (m *Matrix) underAll(s Subject, property string) string {
 	return "–"
 }
 
-// lost renders the number of acknowledged operations that new incarnations lost, by class.
+// lost renders, by fault class, the number of acknowledged operations that configuration s lost.
 func (m *Matrix) lost(s Subject) string {
 	var out []string
 	for _, b := range m.Blocks {

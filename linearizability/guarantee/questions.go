@@ -2,7 +2,7 @@ package guarantee
 
 import "purgelab/linearizability/faults"
 
-// Subjects that the answers refer to.
+// The configurations that the answers to the design questions refer to.
 var (
 	theOrdered        = Subject{"ordered", "", "tagged", persisted, persisted, 0}
 	theOrderedBare    = Subject{"ordered", "", "bare", persisted, persisted, 0}
@@ -30,7 +30,8 @@ var (
 // purgeProperties state that a purge removes all old data and nothing else.
 var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "AckDurable"}
 
-// progress lists the properties that a position from an earlier generation can violate.
+// progress lists the properties about consumer progress that a request can violate if its offset
+// dates from before a purge.
 var progress = []string{"NoLateProgress", "NextContract"}
 
 // Answers are the conclusions that docs/findings.md explains. Each sentence is checked

@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// stateFile holds the results of runs by block, so that the same build can resume an
-// interrupted computation. TLC results are cached separately; see modelcache.go.
+// stateFile holds the finished simulation results, so that the same build can resume an interrupted
+// computation of the matrix. TLC results are cached separately; see modelcache.go.
 const stateFile = "runs.jsonl"
 
 // ErrOther marks saved results that come from another build or other settings.

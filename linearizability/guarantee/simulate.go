@@ -13,17 +13,17 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// DefaultRuns is the default number of runs per block.
+// DefaultRuns is the default number of simulated runs per configuration and fault class.
 const DefaultRuns = 500
 
 // runOps is the number of operations per run: enough for several purges and faults.
 const runOps = 200
 
-// compactOps is the journal length under the transfer class. It is short enough that a
-// replica which misses one or two purges needs a snapshot.
+// compactOps is the number of journal entries at which runs of the fault class transfer compact the
+// journal. It is low enough that a replica which misses one or two purges needs a snapshot.
 const compactOps = 15
 
-// Settings returns the settings of one run of a block.
+// Settings returns the settings of one simulated run of configuration s under a fault class.
 func Settings(s Subject, class faults.Class, seed uint64) run.Settings {
 	out := run.Settings{
 		Seed: seed, Design: s.Design, Variant: s.Variant, Positions: s.Positions, Messages: s.Messages, Bookmarks: s.Bookmarks,
@@ -43,7 +43,7 @@ func Settings(s Subject, class faults.Class, seed uint64) run.Settings {
 	return out
 }
 
-// Unasked returns the reason why a subject is not run under a class, or "" if it is.
+// Unasked returns the reason why configuration s is not simulated under a fault class, or "" if it is.
 func Unasked(s Subject, class faults.Class) string {
 	switch {
 	case s.Replicas == 1 && (class == faults.LeaderChange || class == faults.PowerOne || class == faults.PowerMinority || class == faults.PowerMajority):
@@ -60,7 +60,7 @@ func Unasked(s Subject, class faults.Class) string {
 	return ""
 }
 
-// Simulated summarizes the runs of one block.
+// Simulated summarizes the runs of one configuration under one fault class.
 type Simulated struct {
 	Runs int `json:"runs"`
 	// Met counts the runs in which a fault of the class took effect.
@@ -73,7 +73,7 @@ type Simulated struct {
 	Open map[string]string `json:"open,omitempty"`
 }
 
-// Sighting is the first violation of a property.
+// Sighting is the first simulated run that violates a property, with the number of runs that do.
 type Sighting struct {
 	Seed   uint64 `json:"seed"`
 	In     int    `json:"in"` // the number of runs that violate the property
@@ -131,7 +131,7 @@ func answered(r *run.Result) bool {
 	return slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
 }
 
-// unchecked explains why runs do not check these properties by name.
+// unchecked maps each property that simulated runs do not report under its own name to the reason.
 var unchecked = map[string]string{
 	"EarliestIsStart": "runs check it as part of Linearizable",
 	"InstallAtomic":   "runs check the state after an interrupted install through the other properties",

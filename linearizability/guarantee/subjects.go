@@ -55,7 +55,7 @@ var Subjects = []Subject{
 	{"reset-record", "keep-floor", "tagged", replicated, replicated, 1},
 }
 
-// SubjectOf returns the subject that a run belongs to.
+// SubjectOf returns the configuration of the guarantee matrix that matches a run's settings.
 func SubjectOf(s *run.Settings) Subject {
 	// Settings that a varied sweep leaves open count as their defaults, which guarantee
 	// the most.
@@ -66,7 +66,7 @@ func SubjectOf(s *run.Settings) Subject {
 	return out
 }
 
-// Properties returns the properties that runs or models check for the subject.
+// Properties returns the properties that simulated runs or TLC models check for this configuration.
 func (s Subject) Properties() []string {
 	out := s.checkedByRuns(faults.None)
 	if s.transfers() {
@@ -75,7 +75,8 @@ func (s Subject) Properties() []string {
 	return append(out, "EarliestIsStart")
 }
 
-// transfers reports whether the subject is run under the transfer class.
+// transfers reports whether the configuration is simulated under the fault class that forces
+// snapshot transfers.
 func (s Subject) transfers() bool { return Unasked(s, faults.Transfer) == "" }
 
 // checkedByRuns returns the invariants that runs check under a class, and linearizability.

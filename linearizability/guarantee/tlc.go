@@ -46,9 +46,9 @@ func NewModels(tool tlc.Tool, o ModelOptions) *Models {
 	return &Models{tool: tool, o: o, cache: sync.OnceValues(func() (*batch.Store[*Model], error) { return openCache(o.Keep) })}
 }
 
-// Ask returns the results of the models of a block. If TLC fails or times out, the
-// properties are undecided. An error means an interrupt, or an unreadable specification or
-// cache.
+// Ask returns the results of the TLC models of configuration s under a fault class. If TLC fails or
+// times out, the properties are undecided. An error means an interrupt, or an unreadable
+// specification or cache.
 func (m *Models) Ask(ctx context.Context, s Subject, class faults.Class) ([]*Model, error) {
 	if class == faults.None {
 		return m.faultFree(ctx, s)
@@ -69,8 +69,8 @@ func (m *Models) Ask(ctx context.Context, s Subject, class faults.Class) ([]*Mod
 	return m.levels(ctx, levels(s, class), known)
 }
 
-// faultFree checks the models without faults. It does so even for a subject that is not
-// run under the class none, because every class includes the fault-free behaviours.
+// faultFree checks the fault-free TLC models of configuration s. It does so even if s is never
+// simulated without faults, because every fault class includes the fault-free behaviours.
 func (m *Models) faultFree(ctx context.Context, s Subject) ([]*Model, error) {
 	return m.levels(ctx, levels(s, faults.None), nil)
 }
@@ -89,7 +89,8 @@ func (m *Models) levels(ctx context.Context, list []*level, known []string) ([]*
 	return out, nil
 }
 
-// conclusive returns a copy of x without the passes that the level cannot establish.
+// conclusive returns a copy of result x without the passes of those properties that this model can
+// only refute, not establish.
 func (l *level) conclusive(x *Model) *Model {
 	out := *x
 	if out.Open == "" {

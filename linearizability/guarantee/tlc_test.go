@@ -135,8 +135,8 @@ func TestModelsWithoutATool(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-// Every subject and class has models whose constants exist. Each fault that they name is
-// one of their actions, or is explained in the module.
+// Every configuration has TLC models under every fault class, and the constants that they override
+// exist. Each fault that a model names is an action of its module, or is explained there.
 func TestLevels(t *testing.T) {
 	quoted := regexp.MustCompile(`"(\w+)"`)
 	for _, s := range Subjects {

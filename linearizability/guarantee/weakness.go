@@ -15,14 +15,14 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// Folder is the directory of the weaknesses' fault plans, relative to the root of a
-// checkout.
+// Folder is the directory of the stored fault plans that reproduce the designs' known weaknesses,
+// relative to the root of a checkout.
 const Folder = "linearizability/guarantee/weaknesses"
 
 //go:embed weaknesses/*.json
 var plans embed.FS
 
-// Weakness is a stored fault plan under which a subject violates some properties.
+// Weakness is a stored fault plan under which a configuration violates some properties.
 type Weakness struct {
 	File       string // relative to the root of a checkout
 	Says       string
@@ -123,16 +123,16 @@ func (w *Weakness) command(s Subject) string {
 	return out
 }
 
-// fits reports whether the plan applies to a block: its own, or one that differs only in
-// variant or positions.
+// fits reports whether the stored plan applies to configuration s under a fault class. It applies to
+// the pair that it was written for, and to those that differ only in design variant or position format.
 func (w *Weakness) fits(s Subject, class faults.Class) bool {
 	like := w.Subject
 	like.Variant, like.Positions = s.Variant, s.Positions
 	return w.Class == class && like == s
 }
 
-// Show runs the plan on s and returns the violated properties with their reasons. For the
-// plan's own subject, it fails if one of w.Properties holds.
+// Show runs the fault plan on configuration s and returns the violated properties with their reasons.
+// If the plan was written for s, Show returns an error unless all of w.Properties are violated.
 func (w *Weakness) Show(ctx context.Context, s Subject) (map[string]string, error) {
 	settings := w.Settings
 	settings.Variant, settings.Positions = s.Variant, s.Positions

@@ -70,9 +70,9 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 	}
 }
 
-// The violations of reset-record under process crashes do not depend on the policy. A
-// configuration that is not run under that class therefore inherits the list of its own
-// family.
+// Under process crashes, the reset-record design violates the same properties with every durability
+// policy. A policy that is not simulated under process crashes therefore inherits the expected
+// violations of the policy that fsyncs first.
 func TestWeaknessesOfOtherPolicies(t *testing.T) {
 	for _, c := range []struct {
 		seed       uint64

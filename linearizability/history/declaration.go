@@ -18,7 +18,7 @@ type Declaration struct {
 	Excerpt string `json:"excerpt,omitempty"`
 }
 
-// Write writes the contract event, which may appear on any line of a file.
+// Write writes the declaration as a "contract" event, which may appear on any line of a history file.
 func (d *Declaration) Write(w io.Writer) error {
 	value, err := marshal(d)
 	if err == nil {

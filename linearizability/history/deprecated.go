@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ReadCanonical reads a history with complete replies. It returns false for any other input.
+// ReadCanonical reads a history whose replies omit no field. It returns false for any other input.
 //
 // Deprecated: Use ReadOps, which names the cause.
 func ReadCanonical(r io.Reader) ([]Op, bool) {

@@ -50,7 +50,8 @@ func encodeLine(e *Event) (text []byte, err error) {
 	return append(text, '\n'), err
 }
 
-// position is encoded as "i1:g0:5", or as the number 5 if it is bare.
+// position is the JSON form of a position: a string such as "i1:g0:5" (incarnation, generation and
+// offset), or a number for a plain offset.
 type position struct {
 	op.Position
 	bare bool

@@ -105,8 +105,8 @@ type Op struct {
 	Line    int   // line of the invocation, or its event number; counted from 1
 }
 
-// Judged reports whether the contract derives the code from the partition's state, so that
-// the checker verifies it. The other codes only guarantee that the request had no effect.
+// Judged reports whether a reply with this code depends on the partition's state, so that the
+// checker must verify it. The other codes only guarantee that the request had no effect.
 func Judged(c op.Code) bool {
 	switch c {
 	case op.Transient, op.NotLeader, op.NotReady, op.UnknownPartition, op.PolicyViolation, op.StorageError:

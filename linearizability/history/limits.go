@@ -43,7 +43,8 @@ func (l *Limits) fields() []limitField {
 	}
 }
 
-// Set sets the field with a JSON name. Only a history can tell whether a time is valid.
+// Set sets the limit that has the given JSON name. It does not validate durations, because their
+// unit depends on the history.
 func (l *Limits) Set(name, value string) error {
 	var names []string
 	for _, f := range l.fields() {

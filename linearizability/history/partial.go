@@ -2,7 +2,8 @@ package history
 
 import "purgelab/model/op"
 
-// HasPosition reports whether p is a successful or gone reply that should carry a position.
+// HasPosition reports whether p is a success, or the reply "gone" (the messages were removed), of a
+// kind that should carry a position.
 func HasPosition(kind op.Kind, p *op.Reply) bool {
 	if p.Code != op.OK && p.Code != op.Gone {
 		return false

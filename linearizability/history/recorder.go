@@ -58,8 +58,8 @@ func (r *Recorder) Answer(process int, now int64, reply *op.Reply) {
 	r.complete(now, e)
 }
 
-// Accept records that the intent of a purge is committed. reply is the result that the purge
-// will have when it takes effect, which may be at any later time.
+// Accept records that a purge was acknowledged when its request was committed, before it was
+// applied. reply is the result that the purge will have when it takes effect, at any later time.
 func (r *Recorder) Accept(process int, now int64, reply *op.Reply) {
 	r.complete(now, Event{Process: process, Type: OK, Reply: reply, Accepted: true, Intent: reply.Position.Generation})
 }
@@ -69,8 +69,8 @@ func (r *Recorder) Fail(process int, now int64, note string) {
 	r.complete(now, Event{Process: process, Type: Fail, Note: note})
 }
 
-// Unknown records that the client gave up without learning the outcome. intent is the intent
-// of a purge if the client learned it, and 0 otherwise.
+// Unknown records that the client gave up without learning the outcome. For a purge, intent is the
+// generation that was assigned to the request if the client learned it. Otherwise it is 0.
 func (r *Recorder) Unknown(process int, now int64, intent op.Generation, note string) {
 	r.complete(now, Event{Process: process, Type: Info, Intent: intent, Note: note})
 }
@@ -78,9 +78,9 @@ func (r *Recorder) Unknown(process int, now int64, intent op.Generation, note st
 // Last returns the index of the most recent event in Events.
 func (r *Recorder) Last() int { return len(r.events) - 1 }
 
-// Settle updates the info event of a purge, at index place in Events, with the intent that
-// the purge turned out to have. An intent of 0 means that the purge never got one and had no
-// effect, so the event becomes a fail.
+// Settle resolves a purge of unknown outcome, whose info event is at index place in Events. intent
+// is the generation that was eventually assigned to the request. If it is 0, the request was never
+// committed and had no effect, so the event becomes a fail.
 func (r *Recorder) Settle(place int, intent op.Generation) {
 	e := &r.events[place]
 	if e.Type != Info || e.Kind != op.Purge {

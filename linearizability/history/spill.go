@@ -23,8 +23,8 @@ type spill struct {
 	err     error
 }
 
-// Spill makes an empty recorder write events to f as they happen. Only the events of purges
-// stay in memory, because Settle may update them later. Events returns only those.
+// Spill makes an empty recorder write events to f as they happen. Only the events of purges stay in
+// memory, because Settle may update them later. The method Events then returns only those.
 func (r *Recorder) Spill(f SpillFile) { r.spill = &spill{file: f, out: bufio.NewWriterSize(f, 64<<10)} }
 
 // SpillError returns the first error in writing the file.

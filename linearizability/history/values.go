@@ -11,7 +11,7 @@ import (
 // brokerOnly is the set of fields that appear only in the histories of other brokers.
 const brokerOnly = fields.Subject | fields.Keep | fields.Before | fields.FromStart | fields.Follows
 
-// requestOf converts the value of an invoke.
+// requestOf converts the decoded fields of an invoke event into a request.
 func requestOf(kind op.Kind, partition op.Partition, v *fields.Values) (*op.Request, error) {
 	r := &op.Request{
 		Kind: kind, Partition: partition, Payloads: v.Payloads, Timestamp: v.AtTime, AutoCommit: v.AutoCommit,
@@ -48,7 +48,7 @@ func requestOf(kind op.Kind, partition op.Partition, v *fields.Values) (*op.Requ
 	return r, nil
 }
 
-// setReply converts the value of a completion.
+// setReply sets the event's reply from the decoded fields of an ok, fail or info event.
 func (e *Event) setReply(v *fields.Values) error {
 	e.Intent, e.Again, e.Note, e.Accepted = v.Intent, v.Again, v.Note, v.Accepted
 	replied := v.Has(^(fields.Intent | fields.Again | fields.Note))

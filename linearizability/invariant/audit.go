@@ -14,7 +14,8 @@ import (
 // effect of a request that it refused, and every purge intent that it was given. A client's retry
 // or a later purge would make up for an omission, so these checks do not wait for the end of a run.
 
-// Audit implements sim.Auditor. It reports through its Checker.
+// Audit checks the requests that replicas receive against the replies that they send. It implements
+// sim.Auditor, and reports violations through its Checker.
 type Audit struct {
 	c        *Checker
 	sessions int                    // size of a session table
@@ -27,7 +28,8 @@ type Audit struct {
 
 var _ sim.Auditor = (*Audit)(nil)
 
-// mutation identifies a numbered request or a batch, whichever copy of it.
+// mutation identifies a write request by its session and sequence number, or by its producer batch.
+// All retries of a request have the same identity.
 type mutation struct {
 	part     op.Partition
 	session  op.Session
@@ -35,15 +37,15 @@ type mutation struct {
 	batch    op.Batch
 }
 
-// copies counts the copies of a request that were delivered and not refused, and lists the ops
-// that hold one.
+// copies counts how many copies (retries or duplicates) of a request were delivered and not
+// refused, and lists the log entries that hold one.
 type copies struct {
 	accepted int
 	ops      []op.Number
 }
 
-// executedAs records that op n holds a copy of the request, and reports whether no more ops hold
-// one than copies were accepted.
+// executedAs records that log entry n holds a copy of the request. It reports whether the log still
+// has at most as many copies as were accepted.
 func (x *copies) executedAs(n op.Number) bool {
 	if !slices.Contains(x.ops, n) {
 		x.ops = append(x.ops, n)
@@ -51,8 +53,8 @@ func (x *copies) executedAs(n op.Number) bool {
 	return len(x.ops) <= x.accepted
 }
 
-// refused records that a copy of the request was refused, and reports whether the remaining
-// copies account for all ops that hold one.
+// refused records that one copy of the request was refused. It reports whether the log still has at
+// most as many copies as were accepted.
 func (x *copies) refused() bool {
 	x.accepted--
 	return len(x.ops) <= x.accepted
@@ -67,14 +69,14 @@ type obligations struct {
 	idleTicks  int // at which it had an intent and nothing to do
 }
 
-// delivery is a request that a leader got, with the state in which it got it.
+// delivery is a request that a leader received, with the leader's state at that moment.
 type delivery struct {
 	token uint64
 	req   *op.Request
 	then  state
 }
 
-// maxIdleTicks is how often a leader may be idle although it has an intent to propose.
+// maxIdleTicks is how many ticks a leader may stay idle while it has a purge request to propose.
 const maxIdleTicks = 5
 
 // Audit returns the auditor of a run of the ordered or the advance design, whose session tables
@@ -88,7 +90,8 @@ func (c *Checker) Audit(d replica.Design, sessions int) *Audit {
 	return a
 }
 
-// copiesOf returns nil for a request that has no identity.
+// copiesOf returns the record of a request's delivered copies, or nil if the request has no
+// sequence number by which copies could be recognized.
 func (a *Audit) copiesOf(part op.Partition, r *op.Request) *copies {
 	key := mutation{part: part, session: r.Session, sequence: r.Sequence}
 	if r.Batch != nil {
@@ -102,7 +105,8 @@ func (a *Audit) copiesOf(part op.Partition, r *op.Request) *copies {
 	return a.copies[key]
 }
 
-// follow returns a replica's obligations, which end with its term as leader.
+// follow returns the record of what a leader still owes, such as replies. It clears the record when
+// the replica's term as leader ends.
 func (a *Audit) follow(id int, part op.Partition, m Subject, v *replica.View) *obligations {
 	o := &a.owed[part][id]
 	if v.Role != consensus.Leader {
@@ -203,8 +207,8 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 	}
 }
 
-// checkIntents checks that a replica knows the unsettled intents that it was given, whatever it has
-// installed or rejoined since. It returns the highest of them, or 0.
+// checkIntents checks that a replica still knows every pending purge request that it was given,
+// even after a snapshot install or a rejoin. It returns the highest pending generation, or 0.
 func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, given []meta.Intent) (pending op.Generation) {
 	x, ok := m.(interface{ Intents() []replica.Intent })
 	settled := v.Facts.Settled
@@ -241,7 +245,8 @@ func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 	return ""
 }
 
-// Forced implements sim.Auditor. If the incarnation never started, its predecessor may lose data.
+// Forced implements sim.Auditor. It permits data loss after an operator forces a partition to restart.
+// If the partition's current incarnation never started, the previous one may lose data too.
 func (a *Audit) Forced(part op.Partition) {
 	if a.c.Forced(part); a.c.parts[part].before != nil {
 		a.c.parts[part].before.forced = true

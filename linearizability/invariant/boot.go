@@ -14,7 +14,7 @@ import (
 // Subject is the checker's view of a replica.
 type Subject = sim.Member
 
-// Acknowledged records that a replica acknowledged its log up to an op.
+// Acknowledged records that a replica acknowledged its log up to the index upTo.
 func (c *Checker) Acknowledged(id int, part op.Partition, upTo op.Number) {
 	c.parts[part].replicas[id].acked = upTo
 }
@@ -93,8 +93,8 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	c.checkState(p, id, m, &v)
 }
 
-// checkRejoinedLog checks a replica that rejoins as a new member. Unless its disk was
-// replaced, it may have lost only ops that its policy does not sync.
+// checkRejoinedLog checks a replica that rejoins as a new Raft member. Unless its disk was
+// replaced, it may have lost only entries that the durability policy does not fsync.
 func (c *Checker) checkRejoinedLog(p *reference, r *replicaState, id int, v *replica.View) {
 	if !c.sound || v.Kept == 0 {
 		return
@@ -115,8 +115,8 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 	}
 }
 
-// checkState checks that a replica's messages, bookmarks and purge records belong to one
-// generation, and that its bookmarks match the ops that it has applied.
+// checkState checks that a replica's messages, bookmarks (consumer offsets) and purge records
+// belong to one purge generation, and that its bookmarks match the log entries that it has applied.
 func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 	f := &v.Facts
 	if b := p.boundary(f.Generation); b != 0 && b != f.Boundary {
@@ -149,7 +149,7 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 	c.checkBookmarks(p, id, f.Applied, bookmarks)
 }
 
-// checkBookmarks compares bookmarks with the expected ones after op n.
+// checkBookmarks compares a replica's stored consumer offsets with those expected after log entry n.
 func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine.BookmarkEntry) {
 	since := op.Number(0)
 	for _, u := range p.purges {
@@ -180,7 +180,7 @@ func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine
 	}
 }
 
-// last returns the newest change at or below op n.
+// last returns the newest change of a consumer offset at or before log entry n.
 func last(marks []bookmarkChange, n op.Number) (bookmarkChange, bool) {
 	i := sort.Search(len(marks), func(i int) bool { return marks[i].op > n })
 	if i == 0 {

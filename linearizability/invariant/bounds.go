@@ -7,7 +7,8 @@ import "purgelab/model/op"
 // offsets. Every reply that reveals the bounds is checked, except the reply to a repeated
 // sequence number, which is the cached first reply.
 
-// floor is the highest start and end offset reported in a generation.
+// floor holds the highest start and end offsets that replies have reported in a purge generation.
+// Later replies must not report lower ones.
 type floor struct {
 	incarnation op.Incarnation
 	gen         op.Generation
@@ -22,7 +23,8 @@ type bounds struct {
 	what                string // names the request in messages
 }
 
-// boundsIn extracts the bounds from a reply. ok is false if it has none.
+// boundsIn extracts what a reply reveals about the log's start and end offsets. ok is false if it
+// reveals nothing.
 func boundsIn(r *op.Request, reply *op.Reply) (b bounds, ok bool) {
 	b = bounds{position: reply.Position, start: -1, end: -1, atLeast: -1, what: r.Kind.String()}
 	at := reply.Position.Offset
@@ -61,7 +63,8 @@ func boundsIn(r *op.Request, reply *op.Reply) (b bounds, ok bool) {
 	return b, true
 }
 
-// checkBounds compares a reply with those that returned before its call began.
+// checkBounds checks the start and end offsets in a reply against those in the replies that
+// returned before this request was sent.
 func (c *Checker) checkBounds(p *reference, client int, b bounds) {
 	a := &p.clients
 	if a.repeats[client] {

@@ -62,7 +62,8 @@ func TestStartNeverFalls(t *testing.T) {
 	require.Equal(t, "StartMonotone", c.Violations()[0].Property)
 }
 
-// An empty poll proves no end offset, because it may start at a resurrected bookmark.
+// An empty poll says nothing about the log's end offset, because it may start at a stale consumer
+// offset that wrongly survived a purge.
 func TestEmptyPollShowsNoEnd(t *testing.T) {
 	c := New(1, 1, 2)
 	poll := &op.Request{Kind: op.Poll, Strategy: op.Next}

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Transfers returns the additional properties that are checked with state transfers. Under
-// reset-record the checker has no common start offset, so it omits PurgedNeverTravels.
+// Transfers returns the additional properties that are checked in runs with state transfers. It
+// omits PurgedNeverTravels for the reset-record design, whose replicas have no common start offset.
 func Transfers(d replica.Design) []string {
 	if d == replica.ResetRecord {
 		return Installs

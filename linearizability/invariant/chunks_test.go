@@ -29,8 +29,8 @@ func chunkOf(t *testing.T, n op.Number, from op.Offset, batches int) []byte {
 	return chunk
 }
 
-// A chunk may hold the messages of op 5, but none from before the purge at op 4, and none
-// below the start offset after a deletion.
+// A snapshot chunk may hold the messages of log entry 5, but none from before the purge at entry 4,
+// and none below the start offset after a deletion.
 func TestPurgedNeverTravels(t *testing.T) {
 	served := func(chunk []byte, more ...observe.Event) []Violation {
 		c := watched(append(story(), more...))

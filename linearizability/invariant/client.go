@@ -77,7 +77,7 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 	}
 }
 
-// Invoked records the bounds that are known when a call begins.
+// Invoked records the log's start and end offsets that clients know of when a request is sent.
 func (c *Checker) Invoked(client int, r *op.Request) {
 	a := &c.parts[r.Partition].clients
 	a.floor[client] = a.now
@@ -86,8 +86,8 @@ func (c *Checker) Invoked(client int, r *op.Request) {
 	}
 }
 
-// Answered checks a reply as the replica sends it. To serve a read, the replica must have
-// applied asked, the last op that was committed when the call began.
+// Answered checks a reply as the replica sends it. asked is the last log index that was committed
+// when the request was sent; to serve a read, the replica must have applied it.
 func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	c.now = at
 	c.checkProgress(c.parts[r.Partition], id, r, reply, applied, asked)

@@ -8,15 +8,17 @@ import (
 	"purgelab/model/op"
 )
 
-// digest is the part of a replica's state that no event shows. It depends only on the applied
-// ops, so all replicas have the same digest at an op, before and after a restart or an install.
+// digest is the part of a replica's state that no trace event shows. It depends only on the applied
+// log entries, so all replicas have the same digest at the same index, even after a restart or a
+// snapshot install.
 type digest struct {
 	members   consensus.Membership
 	settled   op.Generation
 	timestamp op.Timestamp
 }
 
-// sameDigest compares a replica with the first one that was seen at its applied op.
+// sameDigest compares a replica's members, last handled purge and timestamp with those of the first
+// replica that was seen at the same applied log index.
 func (c *Checker) sameDigest(p *reference, id int, m Subject, v *replica.View) {
 	x, ok := m.(interface{ Members() consensus.Membership })
 	f := &v.Facts

@@ -8,7 +8,7 @@ import (
 	"purgelab/impl/consensus"
 )
 
-// inGroup is a subject with a membership.
+// inGroup is a fake replica that also reports the members of its Raft group.
 type inGroup struct {
 	*subject
 	members consensus.Membership

@@ -16,12 +16,12 @@ import (
 // Policy sets the durability policy, which determines what replicas may lose.
 func (c *Checker) Policy(p replica.Policy) { c.policy = p }
 
-// Forced records that an operator started the partition's next incarnation without waiting
-// for all replicas, so any data may be lost.
+// Forced records that an operator restarted the partition without waiting for all replicas, so any
+// data may be lost.
 func (c *Checker) Forced(part op.Partition) { c.parts[part].forced = true }
 
-// referenceFor returns the reference log for an event, or nil if its incarnation has
-// ended.
+// referenceFor returns the expected log against which an event is checked. It returns nil if the
+// event belongs to an incarnation (lifetime) of the partition that has ended.
 func (c *Checker) referenceFor(e *observe.Event) *reference {
 	p := c.parts[e.Partition]
 	switch {
@@ -42,13 +42,14 @@ func (c *Checker) referenceFor(e *observe.Event) *reference {
 	return p
 }
 
-// concerns reports whether a replica is active in p's incarnation.
+// concerns reports whether a replica is checked against p: it is in the same incarnation of the
+// partition, has not stopped for good, and is not still copying its initial state.
 func (p *reference) concerns(v *replica.View) bool {
 	return !v.Sealed && !v.Copying && (p.incarnation == 0 || v.Incarnation == p.incarnation)
 }
 
-// incarnationStarted compares the reference log with the previous incarnation's, when the
-// first replica reaches the start of the new one.
+// incarnationStarted checks what survived a partition's restart after possible data loss. It
+// compares the new log with the old one when the first replica starts the new incarnation.
 func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 	old := p.before
 	if old == nil || op.Incarnation(e.Count) <= max(1, old.incarnation) {
@@ -72,8 +73,8 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 	p.clients.keep(&old.clients, *p.agreed)
 }
 
-// checkSurvivors checks that the new log lacks only a suffix of the old one, and that the
-// policy allows each op of that suffix to be lost.
+// checkSurvivors checks, after a restart with data loss, that the new log lacks only a suffix of
+// the old one, and that the durability policy allows each entry of that suffix to be lost.
 func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 	later := 0 // an op that survived or had to, so all earlier ops must survive
 	for n := len(old.ops) - 1; n >= 2; n-- {
@@ -95,7 +96,7 @@ func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 	}
 }
 
-// mayLose reports whether the policy allows an op to be lost.
+// mayLose reports whether the durability policy allows a log entry to be lost.
 func (c *Checker) mayLose(f *opRecord) bool {
 	messages, bookmarks := c.policy.Messages == replica.Replicated, c.policy.Bookmarks == replica.Replicated
 	switch f.asks {
@@ -109,7 +110,8 @@ func (c *Checker) mayLose(f *opRecord) bool {
 	return true // not a client request
 }
 
-// keep copies what clients know of the previous incarnation, up to the agreed position.
+// keep carries over what clients saw before a restart with data loss, up to agreed, the position
+// below which the log is known to have survived.
 func (a *clientView) keep(old *clientView, agreed op.Position) {
 	for i := range old.at {
 		k := old.at[i]

@@ -10,8 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A missing or different op in a new incarnation is a violation unless its policy allows
-// the loss. What clients knew of a lost op is discarded.
+// After a partition restarts with data loss, a missing or different log entry is a violation unless
+// the durability policy allows the loss. What clients knew of a lost entry is discarded.
 func TestWhatAnIncarnationMayLack(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -52,8 +52,8 @@ func TestWhatAnIncarnationMayLack(t *testing.T) {
 	}
 }
 
-// Each kind of request falls under one policy, and losing an op of a persisted policy is a
-// violation. An op that survives, or must, requires all earlier ops to survive.
+// Each kind of request falls under one durability policy, and losing its log entry is a violation
+// if that policy requires an fsync. If an entry survives, or must, so must all earlier entries.
 func TestWhatEachRequestMayLack(t *testing.T) {
 	messages, bookmarks := replica.Policy{Messages: replica.Replicated}, replica.Policy{Bookmarks: replica.Replicated}
 	both := replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
@@ -105,8 +105,8 @@ func TestWhatEachRequestMayLack(t *testing.T) {
 	}
 }
 
-// A replica copies the base state and crashes before reporting it, so the checker learns
-// of the copy at boot. Data missing from that state still counts as lost.
+// During recovery from data loss, a replica copies the surviving state and crashes before reporting
+// it, so the checker learns of the copy at boot. Data missing from that state still counts as lost.
 func TestStateThatWasCopiedUnheard(t *testing.T) {
 	begin := func(applied op.Number, end op.Offset) *Checker {
 		c := watched(story())
@@ -130,9 +130,9 @@ func TestStateThatWasCopiedUnheard(t *testing.T) {
 	require.Empty(t, c.Violations())
 }
 
-// The base state comes from an intermediate incarnation that never started, which applied
-// a purge beyond the previous commit point. That is accepted, but a state that no replica
-// produced is not.
+// A partition restarts twice after data loss. The first restart never completes, but applies a
+// purge beyond the old commit index, and the second continues from that state. The checker accepts
+// this, but rejects a state that no replica produced.
 func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
 	begin := func(boundary op.Number) *Checker {
 		c := watched(story())

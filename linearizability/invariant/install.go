@@ -10,8 +10,8 @@ import (
 // Installs lists the additional properties that a run with state transfers checks.
 var Installs = []string{"NoRewindInstall", "OfferFreshness"}
 
-// installed checks an installed snapshot. It must be ahead of the replica's previous state
-// and equal to the state of other replicas at that op.
+// installed checks an installed snapshot. It must be ahead of the replica's previous state, and
+// equal to the state of other replicas at the same log index.
 func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 	got := state{e.Generation, e.Start, e.End}
 	f := p.opRecord(e.Op)
@@ -30,8 +30,8 @@ func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 	r.home = e.Key
 }
 
-// copied checks the state that a replica of a new incarnation copied, which was produced
-// in the previous incarnation or by another replica of this one.
+// copied checks the state that a replica copied when its partition restarted after data loss. Some
+// replica must have produced that state, before or since the restart.
 func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	if p.before != nil && len(p.ops) <= 2 {
 		from := p.before
@@ -44,8 +44,8 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	c.adoptState(p, r, e)
 }
 
-// booting handles a restart. A replica that has state but has reported nothing in this
-// incarnation copied that state and crashed before it reported the copy.
+// booting handles a replica's restart. If the replica has state but has reported nothing since the
+// partition recovered from data loss, it copied that state and crashed before reporting the copy.
 func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 	if p.incarnation > 1 && r.member == 0 && !r.copied && e.Applied > 1 {
 		x := *e
@@ -54,8 +54,8 @@ func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 	}
 }
 
-// adoptState records that a replica has the state at an op, and compares it with the
-// reference.
+// adoptState records that a replica now has the state at a log index, and compares that state with
+// the expected one.
 func (c *Checker) adoptState(p *reference, r *replicaState, e *observe.Event) {
 	if f := p.opRecord(e.Op); f.did.kind != "" {
 		c.compare(p, e, f.after, state{e.Generation, e.Start, e.End}, "the replica that applied it has")
@@ -64,8 +64,8 @@ func (c *Checker) adoptState(p *reference, r *replicaState, e *observe.Event) {
 	r.gen, r.switched = max(r.gen, e.Generation), max(r.switched, e.Generation)
 }
 
-// inherit copies the ops up to n from the previous reference log, because replicas will
-// not reapply them.
+// inherit copies the entries up to n from the expected log of the partition's previous incarnation,
+// because replicas will not apply them again.
 func (p *reference) inherit(old *reference, n op.Number) {
 	p.ops = slices.Clone(old.ops[:min(len(old.ops), int(n)+1)])
 	p.committed = min(old.committed, n)

@@ -78,7 +78,8 @@ type Checker struct {
 	quiet    bool // the workload has ended
 }
 
-// reference is the reference log of one partition.
+// reference is the expected log of one partition, against which all its replicas are checked. The
+// first replica to report an entry defines it.
 type reference struct {
 	id op.Partition
 	// incarnation is set for incarnations after the first. before is the previous
@@ -106,7 +107,7 @@ type reference struct {
 	settled op.Generation
 }
 
-// opRecord is what is known about one op number.
+// opRecord is what the checker knows about one entry of the replicated log.
 type opRecord struct {
 	term  uint64 // 0: not known to be committed
 	asked request
@@ -117,8 +118,8 @@ type opRecord struct {
 	executed *executed // with an Audit
 }
 
-// request describes what an op asks for, and effect what it did. An empty kind means
-// unknown.
+// request describes what a log entry asks for; the type effect describes what it did. An empty kind
+// means unknown.
 type request struct {
 	kind, key string
 	offset    op.Offset
@@ -238,7 +239,7 @@ func (p *reference) opRecord(n op.Number) *opRecord {
 	return &p.ops[n]
 }
 
-// boundary returns the op of the purge that began a generation, or 0 if it is unknown.
+// boundary returns the log index of the purge that began generation g, or 0 if it is unknown.
 func (p *reference) boundary(g op.Generation) op.Number {
 	for _, u := range p.purges {
 		if u.gen == g {
@@ -248,8 +249,8 @@ func (p *reference) boundary(g op.Generation) op.Number {
 	return 0
 }
 
-// For returns the properties that are checked for a design. The advance design has one
-// generation and no boundary, so the properties about those do not apply.
+// For returns the properties that are checked for a design. In the advance design a purge only
+// moves the start offset, so the properties about generations and purge boundaries do not apply.
 func For(d replica.Design) []string {
 	switch d {
 	case replica.Ordered:

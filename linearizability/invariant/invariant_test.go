@@ -87,8 +87,8 @@ func TestNothingIsWrongWithAGoodRun(t *testing.T) {
 	require.Empty(t, c.Violations())
 }
 
-// storesInFresh makes op 7 store offset 0 in generation 1, and acknowledges it to a client
-// that computed it at from.
+// storesInFresh makes log entry 7 store consumer offset 0 in generation 1, and acknowledges it to a
+// client that sent the position from as a plain offset.
 func (c *Checker) storesInFresh(from op.Position) {
 	c.Observe(observe.Event{Action: "Materialize", Replica: 1, Op: 7, Kind: "store", Key: "consumer-1", Generation: 1, End: 1})
 	c.Answered(9, 1, &op.Request{Kind: op.StoreBookmark, Key: op.Key{ID: 1}, At: from, Bare: true}, &op.Reply{}, 7, 6)
@@ -111,7 +111,7 @@ func TestProgressOfTheEraIsNotLate(t *testing.T) {
 	require.Equal(t, "NextContract", got[1].Property, "what was late covers nothing")
 }
 
-// Every property can fail.
+// For every property, some faulty sequence of events makes the checker report a violation.
 func TestEachPropertyIsSeenToFail(t *testing.T) {
 	edit := func(i int, f func(*observe.Event)) func() *Checker {
 		return func() *Checker {

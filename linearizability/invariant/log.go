@@ -60,7 +60,7 @@ func (c *Checker) Observe(e observe.Event) {
 	}
 }
 
-// commit checks that an op number has the same content on every replica, at all times.
+// commit checks that a committed log entry has the same content on every replica, at all times.
 func (c *Checker) commit(p *reference, e *observe.Event) {
 	f := p.opRecord(e.Op)
 	asked := request{e.Kind, e.Key, e.Offset, e.Count, 0}
@@ -105,8 +105,8 @@ func (c *Checker) checkOrder(p *reference, r *replicaState, e *observe.Event) {
 	r.applied = max(r.applied, e.Op)
 }
 
-// checkEffect compares the state after an op with the previous state plus the op's effect,
-// and with the state of other replicas.
+// checkEffect checks a replica's state after a log entry: it must equal the previous state plus the
+// entry's effect, and the state of the other replicas.
 func (c *Checker) checkEffect(p *reference, e *observe.Event, did effect) {
 	f := p.opRecord(e.Op)
 	got := state{e.Generation, e.Start, e.End}
@@ -149,7 +149,8 @@ func (c *Checker) compare(p *reference, e *observe.Event, want, got state, by st
 	}
 }
 
-// difference names the property that is violated if a replica has got instead of want.
+// difference returns the name of the property that is violated if a replica is in state got when it
+// should be in state want.
 func difference(want, got state) string {
 	switch {
 	case got.gen < want.gen:
@@ -164,7 +165,7 @@ func difference(want, got state) string {
 	return "StartMonotone"
 }
 
-// recordEffect records an op's effect on bookmarks and generations.
+// recordEffect records how log entry n changed the consumer offsets and the purge generation.
 func (c *Checker) recordEffect(p *reference, n op.Number, did effect) {
 	switch did.kind {
 	case "store", "delete":
@@ -189,7 +190,7 @@ func (c *Checker) materialized(p *reference, r *replicaState, e *observe.Event) 
 	c.checkEffect(p, e, effect{e.Kind, e.Key, e.Offset, e.Count, 0})
 }
 
-// duplicate checks that repeating a settled purge changes nothing.
+// duplicate checks that a log entry that repeats an already handled purge changes nothing.
 func (c *Checker) duplicate(p *reference, r *replicaState, e *observe.Event) {
 	c.checkOrder(p, r, e)
 	f := p.opRecord(e.Op)
@@ -204,8 +205,8 @@ func (c *Checker) duplicate(p *reference, r *replicaState, e *observe.Event) {
 	}
 }
 
-// completed checks that a purge takes effect once, at its own op, after all earlier ops
-// and after the generation switch.
+// completed checks that a purge takes effect once, at its own log index, after all earlier entries
+// and after the replica has switched to the new generation.
 func (c *Checker) completed(p *reference, r *replicaState, e *observe.Event) {
 	if e.Generation <= r.gen {
 		c.report(p, e.Replica, "RetryIdempotent", "the purge to generation %d completed a second time, at op %d", e.Generation, e.Op)

@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Planned checks a reply of the metadata plane; s is the state after it. A repeated
-// command must get the first reply, and a missing partition must not make a topic purge
-// fail for the others.
+// Planned checks a reply of the metadata plane (the Raft group that records partitions and purge
+// requests); s is its state afterwards. A retried command must get the original reply, and a
+// missing partition must not make a topic purge fail for the other partitions.
 func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.State) {
 	if reply.Code != op.OK || len(reply.Results) == 0 {
 		return
@@ -36,14 +36,15 @@ func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.Sta
 	}
 }
 
-// intent identifies a purge intent that the metadata plane acknowledged.
+// intent identifies a purge request that the cluster's metadata group has acknowledged.
 type intent struct {
 	partition   op.Partition
 	incarnation op.Incarnation
 	generation  op.Generation
 }
 
-// recordIntent records a reply, and checks that no other command received the same intent.
+// recordIntent records the reply to a purge command, and checks that no other command was assigned
+// the same purge generation.
 func (c *Checker) recordIntent(token uint64, r meta.Result) {
 	if r.Code != op.OK {
 		return
@@ -66,8 +67,8 @@ func (c *Checker) recordIntent(token uint64, r meta.Result) {
 	c.intents[in] = token
 }
 
-// Promised checks that the quiescent metadata plane has every intent and incarnation that
-// it acknowledged.
+// Promised checks that the metadata group, once idle, still has every purge request and partition
+// incarnation that it acknowledged.
 func (c *Checker) Promised(at int64, s *meta.State) {
 	c.now = at
 	s.Each(func(p *meta.Partition) {

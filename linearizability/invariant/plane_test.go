@@ -11,8 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// planeOf is a metadata plane with partitions 0 and 1, which have never been
-// deleted.
+// planeOf returns cluster metadata with partitions 0 and 1, which have never been deleted.
 func planeOf(t *testing.T) *meta.State {
 	d := crashfs.New()
 	require.NoError(t, d.FS().Mkdir("t", "meta"))

@@ -11,7 +11,8 @@ import (
 // This file compares the replicas of the metadata plane with planeModel, and their answers with
 // their log. Violations are reported for partition 0.
 
-// planeAudit is the auditor's state for the plane.
+// planeAudit is the state with which Audit checks the metadata plane, the Raft group that records
+// partitions and purge requests.
 type planeAudit struct {
 	model    *planeModel
 	log      map[op.Number]loggedCommand
@@ -23,7 +24,7 @@ type planeAudit struct {
 	changed  []bool               // by replica: its current step has changed a topic
 }
 
-// commandID identifies a command, whichever copy of it.
+// commandID identifies a metadata command. All retries of a command have the same ID.
 type commandID struct {
 	kind        meta.Kind
 	session     op.Session
@@ -47,13 +48,15 @@ type loggedCommand struct {
 	changed bool
 }
 
-// deliveredCommand is a command that a client sent. Every replica that got a copy had applied known.
+// deliveredCommand tracks the copies of a metadata command that a client sent. known is a log index
+// that every replica had already applied when it received a copy.
 type deliveredCommand struct {
 	copies
 	known op.Number
 }
 
-// planeCall is a command, with the highest op that any answer had when it was delivered.
+// planeCall is a metadata command, with the highest log index that any reply had reported when the
+// command was delivered.
 type planeCall struct {
 	req      *meta.Request
 	answered op.Number
@@ -115,8 +118,9 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 	}
 }
 
-// checkSeal follows a new command. Unless a client asked for it, a seal needs a cause: the partition
-// has lacked a quorum or its base.
+// checkSeal checks a new metadata command that seals a partition, which stops it for recovery from
+// data loss. Unless a client asked for that, the partition must have lacked a quorum, or the log
+// that it was to recover from.
 func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	s := &a.plane
 	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {
@@ -128,7 +132,7 @@ func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	}
 }
 
-// brief shortens the reply about a large topic.
+// brief shortens a metadata reply about a topic with many partitions.
 func brief(r meta.Reply) meta.Reply {
 	r.Results = r.Results[:min(len(r.Results), 4)]
 	return r
@@ -170,7 +174,7 @@ func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed boo
 	}
 }
 
-// Rest checks that the quiescent plane has every command that any of its replicas applied.
+// Rest checks that the metadata group, once idle, has every command that any of its replicas applied.
 func (a *Audit) Rest(at int64, state *meta.State) {
 	a.c.now = at
 	if diff := a.plane.model.difference(state); diff != "" {

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// planeModel is a second implementation of the commands of the metadata plane. It uses the types of
-// package meta and none of its logic.
+// planeModel is an independent implementation of the metadata commands, against which the real one
+// is checked. It uses the types of package meta and none of its logic.
 type planeModel struct {
 	machines, maxSessions, gapEvery int
 
@@ -29,7 +29,8 @@ type planeSession struct {
 	reply meta.Reply
 }
 
-// deletion records a topic's deletion, with the highest incarnation that its name has had.
+// deletion records that a topic was deleted, with the highest incarnation number that any topic of
+// that name has had.
 type deletion struct {
 	op          op.Number
 	incarnation op.Incarnation
@@ -62,8 +63,8 @@ func wellFormedCommand(r *meta.Request) bool {
 	return numbered
 }
 
-// execute returns the reply to op n. version2 selects the current rules for the limit on
-// partitions and for amended reports.
+// execute applies the metadata command at log index n to the model and returns its reply. version2
+// selects the current rules for the partition limit and for machines that correct their reports.
 func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.Reply {
 	switch r.Kind {
 	case meta.Register:
@@ -281,8 +282,8 @@ func (m *planeModel) onPartition(n op.Number, r *meta.Request, version2 bool) me
 	return result
 }
 
-// report records a standing. A report of a sealed replica is final, unless it had no log of its
-// own and now has one, or a better copy.
+// report records a machine's report on its replica. Once the replica has stopped for recovery (is
+// sealed), its report is final, unless it had no log of its own and now has one, or a better copy.
 func (m *planeModel) report(p *meta.Partition, x meta.Standing, version2 bool) {
 	if p.Sealed && !x.Sealed {
 		return
@@ -305,7 +306,8 @@ func (m *planeModel) begin(p *meta.Partition, forced bool) {
 
 func ownLog(x *meta.Standing) bool { return x.Evidence.Intact && !x.Copied }
 
-// compareLogs orders intact logs by incarnation, term and length, and puts the others below them.
+// compareLogs ranks the logs in two machines' reports. Intact logs compare by incarnation, term and
+// length, and rank above all others.
 func compareLogs(a, b *meta.Standing) int {
 	key := func(x *meta.Standing) []uint64 {
 		if !x.Evidence.Intact {
@@ -316,8 +318,8 @@ func compareLogs(a, b *meta.Standing) int {
 	return slices.Compare(key(a), key(b))
 }
 
-// choose returns the best log, that of the lowest machine among equals. It is safe if all machines
-// have reported, and a majority of them a log of their own.
+// choose returns the best reported log for a partition to recover from; the lowest machine ID breaks
+// ties. The choice is safe if all machines have reported, and a majority have a log of their own.
 func (m *planeModel) choose(p *meta.Partition) (source meta.Source, safe bool) {
 	best, own := &meta.Standing{}, 0
 	for i := range p.Standings {
@@ -333,7 +335,8 @@ func (m *planeModel) choose(p *meta.Partition) (source meta.Source, safe bool) {
 	return source, len(p.Standings) == m.machines && own > m.machines/2
 }
 
-// lacksQuorum reports whether the machines that are not suspect are no majority.
+// lacksQuorum reports whether the machines that may have lost acknowledged writes (suspects) are so
+// many that the others are not a majority.
 func (m *planeModel) lacksQuorum(p *meta.Partition) bool {
 	sound := m.machines
 	for _, x := range p.Standings {

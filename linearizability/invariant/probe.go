@@ -22,7 +22,8 @@ func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
 	}
 }
 
-// probedMember returns an error if the replica cannot read its messages.
+// probedMember checks a replica that was booted from a copy of a running replica's disk. It returns
+// an error if that replica cannot read its messages.
 func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	v := r.Member.View()
 	x, ok := r.Member.(inspectable)
@@ -50,8 +51,9 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	return err
 }
 
-// logKept checks a voter that a power loss has made a new member. Its log must remain usable
-// for a new incarnation, with every acknowledged op whose policy requires an fsync.
+// logKept checks a voter that must rejoin as a new Raft member after a power loss. Its log must
+// still be usable for recovering the partition, and hold every acknowledged entry whose durability
+// policy requires an fsync.
 func (c *Checker) logKept(p *reference, id int, live, v *replica.View) {
 	if live.Joining {
 		return

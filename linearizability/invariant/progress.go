@@ -15,7 +15,7 @@ import (
 // offset between the call and the reply is a candidate, and the bookmark is late only if
 // all candidates were executed in another generation.
 
-// stored is the execution of one store, by a request or by an auto-commit.
+// stored records one write of a consumer offset, by an explicit request or by an auto-commit.
 type stored struct {
 	op       op.Number
 	gen      op.Generation
@@ -24,8 +24,8 @@ type stored struct {
 	late     bool // computed in another generation
 }
 
-// storeLog holds the stores of each bookmark. Index 0 is shared by all replicas; under
-// reset-record each replica has its own.
+// storeLog holds the writes of each consumer offset. Element 0 is shared by all replicas; under the
+// reset-record design each replica has its own element.
 type storeLog []map[op.Key][]stored
 
 func (a storeLog) add(who int, key string, x stored) {
@@ -42,7 +42,7 @@ func (a storeLog) add(who int, key string, x stored) {
 	a[who][k] = append(list, x)
 }
 
-// executedStore records an event that stores a bookmark.
+// executedStore records an event in which a replica stores a consumer offset.
 func (c *Checker) executedStore(p *reference, e *observe.Event, gen op.Generation, filtered bool) {
 	who := 0
 	if c.resets != nil {
@@ -51,8 +51,8 @@ func (c *Checker) executedStore(p *reference, e *observe.Event, gen op.Generatio
 	p.stores.add(who, e.Key, stored{op: e.Op, gen: gen, offset: e.Offset, filtered: filtered})
 }
 
-// checkProgress checks a reply from a replica that has applied the ops up to applied.
-// asked is the last op that was committed when the request was sent.
+// checkProgress checks what a reply implies about a consumer's progress. applied is the replica's
+// applied log index, and asked is the index that was committed when the request was sent.
 func (c *Checker) checkProgress(p *reference, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	if reply.Code != op.OK {
 		return
@@ -99,8 +99,8 @@ func (c *Checker) storeAnswered(p *reference, who, id int, r *op.Request, applie
 	c.report(p, id, "NoLateProgress", "the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)
 }
 
-// nextAnswered checks that a store in this generation covers the messages between the
-// start offset and the first one that a Next poll returns.
+// nextAnswered checks a poll that resumes from a consumer's stored offset. If the poll skips
+// messages, an offset stored since the last purge must cover them.
 func (c *Checker) nextAnswered(p *reference, who, id int, r *op.Request, reply *op.Reply, applied op.Number) {
 	at := reply.Position
 	start, ok := c.startAt(p, id, applied, at.Generation)
@@ -120,8 +120,8 @@ func (c *Checker) nextAnswered(p *reference, who, id int, r *op.Request, reply *
 	c.report(p, id, "NextContract", "%s resumed at %s and skipped the messages from offset %d, which no bookmark stored in this generation covers", r.Key, at, start)
 }
 
-// startAt returns a replica's start offset after an op, if it is known and in generation
-// g.
+// startAt returns a replica's start offset after it has applied the given log index. It returns
+// false if that offset is unknown or the replica was not in generation g.
 func (c *Checker) startAt(p *reference, id int, applied op.Number, g op.Generation) (op.Offset, bool) {
 	s := state{}
 	switch {
@@ -139,9 +139,8 @@ func (c *Checker) startAt(p *reference, id int, applied op.Number, g op.Generati
 // progress.
 func (c *Checker) Quiet() { c.quiet = true }
 
-// checkSkipped checks the messages that a bookmark of this generation skips. The bookmark
-// covers the messages that clients saw at those positions, so it must not skip a different
-// message that no client saw.
+// checkSkipped checks the messages that a consumer skips by resuming at its stored offset. Each
+// must be a message that clients saw at that position, and not a different one that no client saw.
 func (c *Checker) checkSkipped(p *reference, id int, key op.Key, m Subject, start op.Offset, next op.Position) {
 	recs, err := m.Records(start, int(next.Offset-start))
 	if err != nil {

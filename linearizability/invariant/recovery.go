@@ -37,17 +37,18 @@ type promises struct {
 	acked                 op.Number // highest op that it acknowledged in ackTerm
 }
 
-// sessionUse is a mutation or registration that was acknowledged to a client.
+// sessionUse is an acknowledged use of a client session: a write request, or the registration.
 type sessionUse struct {
 	after, by op.Number // it was executed by an op in (after, by]
 	sequence  op.Sequence
 	position  op.Position // of its reply
 }
 
-// usesKept bounds the uses remembered per session. Older ones go unchecked.
+// usesKept limits how many requests the checker remembers per session. Older ones go unchecked.
 const usesKept = 32
 
-// Sent notes what a raft message promises. Adding shift to its indexes gives op numbers.
+// Sent records the vote or acknowledgement in an outgoing Raft message, which the sender must
+// remember after a restart. Adding shift to the message's Raft indexes gives op numbers.
 func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	x := m.Raft
 	kind := x.GetType()
@@ -90,7 +91,8 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 // until then, so after a power loss it may safely win the same term again.
 func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
-// recovered checks a replica that has restarted or installed a snapshot and did not serve since.
+// recovered checks a replica that has restarted or installed a snapshot, and has not served
+// requests since.
 func (c *Checker) recovered(p *reference, id int, m Subject, v *replica.View) {
 	r := &c.promised[p.id][id]
 	x, ok := m.(inspectable)
@@ -102,7 +104,8 @@ func (c *Checker) recovered(p *reference, id int, m Subject, v *replica.View) {
 	c.stateKept(p, id, x, v)
 }
 
-// stateKept compares a recovered replica's offsets and sessions with those of its applied op.
+// stateKept checks that a recovered replica has the offsets and sessions that are expected at its
+// applied log index.
 func (c *Checker) stateKept(p *reference, id int, x inspectable, v *replica.View) {
 	if c.resets != nil {
 		return // its replicas differ by design, and reset.go compares them
@@ -116,7 +119,8 @@ func (c *Checker) stateKept(p *reference, id int, x inspectable, v *replica.View
 	c.sessionsKept(p, id, x, f.Applied)
 }
 
-// memberKept compares a recovered raft member with what it told the others.
+// memberKept checks that a recovered replica still has the term, vote and log entries that it had
+// reported to the other Raft members.
 func (c *Checker) memberKept(p *reference, id int, x inspectable, v *replica.View) {
 	if r := &c.promised[p.id][id]; r.incarnation == v.Incarnation && r.member == v.Member {
 		term, vote := x.Vote()
@@ -151,10 +155,12 @@ func readSessions(m inspectable) sessionTable {
 	return t
 }
 
-// mayEvict reports whether a session may be missing after this use.
+// mayEvict reports whether a session whose last use was u may have been evicted from the table as
+// the least recently used.
 func (t *sessionTable) mayEvict(u sessionUse) bool { return u.after+1 < t.oldest }
 
-// sessionsKept compares a replica's sessions with what clients were told up to an op.
+// sessionsKept compares a replica's session table with the replies that clients got for the log
+// entries up to applied.
 func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.Number) {
 	t := readSessions(m)
 	for _, s := range slices.Sorted(maps.Keys(p.sessions)) {
@@ -178,7 +184,8 @@ func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.N
 	}
 }
 
-// noteSession records what an answer says about a session, and checks an eviction.
+// noteSession records the use of a session that a reply acknowledges. If the reply says that the
+// session expired, it checks that the session was the least recently used.
 func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	if r.Incarnation != 0 && r.Incarnation < p.incarnation {
 		return

@@ -35,9 +35,9 @@ func (r *remembering) Sessions(each func(op.Session, op.Sequence, *op.Reply, op.
 	return r.full
 }
 
-// promising returns a checker that has seen the story, in which replica 1 also voted for
-// member 2 in term 2, acknowledged the uncommitted op 7 and answered op 5 of session 2.
-// It also returns a replica that remembers all of that.
+// promising returns a checker that has seen the events of story(), and also that replica 1 voted
+// for member 2 in term 2, acknowledged the uncommitted log entry 7, and answered entry 5 of session
+// 2. It also returns a fake replica that remembers all of that.
 func promising() (*Checker, *remembering) {
 	c := watched(story())
 	for _, m := range []*raftpb.Message{

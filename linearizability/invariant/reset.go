@@ -23,7 +23,8 @@ import (
 //	SessionOnce           a message has two positions in a generation
 //	AckDurable            a replica in the generation lacks an acknowledged message
 
-// resetPart is the checker's state for one partition under reset-record.
+// resetPart is the checker's state for one partition under the reset-record design, in which each
+// replica purges on its own.
 type resetPart struct {
 	floors   map[op.Generation]op.Number // first floor seen in each generation
 	chosen   []floorChoice
@@ -31,16 +32,16 @@ type resetPart struct {
 	replicas []resetReplica
 }
 
-// floorChoice is the floor that a replica chose when it purged. It had all ops up to the
-// floor.
+// floorChoice records the floor that a replica chose for a purge: the log index up to which it
+// discards everything. The replica had all entries up to that index.
 type floorChoice struct {
 	replica int
 	gen     op.Generation
 	floor   op.Number
 }
 
-// inheritedFloor returns floor if another replica chose it, so that replica id may have
-// received it in a snapshot. Otherwise it returns 0.
+// inheritedFloor returns floor, the log index up to which a purge discards entries, if another
+// replica chose it, so that replica id may have received it in a snapshot. Otherwise it returns 0.
 func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.Number {
 	if slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor }) {
 		return floor
@@ -48,7 +49,8 @@ func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.
 	return 0
 }
 
-// execution is one replica's execution of an append.
+// execution records that one replica applied an append: in which purge generation, and whether the
+// replica discarded it as purged.
 type execution struct {
 	replica  int
 	gen      op.Generation
@@ -87,7 +89,8 @@ func (c *Checker) Design(d replica.Design) {
 	}
 }
 
-// resetBooted compares a restarted replica with what it did before.
+// resetBooted compares a restarted replica of the reset-record design with what it did before the
+// restart.
 func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	a := c.resets[p.id]
 	r := &a.replicas[id]
@@ -115,7 +118,7 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	}
 }
 
-// change is a deferred store or deletion of a bookmark.
+// change is a write or deletion of a consumer offset that a replica has deferred.
 type change struct {
 	kind, key string
 	at        op.Offset // of a store
@@ -131,7 +134,8 @@ func (c change) String() string {
 	return c.kind + " of " + c.key
 }
 
-// resetFloor checks that all replicas discard the same ops.
+// resetFloor checks that, under the reset-record design, all replicas discard the same log entries
+// in a purge.
 func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Number) {
 	if g == 0 {
 		return
@@ -232,8 +236,8 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	}
 }
 
-// resetInstalled handles an installed snapshot, which replaces the replica's state and
-// floor. It must not take the replica back to an earlier generation.
+// resetInstalled handles a snapshot install under the reset-record design, which replaces the
+// replica's state and purge boundary. It must not take the replica back to an earlier generation.
 func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event) {
 	if e.Generation < r.reset {
 		c.report(p, e.Replica, "GenerationMonotone", "installed a snapshot of generation %d at op %d after resetting to generation %d", e.Generation, e.Op, r.reset)
@@ -252,7 +256,8 @@ func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event
 	}
 }
 
-// resetExecuted compares the execution of an append with that by other replicas.
+// resetExecuted compares how a replica of the reset-record design applied the append at log index n
+// with how the other replicas applied it.
 func (c *Checker) resetExecuted(p *reference, n op.Number, x execution) {
 	a := c.resets[p.id]
 	for int(n) >= len(a.executed) {
@@ -276,8 +281,8 @@ func (c *Checker) resetExecuted(p *reference, n op.Number, x execution) {
 	a.executed[n] = append(a.executed[n], x)
 }
 
-// checkRemoved checks that a reset removes no message that another replica applied in the
-// new generation.
+// checkRemoved checks that one replica's purge removes no message that another replica applied
+// after the same purge.
 func (c *Checker) checkRemoved(p *reference, id int, g op.Generation, floor op.Number) {
 	a := c.resets[p.id]
 	for n := op.Number(0); n <= floor && int(n) < len(a.executed); n++ {
@@ -308,15 +313,16 @@ func (c *Checker) resetOrder(p *reference, r *resetReplica, e *observe.Event) {
 	r.last = max(r.last, e.Op)
 }
 
-// resetCompare checks that the state is the previous state plus the op's effect.
+// resetCompare checks that the state of a reset-record replica is its previous state plus the
+// effect of the log entry that it applied.
 func (c *Checker) resetCompare(p *reference, r *resetReplica, e *observe.Event, did effect) {
 	want, got := r.now.plus(did), state{e.Generation, e.Start, e.End}
 	c.compare(p, e, want, got, "applying it to the previous state gives")
 	r.now = got
 }
 
-// resetCheckGeneration checks that the generation in memory is not ahead of the last
-// recorded reset.
+// resetCheckGeneration checks that a replica's purge generation in memory is not ahead of the last
+// purge that it recorded.
 func (c *Checker) resetCheckGeneration(p *reference, id int, v *replica.View) {
 	r := &c.resets[p.id].replicas[id]
 	if g := max(r.reset, r.found); v.Facts.Generation > g {

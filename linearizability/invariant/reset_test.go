@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// resets is a run of the design reset-record: events of two replicas and answers.
+// resets feeds a checker the events of two replicas of the reset-record design, and their replies.
 type resets struct{ c *Checker }
 
 func newResets() resets {
@@ -118,8 +118,8 @@ func TestFloorsThatDiffer(t *testing.T) {
 	}
 }
 
-// Bookmark changes that are deferred during a cleanup are released in order after it, and
-// no bookmark changes in the meantime.
+// Changes of consumer offsets that a replica defers during a purge's cleanup are applied in order
+// afterwards, and no offset changes in the meantime.
 func TestHeldDuringACleanup(t *testing.T) {
 	see := func(did observe.Action, key string) func(resets) {
 		return func(r resets) { r.c.Observe(observe.Event{Action: did, Replica: 1, Key: key, Generation: 1}) }
@@ -154,7 +154,7 @@ func TestHeldDuringACleanup(t *testing.T) {
 	}
 }
 
-// A replica must not be in a generation that no recorded step has reached.
+// A replica must not be in a purge generation that none of its recorded purge steps has reached.
 func TestGenerationThatNoStepReached(t *testing.T) {
 	r := newResets()
 	v := replica.View{}
@@ -163,8 +163,8 @@ func TestGenerationThatNoStepReached(t *testing.T) {
 	require.Equal(t, []string{"NoErrorNoAdvance"}, r.found())
 }
 
-// A stored bookmark is checked against the messages that clients saw at those offsets, and not
-// against those that the leader holds.
+// The messages that a stored consumer offset skips are compared with those that clients saw at
+// those offsets. Skipping a different message that only the leader holds is a violation.
 func TestNextPassesOverWhatNobodyWasToldOf(t *testing.T) {
 	next := &op.Request{Kind: op.Poll, Strategy: op.Next, Key: op.Key{ID: 1}}
 	for _, tc := range []struct {
@@ -228,8 +228,8 @@ func TestResetInstalls(t *testing.T) {
 	}
 }
 
-// A floor that comes with a snapshot may discard ops that the receiver never had, if the
-// replica that chose the floor had them.
+// A purge boundary that arrives with a snapshot may discard log entries that the receiver never
+// had, provided that the replica that chose the boundary had them.
 func TestResetFloorOfAnother(t *testing.T) {
 	for floor, want := range map[op.Number][]string{5: nil, 4: {"BoundaryAgreement", "NoHiddenFresh", "NoHiddenFresh"}} { // that of replica 2
 		r := newResets()
@@ -246,8 +246,8 @@ func TestResetFloorOfAnother(t *testing.T) {
 	}
 }
 
-// A replica may crash after it records an install and before it reports it. Its new
-// generation is valid only if it had staged a snapshot.
+// A replica may crash after it durably records a snapshot install and before it reports it. Its new
+// purge generation at boot is valid only if it had staged a snapshot.
 func TestResetInstallSeenByABoot(t *testing.T) {
 	for _, tc := range []struct {
 		said []observe.Action

@@ -17,13 +17,13 @@ import (
 // batchWindow is the number of batches that a replica remembers of each producer.
 const batchWindow = 5
 
-// executed is an op's request, and the reply that the first replica computed.
+// executed holds the request in a log entry, and the reply that the first replica to apply it computed.
 type executed struct {
 	req   *op.Request
 	reply op.Reply
 }
 
-// owner names an entry: a session, or a producer if session is 0.
+// owner is the key of an entry in the session table: a session, or a Kafka producer if session is 0.
 type owner struct {
 	session  op.Session
 	producer int64
@@ -36,7 +36,8 @@ func (o owner) String() string {
 	return fmt.Sprintf("session %d", o.session)
 }
 
-// entry is the state of an owner from op used on.
+// entry is one version of the state of a session or producer. It is valid from the log index in its
+// field used.
 type entry struct {
 	used     op.Number
 	evicted  bool
@@ -62,7 +63,8 @@ func sameReply(a, b *op.Reply) bool {
 		a.Start == b.Start && a.End == b.End && a.Session == b.Session
 }
 
-// tableModel is the session table of one reference log, up to op len(sizes)-1.
+// tableModel is an independent model of a partition's session table, which deduplicates retries. It
+// covers the log up to index len(sizes)-1.
 type tableModel struct {
 	versions  map[owner][]entry
 	recency   []owner // of the current entries, least recently used first
@@ -70,7 +72,7 @@ type tableModel struct {
 	timestamp op.Timestamp
 }
 
-// at returns the entry of an owner after op n.
+// at returns the state of a session or producer after log entry n.
 func (t *tableModel) at(o owner, n op.Number) (entry, bool) {
 	list := t.versions[o]
 	i := sort.Search(len(list), func(i int) bool { return list[i].used > n })
@@ -89,7 +91,8 @@ func (t *tableModel) put(o owner, e entry, limit int) {
 	}
 }
 
-// predict returns the reply to a request that op n must not execute, or nil.
+// predict returns the expected reply if the request in log entry n must not be executed, for
+// example because it is a duplicate. Otherwise it returns nil.
 func (t *tableModel) predict(n op.Number, r *op.Request) *op.Reply {
 	if b := r.Batch; b != nil && b.Producer >= 0 {
 		e, known := t.at(owner{producer: b.Producer}, n)
@@ -111,7 +114,8 @@ func (t *tableModel) predict(n op.Number, r *op.Request) *op.Reply {
 	return &refusal
 }
 
-// predictBatch follows the comment of op.Batch.
+// predictBatch returns the expected reply if a Kafka producer's batch must not be appended, and
+// otherwise nil. The comment of op.Batch states the rules.
 func predictBatch(b *op.Batch, count int, e *entry, known bool) *op.Reply {
 	switch {
 	case !known && (b.Sequence == 0 || b.Resume), known && b.Epoch > e.epoch && b.Sequence == 0:
@@ -162,8 +166,8 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	a.advance(p, id)
 }
 
-// advance takes the model through the ops that some replica has applied. It stops for good at an op
-// that only replicas of an ended incarnation applied.
+// advance feeds the model of the session table the log entries that some replica has applied. It
+// stops for good at an entry that was applied only before the partition restarted after data loss.
 func (a *Audit) advance(p *reference, id int) {
 	t := &p.table
 	if t.versions == nil {
@@ -180,7 +184,8 @@ func (a *Audit) advance(p *reference, id int) {
 	}
 }
 
-// execute compares what op n did with the model, and updates the model.
+// execute compares the result of log entry n with the model of the session table, and updates the
+// model.
 func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	c, t, r, reply := a.c, &p.table, f.executed.req, f.executed.reply
 	if r.Kind == op.Register {
@@ -220,7 +225,8 @@ func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	}
 }
 
-// checkTable compares a replica's session table with the model's after the op that it has applied.
+// checkTable compares a replica's session table with the model's table at n, the replica's applied
+// log index.
 func (a *Audit) checkTable(p *reference, id int, m Subject, n op.Number) {
 	a.advance(p, id)
 	x, ok := m.(*replica.Replica)

@@ -35,7 +35,7 @@ import (
 // after the operations in the uncommitted tail of the surviving replica's log.
 const partitionWord = "partition"
 
-// WriteCertificate writes the order of one partition.
+// WriteCertificate writes the linearization of one partition's history, in the certificate format.
 func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation, order []model.Placed) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprintf(b, "%s %d\n", partitionWord, partition)
@@ -92,8 +92,8 @@ type CertificateError struct {
 func (e *CertificateError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
 func (e *CertificateError) Unwrap() error { return e.Err }
 
-// ReadCertificate reads the orders of all partitions. ops returns the operations of a
-// partition. Every error is a *CertificateError, except for errors in reading r.
+// ReadCertificate reads a certificate: the linearizations of all partitions. ops returns the
+// operations of a partition. Every error is a *CertificateError, except for errors in reading r.
 func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map[op.Partition][]model.Placed, error) {
 	orders := map[op.Partition][]model.Placed{}
 	var current op.Partition

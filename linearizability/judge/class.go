@@ -10,7 +10,7 @@ import "purgelab/model/broker"
 // Class names a kind of violation.
 type Class string
 
-// The classes that every log can show. Package broker has the full list.
+// The classes of violation that apply to every log. Package broker has the full list.
 const (
 	LostAppend      = Class(broker.LostAppend)
 	Duplicate       = Class(broker.Duplicate)

@@ -89,7 +89,7 @@ type Reason struct {
 // Promise states the guarantee that the history breaks.
 func (r *Reason) Promise() string { return (&broker.Violation{Class: broker.Class(r.Class)}).Promise() }
 
-// Decisive returns the index of the operation whose reply no order explains.
+// Decisive returns the index of the operation whose reply cannot be linearized.
 func (r *Reason) Decisive() int32 { return r.Ops[len(r.Ops)-1] }
 
 // Shown describes the cited operations.

@@ -88,7 +88,7 @@ func (c *runCase) withSeed(seed uint64) *runCase {
 	return &d
 }
 
-// Key returns a hash of the case.
+// Key returns a hash that identifies the candidate run.
 func (c *runCase) Key() string {
 	var b bytes.Buffer
 	settings, err := json.Marshal(c.base)

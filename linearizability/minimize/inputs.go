@@ -10,8 +10,8 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// writeInputs replaces dir with the fault plan and workload of the minimized run, and
-// returns the command that replays them. It omits a plan without faults.
+// writeInputs replaces the contents of dir with the fault plan and workload of the minimized run,
+// and returns the command that replays them. It writes no plan if there are no faults.
 func (r *Result) writeInputs(dir string) (replay string, err error) {
 	s := r.Run.Settings
 	s.Faults, s.Workload = filepath.Join(dir, run.PlanFile), filepath.Join(dir, run.ScriptFile)

@@ -80,11 +80,11 @@ func (e *NotRedError) Error() string {
 	return fmt.Sprintf("cannot minimize a violation of %s: %s", e.Property, e.Got)
 }
 
-// extraSeeds is the number of additional seeds per candidate in each round. The last round
-// is skipped if the run already meets the goal.
+// extraSeeds holds, for each round of minimization, how many additional seeds a candidate run is
+// tried with. The last round is skipped if the run is already small enough (GoalOps, GoalFaults).
 var extraSeeds = []int{0, 6, 30, 100}
 
-// The goal is a run that is small enough to read at a glance.
+// The minimizer aims for at most this many operations and faults, few enough to read at a glance.
 const (
 	GoalOps    = 10
 	GoalFaults = 2
@@ -175,8 +175,8 @@ func (m *minimizer) finish(out *Result) error {
 	return nil
 }
 
-// violates reports whether the case violates the property. If the case has a defect, the
-// property must also hold without it.
+// violates reports whether candidate run c violates the property. If c has a defect enabled, the
+// property must also hold without that defect.
 func (m *minimizer) violates(ctx context.Context, c *runCase) (bool, error) {
 	s := c.settings()
 	r, err := run.Run(ctx, s)

@@ -115,7 +115,8 @@ func withoutPurges(c *runCase) *runCase {
 	return c.withSteps(steps)
 }
 
-// maxPairedFaults is the largest number of faults for which all pairs are tried.
+// maxPairedFaults is the largest number of faults for which the minimizer tries every pair,
+// removing one fault and moving the other to its time.
 const maxPairedFaults = 6
 
 func pairs(c *runCase) int {
@@ -125,7 +126,8 @@ func pairs(c *runCase) int {
 	return 0
 }
 
-// withoutAndMove removes one fault of pair i and moves the other to its time.
+// withoutAndMove removes one fault, and moves another to the time of the removed one. i selects the
+// pair of faults.
 func withoutAndMove(c *runCase, i int) *runCase {
 	n := len(c.plan.Faults)
 	gone, moved := i/n, i%n

@@ -14,7 +14,8 @@ import (
 // unless it is marked at-once. A run therefore has no single translation. Scenario plays
 // several and returns the first that shows the same violation.
 
-// translation is one combination of the choices that converting a run leaves open.
+// translation is one way to convert a simulated run into a scenario script: a combination of the
+// choices that the conversion leaves open.
 type translation struct {
 	leader  int  // the replica that stands for the leader in faults
 	atOnce  bool // steps follow each other without a pause
@@ -25,7 +26,7 @@ type translation struct {
 	again   bool // each request is sent twice, as on a lossy or duplicating network
 }
 
-// translations returns every combination, the simplest first.
+// translations returns every way to convert a run into a scenario script, the simplest first.
 func translations(replicas int) []translation {
 	var out []translation
 	for bits := range 64 {

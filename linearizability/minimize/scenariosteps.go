@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// A converter builds the steps of one translation.
+// A converter builds the steps of a scenario script from a run, for one set of conversion choices.
 type converter struct {
 	translation
 	r           *run.Result
@@ -106,8 +106,8 @@ func (t *converter) clientPrefix(client int) string {
 	return fmt.Sprintf("%c: ", 'A'+rune(client))
 }
 
-// next returns the time just before the next step of the client of step i, or the end of
-// the workload.
+// next returns the time just before the client of step i takes its next step, or the end of the
+// workload if it takes none.
 func (t *converter) next(i int) int64 {
 	steps := t.r.Workload.Steps
 	for k := i + 1; k < len(steps); k++ {
@@ -182,8 +182,8 @@ func (t *converter) restartSteps(id int) []scenarioStep {
 	return []scenarioStep{{text: fmt.Sprintf("restart r%d%s", id, pause)}, {text: fmt.Sprintf("look r%d%s", id, pause), hasReply: true}}
 }
 
-// restartArmed adds restarts of the machines that an armed crash may have stopped: after
-// each request, or only at the end.
+// restartArmed adds steps that restart the machines which a crash at a disk call may have stopped:
+// after each request, or only at the end.
 func (t *converter) restartArmed() {
 	var out []scenarioStep
 	armed := map[string]bool{}

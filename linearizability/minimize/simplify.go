@@ -145,7 +145,8 @@ func changeRule(change func(*faultfs.Rule)) func(*faults.Fault) bool {
 	}
 }
 
-// zeroProbability disables one kind of network fault in a storm.
+// zeroProbability returns a simplification that sets one probability of a network fault, such as
+// that of message loss, to zero.
 func zeroProbability(of func(*sim.Network) *float64) func(*faults.Fault) bool {
 	return func(f *faults.Fault) bool {
 		if f.Network == nil || *of(f.Network) == 0 {

@@ -33,13 +33,13 @@ type Row struct {
 	Interrupted bool `json:"-"`
 }
 
-// Small reports whether the run meets GoalOps and GoalFaults.
+// Small reports whether the minimized run has at most GoalOps operations and GoalFaults faults.
 func (r *Row) Small() bool {
 	return r.Trouble == "" && r.Ops <= GoalOps && r.Faults <= GoalFaults
 }
 
-// Defect minimizes the first run that shows a defect, and saves its inputs in a
-// subdirectory of dir that is named after the defect. It resumes from made.
+// Defect minimizes the first run that shows a defect, and saves its inputs in a subdirectory of dir
+// that is named after the defect. It reuses the progress saved in made.
 func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows) Row {
 	if row, ok := made.finished.Get(t.Name); ok {
 		return row
@@ -83,7 +83,7 @@ func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows
 	return row
 }
 
-// Verdict passes if at least 90% of the rows are Small.
+// Verdict passes if at least 90% of the defects were minimized to the target size (see Row.Small).
 func Verdict(rows []Row) verdict.Verdict {
 	small := 0
 	for i := range rows {
@@ -97,7 +97,7 @@ func Verdict(rows []Row) verdict.Verdict {
 	return verdict.Fail
 }
 
-// The page lists the replay command of each row below the table.
+// replayLine is the format of the lines below the table, which give each row's replay command.
 const replayLine = "* %s: `%s`\n"
 
 var replayPattern = regexp.MustCompile("(?m)^\\* ([a-z-]+): `(purgelab run [^`]+)`$")
@@ -118,7 +118,7 @@ func (r *Row) cells() []string {
 	}
 }
 
-// rowOf is the inverse of cells.
+// rowOf parses a Row from the cells of a Markdown table. It is the inverse of Row.cells.
 func rowOf(cells []string) Row {
 	r := Row{Defect: cells[0], Design: cells[1], Property: cells[2]}
 	if n, _ := fmt.Sscanf(strings.Join(cells[3:6], " "), "%d → %d %d → %d %d", &r.FromOps, &r.Ops, &r.FromFaults, &r.Faults, &r.Runs); n == 5 {
@@ -132,7 +132,7 @@ func rowOf(cells []string) Row {
 // String returns the row as a line of Markdown.
 func (r *Row) String() string { return batch.MarkdownRow(r.cells()) }
 
-// Read returns the rows of a page that Markdown wrote. It skips unknown defects.
+// Read parses the rows of a page that the function Markdown wrote. It skips unknown defects.
 func Read(text string) []Row {
 	replays := map[string]string{}
 	for _, m := range replayPattern.FindAllStringSubmatch(text, -1) {
@@ -154,8 +154,8 @@ func Read(text string) []Row {
 	return out
 }
 
-// Merge combines two lists of rows in the order of teeth.Table. A row of now replaces the
-// row of old for the same defect.
+// Merge combines two lists of rows in the order of teeth.Table. If both have a row for a defect,
+// the one in the list now wins.
 func Merge(old, now []Row) []Row {
 	var out []Row
 	for _, t := range teeth.Table {

@@ -78,7 +78,7 @@ func TestTableKeepsWhatWasNotAsked(t *testing.T) {
 	require.Contains(t, Markdown(Merge(Read(text), []Row{now})), "2 of 3 defects shrink to at most 10 operations and 2 faults; 1 can be saved as a scenario.")
 }
 
-// The stored table is in the generated format and meets the size goal.
+// The stored table of minimized runs is in the generated format and meets the size goal.
 func TestPage(t *testing.T) {
 	text, err := os.ReadFile("testdata/defects.md")
 	require.NoError(t, err)

@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// Rows is the saved progress of a table: a directory with the finished rows, and with the
-// tested candidates of each defect.
+// Rows is the saved progress of minimizing one run per defect: a directory with the finished rows
+// of the table, and the candidates tested for each defect.
 type Rows struct {
 	dir      string
 	finished *batch.Store[Row]
@@ -34,7 +34,7 @@ func (r *Rows) Has(defect string) bool {
 	return ok
 }
 
-// stateFile returns Options.State for a defect.
+// stateFile returns the file in which the minimization of a defect saves its progress.
 func (r *Rows) stateFile(defect string) string { return filepath.Join(r.dir, defect+".tried") }
 
 // Done removes the directory.

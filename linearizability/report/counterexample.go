@@ -13,7 +13,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// maxRows bounds the replicas and the variables of a counterexample.
+// maxRows limits how many replicas and variables of a counterexample the page shows.
 const maxRows = 64
 
 // ModelOf returns the row of a model that TLC has checked.
@@ -28,7 +28,7 @@ func ModelOf(o models.Outcome) Model {
 	return m
 }
 
-// Counterexample returns the section that steps through the violation in an outcome.
+// Counterexample returns the section of the page that steps through TLC's counterexample in o.
 func Counterexample(o models.Outcome, replay string) Run {
 	trace := o.Result.Trace
 	v := Violation{Property: o.Result.Property, Reason: o.Result.Reason, At: int64(len(trace)), Event: len(trace), Expected: o.Verdict == tlc.Pass}
@@ -49,14 +49,15 @@ func Counterexample(o models.Outcome, replay string) Run {
 	return r
 }
 
-// fieldRows gives fields of the specification's replicas the names that the rows of a
-// trace have, in the same order.
+// fieldRows maps the fields of a replica in the specification to the row names that the page uses
+// for a trace, in the same order.
 var fieldRows = []struct{ field, row string }{
 	{"up", "status"}, {"gen", "generation"}, {"boundary", "boundary"}, {"floor", "boundary"},
 	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"},
 }
 
-// modelState is a state of a model as cells: by column and row, and of shared variables.
+// modelState is one state of a TLC counterexample as table cells: a column for each replica, and
+// the shared variables.
 type modelState struct {
 	replicas map[string]map[string]string
 	shared   map[string]string
@@ -87,7 +88,8 @@ func (c *collector) readCounterexample() {
 // numberedReplica matches the names that the models give their replicas.
 var numberedReplica = regexp.MustCompile(`^r(\d+)$`)
 
-// replicaNames returns the domain of the variable rep. A model of one replica has mem instead.
+// replicaNames returns the replicas of a TLC state: the domain of its variable rep. A model of one
+// replica has the variable mem instead.
 func replicaNames(s tlc.Step) []string {
 	if _, ok := s.Lookup("mem"); ok {
 		return []string{"replica"}
@@ -171,8 +173,8 @@ func replicaCell(field string, v tlc.Value) (row, text string) {
 	return row, text
 }
 
-// modelBookmarks prints a bookmark, which is a record whose offset o is -1 if there is
-// none, or a function from keys to bookmarks.
+// modelBookmarks formats the stored consumer offsets of a TLC state. v is either one record, whose
+// field o is the offset or -1 for none, or a function from keys to such records.
 func modelBookmarks(v tlc.Value) string {
 	if offset, ok := v.Field("o"); ok {
 		return strings.TrimPrefix(offset.Text, "-1")
@@ -189,7 +191,7 @@ func modelBookmarks(v tlc.Value) string {
 	return strings.Join(list, ", ")
 }
 
-// opFields spell out fields of the specification's ops.
+// opFields gives readable names to the fields of the specification's log entries.
 var opFields = map[string]string{"purge.g": "generation", "append.n": "messages", "store.o": "offset"}
 
 // plain prints a value without TLA+ notation. An op, which is a record whose field k

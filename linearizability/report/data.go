@@ -32,7 +32,7 @@ type runData struct {
 	Counterexample bool     `json:"counterexample"`
 }
 
-// section is the part of a stream that the page holds.
+// section is the part of a run's operations or events that fits on the page.
 type section[T any] struct {
 	Items []T `json:"items"`
 	Total int `json:"total"` // 0 if the stream was not read to its end
@@ -101,7 +101,7 @@ type tracedEvent struct {
 	states []*replicaState
 }
 
-// collector reduces a run to what fits a page.
+// collector selects the operations and events of a run that fit on a page.
 type collector struct {
 	run     *Run
 	anchors anchors
@@ -182,7 +182,7 @@ func newCollector(r *Run, budget int) *collector {
 	return c
 }
 
-// stream returns read, or else the elements of list.
+// stream returns the iterator read or, if that is nil, an iterator over list.
 func stream[T any](read iter.Seq2[T, error], list []T) iter.Seq2[T, error] {
 	if read != nil {
 		return read
@@ -228,8 +228,8 @@ func (v *Violation) concerns(partition int) bool {
 	return v.Partition == partition || v.Partition == AnyPartition
 }
 
-// involvement maps each violation that cites an operation to that operation's row in the
-// violation's table; see opData.Involved.
+// involvement returns, for each violation that cites operation o, the row of o in that violation's
+// table; see opData.Involved.
 func (c *collector) involvement(o *Operation) (rows map[int]int) {
 	for i := range c.run.Violations {
 		v, row := &c.run.Violations[i], -1
@@ -308,7 +308,8 @@ func (c *collector) readEvents() error {
 	return nil
 }
 
-// shrink drops a quarter of the detail. It reports false if there was none.
+// shrink drops a quarter of the detail that was collected for the page. It returns false if there
+// was none left.
 func (c *collector) shrink() bool {
 	used := c.operations.used + c.faults.used + c.events.used + c.states.used
 	c.operations.shrinkTo(c.operations.used * 3 / 4)

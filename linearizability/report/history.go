@@ -67,8 +67,8 @@ func simulated(call, end *history.Event, outcome string) Operation {
 	return o
 }
 
-// Checked returns the section of a history that a contract has checked. The unit is
-// Microseconds if the file's times are known to be that, and otherwise Order. The caller
+// Checked returns the page section for a history that was checked against a contract. Pass the unit
+// Microseconds if the file's times are known to be microseconds, and otherwise Order. The caller
 // adds the name, the verdict and the replay command.
 func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
 	ops := h.Operations()
@@ -99,7 +99,8 @@ func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
 	return r
 }
 
-// Basis lists what a verdict rests on, for the settings of a run. The evidence may be nil.
+// Basis lists what a check exercised and what it could not check, as entries for Run.Settings.
+// evidence may be nil.
 func Basis(evidence *check.Evidence, notChecked []contract.NotJudged) []Setting {
 	var out []Setting
 	if evidence != nil {
@@ -111,7 +112,8 @@ func Basis(evidence *check.Evidence, notChecked []contract.NotJudged) []Setting 
 	return out
 }
 
-// clockOf returns the function that maps the instants of a history to a unit.
+// clockOf returns a function that converts a history's logical times into timeline times in the
+// given unit.
 func clockOf(h *contract.History, ops []foreign.Op, unit Unit) func(instant int64) int64 {
 	if unit != Order {
 		return func(instant int64) int64 {
@@ -131,7 +133,8 @@ func clockOf(h *contract.History, ops []foreign.Op, unit Unit) func(instant int6
 	}
 }
 
-// retimed moves an operation to the timeline's clock. Order keeps the file's times as labels.
+// retimed converts an operation's times to the timeline's clock. With the unit Order, the times of
+// the file are kept as labels.
 func retimed(s verdict.Shown, unit Unit, clock func(int64) int64) verdict.Shown {
 	if _, _, s.CallTime, s.ReturnTime = s.Labels(); unit != Order {
 		s.CallTime, s.ReturnTime = "", ""

@@ -10,7 +10,7 @@ import (
 // anchors are the times, in ascending order, around which a page shows detail.
 type anchors []int64
 
-// pinned is the distance given to an item that must be kept in preference to all others.
+// pinned is the distance value that marks an item as one to keep in preference to all others.
 const pinned = -1
 
 // distance is how far the interval [from, to] is from the nearest anchor.
@@ -26,8 +26,8 @@ func (a anchors) distance(from, to int64) int64 {
 	return d
 }
 
-// nearest keeps those items of a stream that are nearest to the anchors and fit a budget.
-// It holds every item whose distance is less than radius.
+// nearest keeps as many items of a stream as fit a size budget, preferring those closest in time to
+// the points of interest (anchors). It holds every item whose distance is less than radius.
 type nearest[T any] struct {
 	budget, used int   // estimated bytes of JSON
 	radius       int64 // math.MaxInt64 until an item is dropped
@@ -56,7 +56,7 @@ func (n *nearest[T]) offer(distance int64, build func() (item T, size int)) {
 	n.shrinkTo(n.budget)
 }
 
-// pin pins the kept items that match, and reports whether there are any.
+// pin gives the matching items priority over all others, and reports whether any kept item matched.
 func (n *nearest[T]) pin(match func(T) bool) (found bool) {
 	for i := range n.kept {
 		if match(n.kept[i].item) {

@@ -53,8 +53,8 @@ func Operations(events []history.Event) []Operation {
 	return out
 }
 
-// colour assigns a generation to each reply without a position, such as that of a bookmark store:
-// the last one that its client saw.
+// colour assigns a purge generation, for display, to each reply that has no position, such as that
+// of an offset commit. It uses the last generation that the same client saw.
 func colour(ops []Operation) {
 	seen := map[[2]int]int{}
 	for i := range ops {

@@ -11,14 +11,14 @@ import (
 	"purgelab/model/op"
 )
 
-// Bounds of the tracker's memory.
+// Limits on the memory used to reconstruct replica states from a trace.
 const (
 	maxReplicas  = 99 // as in a trace's header
 	maxBookmarks = 16 // per replica
 	maxVersions  = 512
 )
 
-// replicaRows name the cells of replicaState.
+// replicaRows are the labels of the table rows that show a replica's state.
 var replicaRows = []string{"status", "incarnation", "generation", "boundary", "applied op", "start", "end", "bookmarks"}
 
 // replicaState is a replica's state after an event. It is immutable once it is published.
@@ -190,8 +190,9 @@ func (t *tracker) boot(s *replicaState, e *observe.Event) {
 	t.setBookmarks(e.Replica-1, s, loaded)
 }
 
-// bookmarksAt finds the bookmarks at the op from which a replica boots: in its own past,
-// or in that of a replica that has come that far, which may have sent it a snapshot.
+// bookmarksAt returns the consumer offsets that a replica has when it boots. It looks in that
+// replica's own past, or else in the past of a replica that has applied as much, which may have
+// sent it a snapshot.
 func (t *tracker) bookmarksAt(boot *observe.Event, ownProgress op.Number) *bookmarks {
 	own := boot.Replica - 1
 	find := func(i int) *bookmarks {

@@ -26,8 +26,8 @@ func TestTrackerRestoresBookmarksAtBoot(t *testing.T) {
 	require.Equal(t, "(some unknown)", bookmarksAfter(observe.Event{Replica: 1, Action: "Boot", Op: 4, Applied: 4, Generation: 1, Count: 2}))
 }
 
-// In a correct run, the reconstructed states must agree with what replicas answer, and
-// must never show what the stepper marks as a conflict.
+// In a correct run, the replica states that the report reconstructs agree with the replicas'
+// replies, and the page's step-by-step view marks no conflict.
 func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 	answers, unknown := 0, 0
 	for seed := uint64(1); seed <= 24; seed++ {

@@ -140,7 +140,7 @@ const AnyPartition = -1
 // Unit is the unit of a timeline's times.
 type Unit string
 
-// The units.
+// The units in which a timeline's times can be given.
 const (
 	Milliseconds Unit = ""
 	Microseconds Unit = "µs"

@@ -22,7 +22,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// markup runs a script or makes a request if a page fails to treat it as text.
+// markup is hostile HTML: it runs a script or makes a request if a page fails to escape it.
 const markup = `</script><img/src=x/onerror=console.error(1)><!--`
 
 // sample is a page with every table and two runs. In them, replica 1 purges at the wrong
@@ -131,7 +131,8 @@ func checkedSample(t *testing.T) Page {
 	return Page{Title: markup, Verdict: Fail, Runs: []Run{r}}
 }
 
-// counterexampleSample has two replicas that purge at different floors.
+// counterexampleSample returns a page with a counterexample in which two replicas purge at
+// different log indexes.
 func counterexampleSample(t *testing.T) Page {
 	var trace []tlc.Step
 	add := func(action, last, first, second string) {

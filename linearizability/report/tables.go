@@ -60,14 +60,14 @@ func thousands(n int) string {
 	return s
 }
 
-// layer is a group of checks for the summary tiles.
+// layer is a group of checks that one summary tile of the page shows.
 type layer struct {
 	Name                 string
 	Pass, Bad, Undecided int
 	Listed               int
 }
 
-// Verdict is the worst of the layer.
+// Verdict returns the worst verdict among the checks in the group.
 func (l layer) Verdict() string {
 	switch {
 	case l.Bad > 0:

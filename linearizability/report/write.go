@@ -16,8 +16,8 @@ import (
 // MaxBytes is the largest size of a page.
 const MaxBytes = 5_000_000
 
-// The parts of MaxBytes that the HTML, with scripts and styles, and the JSON of all runs may
-// take.
+// MaxBytes is divided into these budgets: one for the HTML with its scripts and styles, and one for
+// the JSON of all runs.
 const (
 	markupBytes = 1_500_000
 	dataBytes   = 3_400_000
@@ -97,7 +97,7 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// pageView is a page within limits.
+// pageView is a Page cut down to the size limits, ready for the template.
 type pageView struct {
 	Page
 	Runs    []runView

@@ -62,8 +62,8 @@ func someSeed(t *testing.T, s Settings, has func(*Result) bool) {
 	t.Errorf("no seed shows it: %s", s.Replay())
 }
 
-// Sessions of the metadata plane expire when its table is small. Without faults, nothing else
-// makes a purge without a timeout fail.
+// Client sessions of the metadata group expire when its session table is small. The test detects
+// that by failed purges: without faults or timeouts, nothing else makes a purge fail.
 func TestPlaneSessionsExpire(t *testing.T) {
 	failedPurges := func(tune string) (n int) {
 		script := &workload.Script{}
@@ -125,8 +125,8 @@ func (m *tampered) Step(in replica.Input) (replica.Output, error) {
 	return out, err
 }
 
-// The auditor catches lost and wrong answers. Clients' retries make up for them, so a run without
-// the auditor passes.
+// The auditor (invariant.Audit) catches lost and wrong replies. Clients' retries hide them, so the
+// same run passes without the auditor.
 func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 	everyTenthMutation := func(change func(out *replica.Output, i int)) func(*replica.Output) {
 		n := 0
@@ -162,8 +162,8 @@ func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 	}
 }
 
-// The auditor's model of the session table catches a wrong table size, which comparing replicas
-// cannot, because all share the mistake.
+// The auditor's independent model of the session table catches a wrong table size. Comparing
+// replicas with each other cannot, because all share the mistake.
 func TestAuditorModelsTheSessionTable(t *testing.T) {
 	r, err := run(t.Context(), Settings{Seed: 1, Ops: 60, Tune: "sessions=4,audit=1"}, func(c replica.Config) (sim.Member, error) {
 		c.Sessions--

@@ -22,9 +22,9 @@ func (s *Settings) Shape() (checkpoint, segment, journal int) {
 	return o.CheckpointOps, o.SegmentBytes, o.JournalBytes
 }
 
-// compact turns on compaction if CompactOps is set. The seed chooses small journal files
-// and chunks, so that a state transfer has many chunks. One in eight of the runs of
-// Policies compacts by size instead of by op count.
+// compact turns on journal compaction if CompactOps is set. The seed chooses small journal files
+// and chunks, so that a state transfer has many chunks. In the durability sweeps (Policies), one
+// run in eight compacts by size instead of by entry count.
 func (s *Settings) compact(o *sim.Options) {
 	if s.CompactOps == 0 {
 		return

@@ -38,7 +38,7 @@ func TestRunsWithTransfers(t *testing.T) {
 	require.Equal(t, m.Started+m.Resumed, m.Completed+m.Interrupted)
 }
 
-// The runs of Policies that compact by size do compact their journals.
+// The runs of the durability sweeps (Policies) that compact by size really do compact their journals.
 func TestRunsCompactedByBytes(t *testing.T) {
 	drawn := 0
 	for seed := uint64(1); seed <= seeds.OrShort(uint64(40), 12); seed++ {
@@ -67,8 +67,8 @@ func TestCompactOpsOfADesign(t *testing.T) {
 	require.Contains(t, s.Replay(), "--compact-ops 5")
 }
 
-// State transfers add no violation to those inherent in reset-record, and a single replica
-// has none.
+// With state transfers, the reset-record design violates only the properties that it violates
+// without them. A single replica violates none.
 func TestResetRecordMovesState(t *testing.T) {
 	var all sim.Effects
 	for _, seed := range []uint64{2, 4, 6, 8, 12, 17} {

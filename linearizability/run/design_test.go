@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// The advance design passes with tagged and with bare positions.
+// The advance design passes whether clients send full positions (with the generation) or plain offsets.
 func TestSeedsAdvance(t *testing.T) {
 	for _, positions := range []string{"tagged", "bare"} {
 		s := Settings{Design: "advance", Faults: "all", Positions: positions}
@@ -89,7 +89,7 @@ func TestSeedsResetRecord(t *testing.T) {
 	}
 }
 
-// Three reset-record replicas choose different floors, and the checks detect it.
+// Three replicas of the reset-record design purge at different log indexes, and the checks detect it.
 func TestResetRecordIsNotAgreed(t *testing.T) {
 	sum, err := (&Sweep{Settings: Settings{Design: "reset-record"}, From: 1, To: seeds.OrShort(uint64(4), 2)}).Run(context.Background())
 	require.NoError(t, err)

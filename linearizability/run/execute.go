@@ -32,9 +32,9 @@ type Outcome struct {
 	Red *Red `json:"red,omitempty"`
 }
 
-// Executor runs seeds and calls report with the outcome of each, after it has written the
-// directory of a run that did not pass. Calls of report may be concurrent, and may repeat a
-// seed. If ctx ends, it returns nil and leaves the remaining seeds unreported.
+// Executor runs seeds and calls report with the outcome of each. For a run that did not pass, it
+// first writes the run's directory. Calls of report may be concurrent, and may repeat a seed. If
+// ctx ends, the Executor returns nil and leaves the remaining seeds unreported.
 type Executor func(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error
 
 func (r *Result) outcome() *Outcome {

@@ -107,8 +107,8 @@ func Versions() map[string]string {
 	return out
 }
 
-// WriteHistory writes the history as JSON lines. The last line names the contract, so that
-// the line of an event is its number.
+// WriteHistory writes the history as JSON lines. The contract declaration comes last, so that the
+// n-th event is on line n.
 func (r *Result) WriteHistory(w io.Writer) error {
 	if err := r.writeEvents(w); err != nil {
 		return err
@@ -147,8 +147,8 @@ func (r *Result) WriteTrace(w io.Writer) error {
 	return err
 }
 
-// traceLines returns the trace with an empty header, because the real one states the
-// number of events.
+// traceLines returns the lines of the trace and its number of events. The header is left empty,
+// because the real header must state that number.
 func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 	if r.spill != nil {
 		return fromStart(r.spill.trace), r.spill.traceLen, nil

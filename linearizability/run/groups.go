@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Group is a set of runs that did not pass and probably have one cause. Property and Shape are
-// those of its cheapest run.
+// Group is a set of runs that did not pass and probably have one cause. Property and Shape (the
+// normalized failure reason) come from the run with the fewest steps.
 type Group struct {
 	Property string          `json:"property"`
 	Shape    string          `json:"shape"`
@@ -80,8 +80,8 @@ func Groups(list []Red) []Group {
 	return out
 }
 
-// circumstances matches the parts of a Shape that differ between the failures of one check: who
-// failed and when, the kind of probe, details in brackets, files, and the kind of request.
+// circumstances matches the parts of a normalized failure reason that vary between failures of the same
+// check: who failed and when, the kind of probe, details in brackets, files, and the kind of request.
 var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
 	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
 	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
@@ -91,7 +91,7 @@ func symptom(property, reason string) string {
 	return property + ": " + circumstances.ReplaceAllString(Shape(reason), "")
 }
 
-// symptoms returns those of all failures of a run, sorted.
+// symptoms returns the names of all checks that failed in a run, sorted.
 func (r *Result) symptoms() (list []string) {
 	for _, v := range r.Violations {
 		list = append(list, symptom(v.Property, v.String()))
@@ -126,7 +126,7 @@ func Shape(reason string) string {
 	return asked.ReplaceAllString(s, "$1")
 }
 
-// RunsFile has one line for each run of a sweep, in the order in which they ended.
+// RunsFile is the file that has one line for each run of a sweep, in the order in which the runs ended.
 const RunsFile = "runs.jsonl"
 
 // runLine is a line of RunsFile.
@@ -139,7 +139,7 @@ type runLine struct {
 	Millis     int64           `json:"simulatedMilliseconds"`
 }
 
-// bufferLine holds the line of a run in memory until the state is saved.
+// bufferLine keeps a run's line for RunsFile in memory until the sweep next saves its state.
 func (w *Sweep) bufferLine(o *Outcome) {
 	if w.Out == "" {
 		return

@@ -11,10 +11,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Liveness bounds after the last fault, in ticks of simulated time (see docs/simulation.md).
-// All machines are up by then, so every partition has either a quorum of trusted replicas
-// or all the members that a new incarnation needs. Partitions that are unavailable because
-// of damaged disks are exempt.
+// Liveness bounds after the last fault, in ticks of simulated time (see docs/simulation.md). All
+// machines are up by then, so every partition has either a quorum of replicas that lost no writes,
+// or all the members that it needs to recover from data loss. Partitions that are unavailable
+// because of damaged disks are exempt.
 const (
 	// RestTicks bounds the time from the end of the last fault until the cluster is
 	// quiescent: every replica has rejoined, serves and has caught up, every intent is
@@ -29,8 +29,8 @@ func ticksSince(begun int64, c *sim.Cluster) int64 {
 	return (c.Now() - begun + sim.Tick - 1) / sim.Tick
 }
 
-// quiesce runs the cluster until it is quiescent. After RestTicks it returns the reason
-// why it is not.
+// quiesce runs the cluster until it is quiescent. If that takes more than RestTicks, it returns the
+// reason.
 func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 	return m.within(ctx, RestTicks, func() (bool, string) {
 		if ok, why := m.cluster.AtRest(); !ok {
@@ -40,8 +40,8 @@ func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 	})
 }
 
-// finishAlone lets a quiescent cluster with an auditor run without requests, until it has answered
-// those that clients gave up and has completed its background work.
+// finishAlone, in an audited run, keeps the quiescent cluster running without new requests until it
+// has answered the requests that clients abandoned and finished its background work.
 func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
 	if m.audit == nil {
 		return "", nil
@@ -112,7 +112,8 @@ func (s *script) probe(c *sim.Cluster) {
 	}
 }
 
-// probed handles the outcome of a probe. A request without a definite reply is sent again.
+// probed handles the outcome of one of the final requests that test liveness. A request without a
+// definite reply is sent again.
 func (s *script) probed(c *sim.Call, o sim.Outcome, reply op.Reply) {
 	switch {
 	case o != sim.Answered, reply.Code == op.SessionExpired && s.check.Evicted(c.Request):

@@ -37,8 +37,8 @@ func TestBoundedLiveness(t *testing.T) {
 	require.Contains(t, reason, "replica 2 of partition 0 has not rejoined its group")
 }
 
-// stale is a replica that works until the cluster is quiescent, and then ignores appends
-// or purge intents.
+// stale is a faulty replica that works until the cluster is quiescent, and then ignores appends or
+// purge requests.
 type stale struct {
 	*replica.Replica
 	refuses op.Kind
@@ -55,8 +55,8 @@ func (m *stale) Step(in replica.Input) (replica.Output, error) {
 	return m.Replica.Step(in)
 }
 
-// The probes after the last fault detect a quiescent partition that accepts no append or
-// completes no purge. No earlier check does.
+// The test requests sent after the last fault detect a quiescent partition that accepts no append
+// or completes no purge. No earlier check does.
 func TestProbesAreNeeded(t *testing.T) {
 	// A purge arrives from the metadata plane and from its client.
 	for kind, probe := range map[op.Kind]int{op.Append: 1, op.Purge: 2} {
@@ -105,7 +105,7 @@ func TestMinorityLeaves(t *testing.T) {
 	}
 }
 
-// The documentation states the current bounds.
+// The documentation states the current time limits of the liveness checks.
 func TestBoundsAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../docs/simulation.md")
 	require.NoError(t, err)

@@ -54,9 +54,9 @@ func TestForeignDiskIsNoticed(t *testing.T) {
 	require.Contains(t, reason, "started on another replica's disk")
 }
 
-// An acknowledged intent is on two of three metadata replicas. One loses its disk while
-// the other is unreachable. With the defect, it forms a majority with the third and loses
-// the intent.
+// An acknowledged purge request is on two of three metadata replicas. One loses its disk while the
+// other is unreachable. With the defect enabled, the emptied replica forms a majority with the
+// third, and the request is lost.
 func TestPlaneForgets(t *testing.T) {
 	for seed := uint64(9); seed <= 12; seed++ {
 		s := Settings{Seed: seed, PurgeAck: "accepted", NoTrace: true, Ops: 200}
@@ -79,8 +79,8 @@ func TestPlaneForgets(t *testing.T) {
 	require.Fail(t, "nothing was forgotten")
 }
 
-// All machines lose power, and the disk with the base log is lost before another machine
-// has a copy. The partitions continue from the next best log.
+// All machines lose power, and the disk whose log was chosen for recovery is lost before another
+// machine has a copy. The partitions continue from the next best log.
 func TestLostBaseIsSurvived(t *testing.T) {
 	for _, compact := range []int{0, 6} {
 		for seed := uint64(1); seed <= seeds.OrShort(uint64(4), 1); seed++ {

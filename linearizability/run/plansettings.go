@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Kept returns the settings to store in a plan file, under which the plan reproduces its failure.
-// It omits defaults and the plan itself.
+// Kept decodes the run settings that a fault plan file stores, under which the plan reproduces its
+// failure. They omit defaults and the plan itself.
 func Kept(shows *faults.Shows) (Settings, error) {
 	var s Settings
 	d := json.NewDecoder(bytes.NewReader(shows.Settings))

@@ -14,10 +14,9 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Policies is a set of sweeps that tests the durability policies. It has one sweep for
-// each combination of design (ordered and advance), cluster size, message policy, bookmark
-// policy, and compaction on or off. Together the sweeps must produce every effect in
-// PolicyTable.Met.
+// Policies is a set of sweeps that tests the durability policies. It has one sweep for each combination
+// of design (ordered and advance), cluster size, policy for messages, policy for consumer offsets, and
+// compaction on or off. Every event in PolicyTable.Met must occur in some sweep.
 type Policies struct {
 	Settings Settings // shared; Design, Replicas, Messages, Bookmarks and CompactOps are overridden
 	From, To uint64   // seeds of each sweep
@@ -28,7 +27,8 @@ type Policies struct {
 	Progress func(done, total int)
 }
 
-// PolicySweep is one sweep of Policies.
+// PolicySweep is the sweep for one combination of design, cluster size, durability policies and
+// compaction.
 type PolicySweep struct {
 	Settings Settings
 	Summary  *Summary // nil if the sweep has not started
@@ -44,10 +44,11 @@ func (s *PolicySweep) Name() string {
 	return name
 }
 
-// compactOps is small enough to make state transfers common.
+// compactOps is the journal length that triggers compaction. It is small enough to make state
+// transfers common.
 const compactOps = 6
 
-// PolicyTable holds the sweeps with compaction, or those without. Met lists the effects
+// PolicyTable holds the durability sweeps with compaction, or those without. Met lists the events
 // that must occur in at least one of them; otherwise some guarantee was never tested.
 type PolicyTable struct {
 	Log    string // whole or compacted
@@ -73,10 +74,10 @@ var wholeLogEffects = []string{
 	"disks replaced", "foreign disks refused", "replicas of the plane rejoined",
 }
 
-// compactedLogEffects returns the outcomes of a state transfer, and the reasons for
-// refusing one that are common among correct replicas. It omits a committed state going
-// back, which needs a bug, and an offer from a later incarnation, which is possible only
-// for an instant.
+// compactedLogEffects lists the events that sweeps with compaction must produce: each outcome of a
+// state transfer, and each reason for refusing one that is common among correct replicas. It omits
+// two reasons: a committed state going back, which needs a bug, and a snapshot from a later
+// incarnation of the partition, which is possible only for an instant.
 func compactedLogEffects() []string {
 	out := []string{"transfers started", "transfers interrupted", "transfers resumed", "transfers resumed elsewhere", "transfers completed", "purges amid a transfer"}
 	for _, r := range []transfer.Reason{
@@ -161,7 +162,7 @@ func (p *Policies) Clear(fresh bool) error {
 	return nil
 }
 
-// Sum adds up the effects of the sweeps.
+// Sum adds up the sweeps' counters of events, such as crashes and state transfers.
 func Sum(list []PolicySweep) (e sim.Effects) {
 	for i := range list {
 		if s := list[i].Summary; s != nil {
@@ -171,7 +172,7 @@ func Sum(list []PolicySweep) (e sim.Effects) {
 	return e
 }
 
-// Unmet returns the required effects that did not occur.
+// Unmet lists the events that the sweeps are required to exercise but did not.
 func Unmet(list []PolicySweep) []string {
 	var out []string
 	for _, t := range Tables(list) {
@@ -185,8 +186,8 @@ func Unmet(list []PolicySweep) []string {
 	return out
 }
 
-// VerdictOf returns the combined verdict of the sweeps. Finished sweeps fail if a required
-// effect did not occur.
+// VerdictOf returns the combined verdict of the sweeps. Finished sweeps fail if an event that they
+// are required to exercise never occurred.
 func VerdictOf(list []PolicySweep) verdict.Verdict {
 	v := verdict.Pass
 	for i := range list {

@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Under every policy, a partition keeps what the policy promises and continues after some
-// or all replicas lose their state. The runs produce every required effect.
+// Under every durability policy, a partition keeps the data that the policy promises, and continues
+// after some or all replicas lose their state. The runs exercise every required event.
 func TestPolicies(t *testing.T) {
 	const enough = 8 // seeds after which every required case has occurred
 	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: seeds.OrShort(max(enough, seeds.Count()/5), 1)}
@@ -33,8 +33,8 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// Passing sweeps fail if a required effect is missing. Unfinished sweeps are undecided,
-// and can be resumed.
+// Sweeps whose runs all pass still fail if an event that they must exercise never occurred.
+// Unfinished sweeps are undecided, and can be resumed.
 func TestPoliciesThatShowNothing(t *testing.T) {
 	p := &Policies{Settings: Settings{Faults: "network", Ops: 20}, From: 1, To: 2, Out: t.TempDir()}
 	all, err := p.Run(context.Background())

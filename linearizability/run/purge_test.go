@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Runs pass with purges acknowledged on acceptance or on application, with one or several
-// partitions, and with or without the admission hold.
+// Runs pass whether purges are acknowledged when accepted or when applied, with one or several
+// partitions, and whether or not new requests are held back while a purge is outstanding.
 func TestSeedsAcceptedPurges(t *testing.T) {
 	for _, s := range []Settings{
 		{Faults: "all", PurgeAck: "mixed", Partitions: 3},
@@ -43,8 +43,8 @@ func TestSeedsRecreatedPartitions(t *testing.T) {
 	}
 }
 
-// The checks catch a replica that accepts the requests, messages or positions of an
-// earlier incarnation.
+// The checks catch a replica that accepts the requests, messages or positions of a deleted
+// partition of the same name (an earlier incarnation).
 func TestMixedUpIncarnationsAreCaught(t *testing.T) {
 	for name, mixUp := range map[string]func(*replica.Input){
 		"requests": func(in *replica.Input) {
@@ -126,8 +126,8 @@ func TestHistoryTellsAcceptedFromApplied(t *testing.T) {
 	require.Greater(t, accepted, applied)
 }
 
-// The checks catch a partition that never receives its intents, because every accepted
-// purge must be settled.
+// The checks catch a partition that never receives its purge requests, because every accepted purge
+// must eventually be handled.
 func TestForgottenIntentsAreCaught(t *testing.T) {
 	deaf := func(c replica.Config) (sim.Member, error) {
 		r, err := replica.Open(c)

@@ -36,8 +36,8 @@ func TestReplacedDisks(t *testing.T) {
 	require.GreaterOrEqual(t, all.Rejoined, all.Replaced)
 }
 
-// A late Join gives a running replica a new member ID (seed 74). The invariants then treat
-// it as restarted.
+// In seed 74, a late Join message gives a running replica a new Raft member ID. The invariant
+// checker must then treat the replica as restarted.
 func TestMemberBecomesAnother(t *testing.T) {
 	s := Settings{Seed: 74, Partitions: 2, Messages: "replicated", Bookmarks: "replicated", Faults: "all", NoTrace: true}
 	require.Equal(t, "pass", mustRun(t, s).Verdict.String())

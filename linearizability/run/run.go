@@ -62,9 +62,9 @@ const (
 	opLimit   = 50 * sim.Millisecond
 )
 
-// sessionTable is large enough that no session is evicted. A registration whose reply is
-// lost opens a session that the history does not show, so the checker could not predict
-// which session is evicted.
+// sessionTable is the size of a replica's session table, large enough that no session is evicted. A
+// registration whose reply is lost opens a session that the history does not show, so the checker
+// could not predict which session is evicted.
 const sessionTable = 1 << 16
 
 // Run simulates one run and checks it. It returns an error only if the run cannot start;
@@ -107,7 +107,8 @@ func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.M
 	return simulateTo(ctx, s, open, nil)
 }
 
-// simulateTo writes the records to sp, unless it is nil.
+// simulateTo simulates a run without checking it. If sp is not nil, the history, the trace and the
+// workload go to its files instead of memory.
 func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim.Member, error), sp *spill) (*simulation, error) {
 	defects, err := defect.Parse(s.Defect)
 	if err != nil {
@@ -230,7 +231,8 @@ func (m *simulation) result(s *Settings) *Result {
 // maxThink is the longest pause of a client, in microseconds.
 const maxThink = 30 * sim.Millisecond
 
-// acceptedShare is the percentage of purges that are acknowledged on acceptance.
+// acceptedShare maps each value of Settings.PurgeAck to the percentage of purges that are
+// acknowledged as soon as they are accepted, before they are applied.
 var acceptedShare = map[string]int{"applied": 0, "accepted": 100, "mixed": 50}
 
 // span estimates how long the clients will work, in milliseconds. Faults are planned over

@@ -71,8 +71,8 @@ func TestSeedsBareAndPartitioned(t *testing.T) {
 	onlyListed(t, s, sum)
 }
 
-// onlyListed requires that the runs have only the expected violations: those that bare
-// offsets cause when numbering restarts.
+// onlyListed requires that the runs have only the expected violations: those that occur when
+// clients send plain offsets and a purge restarts the offsets.
 func onlyListed(t *testing.T, s Settings, sum *Summary) {
 	t.Helper()
 	for _, bad := range append(sum.Reds, sum.Undecided...) {

@@ -28,7 +28,7 @@ type script struct {
 	purges      map[op.Partition][]*sim.Call // every purge invoked
 }
 
-// abandonedPurge is a purge whose client did not learn whether it got an intent.
+// abandonedPurge is a purge whose client gave up without learning whether the request was committed.
 type abandonedPurge struct {
 	index int // index of its completion in the history
 	call  *sim.Call
@@ -145,9 +145,9 @@ func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 	s.successions.Begin(&s.rec, at/sim.Millisecond, p, reply)
 }
 
-// SequenceLost implements sim.Sequences. After all machines lose power, a partition with a
-// replicated policy continues under a new number. Its history starts with the last purge
-// that survived, and the unfinished purges may still take effect there.
+// SequenceLost implements sim.Sequences. After all machines lose power, a partition that
+// acknowledges before fsync continues in the history under a new partition number. That history
+// starts with the last purge that survived, and the unfinished purges may still take effect in it.
 func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	if g > 0 {
 		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: g})
@@ -167,8 +167,8 @@ func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) 
 	}
 }
 
-// resolveAbandoned adds to the history the intents of the abandoned purges. The cluster is
-// quiescent, so a purge that has no intent now will never get one.
+// resolveAbandoned records in the history whether each purge that its client abandoned was committed
+// after all. The cluster is quiescent, so a request that is not committed now never will be.
 func (s *script) resolveAbandoned(c *sim.Cluster) {
 	for _, g := range s.abandoned {
 		s.rec.Settle(g.index, c.Granted(g.call))

@@ -80,8 +80,8 @@ type Settings struct {
 	Checker string `json:"-"`
 }
 
-// Complete fills in the defaults and validates every value. Its errors name the legal
-// values. With Vary it leaves the open settings zero.
+// Complete fills in the defaults and validates every value. Its errors name the legal values. If
+// Vary is set, it leaves zero the settings that each seed will choose.
 func (s *Settings) Complete() error {
 	if s.Vary {
 		return s.completeVaried()
@@ -184,8 +184,8 @@ func (s *Settings) Complete() error {
 	return nil
 }
 
-// volatile reports whether op numbers restart after a power loss. Such a cluster supports
-// only power losses that hit all machines.
+// volatile reports whether log indexes restart after a power loss, as they do in the reset-record
+// design without fsync. Such a cluster supports only power losses that hit all machines.
 func (s *Settings) volatile() bool {
 	return s.Design == "reset-record" && (s.Messages == "replicated" || s.Bookmarks == "replicated")
 }
@@ -193,7 +193,7 @@ func (s *Settings) volatile() bool {
 // rejoins reports whether a replica that lost its state can rejoin.
 func (s *Settings) rejoins() bool { return s.Design != "reset-record" }
 
-// draw generates a plan for the class that Faults names.
+// draw generates a fault plan for the fault class that s.Faults names.
 func (s *Settings) draw() (*faults.Plan, error) {
 	class := faults.Class(s.Faults)
 	p, err := faults.Draw(class, s.Replicas, span(s), sim.Split(s.Seed, "faults"))
@@ -282,8 +282,8 @@ func (s *Settings) loadScript() error {
 	return nil
 }
 
-// Flags returns the command-line arguments of this run, without the seed. It omits
-// defaults, and with Vary the open settings.
+// Flags returns the command-line arguments of this run, without the seed. It omits defaults and, if
+// Vary is set, the settings that the seed chooses.
 func (s *Settings) Flags() []string {
 	var out []string
 	if s.Vary {
@@ -330,8 +330,8 @@ func (s *Settings) Replay() string {
 	return s.command("run", "--seed", strconv.FormatUint(s.Seed, 10))
 }
 
-// ReplayOf returns the command that checks a property of this run again. For TraceAccepted
-// it is a sweep of one seed.
+// ReplayOf returns the command that checks a property of this run again. For TraceAccepted, the
+// command is a sweep of one seed.
 func (s *Settings) ReplayOf(property string) string {
 	if property != TraceAccepted {
 		return s.Replay()

@@ -57,7 +57,7 @@ func (r *Result) Close() error {
 	return r.spill.close()
 }
 
-// spill holds the records of a long run.
+// spill holds the temporary files with the history, the trace and the workload of a long run.
 type spill struct {
 	history, trace, workload *os.File
 

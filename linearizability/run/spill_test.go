@@ -12,7 +12,8 @@ import (
 	"purgelab/traces"
 )
 
-// A run that keeps its records on disk writes the same directory as one in memory.
+// A run that streams its history and trace to disk writes the same output directory as a run that
+// keeps them in memory.
 func TestStreamEqualsRun(t *testing.T) {
 	list := []Settings{
 		{Seed: 1, Faults: "all", Ops: 3000, Clients: 8}, // drains several times

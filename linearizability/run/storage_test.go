@@ -89,8 +89,8 @@ func TestPurgeOfALeaderThatCannot(t *testing.T) {
 	require.Greater(t, took, 3)
 }
 
-// A single replica with a corrupt disk refuses to serve. A rot fault that finds no synced
-// data is not counted.
+// A single replica with a corrupt disk refuses to serve. A corruption fault that finds no synced
+// data to damage is not counted.
 func TestRottenSingletonRefuses(t *testing.T) {
 	rotten := 0
 	for draw := range uint64(8) {

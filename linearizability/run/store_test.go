@@ -8,8 +8,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestStores: runs over failing stores pass and repeat, also beside segment files and with
-// state transfers between the two.
+// Runs pass and are reproducible when replicas keep their messages in a failing database (a store).
+// That includes clusters that mix stores with segment files and transfer state between them.
 func TestStores(t *testing.T) {
 	for i, s := range []Settings{
 		{Design: "advance", Faults: "all", Tune: "stores=1,store-failures=3"},
@@ -50,8 +50,8 @@ func TestDeletionDefectsAreCaughtOverStores(t *testing.T) {
 	}
 }
 
-// The checks catch checkpoint defects when messages are in a store, which lags, so that only the
-// journal has the latest acknowledged appends.
+// The checks catch checkpoint defects when messages are kept in a database. The database lags, so
+// only the journal has the latest acknowledged appends.
 func TestCheckpointDefectsAreCaughtOverStores(t *testing.T) {
 	for _, name := range []string{"checkpoint-before-sync", "compact-past-checkpoint"} {
 		caught := false

@@ -157,7 +157,7 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	return sum, errors.Join(err, w.save(sum))
 }
 
-// RunDir is the directory of a run that did not pass, or empty if Out is.
+// RunDir returns the output directory for a run that did not pass, or "" if w.Out is empty.
 func (w *Sweep) RunDir(seed uint64) string {
 	if w.Out == "" {
 		return ""

@@ -21,7 +21,8 @@ type parameter struct {
 	varied   []int // what a varied run draws from; repeats add weight
 }
 
-// parameters are described in docs/simulation.md.
+// parameters lists the low-level settings that Settings.Tune accepts. docs/simulation.md describes
+// them.
 var parameters = []parameter{
 	{"async-fsync", 1, 1, []int{0, 1, 1}},
 	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},
@@ -67,7 +68,8 @@ func TuningNames() []string {
 	return names
 }
 
-// KeepToSpecification stops Vary from drawing write buffers, clean shutdowns and stores.
+// KeepToSpecification keeps a run with Vary from choosing write buffers, clean shutdowns or
+// database storage.
 //
 // Deprecated: The specification models them, so the traces of such runs are accepted.
 func (s *Settings) KeepToSpecification() {
@@ -78,7 +80,7 @@ func (s *Settings) KeepToSpecification() {
 	}
 }
 
-// storeReplicas returns the replicas that keep their messages in a store.
+// storeReplicas returns the replicas that keep their messages in a database instead of segment files.
 func (s *Settings) storeReplicas() (replicas []int) {
 	every := s.tuning()["stores"]
 	for id := 1; every > 0 && id <= s.Replicas && s.Design != replica.ResetRecord.String(); id += every {
@@ -164,7 +166,8 @@ func (s *Settings) mayDraw(name string) bool {
 	return true
 }
 
-// audited reports whether the run has an auditor, which all parameters after "audit" need.
+// audited reports whether the run needs an invariant.Audit: the parameter "audit" is set, or one of
+// the parameters that depend on it.
 func (t tuning) audited() bool {
 	return t["audit"]+t["producers"]+t["stray-requests"]+t["topic-commands"]+t["plane-sessions"]+t["plane-commands"]+t["repairs"] > 0
 }

@@ -58,9 +58,9 @@ func (w *traceBatch) take() []*Result {
 	return out
 }
 
-// decide validates the traces of runs and adds TraceAccepted to their results. After an
-// interrupt it returns only the runs that TLC finished and those that had already failed.
-// An error means that no trace was validated.
+// decide validates the traces of runs and adds TraceAccepted to their results. After an interrupt
+// it returns only the runs whose validation finished and those that had already failed. An error
+// means that no trace was validated.
 func (t *TraceJudge) decide(ctx context.Context, jobs int, runs []*Result) (decided []*Result, err error) {
 	reports := make([]traces.Report, len(runs))
 	if ctx.Err() == nil {
@@ -110,8 +110,9 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 	r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 }
 
-// separateTraceFailure returns the value of Red.Trace. Without it, the known violations of
-// a design would hide a rejected trace.
+// separateTraceFailure returns a second failure for a run whose trace was not accepted but whose
+// main failure is another property, or nil. Without it, the known violations of a design would hide
+// a rejected trace.
 func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
@@ -123,8 +124,8 @@ func (r *Result) separateTraceFailure(failure Red) *Red {
 	return nil
 }
 
-// replay returns the command that reproduces the verdict. It validates the trace only if
-// no other property has that verdict.
+// replay returns the command that reproduces the run's verdict. The command validates the trace
+// only if no other property has that verdict.
 func (r *Result) replay() string {
 	for _, x := range r.Results {
 		if x.Verdict == r.Verdict {

@@ -9,7 +9,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// variedFaults are the fault profiles that a varied run draws from. Repeats add weight.
+// variedFaults are the fault classes from which a seed chooses under --vary. A class that is listed
+// twice is chosen twice as often.
 var variedFaults = []faults.Class{
 	faults.All, faults.All, faults.All, faults.All, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed, faults.Mixed,
 	faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense, faults.Dense,
@@ -18,13 +19,14 @@ var variedFaults = []faults.Class{
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
 }
 
-// maxClientsWithIncarnations limits the runs that may have several incarnations. A new one leaves
-// every client's request with an unknown outcome, and the checkers' work grows exponentially with
-// their number.
+// maxClientsWithIncarnations limits the clients of a run in which a partition may restart after
+// data loss. Such a restart leaves every client's request with an unknown outcome, and the
+// checkers' work grows exponentially with the number of those requests.
 const maxClientsWithIncarnations = 4
 
-// Draw completes the settings of one run. If Vary is set, the seed chooses every open
-// setting and Vary is cleared, so the result no longer depends on how settings are drawn.
+// Draw completes the settings of one run. If Vary is set, the seed chooses every setting that the
+// user did not fix, and Vary is cleared, so that replaying the result does not depend on how
+// settings are chosen.
 func (s *Settings) Draw() error {
 	if err := s.Complete(); err != nil || !s.Vary {
 		return err
@@ -33,8 +35,9 @@ func (s *Settings) Draw() error {
 	return s.Complete()
 }
 
-// completeVaried validates the fixed settings and loads the files that they name. It leaves
-// the open settings zero. The draws respect the fixed settings, so one seed stands for all.
+// completeVaried validates the settings that the user fixed under --vary, and loads the files that
+// they name. It leaves the other settings zero. Every seed respects the fixed settings, so
+// validating one seed is enough.
 func (s *Settings) completeVaried() error {
 	tune, err := parseTuning(s.Tune)
 	if err != nil {
@@ -52,11 +55,11 @@ func (s *Settings) completeVaried() error {
 	return nil
 }
 
-// fixed reports whether Fixed names the flag.
+// fixed reports whether the user fixed the flag's value, so that --vary must not choose it.
 func (s *Settings) fixed(flag string) bool { return slices.Contains(strings.Split(s.Fixed, ","), flag) }
 
-// choose sets an open setting to one of the values. Each setting has its own generator,
-// so that fixing one leaves the others as they were.
+// choose lets the seed pick one of the values for a setting that the user did not fix. Each setting
+// has its own random generator, so that fixing one does not change the others.
 func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 	var zero T
 	if *v == zero && !s.fixed(flag) {
@@ -64,8 +67,9 @@ func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 	}
 }
 
-// drawn returns s with its open settings chosen by the seed. It avoids the two choices that
-// have known violations: reset-record, and bare offsets where a purge restarts numbering.
+// drawn returns s with the settings that the user did not fix chosen by the seed. It avoids the two
+// choices that have known violations: the reset-record design, and plain offsets where a purge
+// restarts the offsets.
 func (s *Settings) drawn() Settings {
 	d := *s
 	if d.PurgeAck == "" || d.PurgeAck == "applied" {

@@ -85,7 +85,7 @@ func TestEveryParameterIsDrawn(t *testing.T) {
 	}
 }
 
-// A parameter that the simulator ignored would explore nothing.
+// Every tuning parameter changes the run. One that the simulator ignored would test nothing.
 func TestEveryParameterChangesTheRun(t *testing.T) {
 	outcome := func(messages, tune string) string {
 		var b bytes.Buffer
@@ -215,7 +215,8 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
-// Probes find missing fsyncs in runs that have no fault.
+// The power-probes parameter, which boots replicas from copies of their disks as after a power
+// loss, finds missing fsyncs in runs that have no fault.
 func TestPowerProbes(t *testing.T) {
 	for _, x := range []struct{ defect, messages, want string }{
 		{"checkpoint-before-sync", "persisted", "would not recover from a p"},
@@ -246,7 +247,7 @@ func TestProbesLeaveTheRunUnchanged(t *testing.T) {
 	}
 }
 
-// With this defect two replicas reject each other's logs for ever.
+// A run ends even if a defect makes two replicas reject each other's logs for ever.
 func TestLivelockEndsTheRun(t *testing.T) {
 	r, err := Run(t.Context(), Settings{Seed: 181, Ops: 120, Faults: "all", Defect: "stale-candidate-elected", NoTrace: true})
 	require.NoError(t, err)

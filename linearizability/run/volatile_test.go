@@ -43,7 +43,8 @@ func violatedIn(t *testing.T, s Settings) map[string]int {
 	return red
 }
 
-// A single replica violates nothing when its op numbers restart.
+// A single replica of the reset-record design violates nothing when a power loss restarts its log
+// indexes.
 func TestSeedsVolatile(t *testing.T) {
 	sum, err := (&Sweep{Settings: volatile(1, ""), From: 1, To: seeds.OrShort(seeds.Count(), 3)}).Run(context.Background())
 	require.NoError(t, err)
@@ -53,8 +54,8 @@ func TestSeedsVolatile(t *testing.T) {
 	require.NotZero(t, sum.Effects.Sequences)
 }
 
-// A floor that survives a restart of op numbers hides acknowledged messages. The
-// invariants and the history checker both detect it, for the variant and for the defect.
+// If a purge boundary is kept when log indexes restart, it hides newly acknowledged messages. The
+// invariants and the history checker both detect that, whether a design variant or a defect causes it.
 func TestKeptFloorHidesFreshMessages(t *testing.T) {
 	for _, s := range []Settings{volatile(1, "keep-floor"), volatile(1, "")} {
 		if s.Variant == "" {
@@ -69,8 +70,8 @@ func TestKeptFloorHidesFreshMessages(t *testing.T) {
 	}
 }
 
-// Messages and bookmarks share one journal, so a replicated policy for one also loses the
-// other, despite its persisted policy.
+// Messages and consumer offsets share one journal. If only one of them is fsynced before
+// acknowledgement, a power loss therefore loses both.
 func TestOneOfTwoIsPersisted(t *testing.T) {
 	for _, messages := range []bool{true, false} {
 		s := volatile(1, "")
@@ -86,7 +87,8 @@ func TestOneOfTwoIsPersisted(t *testing.T) {
 	}
 }
 
-// Three replicas violate only what differing floors cause, and always become quiescent.
+// Three reset-record replicas whose log indexes restart have only the violations that come from
+// purging at different indexes, and always become quiescent.
 func TestVolatileGroup(t *testing.T) {
 	for _, class := range []faults.Class{faults.PowerAll, faults.All} {
 		s := volatile(3, "")
@@ -120,8 +122,8 @@ func TestPowerThatFailsInTheDark(t *testing.T) {
 	}
 }
 
-// Under a replicated policy, reset-record rejects a plan that cuts the power on only one of three
-// machines.
+// If writes are acknowledged before fsync, the reset-record design rejects a fault plan that cuts
+// the power on only one of three machines.
 func TestVolatilePlans(t *testing.T) {
 	s := volatile(3, "")
 	s.Plan = &faults.Plan{Faults: []faults.Fault{{At: 50, For: 20, Kind: faults.PowerLoss, Replicas: []int{2}}}}

@@ -19,7 +19,7 @@ func newAnswerForm(pattern, example string) answerForm {
 	return answerForm{regexp.MustCompile(`^(` + pattern + `)$`), example}
 }
 
-// answerForms gives, by verb, what replyWords prints.
+// answerForms maps each request verb to the syntax of its successful answer, as replyWords prints it.
 var answerForms = map[string]answerForm{
 	"register":        newAnswerForm(`ok`, "ok"),
 	"append":          newAnswerForm(`\d+(\.\.\d+)?`, "0..2"),
@@ -38,8 +38,8 @@ var (
 	rangePattern   = regexp.MustCompile(`^(\d+)(?:\.\.(\d+))?(?:: (.+))?$`)
 )
 
-// requestsAnswered lists the request verbs whose answer a step can show. For end
-// and repeat these come from the client's earlier steps.
+// requestsAnswered lists the kinds of request whose reply a step can show. The steps "end" and
+// "repeat" show the reply to one of the client's earlier requests.
 func (s *Scenario) requestsAnswered(step *Step) []string {
 	if step.verb != "end" && step.verb != "repeat" {
 		return []string{step.verb}

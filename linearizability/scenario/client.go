@@ -78,8 +78,8 @@ func (w *partition) begin(c *client, req *op.Request, via int, delayed bool) {
 	w.send(&call{client: c, req: req, via: via, asked: w.committed, incarnation: w.targetIncarnation(c, req), delayed: delayed})
 }
 
-// targetIncarnation returns the incarnation that a request is for. If the partition can
-// get a new incarnation, it also writes that into the request.
+// targetIncarnation returns the incarnation (lifetime) of the partition that a request addresses.
+// If the partition can restart after data loss, it also writes the incarnation into the request.
 func (w *partition) targetIncarnation(c *client, req *op.Request) op.Incarnation {
 	if w.Plane == nil {
 		return w.latest
@@ -93,8 +93,8 @@ func (w *partition) targetIncarnation(c *client, req *op.Request) op.Incarnation
 	return req.Incarnation
 }
 
-// assignIntent stands in for the metadata plane: it assigns the next generation to a purge
-// and gives the intent to all running replicas.
+// assignIntent stands in for the cluster's metadata group: it assigns the next generation to a
+// purge request and passes the request to all running replicas.
 func (w *partition) assignIntent(req *op.Request) {
 	in := replica.Intent{Generation: 1, Expected: req.Expected}
 	if n := len(w.intents); n > 0 {
@@ -118,8 +118,8 @@ func (w *partition) send(k *call) {
 	w.attempt(k)
 }
 
-// attempt sends a request once, if a replica is available. It never resends a
-// registration, which is not idempotent, or a request with a via replica.
+// attempt sends a request once, if a replica is available. It never resends a session registration,
+// which is not idempotent, or a request that the script directs to one replica with "via".
 func (w *partition) attempt(k *call) {
 	if w.deleted && !k.delayed {
 		k.reply = &op.Reply{Code: op.UnknownPartition}
@@ -159,8 +159,8 @@ func (w *partition) resend() {
 	}
 }
 
-// answered handles a reply. After a retriable error the call is resent, unless it has a
-// via replica.
+// answered handles a reply. After a retriable error the request is resent, unless the script
+// directed it to one replica with "via".
 func (w *partition) answered(n *node, a *replica.Answer) {
 	for i, k := range w.calls {
 		if k.token != a.Token {
@@ -209,9 +209,9 @@ func (w *partition) end(c *client) string {
 	return w.words(k.req, k.reply)
 }
 
-// endStale ends a call whose incarnation has ended or whose partition is deleted. The
-// outcome is unknown if an earlier copy or a committed intent may take effect. Otherwise
-// the call had no effect, and a StaleIncarnation reply is recorded for the checker.
+// endStale ends a call to a partition that has since been deleted or restarted after data loss. The
+// outcome is unknown if an earlier copy of the request, or a committed purge request, may take effect.
+// Otherwise the call had no effect, and a StaleIncarnation reply is recorded for the checker.
 func (w *partition) endStale(c *client, k *call) {
 	if w.Plane != nil {
 		c.incarnation, c.session = max(c.incarnation, k.reply.Position.Incarnation), 0

@@ -158,10 +158,11 @@ func (w *partition) remove() {
 	}
 }
 
-// longestTimer makes every election timeout the longest one.
+// longestTimer returns a random source that makes every election timeout as long as possible.
 func longestTimer(boot uint64) *rand.Rand { return host.FixedTimer(0xfff, boot) }
 
-// boot opens a replica in the latest incarnation that its machine knows of.
+// boot opens a replica, in the latest incarnation (lifetime) of the partition that its machine
+// knows of.
 func (w *partition) boot(n *node) {
 	w.boots++
 	n.up, n.Off = true, false

@@ -22,7 +22,7 @@ import (
 //	r1       ── kept writes ──┬── isolated, journals a request ── power loss, keeps all
 //	r2, r3   ── kept writes ──┴── commit the lost writes ──────── power loss, keep nothing
 
-// NoStepError reports an action of the contract that scenarios cannot express.
+// NoStepError reports an action of spec/Contract.tla that the scenario language cannot express.
 type NoStepError struct {
 	Act  int // from 1
 	What string
@@ -66,7 +66,7 @@ type (
 	}
 )
 
-// contractSteps builds the steps.
+// contractSteps converts a behaviour of spec/Contract.tla into scenario steps.
 type contractSteps struct {
 	design replica.Design
 	steps  []draftStep
@@ -79,10 +79,11 @@ type contractSteps struct {
 	names, apart map[message]string // message names on the leader, and on r1 while it is isolated
 }
 
-// message identifies a message of the contract.
+// message identifies a message in a behaviour of spec/Contract.tla.
 type message struct{ gen, offset, payload int }
 
-// stepsOfContract converts a behaviour of the contract. The error may be a *NoStepError.
+// stepsOfContract converts a behaviour of spec/Contract.tla into scenario steps. The error may be a
+// *NoStepError.
 func stepsOfContract(b *behaviours.Behaviour) ([]draftStep, error) {
 	design, err := replica.ParseDesign(b.Design)
 	if err != nil {
@@ -120,8 +121,8 @@ func recode(from, to any) error {
 	return json.Unmarshal(text, to)
 }
 
-// keptBy returns the NewIncarnation request that continues from the state after acts[0],
-// or nil.
+// keptBy returns the later NewIncarnation request that rolls the partition back to its state after
+// acts[0], or nil if there is none.
 func keptBy(acts []specAct) *specRequest {
 	for _, a := range acts[1:] {
 		if reflect.DeepEqual(a.Q.Kept, acts[0].after) {
@@ -134,14 +135,15 @@ func keptBy(acts []specAct) *specRequest {
 	return nil
 }
 
-// do adds steps without an answer.
+// do adds scenario steps that have no expected answer.
 func (k *contractSteps) do(texts ...string) {
 	for _, x := range texts {
 		k.steps = append(k.steps, draftStep{text: x, silent: true})
 	}
 }
 
-// ask adds a step with an answer. want is empty if the contract does not determine it.
+// ask adds a scenario step with the expected answer want, which is empty if the specification does
+// not determine it.
 func (k *contractSteps) ask(text, want string) {
 	k.steps = append(k.steps, draftStep{text: text, want: want, act: k.act})
 }
@@ -151,8 +153,9 @@ func (k *contractSteps) elect(r string) {
 	k.ask("leader "+r, r)
 }
 
-// take adds the steps of one action. A request with an unknown outcome is sent when it
-// takes effect. Requests without a session come from a new client in each incarnation.
+// take adds the scenario steps for one action of the specification. A request with an unknown
+// outcome is sent when it takes effect. Requests without a session come from a new client after
+// each restart with data loss.
 func (k *contractSteps) take(action string, a *specAct, was *specState) error {
 	who := a.S
 	if who == "NoSession" {
@@ -187,7 +190,8 @@ func (k *contractSteps) take(action string, a *specAct, was *specState) error {
 	return nil
 }
 
-// split isolates r1 in the state that the next incarnation keeps, and elects r2.
+// split adds steps that isolate replica r1 and elect r2, so that r1 keeps the state to which the
+// partition will later roll back.
 func (k *contractSteps) split(next *specRequest) error {
 	if k.apart = maps.Clone(k.names); next.Q.F == "none" {
 		k.do("isolate r1")
@@ -204,7 +208,8 @@ func (k *contractSteps) split(next *specRequest) error {
 	return nil
 }
 
-// begin starts a new incarnation and polls the positions of the lost messages.
+// begin adds steps that restart the partition with data loss, and then poll the positions of the
+// lost messages.
 func (k *contractSteps) begin(who string, a *specAct, was *specState) {
 	k.names = k.apart
 	k.do("power-loss r1 keep=all at-once", "power-loss r2 at-once", "power-loss r3 at-once", "heal at-once", "restart all", "wait 1500")
@@ -298,7 +303,8 @@ func (p specPosition) String() string {
 
 func (s *specState) end() int { return s.Start + len(s.Msgs) }
 
-// holds returns the answer of a look step on a replica in state s.
+// holds returns the expected answer of a "look" step, which prints a replica's contents, for a
+// replica in state s.
 func (k *contractSteps) holds(s *specState) string {
 	text := fmt.Sprintf("start %d, end %d: %s", s.Start, s.end(), cmp.Or(strings.Join(k.named(s.Gen, s.Start, s.Msgs), " "), "nothing"))
 	if s.Gen > 0 {

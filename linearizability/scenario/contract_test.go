@@ -13,7 +13,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// tour is a TLA+ module that makes the contract take the listed steps and then violate the
+// tour is a TLA+ module that makes spec/Contract.tla take the listed steps and then violate the
 // invariant Unfinished, so that TLC prints the behaviour.
 const tour = `VARIABLE n
 Put(b) == [f |-> "append", batch |-> b, t |-> 0]

@@ -59,9 +59,9 @@ func (c *Counterexample) Undecided() string {
 	return c.Calm.Undecided
 }
 
-// subjects returns the subjects of the guarantee matrix that a run may belong to. A script
-// can send both tagged and bare positions; take steps count as bare only if one of them
-// is.
+// subjects returns the configurations of the guarantee matrix that a run of the scenario may match. A
+// script can send both full positions and plain offsets. A script of specification actions ("take"
+// steps) matches the plain-offset configuration only if one of its actions uses a plain offset.
 func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	all := []string{"tagged", "bare"}
 	if s.driven && !slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.Bare(x.act) }) {
@@ -80,8 +80,8 @@ func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	return list
 }
 
-// list sets s.Listed to the expected violations that occur without the defect. If there is
-// a defect, it omits the model's property.
+// list sets s.Listed to the violations that occur without any defect and that the guarantee matrix
+// expects. If the counterexample has a defect, it omits the property that the defect violates.
 func (c *Counterexample) list(s *Scenario, property string) {
 	for _, x := range c.Calm.Red {
 		if (c.Defect == "" || x.Property != property) && slices.ContainsFunc(s.subjects(s.Ways()[0]), func(of guarantee.Subject) bool { return guarantee.Listed(of, x.Property) }) {
@@ -93,8 +93,9 @@ func (c *Counterexample) list(s *Scenario, property string) {
 	}
 }
 
-// inImplementation returns the implementation's name for a defect of the specification, or
-// "". The implementation shares defects between designs, and calls a floor a boundary.
+// inImplementation returns the implementation's name for a defect of the specification, or "". The
+// names differ because the implementation shares defects between designs, and says "boundary" where
+// the specification says "floor".
 func inImplementation(name string) string {
 	plain := strings.TrimPrefix(name, "reset-")
 	for _, name := range []string{name, plain, strings.Replace(plain, "floor", "boundary", 1)} {
@@ -105,14 +106,15 @@ func inImplementation(name string) string {
 	return ""
 }
 
-// reached is the prefix of the manifest's description of a reachability model. nothing is the
-// suffix of the description of its scenario.
+// reached is the prefix of a model's description in the manifest if the model only shows that a state
+// is reachable. nothing is the suffix of the description of the scenario made from such a model.
 const (
 	reached = "can be reached: "
 	nothing = ", and nothing is violated"
 )
 
-// limited matches the manifest's description of a model that shows a limit of a design.
+// limited matches a model's description in the manifest if the model shows a guarantee that a
+// design cannot give.
 var limited = regexp.MustCompile(`^what .* cannot give: `)
 
 // FromCounterexample converts b, which violates property in a model, into a scenario and
@@ -187,8 +189,8 @@ type draftStep struct {
 	act    int    // the index of the action that requires it
 }
 
-// steps converts b and returns the policy to run it under. For a behaviour with replicas,
-// it also sets c.Difference.
+// steps converts behaviour b into scenario steps, and returns the durability policy to run them
+// under. If b models replicas, it also sets c.Difference.
 func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []draftStep, policy replica.Policy, err error) {
 	if b.OfContract() { // the replicated policy permits every loss that the contract allows
 		steps, err = stepsOfContract(b)

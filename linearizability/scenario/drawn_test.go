@@ -13,8 +13,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// A group that follows a generated behaviour violates no invariant, and the specification
-// accepts its trace.
+// Replicas that follow a random behaviour of the specification violate no invariant, and the
+// specification accepts their trace.
 func TestDrawnAreCalm(t *testing.T) {
 	if testing.Short() {
 		t.Skip("random behaviours from several TLC runs; TestRoundTrips takes the same path under -short")

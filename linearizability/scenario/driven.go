@@ -53,7 +53,8 @@ func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {
 	return a, nil
 }
 
-// driven runs take steps on one replica and checks its invariants.
+// driven makes one replica perform a scenario's "take" steps, which are actions of the
+// specification, and checks its invariants.
 type driven struct {
 	*replay.Drive
 	r     *Result
@@ -73,7 +74,8 @@ func (d *driven) Observe(e observe.Event) {
 	d.watch.Observe(e)
 }
 
-// leaderShown reports whether the trace also includes the single replica's leader.
+// leaderShown reports whether a scenario that drives a single replica has actions of that replica's
+// leader, so that its trace must include the leader too.
 func (s *Scenario) leaderShown() bool {
 	return s.driven && slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.NeedsLeader(x.act) })
 }
@@ -185,7 +187,7 @@ func (d *driven) inspect() {
 	d.watch.Stepped(d.now, 1, d.part, m)
 }
 
-// holds describes the replica's state, with the op numbers of the specification.
+// holds describes the replica's state, numbering log entries as the specification does.
 func (d *driven) holds() string {
 	m := d.Member()
 	if m == nil {
@@ -220,7 +222,8 @@ func (d *driven) settle() string {
 	return ""
 }
 
-// sequences counts the times that op numbers start from the beginning.
+// sequences returns how many times the scenario's log indexes start from the beginning, including
+// the first.
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
@@ -239,7 +242,7 @@ func (d *driven) restartOpNumbers() error {
 	return err
 }
 
-// DrivenTrace returns the trace of a scenario of take steps.
+// DrivenTrace returns the trace of a scenario that consists of specification actions ("take" steps).
 func (r *Result) DrivenTrace() (*traces.Trace, error) {
 	var out bytes.Buffer
 	w := traces.NewWriter(&out, traces.Header{

@@ -187,8 +187,8 @@ func TestFoundAgain(t *testing.T) {
 	require.ErrorAs(t, behaviours.Drivable(holds), &other)
 }
 
-// A defect's counterexample reproduces an unexpected violation, and a reachability witness
-// can be followed.
+// Counterexample.Reproduced requires that a defect's counterexample causes an unexpected violation,
+// and that the replicas follow a behaviour that only shows a reachable state.
 func TestReproduced(t *testing.T) {
 	of := &Scenario{Listed: []string{"A"}}
 	calm := &Result{Scenario: of, Red: []verdict.Result{{Verdict: verdict.Fail, Property: "A"}}}
@@ -245,8 +245,8 @@ func TestNotTaken(t *testing.T) {
 	}
 }
 
-// A power loss changes the boot ID even if the step does not say how much of the journal
-// survives, and a recreated partition is read under its own incarnation.
+// A "take" step for a power loss changes the machine's boot ID even if it does not say how much of
+// the journal survives. A re-created partition is read under its new incarnation number.
 func TestTakeUnderReplicatedPolicies(t *testing.T) {
 	const policy = "messages: replicated\nbookmarks: replicated\n\n"
 	for _, text := range []string{
@@ -261,7 +261,7 @@ func TestTakeUnderReplicatedPolicies(t *testing.T) {
 	}
 }
 
-// An invalid take step is reported with its position.
+// An invalid "take" step (an action of the specification) is reported with its position in the file.
 func TestLedMistakes(t *testing.T) {
 	group := strings.Replace(head, "replicas: 1", "replicas: 3", 1)
 	for _, c := range []struct{ text, want string }{

@@ -28,7 +28,8 @@ import (
 // After the last step all replicas boot and settle, in a new incarnation if necessary. The
 // session client then retries its request and sends the next, and another client reads all.
 
-// drivenGroup runs take steps on a group, checks its invariants and records its history.
+// drivenGroup makes a replica group perform a scenario's "take" steps, which are actions of the
+// specification. It checks the invariants and records the client history.
 type drivenGroup struct {
 	*replay.GroupDrive
 	r          *Result
@@ -74,7 +75,8 @@ func (d *drivenGroup) Booted(id int, r *replica.Replica) {
 	d.watch.Booted(d.now, id, 0, r)
 }
 
-// Stepped implements replay.Watch. Receiving a base or a new member ID counts as a boot.
+// Stepped implements replay.Watch. A replica counts as rebooted when it gets a new Raft member ID,
+// or finishes copying the log from which the partition recovers.
 func (d *drivenGroup) Stepped(id int, r *replica.Replica, answers []replica.Answer) {
 	v := r.View()
 	if was := &d.booted[id]; was.Member != v.Member || was.Copying && !v.Copying {
@@ -189,7 +191,8 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.judgeHistory(ctx, &d.rec)
 }
 
-// take performs an action and describes its replica or, if it names none, the leader.
+// take performs an action of the specification. It returns the state of the replica that the action
+// names, or else that of the leader.
 func (d *drivenGroup) take(a *behaviours.Act) string {
 	d.last = nil
 	err := d.Take(a)

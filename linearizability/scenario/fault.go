@@ -13,9 +13,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// stopped handles an error of a replica. After an armed crash it can be restarted. After a
-// disk error its machine loses power first, because the page cache may hold data that the
-// disk does not. After any other error it stays down.
+// stopped handles an error that stopped a replica. After an injected crash, the replica can be
+// restarted. After a disk error, its machine loses power first, because the page cache may hold
+// data that the disk does not. After any other error, the replica stays down.
 func (w *partition) stopped(n *node, err error) {
 	var disk *replica.DiskError
 	switch {
@@ -39,7 +39,7 @@ func (n *node) refuses() bool {
 	return n.ended != nil && !errors.As(n.ended, &disk)
 }
 
-// refusesDisk reports whether that reason is corruption or lost writes.
+// refusesDisk reports whether the replica stopped for good because its disk is corrupt or lost writes.
 func (n *node) refusesDisk() bool {
 	var forgot *replica.ForgottenError
 	return n.refuses() && (errors.Is(n.ended, corrupt.ErrCorrupt) || errors.As(n.ended, &forgot))
@@ -67,7 +67,7 @@ func (w *partition) stop(n *node, action observe.Action) {
 	sink{w, n.ID, w.shard}.Observe(observe.Event{Action: action})
 }
 
-// memberOf returns the answer of a member step: how many member IDs the replica has had.
+// memberOf returns the answer of a "member" step: how many Raft member IDs the replica has had.
 func (w *partition) memberOf(n *node) string {
 	switch {
 	case n.Replica == nil:
@@ -78,7 +78,7 @@ func (w *partition) memberOf(n *node) string {
 	return fmt.Sprint(n.rejoins + 1)
 }
 
-// look returns the answer of a look step.
+// look returns the answer of a "look" step, which describes a replica's contents.
 func (w *partition) look(n *node) string {
 	switch {
 	case n.refuses():

@@ -32,7 +32,8 @@ func (w *partition) mend(n *node) string {
 	return ""
 }
 
-// unfired returns the indexes of the arm and fault steps that hit no disk call.
+// unfired returns the indexes of the "arm" and "fault" steps whose injected fault never hit a disk
+// call.
 func (w *partition) unfired() []int {
 	var steps []int
 	for i, step := range w.s.Steps {

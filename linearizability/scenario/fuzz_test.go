@@ -29,7 +29,8 @@ func (c *choices) of(n int) int {
 
 func (c *choices) word(words ...string) string { return words[c.of(len(words))] }
 
-// actions returns take steps for the actions of a table, some with missing parameters.
+// actions generates random "take" steps (actions of the specification) for a design, some with
+// missing parameters.
 func (c *choices) actions(design string, group bool) string {
 	table := replay.Parameters(design, group)
 	names := slices.Sorted(maps.Keys(table))
@@ -81,7 +82,8 @@ func (c *choices) actions(design string, group bool) string {
 	return b.String()
 }
 
-// Any sequence of take steps either fails to parse with a position or plays to its end.
+// Any sequence of "take" steps (actions of the specification) either gives a parse error with a
+// position, or runs to its end.
 func FuzzTake(f *testing.F) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for i := range 60 {

@@ -85,8 +85,8 @@ func completions(prefix string) []string {
 	return slices.Compact(found)
 }
 
-// checkLabel refuses a prefix that no label has, and lists the alternatives for its
-// first unknown component.
+// checkLabel returns an error if no disk call's label begins with the given word. The error lists
+// the valid alternatives for the first unknown component.
 func (r *reader) checkLabel(label word) error {
 	if len(completions(label.text)) > 0 {
 		return nil

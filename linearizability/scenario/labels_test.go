@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// In the packages that a scenario runs, every dotted string literal is a label or
+// In the packages that a scenario runs, every dotted string literal is a known disk call label, or
 // the stem of one.
 func TestLabelsMatchTheImplementation(t *testing.T) {
 	literal := regexp.MustCompile(`"([a-z]+\.[a-z.-]+)"|label ?\+ ?"([a-z.-]+)"`)

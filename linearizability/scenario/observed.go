@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Observed returns the history as the bug report describes it: the recorded one, with the
-// answers of the !! and ~~ lines substituted. ok reports whether any reply was replaced.
+// Observed returns the history as the bug report describes it: the recorded history, with replies
+// replaced by the wrong answers on the scenario's !! and ~~ lines. ok reports whether any reply was
+// replaced.
 func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 	events = append(events, r.History...)
 	asked := map[int]*op.Request{} // by process
@@ -60,8 +61,8 @@ func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 	return events, ok, nil
 }
 
-// parseReply is the inverse of replyWords. Fields that the text omits, such as the
-// generation, are taken from came, the recorded reply, which may be nil.
+// parseReply parses a reply in the syntax of scenarios. Fields that the text omits, such as the
+// generation, are copied from the recorded reply came, which may be nil.
 func parseReply(text string, q *op.Request, came *op.Reply, stamps map[op.Payload]op.Timestamp) (*op.Reply, error) {
 	a := &op.Reply{Position: op.Position{Incarnation: 1}}
 	if came != nil {

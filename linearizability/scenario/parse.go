@@ -104,9 +104,8 @@ func continuesHeader(line string, seen map[string]bool) bool {
 	return !isVerb || slices.Contains(requiredFields, name) && !seen[name]
 }
 
-// checkUnterminated takes the result of parsing a last line that has no newline.
-// Such a line may be cut off, so a malformed answer in it is an input error rather
-// than an unmet expectation.
+// checkUnterminated adjusts err, the result of parsing a last line that has no newline. Such a line
+// may be cut off, so a malformed answer in it is an input error rather than an unmet expectation.
 func (s *Scenario) checkUnterminated(r *reader, err error) error {
 	if err == nil && len(s.Steps) > 0 {
 		if step := &s.Steps[len(s.Steps)-1]; step.Line == r.line && step.asks {

@@ -12,13 +12,14 @@ import (
 // When replicas can lose acknowledged writes, a metadata plane decides when a partition
 // continues in a new incarnation, and from which log. Purge intents bypass it.
 
-// tickPlane advances the plane by one tick and applies its decisions.
+// tickPlane advances the cluster's metadata group by one tick and applies its decisions.
 func (c *cluster) tickPlane() {
 	must(c.TickPlane())
 	c.follow()
 }
 
-// follow makes every machine follow its replica of the plane.
+// follow makes every machine act on its copy of the cluster metadata: it reboots replicas that are
+// outdated, and stops those whose partition is to be recovered.
 func (c *cluster) follow() {
 	for c.Plane.Changed {
 		c.Plane.Changed = false
@@ -36,7 +37,8 @@ func (c *cluster) follow() {
 	}
 }
 
-// recordEnds records the incarnations that have ended in the history.
+// recordEnds adds to the client history each incarnation (lifetime) of the partition that has ended
+// according to the metadata p.
 func (w *partition) recordEnds(p *meta.Partition) {
 	w.latest = max(w.latest, p.Incarnation)
 	for range w.NewlyEnded(p) {
@@ -49,8 +51,9 @@ func (w *partition) recordEnds(p *meta.Partition) {
 	}
 }
 
-// started follows a boot, and each step of a replica that is fetching its base. Once the
-// replica has the base, it checks the replica and removes earlier incarnations.
+// started checks a replica that has become ready, and removes the files of the partition's earlier
+// incarnations. It is called after a boot, and after each step of a replica that is still copying
+// the log to recover from.
 func (w *partition) started(n *node) {
 	if !n.Inspect() {
 		return
@@ -68,7 +71,7 @@ func (w *partition) started(n *node) {
 	}
 }
 
-// force acts as an operator who forces a new incarnation.
+// force acts as an operator who restarts the partition without waiting for all replicas.
 func (w *partition) force() string {
 	ending := w.latest
 	for w.Plane.Leader() == 0 {

@@ -17,7 +17,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Result is the outcome of running a scenario in one Way.
+// Result is the outcome of running a scenario under one design and durability policy.
 type Result struct {
 	Scenario *Scenario
 	Way
@@ -44,7 +44,8 @@ type Result struct {
 // fired, and exactly the expected properties are violated.
 func (r *Result) Met() bool { return r.Trouble() == "" }
 
-// Trouble describes the first deviation from the file, or returns "".
+// Trouble describes the first way in which the run differs from what the scenario file expects, or
+// returns "".
 func (r *Result) Trouble() string {
 	s := r.Scenario
 	if len(r.Differ) > 0 {
@@ -168,7 +169,8 @@ func (w *partition) finish() (stuck string) {
 	return ""
 }
 
-// finishPartition is the part of finish that concerns one partition.
+// finishPartition lets one partition settle and reads its final state. It returns why the partition
+// did not settle, or "".
 func (w *partition) finishPartition() (stuck string) {
 	if w.deleted {
 		return ""
@@ -239,13 +241,13 @@ func (w *partition) atRest() string {
 	return ""
 }
 
-// mayRefuse reports whether the file expects the replica to refuse its disk. That applies
-// only without the defect.
+// mayRefuse reports whether the scenario expects the replica to refuse to start from a damaged
+// disk. That applies only while no defect is enabled.
 func (w *partition) mayRefuse(n *node) bool {
 	return w.defects == 0 && w.Partition == 0 && slices.Contains(w.s.Refuses, n.ID)
 }
 
-// lost reports whether the replicas that do not refuse are too few for a quorum.
+// lost reports whether so many replicas refuse to start that the rest cannot form a quorum.
 func (w *partition) lost() bool {
 	return w.defects == 0 && w.Partition == 0 && 2*len(w.s.Refuses) >= w.s.Replicas && len(w.s.Refuses) > 0
 }

@@ -118,8 +118,8 @@ func (s *Scenario) Ways() []Way {
 	return out
 }
 
-// mayLoseWrites reports whether replicas can lose acknowledged writes, so that they may
-// have to rejoin or start a new incarnation.
+// mayLoseWrites reports whether replicas can lose acknowledged writes in this scenario, so that
+// they may have to rejoin, or restart the partition from a surviving log.
 func (s *Scenario) mayLoseWrites(w Way) bool {
 	return w.Design != replica.ResetRecord && (s.replaces || w.Policy != replica.Policy{})
 }
@@ -156,7 +156,7 @@ func (s *Scenario) Defects() defect.Set {
 	return d
 }
 
-// Reclaimed is the property that a disk holds no more files than a files step expects.
+// Reclaimed names the property that a disk holds no more files than a scenario's "files" step expects.
 const Reclaimed = "SpaceReclaimed"
 
 // Error is a syntax or validation error in a file.

@@ -94,7 +94,8 @@ func TestDifference(t *testing.T) {
 		"f.txt: defect start-not-stored should violate OffsetUnique but violated ")
 }
 
-// An expected refusal passes. A missing or unexpected one fails.
+// A scenario passes if a replica refuses a damaged disk as the file expects. It fails if that
+// refusal is missing or unexpected.
 func TestRefusal(t *testing.T) {
 	play := func(text string) string {
 		s, err := Parse("f.txt", text)

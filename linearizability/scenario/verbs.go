@@ -151,7 +151,8 @@ func readCrash(power bool) func(*reader) (func(*partition, *node) string, error)
 	}
 }
 
-// failure is a power loss that keeps the given changes, or else a process crash.
+// failure returns a process crash or, if power is set, a power loss that preserves the unsynced
+// changes in kept.
 func failure(power bool, kept crashfs.Image) host.Failure {
 	if power {
 		return host.PowerLoss(kept)

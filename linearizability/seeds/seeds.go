@@ -13,7 +13,7 @@ import (
 
 var count = flag.Int("seeds", 16, "number of seeds of each random test")
 
-// Count is how many seeds to run: 1 to Count.
+// Count returns how many seeds a randomized test should run. The seeds are 1 to Count().
 func Count() uint64 { return uint64(max(1, *count)) }
 
 // OrShort returns full, or short under go test -short. An explicit -seeds overrides -short.

@@ -2,8 +2,8 @@ package teeth
 
 import "regexp"
 
-// conditions holds, for each defect, a pattern for the specification's rule that it breaks. If
-// the defect's trace is rejected for any other reason, that does not count as a catch.
+// conditions maps each defect to a pattern for the rule of the specification that the defect
+// breaks. A trace that is rejected for any other reason does not count as catching the defect.
 var conditions = compiled(map[string]string{
 	"apply-past-purge":                     `(does not match the agreed log), which has a purge`,
 	"bookmark-generation-ignored":          `bookmarks, but the disk holds`,

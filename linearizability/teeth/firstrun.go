@@ -11,8 +11,8 @@ import (
 // ByRuns reports whether simulated runs must catch the defect.
 func (t *Tooth) ByRuns() bool { return t.must(Boot) || t.must(History) }
 
-// Shown returns the first run in which the defect violates a listed property, and that
-// property. It returns nil if none of the seeds 1 to runs does.
+// Shown returns the first run in which the defect violates one of the properties listed for it, and
+// that property. It tries the seeds 1 to runs, and returns nil if none does.
 func (t *Tooth) Shown(ctx context.Context, runs int) (*run.Result, string, error) {
 	for seed := uint64(1); seed <= uint64(runs) && ctx.Err() == nil; seed++ {
 		r, err := run.Run(ctx, t.settings(seed))

@@ -13,9 +13,9 @@ import (
 // notRun is the text of a cell that no run has filled in yet.
 const notRun = "not run"
 
-// Markdown renders the matrix, merged with old, which is an earlier result of Markdown or
-// empty. Cells of layers that were not checked or were interrupted keep their old text. If
-// some is true, m covers only some defects, so the other rows and the controls are kept too.
+// Markdown renders the matrix, merged with old, which is an earlier result of Markdown or empty.
+// Cells that were not checked or were interrupted keep their old text. If some is true, m covers
+// only some defects, so the other rows and the results without defects are kept too.
 func (m *Matrix) Markdown(old string, some bool) string {
 	table := batch.Table{Header: m.Header()}
 	rows := parseRows(old, table.Header)

@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/scenario"
 )
 
-// TestDocument: testdata/matrix.md has a row for every defect, caught in every layer
-// that has to catch it.
+// TestDocument checks that testdata/matrix.md has a row for every defect, and shows it as caught by
+// every checking method that must catch it.
 func TestDocument(t *testing.T) {
 	raw, err := os.ReadFile("testdata/matrix.md")
 	require.NoError(t, err)
@@ -34,8 +34,8 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// A run of some layers or defects updates only their cells. A full run also removes the
-// rows of defects that no longer exist.
+// A run of only some checking methods or defects updates only their cells. A full run also removes
+// the rows of defects that no longer exist.
 func TestDocumentKeepsWhatWasNotAsked(t *testing.T) {
 	tooth := func(name, design string) Tooth {
 		return Tooth{Name: name, Design: design, Property: "P", Must: []Layer{Spec, Boot}}

@@ -32,13 +32,13 @@ type Options struct {
 	Progress func(done, all int)
 }
 
-// Row holds the cells of one defect, in the order of Layers.
+// Row holds one defect's result for each checking method, in the order of Layers.
 type Row struct {
 	Tooth Tooth
 	Cells [5]Cell
 }
 
-// Control is the result of a layer with no defect enabled.
+// Control is the result of a checking method (a layer) with no defect enabled. It must find nothing.
 type Control struct {
 	Of      string  `json:"withoutDefect"` // the layers
 	Outcome Outcome `json:"outcome"`
@@ -47,7 +47,7 @@ type Control struct {
 	Replay  string  `json:"replay,omitempty"`
 }
 
-// Outcomes of a control.
+// Outcomes of a control, which is a check with no defect enabled.
 const (
 	Holds Outcome = "holds"
 	Red   Outcome = "red without a defect"
@@ -65,15 +65,15 @@ func (c *Control) undecided(reason string) {
 	}
 }
 
-// Matrix records which layers caught which defects.
+// Matrix records which checking methods (layers) caught which injected defects.
 type Matrix struct {
 	Rows     []Row
 	Layers   []Layer // the layers that were checked
 	Controls []Control
 }
 
-// Verdict passes if every required layer caught its defect by a listed property, and every
-// control passed.
+// Verdict passes if each defect was caught by every method that must catch it, through a property
+// listed for the defect, and every method passed with no defect enabled.
 func (m *Matrix) Verdict() verdict.Verdict {
 	v := verdict.Pass
 	add := func(o Outcome) {
@@ -166,7 +166,8 @@ func Make(ctx context.Context, o Options) *Matrix {
 	return out
 }
 
-// searchSeeds runs the boot and history layers for all defects.
+// searchSeeds looks, for every defect, for simulated runs in which the invariants (the boot layer)
+// and the linearizability check (the history layer) catch it.
 func (m *builder) searchSeeds(ctx context.Context) []*seedSearch {
 	var searches []*seedSearch
 	for _, t := range m.o.Teeth {
@@ -187,11 +188,11 @@ func (m *builder) searchSeeds(ctx context.Context) []*seedSearch {
 	return searches
 }
 
-// controlRuns is the number of initial seeds per defect that the control repeats.
+// controlRuns is how many of each defect's first seeds are run again without the defect.
 const controlRuns = 10
 
-// controlRunLayers is the control of the boot and history layers: it repeats runs of the
-// searches without their defects.
+// controlRunLayers repeats simulated runs with their defects disabled, to confirm that the
+// invariants and the linearizability check then pass.
 func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Control {
 	control := Control{Of: "history, boot", Outcome: Holds}
 	var list []run.Settings
@@ -224,7 +225,8 @@ func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Con
 	return control
 }
 
-// traceLayer fills in the cells of the trace layer and returns its control.
+// traceLayer records in cells which defects trace validation catches. It returns the result of
+// validating traces with no defect enabled.
 func (m *builder) traceLayer(ctx context.Context, tool tlc.Tool, missing error, seeds []*seedSearch, cells []*Cell) Control {
 	if missing != nil {
 		return m.unavailable(Trace, missing, cells)
@@ -259,7 +261,7 @@ func (m *builder) traceLayer(ctx context.Context, tool tlc.Tool, missing error, 
 	return control
 }
 
-// unavailable marks the open cells of a layer as undecided because of err.
+// unavailable marks the unfinished cells of a checking method as undecided because of err.
 func (m *builder) unavailable(l Layer, err error, cells []*Cell) Control {
 	for _, c := range cells {
 		if c.Outcome == "" {

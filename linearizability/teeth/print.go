@@ -72,7 +72,7 @@ func (c *Control) String() string {
 	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), outcome)
 }
 
-// Sum counts the required cells, in total and by outcome.
+// Sum counts the cells in which a method must catch a defect, in total and by outcome.
 func (m *Matrix) Sum() (must, caught, missed, undecided int) {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {

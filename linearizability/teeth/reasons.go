@@ -21,7 +21,7 @@ type classification struct {
 	why     string
 }
 
-// Classes that package judge does not name.
+// Classes of violation for which package judge has no constant.
 const (
 	accepted    = judge.Class(broker.WrongAcceptance)
 	refused     = judge.Class(broker.WrongRefusal)
@@ -29,8 +29,8 @@ const (
 	unrequested = judge.Class(broker.UnrequestedPurge)
 )
 
-// reasons covers every defect that the history layer must catch. Reporting any other class
-// is a misclassification.
+// reasons maps each defect that the history checker must catch to the classes of violation that it
+// may report. Any other class is a misclassification.
 var reasons = map[string]classification{
 	"apply-past-purge":                  {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack, judge.RetriedTwice, judge.LatestRegressed}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
 	"bookmark-generation-ignored":       {[]judge.Class{judge.OldBookmark, judge.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
@@ -82,9 +82,9 @@ type Reasons struct {
 	Wrong string `json:"wrong,omitempty"`
 }
 
-// ReasonsOf classifies the violations of each defect that the history layer must catch. It
-// stops after runs runs or failures failing histories per defect, and calls progress after each
-// defect.
+// ReasonsOf collects how the history checker classifies the violations of each defect that it must
+// catch. For each defect it makes at most runs runs, stops once failures of them have failed, and
+// then calls progress.
 func ReasonsOf(ctx context.Context, list []Tooth, runs, failures, jobs int, progress func(done, all int)) ([]Reasons, error) {
 	list = slices.DeleteFunc(slices.Clone(list), func(t Tooth) bool { return !t.must(History) })
 	out := make([]Reasons, len(list))

@@ -7,8 +7,8 @@ import (
 	"purgelab/linearizability/scenario"
 )
 
-// WithScenarios returns a copy of the table in which the scenario layer must catch every
-// defect that some scenario enables.
+// WithScenarios returns a copy of the defect table that also requires each defect to be caught by
+// the scenarios that enable it.
 func WithScenarios(table []Tooth, list []*scenario.Scenario) []Tooth {
 	out := slices.Clone(table)
 	for i := range out {
@@ -30,8 +30,8 @@ func scenariosOf(list []*scenario.Scenario, name string) []*scenario.Scenario {
 	return out
 }
 
-// scenarioLayer fills in the cells of the scenario layer and returns its control. Each
-// variant of a scenario must match its file, both with the defect and without it.
+// scenarioLayer records in cells which defects the scenarios catch, and returns their result with no
+// defect enabled. Each variant of a scenario must match its file, with the defect and without it.
 func (m *builder) scenarioLayer(ctx context.Context, teeth []Tooth, cells []*Cell) Control {
 	control := Control{Of: string(Scenario), Outcome: Holds}
 	for i, c := range cells {

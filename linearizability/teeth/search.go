@@ -32,7 +32,7 @@ func newSeedSearch(t Tooth, layers []Layer) *seedSearch {
 	return h
 }
 
-// searching reports whether either layer is still undecided.
+// searching reports whether the invariants or the history checker still have no result for the defect.
 func (h *seedSearch) searching() bool { return h.boot.Outcome == "" || h.history.Outcome == "" }
 
 // controlSeeds returns the seeds to repeat without the defect: the first few, and those
@@ -61,8 +61,9 @@ func (h *seedSearch) caughtAt(seed uint64) []string {
 	return out
 }
 
-// controlFailure returns the reason why a run without a defect fails the control, or "".
-// It fails if it has an unexpected violation, or one of those that caught the defect.
+// controlFailure returns the reason why a run with its defect disabled is not clean, or "". The run
+// must have no unexpected violation, and must not violate the properties in caught, which exposed
+// the defect.
 func controlFailure(r *run.Result, caught []string) string {
 	of := guarantee.SubjectOf(&r.Settings)
 	for _, p := range r.Violated() {
@@ -140,8 +141,8 @@ func invariantViolation(r *run.Result, t *Tooth) (property, reason string) {
 	return "", ""
 }
 
-// finish decides the layers that are still searching. ended is the context's error, if
-// any.
+// finish sets the outcome for the checking methods that have not caught the defect yet. ended is
+// the context's error, if any.
 func (h *seedSearch) finish(ended error) {
 	for _, c := range []*Cell{&h.boot, &h.history} {
 		switch {

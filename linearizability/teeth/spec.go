@@ -13,8 +13,8 @@ import (
 // specLimit is the time limit for one model.
 const specLimit = 10 * time.Minute
 
-// WithModels returns a copy of the table in which the spec layer must catch every defect
-// that has a model. It adds rows for defects that exist only in the specification.
+// WithModels returns a copy of the defect table that also requires TLC to catch every defect that
+// has a model. It adds rows for defects that exist only in the specification.
 func WithModels(table []Tooth, list []models.Model) []Tooth {
 	out := slices.Clone(table)
 	for _, m := range list {
@@ -52,7 +52,8 @@ func modelOf(name string, list []models.Model) (models.Model, bool) {
 	return list[i], true
 }
 
-// controlModels returns, for each module of the models in of, its fastest passing model.
+// controlModels returns the fastest passing model in list for each TLA+ module that the models in
+// the second argument use.
 func controlModels(list, of []models.Model) []models.Model {
 	var out []models.Model
 	for _, m := range of {
@@ -69,7 +70,8 @@ func controlModels(list, of []models.Model) []models.Model {
 	return out
 }
 
-// specLayer fills in the cells of the spec layer and returns its control.
+// specLayer records in cells which defects model checking catches. It returns the result of
+// checking models with no defect enabled.
 func (m *builder) specLayer(ctx context.Context, tool tlc.Tool, teeth []Tooth, cells []*Cell) Control {
 	control := Control{Of: string(Spec), Outcome: Holds}
 	var list []models.Model

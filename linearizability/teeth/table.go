@@ -2,9 +2,9 @@ package teeth
 
 import "purgelab/linearizability/faults"
 
-// The sets of layers that must catch a defect. The spec layer is left out if the defect has no
-// model, history if clients rarely observe it, trace if traces do not record it, and boot if all
-// replicas make the same mistake.
+// The sets of checking methods (layers) that must catch a defect. A set omits Spec if the defect
+// has no TLC model, History if clients rarely observe it, Trace if traces do not record it, and
+// Boot (the invariants) if all replicas make the same mistake.
 var (
 	specHistoryTraceBoot = []Layer{Spec, History, Trace, Boot}
 	specTraceBoot        = []Layer{Spec, Trace, Boot}
@@ -26,7 +26,7 @@ var (
 var transfers = []string{"boundary-not-rebased", "install-before-sync", "old-generation-bookmarks-transferred", "older-offer-accepted", "sessions-not-transferred",
 	"purge-races-install", "deleted-messages-transferred", "withdrawn-snapshot-fetched", "older-generation-installed"}
 
-// Table lists every defect of package defect, with the layers that must catch it.
+// Table lists every defect of package defect, with the checking methods (layers) that must catch it.
 var Table = []Tooth{
 	{"ack-before-sync", "ordered", "CommittedPrefixSafe", specBoot, []string{"AckDurable"}, faults.PowerOff},
 	{"old-term-ack-before-sync", "ordered", "AckDurable", specBoot, []string{"CommittedPrefixSafe"}, faults.All},

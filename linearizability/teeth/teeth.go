@@ -51,7 +51,7 @@ import (
 // Layer is one method of finding bugs.
 type Layer string
 
-// The layers, in the order in which the matrix shows them.
+// The checking methods, in the order in which the matrix shows them.
 const (
 	// Spec: TLC finds a violation in the model that has the defect.
 	Spec Layer = "spec"
@@ -83,7 +83,7 @@ type Tooth struct {
 	Faults faults.Class
 }
 
-// must reports whether the layer must catch the defect.
+// must reports whether checking method l is required to catch the defect.
 func (t *Tooth) must(l Layer) bool { return slices.Contains(t.Must, l) }
 
 // lists reports whether the defect is known to violate the property.
@@ -122,7 +122,7 @@ func (t *Tooth) settings(seed uint64) run.Settings {
 	return s
 }
 
-// sameDefect compares two names, either of which may be a former one.
+// sameDefect reports whether a and b name the same defect. Either may be a former name of it.
 func sameDefect(a, b string) bool { return defect.CurrentName(a) == defect.CurrentName(b) }
 
 // Select returns the rows with the given names, or all rows if there are no names.
@@ -141,7 +141,7 @@ func Select(table []Tooth, names []string) ([]Tooth, error) {
 	return out, nil
 }
 
-// Outcome is the result of one layer for one defect.
+// Outcome says whether one checking method caught one defect.
 type Outcome string
 
 const (
@@ -155,7 +155,7 @@ const (
 	NotExpected Outcome = "not expected"
 )
 
-// Cell is the result of one layer for one defect, with its evidence.
+// Cell is the result of one checking method for one defect, with its evidence.
 type Cell struct {
 	Defect  string  `json:"defect"`
 	Layer   Layer   `json:"layer"`
@@ -172,8 +172,8 @@ type Cell struct {
 	Replay string `json:"replay,omitempty"` // a command that reproduces the result
 }
 
-// newCell returns an open cell, or a NotExpected one if the layer is not selected or need
-// not catch the defect.
+// newCell returns a cell that has no outcome yet. Its outcome is NotExpected instead if checking
+// method l is not selected or need not catch the defect.
 func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	c := Cell{Defect: t.Name, Layer: l}
 	if !t.must(l) || !slices.Contains(layers, l) {
@@ -182,7 +182,8 @@ func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	return c
 }
 
-// violated closes the cell with a violation. named reports whether the table lists it.
+// violated records a violation as the cell's result. named says whether the defect is known to
+// violate that property.
 func (c *Cell) violated(named bool, property, reason, replay string) {
 	c.Outcome, c.Property, c.Reason, c.Replay = Caught, property, reason, replay
 	if !named {
@@ -190,14 +191,14 @@ func (c *Cell) violated(named bool, property, reason, replay string) {
 	}
 }
 
-// interrupted is the prefix of the reason of an interrupted cell.
+// interrupted is the prefix of Cell.Reason if the check was interrupted.
 const interrupted = "interrupted: "
 
 func (c *Cell) wasInterrupted() bool {
 	return c.Outcome == Undecided && strings.HasPrefix(c.Reason, interrupted)
 }
 
-// undecided closes the cell without a result.
+// undecided marks the cell as undecided, for the given reason.
 func (c *Cell) undecided(reason string) {
 	c.Outcome, c.Reason = Undecided, reason
 }

@@ -40,7 +40,8 @@ func TestBoot(t *testing.T) {
 	require.Equal(t, verdict.Pass, m.Verdict(), "%v", m.Controls)
 }
 
-// TestHistory does the same for the defects that histories reveal within a few runs.
+// Each defect that the linearizability check detects within a few runs is caught, and the same runs
+// pass without the defect.
 func TestHistory(t *testing.T) {
 	quick, err := Select(Table, []string{"replay-below-boundary", "local-boundary", "poll-below-start-accepted", "start-not-stored", "sessions-lost-at-purge"})
 	require.NoError(t, err)
@@ -159,8 +160,8 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, historyTraceBoot, Table[i].Must, "the table itself is as it was")
 }
 
-// Every defect that traces must catch has a condition, and only a rejection that names it
-// counts.
+// Every defect that trace validation must catch has a pattern for the rule that it breaks, and only
+// a rejection that matches the pattern counts as a catch.
 func TestConditions(t *testing.T) {
 	for _, x := range Table {
 		require.Equal(t, x.must(Trace), conditions[x.Name] != nil, x.Name)

@@ -16,9 +16,9 @@ import (
 // traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// failingRounds is how many traces per defect come from runs that another layer found failing. As
-// many traces of the lowest seeds follow, because a trace can show a defect that no other layer
-// sees.
+// failingRounds is how many traces per defect are taken from runs in which another check found a
+// violation. The same number of traces from the lowest seeds follow, because a trace can show a
+// defect that no other check sees.
 const failingRounds = 6
 
 // validateFunc validates a batch of traces, as traces.Validate does.
@@ -44,13 +44,13 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	return traces.Read(&b, r.Settings.Replay())
 }
 
-// corrupted reports whether a disk silently corrupted data during the run. The
-// specification has no such disk, so a boot that it rejects may be the disk's fault, and
-// the trace is undecided. That is evidence neither for nor against a defect: both the
-// search and the control then turn to runs without silent corruption.
+// corrupted reports whether a disk silently corrupted data during the run. The specification has no
+// such disk, so if it rejects a replica's boot, the disk may be at fault and the trace is
+// undecided. That is evidence neither for nor against a defect, so runs without silent corruption
+// are used instead.
 func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
 
-// traceSearch chooses the traces of one defect, one per round.
+// traceSearch chooses which traces to validate for one defect, one per round of validation.
 type traceSearch struct {
 	seedSearch    *seedSearch
 	failing       int    // the number of failingSeeds already used
@@ -59,7 +59,7 @@ type traceSearch struct {
 	skipCorrupted bool
 }
 
-// next returns the trace for a round, or nil if the first limit seeds offer none.
+// next returns the trace to validate in a round, or nil if no seed up to limit gives a suitable one.
 func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace, error) {
 	for h := s.seedSearch; ctx.Err() == nil; {
 		if round < failingRounds {
@@ -83,9 +83,9 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 	return nil, nil
 }
 
-// rejected fills in the open cells of the trace layer. The traces of a round are validated
-// together. Only a rejection catches a defect; if none comes and a trace was undecided, so
-// is the cell.
+// rejected validates traces of runs with defects, in rounds, and records the results in the
+// unfinished cells. Only a rejected trace catches a defect. If none is rejected and one was
+// undecided, the cell is undecided.
 func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*seedSearch, cells []*Cell) error {
 	searches := make([]traceSearch, len(seeds))
 	for i, h := range seeds {
@@ -145,8 +145,8 @@ func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*
 	return nil
 }
 
-// accepted is the control of the trace layer. With the defects disabled, it validates the
-// first failing seed of each and the seed whose trace was rejected.
+// accepted checks that the specification accepts traces with the defects disabled. For each defect
+// it validates the first seed that failed, and the seed whose trace was rejected.
 func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*seedSearch) (Control, error) {
 	control := Control{Of: string(Trace), Outcome: Holds}
 	var settings []run.Settings

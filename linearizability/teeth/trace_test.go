@@ -12,8 +12,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// corruptedRun returns a search whose first failing run has silent corruption, with the
-// defect and without it, and whose later failing runs include one without any.
+// corruptedRun returns a seed search for a test. Its first failing run has silent disk corruption,
+// with the defect and without it, and one of its later failing runs has none.
 func corruptedRun(t *testing.T) *seedSearch {
 	h := newSeedSearch(Tooth{Name: "boundary-not-rebased", Design: "ordered", Must: []Layer{Trace}, Faults: "all"}, Layers)
 	for seed := uint64(1); len(h.failingSeeds) < 2; seed++ {
@@ -51,8 +51,8 @@ func scripted(others tlc.Verdict) validateFunc {
 	}
 }
 
-// A trace that silent corruption leaves undecided does not end the search, and counts
-// neither as a catch, nor as a miss, nor as a passing control.
+// A trace that is undecided because of silent disk corruption does not end the search. It counts
+// neither as catching the defect, nor as missing it, nor as a pass without the defect.
 func TestUndecidedTraceIsNoEvidence(t *testing.T) {
 	ctx, h := context.Background(), corruptedRun(t)
 	search := func(v tlc.Verdict, failing []uint64) Cell {

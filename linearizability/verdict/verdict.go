@@ -55,10 +55,10 @@ func Worst(a, b Verdict) Verdict {
 	return Pass
 }
 
-// MarshalJSON writes the name.
+// MarshalJSON encodes the verdict as its name.
 func (v Verdict) MarshalJSON() ([]byte, error) { return json.Marshal(v.String()) }
 
-// UnmarshalJSON reads the name.
+// UnmarshalJSON decodes a verdict from its name.
 func (v *Verdict) UnmarshalJSON(b []byte) error {
 	var s string
 	if err := json.Unmarshal(b, &s); err != nil {
@@ -99,7 +99,8 @@ type Shown struct {
 	ReturnTime  string `json:"return_time,omitempty"`
 }
 
-// Labels returns the line, the process, the call and the return as the file has them.
+// Labels returns the operation's line, process, call time and return time as the history file
+// writes them.
 func (s Shown) Labels() (line, process, call, ret string) {
 	line, ret = fmt.Sprint(s.Line), "never"
 	if s.File != "" {

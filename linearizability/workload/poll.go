@@ -2,8 +2,8 @@ package workload
 
 import "purgelab/model/op"
 
-// samplePoll generates a poll with any strategy. Half of the Next polls auto-commit, and
-// one in eight of the others.
+// samplePoll generates a poll with any strategy. Auto-commit is set on half of the polls that
+// resume from the stored offset (Next), and on one in eight of the others.
 func samplePoll(w *Workload, p *partition) *op.Request {
 	r := &op.Request{Kind: op.Poll, Partition: p.id, Max: uint32(1 + w.rand.IntN(8)), Key: w.key()}
 	if w.rand.IntN(5) == 0 {

@@ -2,8 +2,8 @@ package workload
 
 import "purgelab/model/op"
 
-// samplePurge generates a purge. One in four has an expected position. The metadata plane
-// assigns the generation.
+// samplePurge generates a purge. One in four is conditional on an expected end position. The
+// cluster assigns the purge's generation later.
 func samplePurge(w *Workload, p *partition) *op.Request {
 	r := &op.Request{Kind: op.Purge, Partition: p.id}
 	if !w.unconditional && w.rand.IntN(4) == 0 {

@@ -90,8 +90,8 @@ func (p *Player) Next(client int, at int64, now func(op.Partition) op.Partition)
 	return c, true
 }
 
-// Note returns the step for a choice that a client received at the given time. Call it
-// before the simulator fills in the request.
+// Note converts an operation that was chosen for a client at the given time into a script step.
+// Call it before the simulator fills in the request.
 func (w *Workload) Note(client int, at int64, c Choice) Step {
 	r := *c.Request
 	r.Partition = w.original(r.Partition)
@@ -101,13 +101,15 @@ func (w *Workload) Note(client int, at int64, c Choice) Step {
 	return s
 }
 
-// original returns the original number of a partition.
+// original returns the number that a partition had at the start of the run. A partition gets a new
+// number each time it is re-created.
 func (w *Workload) original(now op.Partition) op.Partition {
 	i := slices.IndexFunc(w.partitions, func(p partition) bool { return p.id == now })
 	return op.Partition(max(i, 0))
 }
 
-// Now returns the current number of a partition, given its original one.
+// Now returns the current number of a partition, given its number at the start of the run. A
+// partition gets a new number each time it is re-created.
 func (w *Workload) Now(first op.Partition) op.Partition {
 	if int(first) < len(w.partitions) {
 		return w.partitions[first].id

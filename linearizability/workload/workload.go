@@ -121,7 +121,7 @@ func (w *Workload) WithoutConditions() { w.unconditional = true }
 // Issued returns the number of operations generated.
 func (w *Workload) Issued() int { return w.issued }
 
-// Fault reports that a fault began or ended. Every client then rereads every partition.
+// Fault tells the workload that a fault began or ended. Every client then rereads every partition.
 func (w *Workload) Fault() {
 	for i := range w.reread {
 		w.reread[i] = w.o.Partitions
@@ -173,8 +173,8 @@ func (w *Workload) drawMix() {
 	}
 }
 
-// leaveOut omits each family with probability one half. Appends always remain, and so does
-// at least one of purges and deletions.
+// leaveOut omits each kind of operation from the run with probability one half. Appends always
+// remain, and so does at least one of purges and deletions.
 func (w *Workload) leaveOut(r *rand.Rand) {
 	all := w.mix
 	for left := false; !left; {
@@ -272,9 +272,9 @@ func (w *Workload) noAck(r *op.Request) bool {
 	return false
 }
 
-// acknowledge chooses when a purge is acknowledged. A conditional purge that is
-// acknowledged on acceptance has an unknown outcome, so it must already count towards
-// Options.Unknown.
+// acknowledge chooses whether a purge is acknowledged when it is accepted or when it is applied. A
+// conditional purge that is acknowledged on acceptance has an unknown outcome, so that is chosen
+// only if the purge already counts towards the limit Options.Unknown.
 func (w *Workload) acknowledge(c *Choice) {
 	if w.rand.IntN(100) >= w.o.Accepted {
 		return
@@ -345,7 +345,8 @@ func (w *Workload) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	p.race = 4 * w.o.Clients
 }
 
-// see updates the known bounds, unless they belong to an older generation.
+// see updates the partition's known start and end offsets, unless they date from before the latest
+// known purge.
 func (p *partition) see(at op.Position, start, end op.Offset) {
 	if !p.current(at) {
 		return
@@ -353,8 +354,8 @@ func (p *partition) see(at op.Position, start, end op.Offset) {
 	p.start, p.end = max(p.start, start), max(p.end, end)
 }
 
-// current advances to the generation of at if that is newer, and reports whether at is in
-// the latest known generation.
+// current reports whether position at is in the latest known purge generation. If at is in a newer
+// generation, that becomes the latest.
 func (p *partition) current(at op.Position) bool {
 	if at.Generation > p.latest.Generation {
 		p.latest.Generation, p.start, p.end = at.Generation, 0, 0
@@ -408,7 +409,8 @@ func (w *Workload) position(p *partition) op.Position {
 	return at
 }
 
-// expected returns a condition, usually the end of the log as far as it is known.
+// expected returns the expected position for a conditional purge or deletion: usually the last
+// known end of the log.
 func (w *Workload) expected(p *partition) *op.Position {
 	at := p.latest
 	at.Offset = p.end

@@ -22,8 +22,8 @@ import (
 	"purgelab/model/search"
 )
 
-// exhaustive tries every step at every point. It ignores keys, clocks, classes and the
-// flags that permit a reduction.
+// exhaustive decides a problem by brute force: it tries every step at every point, and ignores all
+// the hints (keys, clocks, classes and flags) that let the real search prune.
 func exhaustive(p *search.Problem) bool {
 	type node struct {
 		done  string
@@ -91,8 +91,8 @@ type kept struct {
 	limits      history.Limits
 }
 
-// with returns c with the simulated broker's retention limits in place of the allowance
-// retention.
+// with returns contract c with the simulated broker's exact retention limits, in place of the
+// waiver "retention", which excuses any removal of old messages.
 func (w kept) with(c Contract) Contract {
 	if c.Limits = w.limits; w.limits != (history.Limits{}) {
 		delete(c.allowed, retention.Name)
@@ -121,7 +121,7 @@ func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []foreig
 	return ops
 }
 
-// withSomeAllowances returns a contract with a random subset of its allowances.
+// withSomeAllowances returns the named contract with a random subset of its optional guarantees waived.
 func withSomeAllowances(t *testing.T, name string, r *rand.Rand) Contract {
 	var names []string
 	for _, o := range find(t, name).Options {
@@ -153,7 +153,7 @@ func (l listing) String() string {
 
 func seedCount() uint64 { return seeds.OrShort(seeds.Count(), 4) }
 
-// What a correct broker does passes, with any allowances.
+// Histories of a correct simulated broker pass, whichever guarantees are waived.
 func TestRightHistoriesPass(t *testing.T) {
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
@@ -209,8 +209,9 @@ func passIf(ok bool) verdict.Verdict {
 	return verdict.Fail
 }
 
-// Under the strict contracts, a history with bare offsets and refusals without bounds gets
-// the verdict that it gets as a replica's history.
+// Under the contracts restart and continue, the general log model and the model of purgelab's
+// replicas give the same verdict. The histories have plain offsets, and their error replies omit
+// the log's start and end.
 func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 	for _, name := range []string{"restart", "continue"} {
 		c, fails := find(t, name), uint64(0)
@@ -258,7 +259,7 @@ func untold(ops []foreign.Op) []foreign.Op {
 	return ops
 }
 
-// weakest returns the contract with all its allowances.
+// weakest returns the contract with every guarantee waived that it can waive.
 func weakest(t *testing.T, c Contract) Contract {
 	var names []string
 	for _, o := range c.Options {
@@ -269,8 +270,7 @@ func weakest(t *testing.T, c Contract) Contract {
 	return weak
 }
 
-// Gaps between positions pass only with the allowance holes, and that allowance hides no other
-// violation.
+// Gaps between offsets pass only with --allow holes, and that option hides no other violation.
 func TestHoles(t *testing.T) {
 	strict, err := Find("continue")
 	require.NoError(t, err)

@@ -15,8 +15,8 @@ import (
 	"purgelab/model/op"
 )
 
-// waivers states each allowance independently of the models. Its function erases from a
-// history the claims that the allowance waives, and leaves all others.
+// waivers defines each allowance (a waived guarantee) independently of the models, as a function
+// that erases from a history the information that only this guarantee constrains.
 var waivers = map[Option]func(c *Contract, ops []foreign.Op){
 	shortPolls: each(func(_ *Contract, o *foreign.Op) { claimNoEnd(o) }),
 	staleReads: each(func(_ *Contract, o *foreign.Op) {
@@ -100,8 +100,8 @@ func claimNoEnd(o *foreign.Op) {
 	}
 }
 
-// forgetStart erases the replies that depend on which messages remain. The positions of
-// appends and the end of the log stay.
+// forgetStart erases the replies that depend on which messages have been removed. It keeps the
+// positions of appends and the end of the log.
 func forgetStart(_ *Contract, o *foreign.Op) {
 	o.Answer.Count = nil
 	switch {
@@ -126,8 +126,8 @@ func damageAny(ops []foreign.Op, r *rand.Rand) {
 	}
 }
 
-// An allowance turns a failure into a pass only for the guarantee that it names: a history
-// that it accepts passes without it once the waived claims are erased.
+// An allowance (a waived guarantee) hides only violations of that guarantee: a history that passes
+// with it also passes without it, once the replies that it concerns are erased.
 func TestAllowanceWaivesOnlyItsGuarantee(t *testing.T) {
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {

@@ -71,7 +71,8 @@ func TestWrongCertificates(t *testing.T) {
 	}
 }
 
-// The release 30ce5cb wrote this certificate. It omits the refusals, which have no bounds.
+// A certificate (a saved linearization) that release 30ce5cb wrote still verifies, although it
+// omits the error replies that do not state the log's start and end.
 func TestReleasedCertificate(t *testing.T) {
 	c := find(t, "continue")
 	h, err := c.Read("testdata/released/kafka.jsonl.zst", foreign.Auto)

@@ -17,10 +17,12 @@ import (
 	"purgelab/model/op"
 )
 
-// HasCertificates reports whether the contract is that of a log.
+// HasCertificates reports whether a pass under this contract can be saved as a certificate, a file
+// that lists the linearization. Only the contracts of logs support that.
 func (c *Contract) HasCertificates() bool { return c.base.Kind == broker.Log }
 
-// WriteCertificate writes the orders of a history that passed. Each partition must have one.
+// WriteCertificate writes the linearization of each partition of a history that passed. Every
+// result in passed must include a linearization.
 func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Result) error {
 	ops := foreign.ToNative(h.Operations())
 	for _, r := range passed {
@@ -31,9 +33,9 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 	return nil
 }
 
-// VerifyCertificate checks a history against a certificate, and returns the number of its
-// entries. A certificate that proves nothing leaves the history undecided, because another
-// order may be valid.
+// VerifyCertificate checks a history against a certificate (a saved linearization), and returns the
+// number of entries in the certificate. An invalid certificate leaves the history undecided,
+// because another order may be valid.
 func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
 	rules, ops, err := c.prepare(h)

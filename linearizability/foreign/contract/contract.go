@@ -43,7 +43,8 @@ type Contract struct {
 	allowed   map[string]bool // by name
 }
 
-// DefaultDeliveryLimit is that of RabbitMQ 4.
+// DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
+// may drop the message.
 const DefaultDeliveryLimit = 20
 
 // Option is an allowance: a promise that a system does not give.
@@ -187,7 +188,7 @@ func Find(name string) (Contract, error) {
 	return Contract{}, fmt.Errorf("semantics %q: expected one of %s", name, strings.Join(Names(), ", "))
 }
 
-// Weaken returns the contract with the named allowances added.
+// Weaken returns a copy of the contract that also waives the named guarantees (allowances).
 func (c Contract) Weaken(names []string) (Contract, error) {
 	c.allowed = map[string]bool{}
 	for _, name := range names {
@@ -205,7 +206,7 @@ func (c Contract) Weaken(names []string) (Contract, error) {
 
 func (c *Contract) allows(o Option) bool { return c.allowed[o.Name] }
 
-// allowances lists the allowances in use.
+// allowances lists the guarantees that this contract currently waives.
 func (c *Contract) allowances() []broker.Allowance {
 	var out []broker.Allowance
 	for _, o := range c.Options {

@@ -14,7 +14,7 @@ const (
 	NextOffset = "next-offset"
 )
 
-// Declared returns the contract that a history names for itself.
+// Declared returns the contract that d, the declaration in a history file, selects.
 func Declared(d *history.Declaration) (Contract, error) {
 	c, err := Find(d.Semantics)
 	if err != nil {
@@ -30,7 +30,8 @@ func Declared(d *history.Declaration) (Contract, error) {
 	return c.Weaken(d.Allow)
 }
 
-// Declaration is the inverse of Declared.
+// Declaration returns the contract in the form in which a history file declares it. It is the
+// inverse of Declared.
 func (c *Contract) Declaration() *history.Declaration {
 	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits}
 	for _, a := range c.allowances() {

@@ -13,13 +13,13 @@ import (
 	"purgelab/model/op"
 )
 
-// Read is ReadMerged for one file.
+// Read reads a history from one file, as ReadMerged does from several.
 func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
 	return c.ReadMerged([]string{path}, format)
 }
 
-// ReadMerged is Load, except that it stores a replica's history in History.Ours. New programs
-// should call Load.
+// ReadMerged reads a history as Load does, but stores a history of purgelab's own replicas in
+// History.Ours. New programs should call Load.
 func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
 	h, err := Load(format, paths...)
 	if err != nil || c.Name != "restart" && c.Name != "continue" || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o foreign.Op) bool { return !o.IsNative() }) {
@@ -31,8 +31,9 @@ func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, 
 	return h, nil
 }
 
-// readsAsOurs reports whether a history uses a feature that only replicas have, or
-// has complete answers. Under restart, a purge among plain offsets needs no position.
+// readsAsOurs reports whether a history counts as one of purgelab's own replicas: it uses a feature
+// that only they have, or its replies omit no field. Under the contract restart, a purge's reply
+// may omit its position if other replies have plain offsets.
 func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	var incomplete, unplacedPurge, offsets bool
 	for i := range ops {
@@ -53,8 +54,8 @@ func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	return !incomplete && (offsets || !unplacedPurge)
 }
 
-// Claims are a history as operations of docs/contract.md. The orders in a Report refer to
-// these operations.
+// Claims is a history translated into the operations of docs/contract.md. The linearizations in a
+// Report refer to these operations.
 //
 // Deprecated: Use Contract.WriteCertificate and Contract.VerifyCertificate.
 type Claims struct {
@@ -63,8 +64,8 @@ type Claims struct {
 	Wrongs []check.Result
 }
 
-// Claims translates the history of a log, one operation for one. The result ok is false
-// for a stream or a queue.
+// Claims translates each operation of a log's history into one operation of docs/contract.md. The
+// result ok is false for a stream or a queue.
 //
 // Deprecated: Use WriteCertificate and VerifyCertificate.
 func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
@@ -93,7 +94,8 @@ func (c *Contract) Verify(ctx context.Context, h *History, _ *Claims, certificat
 	return c.VerifyCertificate(ctx, h, certificate)
 }
 
-// dense renumbers the offsets of a partition without holes, if the contract allows holes.
+// dense renumbers the offsets of a partition so that they are consecutive, if the contract allows
+// gaps between offsets.
 func (c *Contract) dense(ops []history.Op) []history.Op {
 	if !c.allows(holes) {
 		return ops
@@ -122,8 +124,8 @@ func (c *Contract) dense(ops []history.Op) []history.Op {
 	return ops
 }
 
-// weakened rewrites operations for package model, which knows no allowances, so that they
-// claim only what is promised and recorded.
+// weakened rewrites operations so that they state only what the contract promises and the history
+// records. Package model needs that, because it cannot waive guarantees.
 func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 	if len(c.allowed) == 0 && !untimed && !slices.ContainsFunc(ops, func(o history.Op) bool { return o.Partial }) {
 		return ops

@@ -100,7 +100,7 @@ func TestFigures(t *testing.T) {
 	require.NoError(t, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
 }
 
-// simulated returns the file of a simulated history.
+// simulated generates a history with the simulator and returns the path of its file.
 func simulated(t *testing.T, clients, ops int) string {
 	file := filepath.Join(cmp.Or(*figuresDir, t.TempDir()), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
 	if _, err := os.Stat(file); err == nil {
@@ -124,7 +124,8 @@ type figure struct {
 	peakKiB int
 }
 
-// measure samples the peak memory from /proc, because rusage includes that of the parent.
+// measure runs a program and returns its result and cost. It samples the peak memory from /proc,
+// because rusage includes the memory of the parent process.
 func measure(t *testing.T, program string, args []string) (f figure) {
 	var out bytes.Buffer
 	cmd, start, done := exec.Command(program, args...), time.Now(), make(chan error)

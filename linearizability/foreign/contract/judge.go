@@ -37,7 +37,7 @@ type Report struct {
 	Findings
 }
 
-// Findings count what the contract allows and a user may still want to know.
+// Findings counts events that the contract allows, but that a user may still want to know about.
 type Findings struct {
 	// LateErasures counts the acknowledged appends that only a late purge explains. It is
 	// nil unless purges may be late and the fast search found an order.
@@ -103,7 +103,7 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 // acceptorTimeout limits the time of each check that Acceptors makes.
 const acceptorTimeout = 2 * time.Second
 
-// Acceptors lists the other contracts that accept a history without any allowance.
+// Acceptors lists the other contracts under which the history passes with no guarantee waived.
 func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
 	var names []string
 	own, _, _ := c.prepare(h)

@@ -7,7 +7,8 @@ import (
 	"purgelab/linearizability/internal/excerpt"
 )
 
-// label gives the operations of a result the lines, names and times of their files.
+// label rewrites the operations that a result cites, so that they show the line numbers, process
+// names and times of the input files.
 func (h *History) label(r *check.Result) {
 	differing := func(text string, number int64) string {
 		if text == strconv.FormatInt(number, 10) {

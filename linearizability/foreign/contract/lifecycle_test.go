@@ -11,7 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// lifecycleWorlds have limits, or consumers that are created, deleted and moved.
+// lifecycleWorlds are the simulated brokers that have retention limits, or consumers that are
+// created, deleted and repositioned.
 var lifecycleWorlds = []kept{
 	limited("nats", history.Limits{}),
 	limited("nats", history.Limits{Messages: 2}),
@@ -33,7 +34,8 @@ func limited(name string, l history.Limits) kept {
 	}}
 }
 
-// limitedWorld is NATS, or if exact Kafka, with limits on its topic.
+// limitedWorld simulates a broker with retention limits on its topic: Kafka if exact is set, and
+// otherwise NATS.
 type limitedWorld struct {
 	*streamWorld
 	limits  history.Limits
@@ -97,7 +99,8 @@ func (w *limitedWorld) trim(due func(oldest foreign.Record) bool) {
 	}
 }
 
-// overflows reports whether the oldest message goes. NATS stays below a limit, and Kafka above it.
+// overflows reports whether retention must remove the oldest message. NATS removes messages until
+// the log fits the limit; Kafka removes one only if the rest still reach the limit.
 func (w *limitedWorld) overflows() bool {
 	l, counted, slack := w.limits, w.log, uint32(0)
 	if w.exact {

@@ -50,7 +50,8 @@ func TestInvalidLimits(t *testing.T) {
 	}
 }
 
-// Earlier histories could use the names of the newer operations for faults.
+// Older histories may use names such as those of topic operations for their fault events. Such
+// events are still read as faults.
 func TestNemesisMayRecreateATopic(t *testing.T) {
 	for _, text := range []string{
 		`{"process":"nemesis","type":"info","f":"recreate-topic","time":1}` + "\n" + `{"process":0,"type":"invoke","f":"purge","time":2}`,

@@ -18,7 +18,7 @@ type NotJudged struct {
 
 func (n NotJudged) String() string { return n.Promise + ": " + n.Why }
 
-// given lists the allowances in use.
+// given lists the guarantees that are not checked because the user waived them.
 func (c *Contract) given() []NotJudged {
 	var out []NotJudged
 	for _, o := range c.Options {

@@ -14,7 +14,7 @@ import (
 	"purgelab/model/op"
 )
 
-// redisWorld is a Redis stream. Its clients also name ids that no entry has.
+// redisWorld simulates a Redis stream. Its clients sometimes ask for entry IDs that do not exist.
 type redisWorld struct {
 	clock  int // ids are clock/3, a hyphen and clock%3
 	log    []foreign.Record

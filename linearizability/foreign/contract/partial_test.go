@@ -41,12 +41,13 @@ func events(ops ...[3]string) string {
 	return b.String()
 }
 
-// tagging gives every position a generation.
+// tagging matches the plain offsets in a history's JSON, so that a test can add a generation to each.
 var tagging = regexp.MustCompile(`("position":|"at":)(\d+)`)
 
 func withGenerations(text string) string { return tagging.ReplaceAllString(text, `$1"i1:g0:$2"`) }
 
-// before and later are the operations around the one whose reply omits fields.
+// before and later are the operations that precede and follow the operation under test, whose reply
+// omits fields.
 var (
 	before = [][3]string{
 		{"append", `"payloads":["a","b"]`, `"position":0,"timestamp":5`},
@@ -57,8 +58,8 @@ var (
 	later = [3]string{"append", `"payloads":["y"]`, `"position":3,"timestamp":7`}
 )
 
-// Omitting a reply's position or a refusal's bounds never makes a correct history fail, with or
-// without sessions and generations.
+// A correct history still passes if a reply omits its position, or an error reply omits the log's
+// start and end. This holds with or without sessions and generations.
 func TestPartialAnswers(t *testing.T) {
 	for name, x := range map[string]struct {
 		op   [3]string
@@ -136,8 +137,8 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-// After an auto-commit poll of unknown outcome and size, the bookmark may be anywhere, but the
-// messages that later polls return must still be at their offsets.
+// After an auto-commit poll of unknown outcome and size, the consumer's stored offset may be
+// anywhere, but the messages that later polls return must still be at their offsets.
 func TestLostBookmark(t *testing.T) {
 	table := "process,call,return,outcome,f,key,strategy,auto_commit,payloads,max,position,records\n1,1,2,ok,append,,,,a;b;c,,0,\n"
 	unknown := "2,3,,info,poll,k,next,true,,%s,,\n2,5,6,ok,poll,k,next,,,2,%s\n"
@@ -156,7 +157,8 @@ func TestLostBookmark(t *testing.T) {
 	}
 }
 
-// A purge that was only accepted may take effect later, whether or not the history has positions.
+// A purge that was acknowledged before it was applied may take effect later, whether or not the
+// history records positions.
 func TestAcceptedWithoutPositions(t *testing.T) {
 	table := "process,call,return,f,strategy,payloads,max,records\n1,1,2,append,,a,,\n1,3,4,purge,,,,\n2,5,6,poll,first,,9,a\n2,7,8,poll,first,,9,\n"
 	require.Equal(t, verdict.Pass, judged(t, "restart", table, "accepted-purges").Total.Verdict)

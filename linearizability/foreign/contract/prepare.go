@@ -21,8 +21,8 @@ func (c *Contract) Semantics() model.Semantics {
 	return model.Semantics{}
 }
 
-// withProtocol adds the rules of the replica's protocol that a history has the data for.
-// Allowances do not affect them.
+// withProtocol adds to r the rules that only purgelab's replicas follow (on sessions, purge requests
+// and incarnations), if the history records the data to check them. No allowance waives these rules.
 func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) broker.Rules {
 	if !c.strict {
 		return r
@@ -42,8 +42,8 @@ func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) br
 	return r
 }
 
-// timesIncomplete reports whether a message lacks the timestamp that others have, or that a
-// query needs.
+// timesIncomplete reports whether some message lacks a timestamp although other messages have one,
+// or although a query by time needs it.
 func timesIncomplete(ops []foreign.Op) bool {
 	var timed, untimed bool
 	note := func(t *op.Timestamp) { timed, untimed = timed || t != nil && *t != 0, untimed || t == nil || *t == 0 }
@@ -96,7 +96,8 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	return r, err
 }
 
-// limits converts the times of the limits to the instants of a history.
+// limits returns the topic's retention and redelivery limits, with their durations converted to the
+// clock of history h.
 func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	l = broker.Limits{
 		Messages: int64(c.Limits.Messages), Bytes: int64(c.Limits.Bytes), PerSubject: int(c.Limits.PerSubject),
@@ -120,7 +121,7 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	return l, err
 }
 
-// prepare returns the input for package broker.
+// prepare returns the rules and the operations from which package broker builds its model.
 func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 	rules, err := c.rules(h)
 	if err != nil {
@@ -136,7 +137,7 @@ func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 	return c.withProtocol(rules, h, ops), ops, err
 }
 
-// Accepts refuses an operation that the contract does not define.
+// Accepts returns an error if the contract does not define the operation.
 func (c *Contract) Accepts(o *foreign.Op) error {
 	a := &o.Ask
 	jetStream := c.base.Kind == broker.Stream && !c.base.Cursors

@@ -78,7 +78,7 @@ func (q fifo) step(o *foreign.Op) (bool, fifo) {
 	return true, q
 }
 
-// singleGets is a queue whose polls ask for one message.
+// singleGets is a simulated queue whose polls each ask for one message.
 type singleGets struct{ world }
 
 func (w singleGets) pick(r *rand.Rand, n int) foreign.Op {

@@ -72,22 +72,22 @@ func (h *History) Locate(line int) (file string, fileLine int) {
 	return cmp.Or(file, h.Path), fileLine
 }
 
-// ProcessName is a process as the file names it, not escaped.
+// ProcessName returns the name that the history file uses for process p, unescaped.
 func (h *History) ProcessName(p int) string { return h.source.ProcessName(p) }
 
-// PartitionName is a partition as the file names it, not escaped.
+// PartitionName returns the name that the history file uses for partition p, unescaped.
 func (h *History) PartitionName(p op.Partition) string { return h.source.PartitionName(p) }
 
-// TimeText is the time of a call or return as the file has it.
+// TimeText returns the time of a call or return as the history file writes it.
 func (h *History) TimeText(instant int64) string { return h.source.TimeText(instant) }
 
-// WriteWithTimes is foreign.Source.Write.
+// WriteWithTimes writes operations as JSON lines, keeping the times of the original files.
 func (h *History) WriteWithTimes(w io.Writer, ops []foreign.Op) error { return h.source.Write(w, ops) }
 
-// delayed is foreign.Source.Delayed.
+// delayed returns a function that maps an instant to the last instant at most the given delay later.
 func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
 
-// Operations returns the operations, wherever they are stored.
+// Operations returns the history's operations: h.Foreign, or h.Ours converted to that type.
 func (h *History) Operations() []foreign.Op {
 	if h.Ours == nil {
 		return h.Foreign

@@ -43,8 +43,8 @@ func sequentialTable(script string) string {
 	return table
 }
 
-// TestRules runs the scripts in testdata. A command names a contract, and its arguments are
-// allowances and settings. Each violation is printed with the input lines that it cites.
+// TestRules runs the scripts in testdata. Each command of a script names a contract, and its arguments
+// are waived guarantees and settings. Each violation is printed with the input lines that it cites.
 func TestRules(t *testing.T) {
 	for _, file := range []string{"rules", "limits", "lifecycle", "redis"} {
 		runRules(t, filepath.Join("testdata", file))

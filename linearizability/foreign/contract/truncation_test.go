@@ -12,7 +12,7 @@ import (
 	"purgelab/model/search"
 )
 
-// truncatingWorld is Pulsar with three times as many purges.
+// truncatingWorld simulates Pulsar, with three times the usual number of purges.
 type truncatingWorld struct{ *streamWorld }
 
 func (w truncatingWorld) pick(r *rand.Rand, n int) (o foreign.Op) {
@@ -31,7 +31,8 @@ func pulsarProblem(t *testing.T, ops []foreign.Op) *broker.Partition {
 	return broker.New(rules, ops)
 }
 
-// unordered returns the problem without the order among the steps of purges.
+// unordered returns the search problem of p without the ordering constraints on the steps of
+// purges, and reports whether it had any.
 func unordered(p *broker.Partition) (free *search.Problem, changed bool) {
 	free = &search.Problem{Model: p.Model, Steps: slices.Clone(p.Steps)}
 	for i := range free.Steps {

@@ -11,17 +11,17 @@ import (
 	"purgelab/model/op"
 )
 
-// world is a simple, independent implementation of a correct broker, for generating histories.
-// pick chooses an operation, sees is the instant at which a purge reads the log's end, and does
-// the one at which the operation takes effect.
+// world is a simple, independent implementation of a correct broker, for generating histories. The
+// method pick chooses an operation, sees is called when a purge reads the log's end, and does is
+// called when the operation takes effect.
 type world interface {
 	pick(r *rand.Rand, n int) foreign.Op
 	sees(o *foreign.Op)
 	does(o *foreign.Op, r *rand.Rand)
 }
 
-// live runs random clients against a world and returns their history. Some operations get an
-// unknown outcome, and some of those never take effect.
+// live runs random clients against a simulated broker and returns their history. Some operations
+// get an unknown outcome, and some of those never take effect.
 func live(w world, r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
 	var ops []foreign.Op
 	stage := make([]int, clients) // 0 idle, then: called, seen, done
@@ -73,8 +73,8 @@ func number(n int) *uint32 {
 
 func payload(n int) []op.Payload { return []op.Payload{op.Payload(fmt.Sprintf("m%d", n))} }
 
-// streamWorld simulates NATS, Pulsar (with ledgers) or Kafka (exact), whose purge is a
-// delete-records.
+// streamWorld simulates NATS, Pulsar (if ledgers is set) or Kafka (if exact is set). Kafka's purge
+// is a DeleteRecords request.
 type streamWorld struct {
 	ledgers bool
 	exact   bool
@@ -276,9 +276,9 @@ func (w *queueWorld) does(o *foreign.Op, _ *rand.Rand) {
 
 func newQueueWorld() world { return &queueWorld{held: map[string][]op.Payload{}} }
 
-// logWorld is a simulated broker built on package model, with plain offsets and refusals without
-// bounds. If unchecked is set, a bookmark store that the model would refuse becomes a read,
-// because Kafka refuses none.
+// logWorld is a simulated broker built on package model. It uses plain offsets, and its error
+// replies omit the log's start and end. If unchecked is set, an offset commit that the model would
+// refuse becomes a read, because Kafka refuses none.
 type logWorld struct {
 	sem       model.Semantics
 	state     *model.State

@@ -177,7 +177,7 @@ func (r *Reader) quoted(v *Value) error {
 	return nil
 }
 
-// rawString reads what stands between the quotes of v. It is plain if it has no
+// rawString reads the text between the quotes of string v. plain reports that the text has no
 // escapes or control characters.
 func (r *Reader) rawString(v *Value) (raw string, plain bool, err error) {
 	r.at++

@@ -2,7 +2,7 @@ package form
 
 import "io"
 
-// batch holds some forms and the memory of their items.
+// batch holds several parsed values, and the memory of their nested items.
 type batch struct {
 	forms  []Value
 	levels *[maxDepth + 1][]Value
@@ -14,8 +14,8 @@ const (
 	batches     = 3
 )
 
-// Each calls visit for every remaining form, until that or the stream fails. A form is valid
-// only during its visit. Another goroutine reads ahead, and has ended when Each returns.
+// Each calls visit for every remaining top-level value, until visit or the stream returns an error. A
+// value is valid only during its visit. Another goroutine reads ahead, and has ended when Each returns.
 func (r *Reader) Each(visit func(*Value) error) error {
 	free, full := make(chan *batch, batches), make(chan *batch, batches)
 	for range batches {

@@ -99,7 +99,7 @@ func (v *Value) join() string {
 	return strings.Join(parts, " ")
 }
 
-// Error says why a form cannot be read, and where.
+// Error says why an EDN or JSON value cannot be read, and where.
 type Error struct {
 	Line, Column int
 	Err          error

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// printed reads all forms of a text and prints them, one a line.
+// printed parses all values of a text and prints them, one per line.
 func printed(r *Reader) (string, error) {
 	var b strings.Builder
 	for {
@@ -57,7 +57,7 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-// TestErrorsNameThePlace: every refusal names line and column.
+// TestErrorsNameThePlace checks that every parse error names the line and the column.
 func TestErrorsNameThePlace(t *testing.T) {
 	deep := strings.Repeat("[", 200)
 	for _, x := range []struct {

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Limits on one form, that is, one event of a history.
+// Limits on one top-level value, which is one event of a history.
 const (
 	// MaxBytes limits its text.
 	MaxBytes = 64 << 20
@@ -17,7 +17,7 @@ const (
 	maxDepth = 100
 )
 
-// Reader reads forms from a stream. After an error it must not be used again.
+// Reader reads EDN or JSON values from a stream. After an error it must not be used again.
 type Reader struct {
 	// ReuseItems lets Next overwrite the Items of the form it returned before.
 	ReuseItems bool
@@ -44,9 +44,9 @@ func newReader(r io.Reader, json bool) *Reader {
 	return &Reader{scanner: &scanner{in: r, line: 1}, levels: new([maxDepth + 1][]Value), json: json, first: true}
 }
 
-// Next reads one form; at the end the error is io.EOF. If the whole file is one
-// vector, list or array, its elements come one by one, so that a history need
-// not be held as a tree. Every other error is an *Error.
+// Next reads one top-level value; at the end the error is io.EOF. If the whole file is one vector,
+// list or array, Next returns its elements one by one, so that a history need not be held as a
+// tree. Every other error is an *Error.
 func (r *Reader) Next() (Value, error) {
 	for d := range r.deepest + 1 {
 		if r.ReuseItems {
@@ -58,7 +58,7 @@ func (r *Reader) Next() (Value, error) {
 	return r.next()
 }
 
-// next reads one form and keeps the items of the previous ones.
+// next reads one top-level value, without reusing the memory of the values read before it.
 func (r *Reader) next() (Value, error) {
 	r.formStart, r.values = r.offset(), 0
 	if r.open {
@@ -169,7 +169,7 @@ func (r *Reader) skip() (byte, error) {
 	}
 }
 
-// leaveOut discards the form after EDN's #_.
+// leaveOut discards the value that follows #_, EDN's discard marker.
 func (r *Reader) leaveOut() error {
 	if r.depth++; r.depth > maxDepth {
 		return r.errorf("values are nested deeper than the limit of %d", maxDepth)
@@ -316,7 +316,7 @@ func (v *Value) checkMap() error {
 	return nil
 }
 
-// word reads up to what cannot be part of a name or a number.
+// word reads up to the first byte that cannot be part of a name or a number.
 func (r *Reader) word() string {
 	if r.json {
 		return r.until(endsJSONWord)

@@ -53,7 +53,7 @@ type scanner struct {
 func (s *scanner) offset() int { return s.textStart + s.at }
 func (s *scanner) column() int { return s.offset() - s.lineStart + 1 }
 
-// fill drops the consumed text and reports whether it could add more.
+// fill drops the consumed text, reads more of the stream, and reports whether it got any.
 func (s *scanner) fill() bool {
 	room := MaxBytes - (s.textStart + len(s.text) - s.formStart)
 	if s.err == nil && room <= 0 {
@@ -108,7 +108,8 @@ func (s *scanner) accept(token string) bool {
 	return true
 }
 
-// until consumes the text before the first byte of stop, which includes newline.
+// until consumes and returns the text before the first byte that is in the set stop. The set must
+// include the newline.
 func (s *scanner) until(stop *byteSet) string {
 	for n := 0; ; {
 		rest := s.text[s.at:]

@@ -48,8 +48,8 @@ type Search[C Candidate] struct {
 	counted map[string]bool    // keys included in Runs
 }
 
-// Start begins the search at first. It records the result of every test in stateFile, if
-// that is not empty, so a search with the same description resumes without repeating tests.
+// Start begins the search with the candidate first. If stateFile is not empty, the result of every
+// test is saved there, so that a search with the same description resumes without repeating tests.
 func (s *Search[C]) Start(first C, stateFile, description string) (err error) {
 	s.Best, s.first, s.counted = first, first, map[string]bool{}
 	s.results, err = batch.Open[bool](stateFile, fmt.Sprintf("%s %s at revision %s", first.Key(), description, batch.Revision()))
@@ -65,8 +65,8 @@ func (s *Search[C]) Start(first C, stateFile, description string) (err error) {
 // Active reports whether the search has neither failed nor been interrupted.
 func (s *Search[C]) Active(ctx context.Context) bool { return s.Err == nil && ctx.Err() == nil }
 
-// Try applies one change to Best and reports whether the result fails. If so, it is the
-// new Best.
+// Try applies one change to s.Best, the smallest failing input so far, and reports whether the
+// changed input still fails. If so, it becomes s.Best.
 func (s *Search[C]) Try(ctx context.Context, change func(C) C) bool {
 	best := s.Best
 	return s.takeFirst(ctx, 1, func(int) C { return change(best) }) == 0
@@ -78,8 +78,8 @@ func (s *Search[C]) First(ctx context.Context, n int, candidate func(i int) C) i
 	return s.takeFirst(ctx, n, candidate)
 }
 
-// TryEach applies a change to each element of a list within Best, and keeps the changes
-// that still fail. length returns the length of the list.
+// TryEach tries a change on each element of a list in the smallest failing input so far, and keeps
+// the changes after which the input still fails. length returns the length of the list.
 func (s *Search[C]) TryEach(ctx context.Context, length func(C) int, change func(c C, i int) C) {
 	for at := 0; s.Active(ctx); at++ {
 		n, best := length(s.Best), s.Best
@@ -115,8 +115,8 @@ func (s *Search[C]) RemoveChunks(ctx context.Context, length func(C) int, withou
 	}
 }
 
-// takeFirst makes the first failing one of n changes the new Best and returns its index,
-// or -1 if none fails.
+// takeFirst tests n changed inputs, makes the first that fails the new s.Best, and returns its
+// index, or -1 if none fails.
 func (s *Search[C]) takeFirst(ctx context.Context, n int, changed func(i int) C) int {
 	var none C
 	seeds := 1 + s.ExtraSeeds

@@ -10,9 +10,9 @@ import (
 	"purgelab/model/broker"
 )
 
-// Replay checks the history of a log with its operations in a given order. The fast search
-// supplies only what an order does not state: the initial end, second phases and unknown
-// outcomes.
+// Replay checks that the history of a log is linearizable in the given order. The fast search
+// supplies only what an order does not state: the log's initial end offset, the second phases of
+// operations, and unknown outcomes.
 //
 // Certificates of earlier releases omit replies that those did not check, and their order
 // need not have a place for them. Such a history is also checked without the order, and so

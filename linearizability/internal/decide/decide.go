@@ -20,7 +20,7 @@ const (
 	Fast      = "fast"
 )
 
-// Further values of Outcome.Checker.
+// Values of Outcome.Checker other than the checkers that a caller can select.
 const (
 	Both  = "porcupine and fast"
 	Rules = "rules"
@@ -47,7 +47,7 @@ type Options struct {
 	search.Limits
 }
 
-// Outcome is the verdict on a problem.
+// Outcome is the verdict of a linearizability search.
 type Outcome struct {
 	search.Result
 	Verdict verdict.Verdict
@@ -55,12 +55,12 @@ type Outcome struct {
 	Checker, Reason string
 }
 
-// Summary is the outcome as the result of a property.
+// Summary converts the outcome into a verdict.Result for the named property.
 func (o Outcome) Summary(property string) verdict.Result {
 	return verdict.Result{Verdict: o.Verdict, Property: property, Reason: o.Reason}
 }
 
-// Run decides a problem.
+// Run decides whether the history in p is linearizable, with the checkers that o selects.
 func Run(ctx context.Context, p *search.Problem, o Options) Outcome {
 	limits := search.Limits{Steps: cmp.Or(o.Steps, DefaultSteps), Bytes: cmp.Or(o.Bytes, DefaultBytes)}
 	switch o.Checker {
@@ -94,7 +94,7 @@ func compare(fast, porcupine Outcome) Outcome {
 	return fast
 }
 
-// Internal is the outcome of a bug in purgelab.
+// Internal returns the undecided outcome that reports err as a bug in purgelab itself.
 func Internal(err error) Outcome {
 	return Outcome{Reason: fmt.Sprintf("internal error: %v; please report this history", err)}
 }
@@ -118,15 +118,15 @@ func outcome(r search.Result, checker string) Outcome {
 	return Outcome{Result: r, Reason: fmt.Sprintf("checker %s: %v; %s", checker, r.Err, advice)}
 }
 
-// ExplainLimits bound a search that only serves an explanation.
+// ExplainLimits returns the limits for a search that only helps to explain a verdict.
 func ExplainLimits(p *search.Problem) search.Limits {
 	return search.Limits{Steps: DefaultSteps + 50*int64(len(p.Steps)), Bytes: DefaultBytes}
 }
 
-// locateGrace lets a verdict that came just before the time limit get its explanation.
+// locateGrace is the extra time allowed for explaining a verdict that came just before the time limit.
 const locateGrace = 3 * time.Second
 
-// Locate finds the first step that no order explains, in a problem that is not linearizable.
+// Locate finds the first step that no linearization can explain, in a history that is not linearizable.
 func Locate(parent context.Context, p *search.Problem, o Outcome, limits search.Limits) (search.DeadEnd, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	defer cancel()

@@ -12,7 +12,8 @@ import (
 	"purgelab/model/search"
 )
 
-// counter is a model whose step n needs the value at index n, and increments it.
+// counter is a test model of a counter: step n is legal only if the counter equals element n, and
+// then increments the counter.
 type counter []value
 
 type value int64
@@ -45,8 +46,8 @@ func TestOutcomeNamesTheChecker(t *testing.T) {
 	}
 }
 
-// A wrong clock bound misleads only the fast search, and its disagreement with porcupine is
-// reported as an internal error.
+// A deliberately wrong pruning hint (a clock bound) misleads only the fast search. Its disagreement
+// with porcupine is reported as an internal error.
 func TestDisagreementIsAnInternalError(t *testing.T) {
 	p := concurrent(counter{0, 1})
 	p.Steps[1].Hi[0] = 0

@@ -13,18 +13,19 @@ import (
 	"purgelab/model/search"
 )
 
-// maxRounds bounds the searches for further violations.
+// maxRounds limits how often a history is searched for violations.
 const maxRounds = 6
 
-// furtherLimits bound the searches for further violations together, and each search that
-// locates one. They are low, because the verdict already has an explanation.
+// furtherLimits returns the limits for finding violations after the first. They apply to all those
+// searches together, and to each search that locates a violation. They are low, because the verdict
+// already has an explanation.
 func furtherLimits(p *search.Problem) search.Limits {
 	return search.Limits{Steps: 100_000 + 2*int64(len(p.Steps)), Bytes: DefaultBytes}
 }
 
-// violations lists one violation of each class, the earliest first. After each one it
-// erases the replies of that kind and searches again. The remaining history claims less
-// than the whole, so what it violates the whole violates too.
+// violations lists one violation of each class, the earliest first. After finding one, it erases
+// the replies of that kind and searches again. Erasing only removes constraints, so a violation of
+// the remaining history is also one of the whole.
 func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Violation, error) {
 	ops := p.Ops
 	var list []Violation
@@ -78,7 +79,8 @@ func verify(p *broker.Partition, found broker.Violation, horizon int64) (Violati
 	return v.withMore(horizon)
 }
 
-// firstViolation explains the first reply that no order explains, given the dead end of a search.
+// firstViolation explains the earliest reply that cannot be linearized, starting from the point at
+// which a search got stuck.
 func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Violation, limits search.Limits) Violation {
 	if v, ok := newVerifier(p, deadEnd).asCited(true); ok {
 		return v
@@ -104,8 +106,8 @@ func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Vio
 	return unexplained(last, true)
 }
 
-// shortestFailingPrefix finds the first reply, from a given one on, up to which a history
-// has no order. It reports false if it met a limit.
+// shortestFailingPrefix finds the shortest prefix of a history that is not linearizable, among
+// those that include the reply of operation from. certain is false if the search reached a limit.
 func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32, budget search.Limits) (prefix *broker.Partition, last int32, certain bool) {
 	var replies []int32
 	for i := range int32(len(p.Ops)) {
@@ -146,7 +148,7 @@ func until(ops []foreign.Op, instant int64) []foreign.Op {
 	return ops
 }
 
-// merge adds a violation to a list, unless it is known.
+// merge adds violation v to a list, unless the list has one of the same class or cause.
 func merge(ops []foreign.Op, list []Violation, v Violation) []Violation {
 	last := decisive(&v.Violation)
 	if purge := &ops[last]; v.Class == broker.WrongCount {

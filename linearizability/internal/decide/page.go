@@ -13,8 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// WritePage draws the operations of a violation on porcupine's timeline. The last one is
-// the decisive operation, which the page shows as the one that cannot be ordered.
+// WritePage draws the operations of a violation on porcupine's HTML timeline. The page shows the
+// last of them as the operation that cannot be linearized.
 func WritePage(open func(op.Partition) (io.WriteCloser, error), partition op.Partition, r *verdict.Result) error {
 	if open == nil || len(r.Shown) == 0 {
 		return nil

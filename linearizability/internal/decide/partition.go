@@ -18,8 +18,8 @@ type Decision struct {
 	Evidence broker.Evidence
 }
 
-// Partition decides the history of a partition. It counts the replies that each of the
-// allowances excuses.
+// Partition decides whether the history of a partition is linearizable. For each allowance (a
+// waived guarantee), it counts the replies that would be wrong without it.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) Decision {
 	d := Decision{Outcome: solve(ctx, p, o)}
 	switch d.Verdict {
@@ -48,7 +48,8 @@ func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 	return Run(ctx, &p.Problem, o)
 }
 
-// Accepts reports whether the fast search finds an order that is not vacuous.
+// Accepts reports whether the fast search finds a linearization, and the history exercises enough
+// for that pass to prove something.
 func Accepts(ctx context.Context, p *broker.Partition) bool {
 	d := Decision{Outcome: solve(ctx, p, Options{Checker: Fast})}
 	if d.Verdict != verdict.Pass {
@@ -58,8 +59,8 @@ func Accepts(ctx context.Context, p *broker.Partition) bool {
 	return Vacuous(ctx, p, &d) == ""
 }
 
-// Vacuous says why a pass proves nothing, or returns "". An allowance that seems to carry
-// the whole pass is no reason if the history also passes without it.
+// Vacuous returns the reason why a pass proves nothing, or "". One reason is that a waived
+// guarantee excuses everything, unless the history also passes without the waiver.
 func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
 	if reason := p.Blank(); reason != "" {
 		return reason

@@ -18,7 +18,8 @@ import (
 // blame the wrong message. A verifier therefore checks the cited operations by themselves,
 // and cites more of them if they have an order.
 
-// Violation is an explanation that has been verified, or else has no class.
+// Violation describes why a history is not linearizable. It has a class only if its explanation has
+// been verified.
 type Violation struct {
 	broker.Violation
 	// Support lists the operations that reproduce the violation when they are checked alone, as
@@ -57,8 +58,8 @@ func newVerifier(p *broker.Partition, found broker.Violation) *verifier {
 	return v
 }
 
-// asCited checks that the operations which the model cites fail by themselves. If strict is set,
-// they must also fail when the requests between them are included.
+// asCited verifies a violation by checking that the operations it cites are not linearizable by
+// themselves. If strict is set, they must also fail when the requests between them are included.
 func (v *verifier) asCited(strict bool) (Violation, bool) {
 	if v.found.Class == broker.MalformedReply { // the reply is wrong by itself
 		return Violation{Violation: v.found}, true
@@ -72,9 +73,9 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 	return Violation{}, false
 }
 
-// withMore tries to verify the violation by adding operations that were called up to horizon.
-// Failing that, it accepts the cited ones even if a request between them could explain them,
-// because the whole history is known to have no order.
+// withMore tries to verify the violation by citing more operations, called up to the time horizon.
+// Failing that, it accepts the original ones even if a request between them could explain them,
+// because the whole history is known not to be linearizable.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
 		v.steps = 0
@@ -85,7 +86,7 @@ func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	return v.asCited(false)
 }
 
-// unexplained is a violation without a class.
+// unexplained returns an unclassified violation that cites only the given reply.
 func unexplained(reply int32, certain bool) Violation {
 	note := "no order of the operations explains this reply"
 	if !certain {
@@ -94,11 +95,12 @@ func unexplained(reply int32, certain bool) Violation {
 	return Violation{Violation: broker.Violation{Note: note, Ops: []int32{reply}}}
 }
 
-// edit changes the rules or the operations of an excerpt. Find maps an operation of the
-// partition to its copy, or to nil.
+// edit changes the rules or the operations of a subset of the history before it is checked. find
+// maps the index of an operation in the partition to its copy in the subset, or to nil.
 type edit func(rules *broker.Rules, find func(int32) *foreign.Op)
 
-// check decides some operations, which are sorted, as an excerpt.
+// check decides whether the cited operations alone are linearizable. cited must be sorted, and kind
+// says which operations such a subset may lack.
 func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdict.Verdict, []broker.Violation) {
 	if v.steps > verifierSteps {
 		return verdict.Undecided, nil
@@ -138,9 +140,9 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	return verdict.Fail, found
 }
 
-// shows reports whether the given operations are not linearizable, and the decisive reply is the
-// cause. A contiguous excerpt can also fail because of what it omits, so there the class must
-// match too.
+// shows reports whether the cited operations alone are not linearizable, because of the same reply
+// as the violation being verified. A subset of kind Contiguous can also fail because of what it
+// omits, so there the class of violation must match too.
 func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, bool) {
 	_, found := v.check(v.Support(cited, kind), kind, nil)
 	for _, f := range found {
@@ -183,8 +185,8 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 	return obscured
 }
 
-// grow adds ever more of the latest operations until they show the violation, and then
-// removes those that are not needed.
+// grow cites more and more of the operations before horizon, latest first, until they show the
+// violation. It then removes those that are not needed.
 func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {
@@ -225,7 +227,7 @@ func shrink(list []int32, holds func([]int32) bool) []int32 {
 	return list
 }
 
-// finish completes a verified explanation.
+// finish completes a verified violation with the operations and notes that a reader needs.
 func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
 	v.steps = 0
 	if !slices.ContainsFunc(v.Violations, func(rule broker.Violation) bool { return decisive(&rule) == decisive(&f) }) {
@@ -238,7 +240,7 @@ func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
 	return Violation{v.refusedRemoval(f, kind), support, kind}
 }
 
-// citing adds operations to a list and keeps the decisive one last.
+// citing adds operations to those that a violation cites, and keeps the one with the wrong reply last.
 func citing(cited []int32, more ...int32) []int32 {
 	last := cited[len(cited)-1]
 	out := slices.DeleteFunc(slices.Concat(cited, more), func(i int32) bool { return i == last })
@@ -246,11 +248,11 @@ func citing(cited []int32, more ...int32) []int32 {
 	return append(slices.Compact(out), last)
 }
 
-// maxCandidates bounds the purges that bothOrders and refusedRemoval try.
+// maxCandidates limits how many purges bothOrders and refusedRemoval try as an explanation.
 const maxCandidates = 3
 
-// bothOrders explains a read that overlaps a purge and is wrong in both orders, giving the reason
-// for each.
+// bothOrders explains a read that overlaps a purge and is wrong whether it came before or after the
+// purge. It gives the reason for each order.
 func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Violation {
 	last := decisive(&f)
 	candidates := slices.DeleteFunc(slices.Concat(v.Between([]int32{last}, kind), f.Ops), func(i int32) bool {
@@ -280,7 +282,8 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 	return f
 }
 
-// refusedRemoval cites a purge or a deletion that was refused, if it would explain a loss.
+// refusedRemoval adds to a violation about lost messages a purge or deletion that the broker
+// refused, if executing that request would explain the loss.
 func (v *verifier) refusedRemoval(f broker.Violation, kind broker.Excerpt) broker.Violation {
 	if f.Class != broker.LostAppend && f.Class != broker.FreshSkipped {
 		return f

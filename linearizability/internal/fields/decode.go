@@ -15,8 +15,8 @@ import (
 // The decoders of this file go by a value's text, so a number or a boolean may be
 // quoted, and a table's cell is just a string.
 
-// Where returns the value of a field for an error's position, or the map itself if it lacks the
-// field.
+// Where returns the value whose position an error should cite: the named field of map v, or v
+// itself if it lacks the field.
 func Where(v *form.Value, name string) *form.Value {
 	if x := v.Get(name); x != nil {
 		return x
@@ -35,7 +35,7 @@ func About(name string, err error) error {
 	return err
 }
 
-// Text copies the string, so that it does not keep the input buffer alive.
+// Text reads a string into *to. It copies the string, so that it does not keep the input buffer alive.
 func Text[T ~string](v *form.Value, to *T) error {
 	if v.Kind != form.String && v.Kind != form.Number {
 		return v.Errorf("expected a string, got %s", v.Kind)
@@ -90,7 +90,7 @@ func named[T any](v *form.Value, parse func(string) (T, error), to *T) (err erro
 	return nil
 }
 
-// OneOf returns the index of v, in any case, among words.
+// OneOf returns the index of v among words, ignoring case.
 func OneOf(name string, v *form.Value, words []string) (int, error) {
 	i := slices.Index(words, v.Text)
 	if i < 0 {

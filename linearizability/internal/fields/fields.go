@@ -72,7 +72,7 @@ var byName = func() map[string]Set {
 // Named returns the field with a canonical name, or 0.
 func Named(name string) Set { return byName[name] }
 
-// String names the first field of the set.
+// String returns the name of the first field in the set.
 func (s Set) String() string { return Names[bits.TrailingZeros64(uint64(s))] }
 
 // Values are the fields of one event or row. A field that was not written is zero.
@@ -104,10 +104,11 @@ type Values struct {
 	Start, End             int64
 }
 
-// Has reports whether any of some fields was written.
+// Has reports whether the input gave any of the fields in s.
 func (v *Values) Has(s Set) bool { return v.Written&s != 0 }
 
-// Record is a message in the reply to a poll. Written may hold At and Timestamp.
+// Record is a message in the reply to a poll. Its Written set says whether the input gave a
+// position (At) and a Timestamp.
 type Record struct {
 	Written   Set
 	Payload   op.Payload

@@ -8,7 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Nemesis is the process whose events describe the test instead of an operation.
+// Nemesis is the process name of the fault injector, whose events describe the test and are not
+// operations.
 const Nemesis = "nemesis"
 
 var (
@@ -31,7 +32,7 @@ var (
 
 const requiredLineFields = 4
 
-// Line is an event of JSON lines.
+// Line is one decoded event of a JSON-lines history.
 type Line struct {
 	Process, Time *form.Value
 	Type, F       int // indexes in Types and Functions
@@ -41,12 +42,13 @@ type Line struct {
 	Echoed Set
 }
 
-// OfNemesis reports whether an event is one of the nemesis.
+// OfNemesis reports whether an event comes from the fault injector (the nemesis).
 func OfNemesis(v *form.Value) bool {
 	return Where(v, "process").Text == Nemesis && IsNemesisEvent(Where(v, "f").Text)
 }
 
-// IsNemesisEvent reports whether f, in the process of the nemesis, names no operation.
+// IsNemesisEvent reports whether an event named f that the fault injector logged describes the
+// test, and is not a client operation.
 func IsNemesisEvent(f string) bool {
 	return !slices.Contains(Functions, f) || slices.Contains(Lifecycle, f)
 }
@@ -95,7 +97,8 @@ func (d *Decoder) Line(v *form.Value) (*Line, error) {
 	return l, err
 }
 
-// outsideValue refuses a field that stands beside the value it belongs in.
+// outsideValue returns an error if an event has a field at its top level that belongs inside its
+// "value" object.
 func outsideValue(event, value *form.Value) error {
 	for _, name := range valueOnly {
 		if x := event.Get(name); x != nil && (value == nil || value.Get(name) == nil) {
@@ -105,8 +108,8 @@ func outsideValue(event, value *form.Value) error {
 	return nil
 }
 
-// Value decodes the value of an invoke or of a completion. It returns the fields of a
-// request that a completion repeats.
+// Value decodes the "value" object of an invocation or a completion. For a completion, echoed is
+// the set of request fields that it repeats.
 func (d *Decoder) Value(v *form.Value, invoke bool, to *Values) (echoed Set, err error) {
 	if v.Kind != form.Map {
 		return 0, v.Errorf("value: expected an object, got %s", v.Kind)

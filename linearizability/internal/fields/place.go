@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Place is a position as a file writes it, with the fields of foreign.Position.
+// Place is a message's position as a history file writes it. It has the fields of foreign.Position.
 type Place struct {
 	Incarnation op.Incarnation
 	Generation  op.Generation
@@ -21,10 +21,11 @@ type Place struct {
 	Text        unique.Handle[string] // of an opaque position
 }
 
-// NoLedger is the Ledger of a position that names none.
+// NoLedger is the value of Place.Ledger for a position that is not of Pulsar's form ledger:entry.
 const NoLedger = -1
 
-// ParsePlace reads 5, 12:5 or i1:g0:5.
+// ParsePlace parses a position: an offset (5), a ledger and an entry (12:5), or an incarnation, a
+// generation and an offset (i1:g0:5).
 func ParsePlace(s string) (Place, error) {
 	p, ok := TryPlace(s)
 	if !ok {
@@ -33,7 +34,7 @@ func ParsePlace(s string) (Place, error) {
 	return p, nil
 }
 
-// TryPlace is ParsePlace without the cost of an error.
+// TryPlace parses a position as ParsePlace does, but returns false instead of allocating an error.
 func TryPlace(s string) (Place, bool) {
 	colon := strings.LastIndexByte(s, ':')
 	offset, err := strconv.ParseInt(s[colon+1:], 10, 64)
@@ -56,13 +57,15 @@ func TryPlace(s string) (Place, bool) {
 	return p, err == nil
 }
 
-// Separators may stand between the fields of an opaque position.
+// Separators are the characters that may separate the fields of a text position, such as Redis's
+// 1798262467174-0.
 const Separators = "-_./:+"
 
-// maxOpaque bounds an opaque position, in bytes.
+// maxOpaque limits the length of a text (opaque) position, in bytes.
 const maxOpaque = 256
 
-// tagPattern begins a position with an incarnation, which is misspelled rather than opaque.
+// tagPattern matches the start of a position such as i1:g0:5. If text with that start does not
+// parse, it is a typing error and not a free-form (opaque) position.
 var tagPattern = regexp.MustCompile(`^i\d+:`)
 
 // IsOpaque reports whether s consists of letters, digits and single Separators between them.
@@ -78,7 +81,8 @@ func IsOpaque(s string) bool {
 	return inField && len(s) <= maxOpaque
 }
 
-// CutRecord splits a table's position=payload. The padding of base64 separates nothing.
+// CutRecord splits a CSV record of the form position=payload. The = signs that pad base64 do not
+// count as separators.
 func CutRecord(s string) (position, payload string, ok bool) {
 	position, payload, ok = strings.Cut(s, "=")
 	padding := len(s)%4 == 0 && (payload == "" || payload == "=")
@@ -108,12 +112,13 @@ func (d *Decoder) place(v *form.Value, to *Place) error {
 	return nil
 }
 
-// Native drops the ledger.
+// Native converts p to an op.Position, which has no ledger.
 func (p Place) Native() op.Position {
 	return op.Position{Incarnation: p.Incarnation, Generation: p.Generation, Offset: op.Offset(p.Offset)}
 }
 
-// ParseKey reads the key of a replica's bookmark: consumer-<number> or group-<number>.
+// ParseKey parses the name under which a replica stores a consumer offset: consumer-<number> or
+// group-<number>.
 func ParseKey(name string) (key op.Key, ok bool) {
 	kind, digits, _ := strings.Cut(name, "-")
 	if kind == op.Group.String() {

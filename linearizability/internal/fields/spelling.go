@@ -22,8 +22,8 @@ var nameSeparators = strings.NewReplacer("-", "_", " ", "_", "?", "")
 // ordinaryWords are common extra fields that happen to resemble a known one.
 var ordinaryWords = []string{"node", "mode", "core", "round", "env", "account", "processor"}
 
-// IgnoreField lists an unknown field as ignored. If it resembles a known field that
-// is absent it is refused instead, since ignoring it could change the verdict.
+// IgnoreField records an unknown field as ignored. It returns an error instead if the name looks
+// like a misspelling of an absent known field, since ignoring that could change the verdict.
 func (d *Decoder) IgnoreField(name *form.Value, known []string, present func(string) bool) error {
 	if d.Ignore == nil {
 		return name.Errorf("unknown field %q", name.Text)
@@ -39,7 +39,8 @@ func (d *Decoder) IgnoreField(name *form.Value, known []string, present func(str
 	return nil
 }
 
-// resembles allows one typing error, two in a long name and none in a very short one.
+// resembles reports whether got could be a misspelling of want. It allows one typing error, two in
+// a long name and none in a very short one.
 func resembles(got, want string) bool {
 	switch {
 	case len(want) >= 8:
@@ -81,8 +82,8 @@ func hasField(v *form.Value) func(string) bool {
 	}
 }
 
-// Pick stores the value of the field known[i] of a map in values[i], unless it is
-// null, and passes the other fields to IgnoreField. It reports whether there were any.
+// Pick sets values[i] to the field known[i] of map v, unless that field is null. It passes all
+// other fields to IgnoreField, and reports whether there were any.
 func (d *Decoder) Pick(v *form.Value, known []string, values []*form.Value) (extra bool, err error) {
 	for i := 0; i < len(v.Items); i += 2 {
 		name, value := &v.Items[i], &v.Items[i+1]

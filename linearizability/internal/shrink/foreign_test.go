@@ -76,8 +76,8 @@ func like(r check.Result) [2]string {
 	return [2]string{string(r.Class), lineNumbers.ReplaceAllString(r.Reason, "")}
 }
 
-// If a violation has no class, the shrunk history is valid except for its last reply, and keeps
-// the appends of the messages that it reads.
+// If a violation is unclassified, the shrunk history is valid except for its last reply, and keeps
+// the append of every message that it reads.
 func TestOnlyTheLastAnswerIsWrong(t *testing.T) {
 	h := &Recorded{Name: "made", Calls: []Call{
 		{Line: 1, Call: 1, Return: 2, Appends: []op.Payload{"x"}},

@@ -154,7 +154,8 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	return out, err
 }
 
-// support returns the operations of the first violation that has been verified, or nil if there are none.
+// support returns the operations that prove the first verified violation as the shrunk history, or
+// nil if no violation has such a proof.
 func (w *wrong) support(ctx context.Context, whole check.Result) (*HistoryResult, error) {
 	first := slices.IndexFunc(whole.Violations, func(v check.Violation) bool { return v.Support != nil })
 	if w.judgeExcerpt == nil || first < 0 {
@@ -252,7 +253,7 @@ func (w *wrong) judged(ctx context.Context, ops []int, until int64) (check.Resul
 	return all[0], nil
 }
 
-// same reports whether a result has the violation of the whole history.
+// same reports whether result r shows the same violation as the whole history.
 func (w *wrong) same(r check.Result) bool {
 	return r.Verdict == verdict.Fail && r.Class == w.class && slices.Equal(r.Quoted, w.quoted) && (w.class == "" || r.Reason == w.reason)
 }

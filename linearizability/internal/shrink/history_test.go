@@ -90,8 +90,8 @@ var refused = []string{
 	`{"process":1,"type":"ok","f":"get-bookmark","value":{"found":false},"time":8,"partition":0}`,
 }
 
-// A history that a program supplies has no excerpts, so the search removes operations while
-// the explanation stays the same.
+// For a history that a program supplies, the checker cannot name the operations that prove the
+// violation. The search then removes operations for as long as the explanation stays the same.
 func TestSearchKeepsTheExplanation(t *testing.T) {
 	h := of(t, "restart", events(t, refused...))
 	h.judgeExcerpt = nil

@@ -12,7 +12,7 @@ import (
 	"purgelab/model/broker"
 )
 
-// Record reads a history file for Of.
+// Record reads a history file and prepares it for shrinking, as Of does.
 func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded, func(io.Writer, *HistoryResult) error, error) {
 	h, err := contract.Load(format, name)
 	if err != nil {
@@ -22,7 +22,7 @@ func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded
 	return r, write, nil
 }
 
-// Events prepares the history of a simulated run.
+// Events prepares the history of a simulated run for shrinking.
 func Events(c *contract.Contract, name string, events []history.Event) (*Recorded, error) {
 	ops, err := history.Pair(name, events)
 	if err != nil {
@@ -32,8 +32,8 @@ func Events(c *contract.Contract, name string, events []history.Event) (*Recorde
 	return r, nil
 }
 
-// Of prepares a history that is checked against a contract. It also returns a function that
-// writes a result as JSON lines, with the contract.
+// Of prepares history h for shrinking under contract c. It also returns a function that writes a
+// shrunk history as JSON lines, with a declaration of the contract.
 func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
 	ops := h.Operations()
 	r := &Recorded{Name: h.Path}
@@ -70,7 +70,7 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	}
 }
 
-// cut returns some operations as they were at an instant.
+// cut returns the operations whose indexes are in left, as they were at the time until.
 func cut(ops []foreign.Op, left []int, until int64) []foreign.Op {
 	var out []foreign.Op
 	for _, i := range left {

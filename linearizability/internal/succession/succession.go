@@ -1,4 +1,5 @@
-// Package succession records changes of incarnation in a client history.
+// Package succession records in a client history that a partition restarted after possible data
+// loss, ending one incarnation and starting the next.
 package succession
 
 import (
@@ -6,17 +7,20 @@ import (
 	"purgelab/model/op"
 )
 
-// Process returns the process that records a partition's events which no client requested.
+// Process returns the pseudo-process ID under which a history records the events of partition p
+// that no client requested.
 func Process(p op.Partition) int { return -1 - int(p) }
 
-// Recorder records each new incarnation of a partition as an operation. The operation is
-// invoked when the previous incarnation ends, and returns when the first replica starts the
-// new one. If several incarnations end before then, their operations follow each other.
+// Recorder records each new incarnation of a partition (a restart after possible data loss) as an
+// operation of the history. The operation is invoked when the previous incarnation ends, and
+// returns when the first replica starts the new one. If several incarnations end before then, their
+// operations follow each other.
 type Recorder struct {
 	pending map[op.Partition][]*op.Request // only the first of each list has been invoked
 }
 
-// End records that an incarnation has ended. mayLose is what its successor may lack.
+// End records that the current incarnation (lifetime) of partition p has ended. mayLose says which
+// acknowledged writes the next incarnation may lack.
 func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op.Losses) {
 	q := &op.Request{Kind: op.NewIncarnation, Partition: p, MayLose: mayLose}
 	if r.pending == nil {
@@ -27,10 +31,12 @@ func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op
 	}
 }
 
-// Force allows the latest incarnation to lack fsynced writes, because an operator forced it.
+// Force records that an operator forced the latest restart of partition p, so that even fsynced
+// writes may be lost.
 func (r *Recorder) Force(p op.Partition) { r.pending[p][len(r.pending[p])-1].MayLose |= op.LosesSynced }
 
-// Begin records that the oldest pending incarnation has started.
+// Begin records that partition p has restarted: it completes the oldest open new-incarnation
+// operation with reply.
 func (r *Recorder) Begin(h *history.Recorder, at int64, p op.Partition, reply op.Reply) {
 	h.Answer(Process(p), at, &reply)
 	if r.pending[p] = r.pending[p][1:]; len(r.pending[p]) > 0 {
