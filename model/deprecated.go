@@ -45,7 +45,8 @@ func (p *Problem) Search() *search.Problem {
 	return &search.Problem{Model: strictModel{p.partition}, Steps: p.partition.Steps}
 }
 
-// strictModel also rejects the replies that are wrong in every order.
+// strictModel wraps a partition's model so that it also rejects the replies that are wrong in every
+// order of the operations.
 type strictModel struct{ *broker.Partition }
 
 func (m strictModel) Apply(s search.State, step int32, out []search.State) []search.State {
@@ -64,7 +65,7 @@ func (m strictModel) violated(step int32) *broker.Violation {
 	return nil
 }
 
-// Checked counts the operations that have a step.
+// Checked counts the operations that take part in the search, that is, have a search step.
 func (p *Problem) Checked() int {
 	checked, _, _ := p.partition.Counts()
 	return checked
@@ -76,7 +77,7 @@ func (p *Problem) Unknowns() int {
 	return unknown
 }
 
-// Placed converts an order of the fast search, as Order does.
+// Placed converts an order that search.Fast found into the form that Replay verifies.
 func (p *Problem) Placed(order *search.Order) []Placed { return Order(p.partition, order) }
 
 // Mismatch explains why the model rejects a step in a state.
@@ -122,8 +123,8 @@ func (p *Problem) Model(ctx context.Context) porcupine.Model {
 	return m
 }
 
-// Interrupted names the limit that ended the run of the latest Model. If it is empty, a
-// run that found no order proves that there is none.
+// Interrupted names the limit that stopped porcupine's run on the model that Model last returned.
+// If the result is empty, a run that found no order proves that there is none.
 func (p *Problem) Interrupted() string {
 	if err := p.adapter.Err(); err != nil {
 		return err.Error()
@@ -131,7 +132,7 @@ func (p *Problem) Interrupted() string {
 	return ""
 }
 
-// Steps returns the number of steps that the latest Model has executed.
+// Steps returns the number of steps executed by the model that Model last returned.
 func (p *Problem) Steps() int64 { return p.adapter.Steps() }
 
 // Cut runs the fast search to save porcupine work. If the search finds an order, Cut clears
@@ -186,8 +187,8 @@ func (p *Problem) Until(time int64) []porcupine.Operation {
 	return slices.DeleteFunc(slices.Clone(p.Operations), func(o porcupine.Operation) bool { return o.Call > time })
 }
 
-// Kept returns the state after the given number of entries, or nil if a Cut may not roll
-// back to it.
+// Kept returns the state after the given number of entries of the order, or nil if a Cut (the
+// rollback before a new incarnation) may not return to that state.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.
 func (p *Proof) Kept(entries int) *State {
@@ -197,8 +198,8 @@ func (p *Proof) Kept(entries int) *State {
 	return p.incarnations.states[entries]
 }
 
-// Since returns the number of operation i's latest entry, counted from 1, and whether a Cut
-// discarded that entry. The number is 0 if the operation has no entry. The history must have
+// Since returns the place in the order, counted from 1, of operation i's latest entry, or 0 if it
+// has none. It also reports whether a Cut (a rollback) discarded that entry. The history must have
 // a new incarnation.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.

@@ -51,8 +51,8 @@ func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply)
 	return next, reply
 }
 
-// differs calls Differs, but ignores the fields that the history does not record. It also
-// rejects a gone reply that no removal explains.
+// differs calls Differs, but ignores the fields that the history does not record. It also rejects
+// an op.Gone reply (the polled records were removed) that no purge or deletion explains.
 func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	if got.Code == op.Gone && !e.usage.sequenced[o.Request.Session] && !e.removals.within(o.Call, o.Return) {
 		return notRemoved
@@ -77,9 +77,9 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	return Differs(o.Request, &w, got)
 }
 
-// mayBeOvertaken reports whether the conditional purge o may have been settled as a mismatch
-// and still answered ok, because a higher purge overtook it before the reply. That is
-// observable only if a concurrent purge with a lower intent was rejected.
+// mayBeOvertaken reports whether the conditional purge o may have failed its condition and still
+// been answered ok, because a purge to a higher generation took effect before the reply. That is
+// observable only if a concurrent purge to a lower generation was rejected.
 func (e *executor) mayBeOvertaken(o *Operation) bool {
 	r := o.Request
 	if r.Kind != op.Purge || r.Expected == nil || r.Intent == 0 || o.Reply == nil || o.Reply.Code != op.OK {

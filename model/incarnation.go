@@ -6,17 +6,18 @@ import (
 	"purgelab/model/op"
 )
 
-// incarnationStart records an incarnation's agreed position: the generation and end at the
-// last op known to be committed in its predecessor.
+// incarnationStart records up to where an incarnation (a log restarted after possible data loss)
+// agrees with its predecessor: the generation and end offset at the last log entry known to be
+// committed in the predecessor.
 type incarnationStart struct {
 	incarnation op.Incarnation
 	generation  op.Generation
 	end         op.Offset
 }
 
-// Begin returns the initial state of incarnation i, where s is the state that survived from
-// the previous incarnation. An agreed position beyond the end of s, or in another
-// incarnation, is replaced by the end of s.
+// Begin returns the initial state of incarnation i, given the state s that survived from the
+// previous incarnation. agreed is the position up to which their logs are known to match. If it is
+// beyond the end of s, or in another incarnation, the end of s is used instead.
 func (s *State) Begin(i op.Incarnation, agreed op.Position) *State {
 	agreed = s.agreed(agreed)
 	n := *s
@@ -33,9 +34,9 @@ func (s *State) agreed(p op.Position) op.Position {
 	return p
 }
 
-// isValid reports whether p still refers to an offset of the current log. Its generation
-// must be current, and every later incarnation must have begun in that generation with an
-// agreed end above its offset.
+// isValid reports whether p still refers to an offset of the current log. p's generation must be
+// current, and every later incarnation must have begun in that generation and be known to have kept
+// the log up to and including p's offset.
 func (s *State) isValid(p op.Position) bool {
 	if p.Generation != s.generation || p.Incarnation > s.incarnation || p.Incarnation < s.firstIncarnation {
 		return false
@@ -48,7 +49,7 @@ func (s *State) isValid(p op.Position) bool {
 	return true
 }
 
-// newIncarnation starts an incarnation that keeps all of s.
+// newIncarnation starts the partition's next incarnation without losing any data of s.
 func (s *State) newIncarnation(c Choice) (*State, op.Reply) {
 	n := s.Begin(c.Incarnation, c.Agreed)
 	reply := n.bounds(op.OK)
@@ -56,9 +57,9 @@ func (s *State) newIncarnation(c Choice) (*State, op.Reply) {
 	return n, reply
 }
 
-// wrongIncarnation reports whether r must be rejected because it targets another
-// incarnation. A committed purge intent applies in any incarnation, so under Restart a purge
-// is rejected only if it had no intent yet (Choice.Refused).
+// wrongIncarnation reports whether r must be rejected because it targets another incarnation. Once
+// the metadata plane has committed a purge request, it applies in any incarnation. So if purges
+// restart offsets, a purge is rejected only before that commit (Choice.Refused).
 func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 	if r.Incarnation == 0 || r.Incarnation == s.incarnation {
 		return false
@@ -66,8 +67,8 @@ func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 	return c.Refused || r.Kind != op.Purge || sem.Numbering == Continue
 }
 
-// mayLose reports whether a new incarnation with the permitted losses l may lack an op of
-// kind k that took effect in its predecessor.
+// mayLose reports whether an operation of kind k that took effect may be missing from the next
+// incarnation (the log restarted after data loss), which is permitted the losses l.
 func mayLose(l op.Losses, k op.Kind) bool {
 	if l&op.LosesSynced != 0 {
 		return true

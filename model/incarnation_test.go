@@ -9,10 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// TestPositionsAcrossIncarnations starts incarnations that each keep a prefix of the log and
-// may append a different tail. An old position must either return its original message or be
-// rejected, and it must not be rejected if it is below the agreed position of every later
-// incarnation.
+// TestPositionsAcrossIncarnations starts incarnations that each keep a prefix of the log and may
+// append a different tail. A read at an old position must return the original message or be
+// rejected. It must not be rejected if every later incarnation is known to have kept that position.
 func TestPositionsAcrossIncarnations(t *testing.T) {
 	refused, valid := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -89,8 +88,8 @@ func TestPositionsAcrossIncarnations(t *testing.T) {
 	require.NotZero(t, valid)
 }
 
-// TestIncarnationIsolation checks that a request has no effect in an incarnation other than
-// the one that it targets. A committed purge intent is the exception.
+// TestIncarnationIsolation checks that a request has no effect in an incarnation other than the one
+// that it targets. The exception is a purge request that the metadata plane has committed.
 func TestIncarnationIsolation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sem := drawSemantics(t)

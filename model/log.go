@@ -49,7 +49,8 @@ func (l log) append(batch []op.Payload, ts op.Timestamp) log {
 	return l
 }
 
-// continuesWith reports whether another log has already written m at the end of l.
+// continuesWith reports whether another log that shares l's memory has already written m in the
+// slot after l's last message.
 func (l log) continuesWith(m op.Record) bool {
 	k, i := l.n/chunkSize, l.n%chunkSize
 	return l.chunks != nil && k < len(l.chunks.list) && i < l.chunks.list[k].used && l.chunks.list[k].messages[i] == m

@@ -30,10 +30,9 @@ type Operation struct {
 // forever is the return time of an operation whose outcome is unknown.
 const forever = math.MaxInt64
 
-// firstIncarnation returns the incarnation in which a history begins, and whether the
-// history has a new-incarnation operation. If it has one, the first incarnation is that
-// operation's predecessor. Otherwise it is the highest one named by a reply, or by a request
-// that was not rejected as stale.
+// firstIncarnation returns the incarnation in which a history begins, and whether the history has a
+// new-incarnation operation. If so, the first incarnation is the one that this operation ends.
+// Otherwise it is the highest one named by a reply, or by a request that was not rejected as stale.
 func firstIncarnation(ops []Operation) (i op.Incarnation, reincarnated bool) {
 	i = 1
 	for n := range ops {

@@ -7,7 +7,8 @@ import (
 	"purgelab/model/search"
 )
 
-// NewPartition prepares the operations of a replica for the checkers.
+// NewPartition prepares a history of one partition of purgelab's replicas for the linearizability
+// checkers.
 func NewPartition(sem Semantics, ops []Operation) *broker.Partition {
 	converted, complete := make([]foreign.Op, len(ops)), true
 	for i := range ops {

@@ -7,7 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// notRemoved is the reason for rejecting a gone reply that no removal explains.
+// notRemoved is the reason for rejecting an op.Gone reply (the polled records were removed) that no
+// purge or deletion explains.
 const notRemoved = "the reply is gone, but no purge or delete-records can have removed the range"
 
 // removals indexes the operations that may have removed messages. calls holds their call

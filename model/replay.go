@@ -6,8 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Placed is one entry of an order. It is kept small because an order has about one entry per
-// operation.
+// Placed is one entry of an order, which is a proposed linearization of a history. It is kept small
+// because an order has about one entry per operation.
 type Placed struct {
 	// Open is the value that the implementation chose if no reply shows it: the timestamp of
 	// an append or the generation of a purge. For a Cut it is the number of entries kept.
@@ -16,7 +16,7 @@ type Placed struct {
 	As    As
 }
 
-// As is the kind of an entry.
+// As is the kind of an entry in a linearization: an operation, a repeat of it, or a rollback.
 type As uint8
 
 const (
@@ -30,7 +30,7 @@ const (
 	Cut
 )
 
-// choice returns Open as a Choice.
+// choice returns x.Open, the timestamp or generation that the implementation chose, as a Choice.
 func (x *Placed) choice() Choice {
 	return Choice{Timestamp: op.Timestamp(x.Open), Generation: op.Generation(x.Open)}
 }
@@ -66,7 +66,7 @@ func Replay(sem Semantics, ops []Operation, order []Placed) error {
 	return p.Complete()
 }
 
-// Proof replays an order one entry at a time.
+// Proof verifies a proposed linearization by executing its entries on the model, one at a time.
 type Proof struct {
 	*executor
 	state        *State
@@ -158,9 +158,9 @@ func (p *Proof) Complete() error {
 	return nil
 }
 
-// requiredReply returns the reply that the model must give for o, or nil if any reply is
-// acceptable. A Promise is not binding in a history with new incarnations, because the purge
-// may be applied, lost and applied again.
+// requiredReply returns the reply that the model must give for o, or nil if any reply is acceptable.
+// o.Promise, the reply to a purge that was acknowledged before it was applied, is not binding in a
+// history with new incarnations, because the purge may be applied, lost and applied again.
 func (p *Proof) requiredReply(o *Operation) *op.Reply {
 	if o.Reply == nil && p.incarnations == nil {
 		return o.Promise

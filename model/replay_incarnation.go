@@ -36,7 +36,7 @@ func newIncarnationTracker(ops []Operation) *incarnationTracker {
 	return t
 }
 
-// successor returns the new-incarnation operation that ends incarnation i, or nil.
+// successor returns the operation that ends incarnation i and starts the next one, or nil.
 func (t *incarnationTracker) successor(i op.Incarnation) *Operation {
 	for _, o := range t.list {
 		if o.Reply.Agreed.Incarnation == i {
@@ -46,7 +46,7 @@ func (t *incarnationTracker) successor(i op.Incarnation) *Operation {
 	return nil
 }
 
-// saveOnlyFor restricts the saved states to those that the cuts in order return to.
+// saveOnlyFor makes the tracker save only the states to which a Cut entry of order rolls back.
 func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 	t.wanted = map[int]bool{}
 	for _, x := range order {
@@ -56,8 +56,8 @@ func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 	}
 }
 
-// saveState saves the current state of p. The latest entry belongs to o, which is nil before
-// the first entry.
+// saveState saves the current state of p, so that a later Cut can roll back to it. o is the
+// operation that p replayed last, or nil if there is none yet.
 func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
 	if o != nil && o.Request.Kind == op.NewIncarnation && t.pending == nil {
 		t.minKept = p.entries
@@ -70,7 +70,7 @@ func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
 	}
 }
 
-// recordEntry records that the operation of x was executed in the state before.
+// recordEntry records that p has executed the entry x. before is the state that preceded x.
 func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
 	o := &p.ops[x.Index]
 	t.lastEntry[x.Index] = int32(p.entries + 1)
@@ -101,9 +101,9 @@ func (p *Proof) cut(o *Operation, kept int64) string {
 	return ""
 }
 
-// checkAgreedPrefix verifies that s, the state from which o starts after a Cut, has the
-// previous incarnation's messages up to the agreed position. It returns the difference, or
-// "".
+// checkAgreedPrefix verifies that the new incarnation o, which starts from state s after a
+// rollback, has the previous incarnation's messages up to the position that o reports as common to
+// both. It returns the difference, or "".
 func (t *incarnationTracker) checkAgreedPrefix(s *State, o *Operation) string {
 	a := o.Reply.Agreed
 	switch {
@@ -120,7 +120,7 @@ func (t *incarnationTracker) checkAgreedPrefix(s *State, o *Operation) string {
 	return ""
 }
 
-// lost reports whether a Cut discarded the latest entry of operation i.
+// lost reports whether a Cut (a rollback) discarded the latest execution of operation i.
 func (t *incarnationTracker) lost(i int32) bool {
 	at := int(t.lastEntry[i]) - 1
 	return at >= 0 && slices.ContainsFunc(t.cuts, func(s span) bool { return s.from <= at && at < s.to })
@@ -128,10 +128,10 @@ func (t *incarnationTracker) lost(i int32) bool {
 
 // checkRepeat returns the reason why operation i may not take effect again, or "" if it may.
 //
-// A lost request may be repeated if the client sent it more than once, because another copy
-// may be in the log from which the new incarnation starts. A purge intent is executed until
-// it is settled, so it may be repeated if it was lost or if the purge was concurrent with a
-// new incarnation.
+// A request that a rollback discarded may be repeated if the client sent it more than once, because
+// another copy may be in the log from which the new incarnation starts. A purge request that the
+// metadata plane has committed is retried until it is decided, so it may be repeated if it was
+// discarded or was concurrent with a new incarnation.
 func (p *Proof) checkRepeat(i int32) string {
 	o, t := &p.ops[i], p.incarnations
 	intent := o.Request.Kind == op.Purge && o.Request.Intent != 0 && p.sem.Numbering == Restart

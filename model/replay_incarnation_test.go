@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// TestReplayOfNewIncarnations checks that a Cut may discard only operations that the new
-// incarnation may lose, and may be followed only by operations that another replica's log
-// may hold.
+// TestReplayOfNewIncarnations checks that a Cut (the rollback before a new incarnation) may discard
+// only operations that the new incarnation may lose, and may be followed only by operations that
+// another replica's log may hold.
 func TestReplayOfNewIncarnations(t *testing.T) {
 	at := func(i op.Incarnation, o op.Offset) op.Position { return op.Position{Incarnation: i, Offset: o} }
 	now := int64(0)

@@ -101,7 +101,7 @@ func (t *sessionUsage) ignoresSession(s *State, r *op.Request) bool {
 	return !t.tracked[r.Session] || slices.ContainsFunc(s.sessions, func(x session) bool { return x.id == r.Session })
 }
 
-// withPreexisting returns s with the preexisting sessions open.
+// withPreexisting returns s with the client sessions that were opened before the history began.
 func (t *sessionUsage) withPreexisting(s *State) *State {
 	if len(t.preexisting) == 0 {
 		return s

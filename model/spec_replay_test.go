@@ -18,8 +18,9 @@ func (x transition) outcome() string {
 	return text(field(x.last, "q"), "f") + " " + text(field(x.last, "r"), "code")
 }
 
-// outsideModel reports whether the transition has no counterpart in Step: a request that is
-// lost or dropped, a rejection before the proposal, or an asynchronous raise.
+// outsideModel reports whether a transition of the specification has no counterpart in Step: a
+// request that is lost, dropped or rejected before it is proposed, or an auto-commit that raises a
+// bookmark asynchronously.
 func (x transition) outsideModel() bool {
 	switch x.action() {
 	case "Lose", "Drop", "Refuse":

@@ -27,7 +27,7 @@ const specDir = "../spec"
 // maxEnd is the constant MaxEnd of the TLC configurations, which bounds the end offset.
 const maxEnd = 2
 
-// transitions runs TLC on Partition with the bounds of the configuration cfg and returns the
+// transitions runs TLC on Partition.tla with the bounds of the configuration cfg and returns the
 // distinct transitions.
 func transitions(t *testing.T, spec, cfg string) []transition {
 	t.Helper()

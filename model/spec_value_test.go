@@ -11,7 +11,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// transition is one step of Partition, as TLC printed it.
+// transition is one step of the specification Partition.tla, as TLC printed it.
 type transition struct {
 	core, next tlc.Value
 	last       tlc.Value // [a, s, q, r]

@@ -44,8 +44,8 @@ type Semantics struct {
 	Sessions int
 }
 
-// State is the state of a partition between two operations. It is immutable, except for the
-// private state of a Proof.
+// State is the state of a partition between two operations. It is immutable, except that a Proof
+// updates its own private State in place.
 type State struct {
 	incarnation      op.Incarnation
 	firstIncarnation op.Incarnation     // positions of earlier incarnations are invalid
@@ -68,8 +68,8 @@ type bookmark struct {
 	offset op.Offset
 }
 
-// session caches the reply to the last executed sequence number. It omits the records of a
-// poll, which a retry reads from the log.
+// session is a client session, which caches the reply to its last executed request. It omits the
+// records of a poll, which a retry reads from the log.
 type session struct {
 	id    op.Session
 	last  op.Sequence // 0 before the first request

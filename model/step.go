@@ -46,8 +46,8 @@ func (sem Semantics) Step(s *State, r *op.Request, c Choice) (*State, op.Reply) 
 	return sem.execute(s, r, c)
 }
 
-// refuse returns an error reply without bounds. A failed delete-records reports the low
-// watermark -1 for every error.
+// refuse returns an error reply that carries no start or end offset. A failed delete-records
+// reports the low watermark -1 for every error.
 func refuse(r *op.Request, code op.Code) op.Reply {
 	reply := op.Reply{Code: code}
 	if r.Kind == op.DeleteRecords {
@@ -229,8 +229,8 @@ func (s *State) deleteRecords(cutoff op.Offset, expected *op.Position) (*State, 
 	return n, op.Reply{Position: s.position(cutoff)}
 }
 
-// purge executes a purge under Restart. The intent makes it idempotent, so it needs no
-// session.
+// purge executes a purge that restarts offsets. The request carries the generation that the metadata
+// plane assigned to it (Request.Intent), which makes it idempotent, so it needs no session.
 func (s *State) purge(r *op.Request, c Choice) (*State, op.Reply) {
 	g := r.Intent
 	if g == 0 {

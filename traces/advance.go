@@ -2,8 +2,8 @@ package traces
 
 import "fmt"
 
-// advance validates a replica against Advance. Its group only has to agree on one log, so
-// TraceAdvanceGroup reuses TraceOrderedGroup.
+// advance describes how traces of the advance design are validated. A replica is checked against
+// Advance.tla. The group only has to agree on one log, so TraceAdvanceGroup reuses TraceOrderedGroup.
 var advance = design{
 	name:  "advance",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},
@@ -38,8 +38,8 @@ var advance = design{
 	}, append(groupRules, transferRules...)...),
 }
 
-// advanceReason describes the rejections that are specific to advance, and leaves the others to
-// localReason.
+// advanceReason explains why TLC rejected a step, for the causes that are specific to the advance
+// design. It leaves the others to localReason.
 func advanceReason(s step, f specState) string {
 	down := f.text("up") == "down"
 	switch {

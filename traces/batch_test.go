@@ -24,7 +24,7 @@ type TraceSet struct {
 
 var traceSets []*TraceSet
 
-// NewTraceSet registers a set. Call it from a package-level declaration.
+// NewTraceSet registers a set of traces for validation. Call it from a package-level declaration.
 func NewTraceSet(build func(*testing.T) []*Trace) *TraceSet {
 	s := &TraceSet{build: build}
 	traceSets = append(traceSets, s)
@@ -36,7 +36,7 @@ func inBatch(design string, replicas int, variant string) bool {
 	return !testing.Short() || variant == "" && (replicas == 3 || replicas == 1 && design == "ordered")
 }
 
-// Reports returns the reports of those traces of the set that are inBatch, in order.
+// Reports returns, in order, the reports of the set's traces that this test run validates.
 func (s *TraceSet) Reports(t *testing.T) []Report {
 	t.Helper()
 	if s.reports != nil {

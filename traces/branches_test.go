@@ -18,8 +18,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// In an accepted trace, no state has two successors. The trace modules use the cursor as their
-// view, which would hide a second successor, so this test lets TLC compare whole states.
+// In an accepted trace, no state has two successors. The trace modules use their position in the trace
+// as TLC's VIEW, which would hide a second successor, so this test lets TLC compare whole states.
 func TestAcceptedTracesAreDeterministic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: counts the successors of every state of every accepted sample")

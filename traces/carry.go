@@ -25,13 +25,15 @@ type itemShape struct {
 	numbers []bool // for each field, whether it is a number or a word
 }
 
-// A fragment is a part of a state: TLA+ text, followed by a long sequence if items is not nil.
+// A fragment is a part of an encoded TLC state: TLA+ text, followed by a long sequence if items is
+// not nil.
 type fragment struct {
 	text  string
 	items [][]int
 }
 
-// carry encodes the states in which a part begins.
+// carry encodes the states in which TLC ended one part of a long trace, so that the next part can
+// begin in them.
 func (e *encoder) carry(states []tlc.Value) []fragment {
 	w := &stateWriter{e: e}
 	w.list("<<", states, ">>")
@@ -138,7 +140,8 @@ func (e *encoder) itemShape(s itemShape) int {
 	return e.number(k)
 }
 
-// writeCarried defines TraceItem and TraceCarried.
+// writeCarried writes the TLA+ operators TraceItem and TraceCarried, which decode the states in
+// which the validation of a long trace resumes.
 func (e *encoder) writeCarried(b *bufio.Writer, width int) {
 	if len(e.itemShapes) > 0 {
 		b.WriteString("TraceItem(t, i) ==\n    LET s == TraceNumber(t, i)\n    IN CASE ")
@@ -189,7 +192,7 @@ func (s itemShape) reader() string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// padded concatenates items, after padding each to size numbers.
+// padded concatenates items, after padding each with -1 to the length size.
 func padded(items [][]int, size int) []int {
 	out := make([]int, 0, size*len(items))
 	for _, it := range items {

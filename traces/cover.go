@@ -26,7 +26,7 @@ type Shown struct {
 // Missed reports whether a trace could contain the action or situation, but none did.
 func (s *Shown) Missed() bool { return s.Count == 0 && s.Never == "" }
 
-// groupReads is the reason why local pieces have no reads.
+// groupReads explains why reads are not counted in the validation of a single replica.
 const groupReads = "reads are validated at the group level"
 
 // The reasons why traces omit actions of the metadata plane and of the leader.
@@ -72,9 +72,9 @@ var renamedActions = map[string]map[observe.Action]string{
 	"ResetRecordGroup": {Materialize: "Apply", Filtered: "Apply", ResetRecord: "PurgeLocally"},
 }
 
-// Cover counts the actions and situations in traces. actions lists the specification's actions by
-// module. For each design that has a trace, the result has a row for every action, followed by a
-// row for every situation.
+// Cover counts the actions and situations (combinations of events that matter to a purge) in
+// traces. actions lists the specification's actions by module. For each design that has a trace,
+// the result has a row for every action, followed by a row for every situation.
 func Cover(list []*Trace, actions map[string][]string) []Shown {
 	c := cover{at: map[string]int{}}
 	for _, d := range designs {
@@ -121,7 +121,7 @@ func (c *cover) row(d *design, what string) *Shown {
 	return &c.rows[i]
 }
 
-// saw counts an action or situation, if it has a row.
+// saw counts one occurrence of an action or situation, if the coverage table has a row for it.
 func (c *cover) saw(d *design, t *Trace, what string) {
 	if i, ok := c.at[d.name+" "+what]; ok {
 		r := &c.rows[i]

@@ -52,7 +52,7 @@ var shown = []shownDefect{
 
 var defectsPage = flag.String("defects-page", "", "file for the table of rejected defects")
 
-// met finds a run in which the defect violates the property.
+// met returns a simulated run in which the defect causes a violation of the property.
 func met(t *testing.T, design, defect, property string) *run.Result {
 	t.Helper()
 	s := run.Settings{Design: design, Ops: 150, Faults: "all", Defect: defect}

@@ -21,7 +21,8 @@ type design struct {
 	group  traceModule
 }
 
-// A traceModule is the TLA+ module that validates one level of a design.
+// A traceModule is the TLA+ module that validates a design's traces, either for one replica or for
+// the whole replica group.
 type traceModule struct {
 	level Level
 	// root is its name, spec is the specification's module that it extends, and transfer is the
@@ -44,7 +45,8 @@ const (
 	replicated = "replicated"
 )
 
-// A constant of TraceData is TRUE for the traces of its variant.
+// A constant is a Boolean of the generated module TraceData. It is TRUE for the traces of the named
+// variant of a design.
 type constant struct{ name, variant string }
 
 // designs lists the designs that have trace modules.
@@ -69,13 +71,14 @@ func (d *design) rule(a observe.Action) (Rule, bool) {
 	return Rule{}, false
 }
 
-// has reports whether traces of the design have an action.
+// has reports whether traces of the design can contain action a.
 func (d *design) has(a observe.Action) bool {
 	_, ok := d.rule(a)
 	return ok
 }
 
-// validatedAt reports whether events of an action are validated at a level.
+// validatedAt reports whether events of action a are validated at level l (one replica, or the
+// whole group).
 func (d *design) validatedAt(a observe.Action, l Level) bool {
 	r, _ := d.rule(a)
 	return r.fields(l) != nil
@@ -98,7 +101,7 @@ func designNames() []string {
 	return names
 }
 
-// jobs returns a job for each piece of a trace.
+// jobs returns a validation job for each piece (independently validated part) of a trace.
 func (d *design) jobs(t *Trace) []*job {
 	var out []*job
 	logs := map[op.Partition]*partitionLog{}
@@ -127,7 +130,7 @@ func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 	return j
 }
 
-// hasVariant reports whether the job's trace has a variant.
+// hasVariant reports whether the job's trace was recorded with the named variant of its design.
 func (j *job) hasVariant(variant string) bool {
 	return slices.Contains(strings.Split(j.variant, ","), variant)
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSchema keeps testdata/schema.md equal to the rules. REWRITE=1 regenerates it.
+// TestSchema checks that testdata/schema.md matches the rules for trace events. REWRITE=1
+// regenerates the file.
 func TestSchema(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Trace schema\n\nGenerated from the rules in package traces; [traces.md](../../docs/traces.md) explains the events. L marks events that are\n" +
@@ -48,7 +49,7 @@ func TestManualDescribesEveryAction(t *testing.T) {
 	}
 }
 
-// table formats the rules of a design as Markdown rows.
+// table formats the schema of a design's trace events as Markdown rows.
 func (d *design) table() string {
 	var rows []string
 	for _, r := range d.rules {
@@ -73,8 +74,8 @@ func (d *design) table() string {
 	return strings.ReplaceAll(strings.Join(rows, "\n"), "| `` |", "| |")
 }
 
-// Every rule names an action that its specification module has, and the trace module of each level
-// takes every event that it validates.
+// Every rule for trace events names an action of the specification, and the trace modules for one
+// replica and for the group each handle every event that they must validate.
 func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 	for _, d := range designs {
 		for _, r := range d.rules {

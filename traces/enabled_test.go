@@ -17,8 +17,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// traceOnly lists the events that only a trace module takes, so no action of the specification is
-// enabled for them.
+// traceOnly lists the events that only the trace modules handle, and that correspond to no enabled
+// action of the specification.
 var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true}
 
 // In every state of an accepted trace, the list of enabled actions contains the action that was

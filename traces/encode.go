@@ -23,7 +23,7 @@ import (
 //
 // A number n is written as n + 1, because some are -1.
 
-// An encoder holds the steps and logs of a batch as numbers.
+// An encoder converts the steps and logs that one TLC process validates into numbers.
 type encoder struct {
 	shapes  []shape
 	shapeAt map[shapeKey]int // indexes into shapes
@@ -38,14 +38,15 @@ type encoder struct {
 	largest    int // the largest number
 }
 
-// A shape is the record type of some steps. count is the number of steps that have it.
+// A shape is a TLA+ record type that trace steps are encoded as. count is the number of steps of
+// that type.
 type shape struct {
 	shapeKey
 	fields []string
 	count  int
 }
 
-// A shapeKey identifies a shape: the action, and whether the record has a key field.
+// A shapeKey identifies the record type of a step by its action and by whether it has a key field.
 type shapeKey struct {
 	name  string
 	keyed bool
@@ -99,8 +100,8 @@ func (e *encoder) step(s *step) []int {
 	return out
 }
 
-// recordName returns the action name in the step's record. No trace module accepts a name that ends
-// in Ended.
+// recordName returns the action name that TLC sees for the step. An event of an incarnation that
+// has ended gets the suffix Ended, which no trace module accepts.
 func (s *step) recordName() string {
 	if s.ended {
 		return string(s.Action) + "Ended"
@@ -212,7 +213,8 @@ func (e *encoder) writeShapes(b *bufio.Writer) {
 	b.WriteString("\n")
 }
 
-// texts defines name as a sequence of n sequences of strings.
+// texts writes a TLA+ definition of name as n sequences of strings, of which the i-th encodes the
+// numbers of(i).
 func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, size int), width int) {
 	b.WriteString(name + " == <<\n")
 	for i := range n {

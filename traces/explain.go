@@ -118,8 +118,8 @@ func (s *step) actionText(j *traceModule) string {
 // stateFields maps the fields of a replica's state to their short names.
 var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
 
-// compares reports whether the trace module compares a field of the replica's state after the step.
-// For some actions, gen is a parameter instead.
+// compares reports whether the trace module checks the named field of the replica's state after the
+// step. For some actions gen is an argument, not state, and is not checked.
 func (s *step) compares(name string) bool {
 	if name == "gen" {
 		switch s.Action {

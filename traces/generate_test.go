@@ -88,7 +88,7 @@ func (t *toy) lead(p *toyReplica) {
 	t.effects = append(t.effects, observe.Event{Action: Materialize, Op: n, Kind: "other"})
 }
 
-// agree adds a random op with its effect to the log.
+// agree appends a random operation, with its effect, to the toy group's log.
 func (t *toy) agree() {
 	n := op.Number(len(t.log) + firstOp + 1)
 	key := fmt.Sprintf("consumer-%d", 1+t.r.IntN(2))

@@ -11,11 +11,12 @@ import (
 // Propose is an inferred step: it appends the ops of a new incarnation to the log.
 const Propose observe.Action = "Propose"
 
-// RequestPurge is an action of the metadata plane, which traces omit. Under reset-record, one is
-// inferred at the start of a group piece for the highest generation that any replica reaches.
+// RequestPurge is an action of the metadata plane, which traces omit. In the reset-record design,
+// the validation of a replica group begins with one inferred RequestPurge, for the highest
+// generation that any replica reaches.
 const RequestPurge observe.Action = "RequestPurge"
 
-// groupState is what the events so far show of the group as a whole.
+// groupState is what the trace events read so far show of the replica group as a whole.
 type groupState struct {
 	incarnation int                // an index into partitionLog.incarnations
 	recommitted map[op.Number]bool // the inherited ops that this incarnation has committed
@@ -46,7 +47,7 @@ func (b *builder) inferRequestPurge() {
 	}
 }
 
-// addGroup adds the steps of one event.
+// addGroup adds the steps that stand for one event in the validation of the whole replica group.
 func (b *builder) addGroup(r *replicaState, l Line) {
 	s, log := step{Line: l}, &b.log.incarnations[b.group.incarnation]
 	switch l.Action {
@@ -101,7 +102,8 @@ func (b *builder) addGroup(r *replicaState, l Line) {
 	b.add(s)
 }
 
-// inferGroupSteps adds the copy, install or purge that a Boot implies and that no event reported.
+// inferGroupSteps adds the snapshot copy, snapshot install or purge that a Boot event implies and
+// that no event reported.
 func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) {
 	switch {
 	case r.bootsFromCopy(boot, i):
@@ -117,8 +119,8 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 	}
 }
 
-// enterIncarnation starts the incarnation of an event if that is a later one. It returns false,
-// and handles the event, if the incarnation has ended or was abandoned.
+// enterIncarnation starts the incarnation of event l if it is later than the current one. If that
+// incarnation has ended or was abandoned, it handles the event itself and returns false.
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {
@@ -148,12 +150,12 @@ func (b *builder) startIncarnation(at Line) {
 	b.add(start, propose)
 }
 
-// addEnded handles an event of an incarnation that has ended. A machine that has not learned of
-// the end may boot in it and replay its log, so most events are skipped. Those that take part
-// in the group become steps that the specification rejects. An abandoned incarnation may still
-// elect a leader and commit, because its replicas replay the log that it inherited. An
-// operator who forces the end does not wait for the leader, which may then still answer a read
-// that it had confirmed before.
+// addEnded handles an event of an incarnation that has ended. A machine that has not learned of the
+// end may boot in it and replay its log, so most events are skipped. Events in which the replica
+// acts as a group member become steps that the specification rejects. An abandoned incarnation may
+// still elect a leader and commit, because its replicas replay the log that it inherited. An
+// operator who forces the end does not wait for the leader, which may then still answer a read that
+// it had confirmed before.
 func (b *builder) addEnded(l Line, abandoned, forced bool) {
 	read := !forced && l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
 	if read || l.Action == Joined || !abandoned && (l.Action == BecomeLeader || l.Action == Commit) {
@@ -161,7 +163,8 @@ func (b *builder) addEnded(l Line, abandoned, forced bool) {
 	}
 }
 
-// commonPosition returns the position in a NewIncarnation event, or offset -1 if it has none.
+// commonPosition returns the position up to which a NewIncarnation event says that the old and new
+// logs agree, or offset -1 if the event has none.
 func commonPosition(e observe.Event) op.Position {
 	at, err := op.ParsePosition(e.Key)
 	if err != nil {

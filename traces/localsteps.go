@@ -23,7 +23,8 @@ type localState struct {
 	materialized map[op.Number][]int // by op: the indexes of its Materialize events in the piece
 }
 
-// purgeMarker is the marker of an ordered purge. Its kind is one of bootKinds.
+// purgeMarker is the on-disk record of a purge's progress in the ordered design. Its kind is one of
+// bootKinds.
 type purgeMarker struct {
 	kind string
 	op   op.Number
@@ -48,7 +49,7 @@ func (b *builder) addLocalEvents() {
 	}
 }
 
-// addLocal adds the steps of event i of the piece.
+// addLocal adds the steps that stand for event i in the validation of a single replica.
 func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	s, disk := step{Line: l}, &b.local
 	if isCrash(l.Action) {
@@ -111,8 +112,9 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	b.add(steps...)
 }
 
-// update takes the replica's state from an event. In other events than those below, gen is
-// unchanged or is a parameter, such as the target of a purge.
+// update copies the replica's state from an event. It takes the generation only from events that
+// complete a purge or an install; in others, gen is unchanged or is an argument, such as the target
+// of a purge.
 func (r *replicaState) update(e observe.Event) {
 	r.applied, r.start, r.end = e.Applied, e.Start, e.End
 	if e.Action == PurgeComplete || e.Action == ResetRecord || e.Action == CommitInstall {
@@ -125,7 +127,7 @@ func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) obs
 	return observe.Event{Action: a, Op: n, Generation: g, Applied: r.applied, Start: r.start, End: r.end}
 }
 
-// ownLog returns the log of the piece's incarnation.
+// ownLog returns the committed log of the incarnation whose events are being validated.
 func (b *builder) ownLog() *incarnationLog { return b.log.of(b.piece.Incarnation) }
 
 // inferFromBoot adds the steps that event i, a Boot, implies and that no event reported.
@@ -146,8 +148,8 @@ func (b *builder) inferFromBoot(r *replicaState, i int, boot *Line) {
 	}
 }
 
-// inferDurableSteps inserts the steps whose effects a Boot found before the crash, and records
-// in the crash what survived it.
+// inferDurableSteps inserts, before a crash, the unreported steps whose effects the next Boot found
+// on the disk. It also records in the crash step what survived the crash.
 func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 	disk := &b.local
 	if b.design.resets {
@@ -176,7 +178,8 @@ func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 	b.steps[r.crash].Front, b.steps[r.crash].Offset = boot.Front, boot.Offset
 }
 
-// inferMarker infers the step of an ordered purge that wrote the marker that a Boot found.
+// inferMarker infers an unreported purge step of the ordered design from the purge marker that a
+// Boot found on the disk.
 func (b *builder) inferMarker(r *replicaState, boot Line) {
 	switch begun := b.local.marker == (purgeMarker{"begun", boot.Op}); {
 	case boot.Kind == "begun" && !begun && boot.Op == r.applied+1:
@@ -187,7 +190,7 @@ func (b *builder) inferMarker(r *replicaState, boot Line) {
 	}
 }
 
-// nextMaterialize returns the first Materialize of op n after event i of the piece.
+// nextMaterialize returns the first event after event i in which the replica applies op n.
 func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
 	indexes := b.local.materialized[n]
 	if k := sort.SearchInts(indexes, i); k < len(indexes) {
@@ -196,9 +199,9 @@ func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
 	return observe.Event{}, false
 }
 
-// supplyOps adds a CommitElsewhere for each op up to n that the replica never applied, because
-// a snapshot replaces it. It stops at the end of the committed log, so the specification
-// rejects a snapshot beyond it.
+// supplyOps adds a CommitElsewhere step for each op up to n that the replica received in a snapshot
+// instead of applying it. It stops at the end of the committed log, so the specification rejects a
+// snapshot beyond that end.
 func (b *builder) supplyOps(n op.Number, at Line) {
 	log := b.ownLog()
 	for n = min(n, log.last()); b.local.known < n; {
@@ -210,8 +213,8 @@ func (b *builder) supplyOps(n op.Number, at Line) {
 	}
 }
 
-// addManifest adds a StageManifest. It first drops any staged snapshot, so that a resumed
-// transfer counts as a new one.
+// addManifest adds a StageManifest step, which begins receiving a snapshot. It first drops any
+// partly received snapshot, so that a resumed transfer counts as a new one.
 func (b *builder) addManifest(l Line) {
 	s, disk := step{Line: l}, &b.local
 	disk.manifests++
@@ -230,8 +233,8 @@ func (b *builder) addManifest(l Line) {
 	b.add(s)
 }
 
-// inferInstall replaces a crash with the install that was committed just before it. The install
-// already stops the replica, and its data directory is durable, so the crash changes nothing.
+// inferInstall replaces a crash step with the snapshot install that was committed just before it. The
+// install already stops the replica, and its data directory is durable, so the crash changes nothing.
 func (b *builder) inferInstall(r *replicaState) {
 	staged := b.local.staged
 	if !staged.complete {

@@ -91,8 +91,8 @@ func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event
 	}
 }
 
-// predecessor returns the incarnation before the one that a NewIncarnation event starts. A trace
-// does not number its first incarnation, so for that one it trusts the event's claim.
+// predecessor returns the incarnation that a NewIncarnation event ends. A trace does not number its
+// first incarnation, so for that one it returns claimed, limited to the possible range.
 func (a *partitionLog) predecessor(e observe.Event, claimed op.Incarnation) op.Incarnation {
 	if i := a.index(op.Incarnation(e.Count)); i > 1 {
 		return a.incarnations[i-1].incarnation
@@ -166,8 +166,8 @@ func (l *incarnationLog) inherit(before *incarnationLog, start observe.Event) {
 	}
 }
 
-// learnEffects takes from the next incarnation the effects of the ops that this one committed
-// and never applied.
+// learnEffects fills in the effects of the ops that l's incarnation committed but never applied, by
+// copying them from the next incarnation.
 func (l *incarnationLog) learnEffects(next *incarnationLog) {
 	for n := op.Number(firstOp + 1); n <= next.kept; n++ {
 		l.copyEffect(n, next)
@@ -183,7 +183,7 @@ func (l *incarnationLog) copyEffect(n op.Number, from *incarnationLog) {
 	}
 }
 
-// last returns the op before the first one that has no Commit.
+// last returns the highest op number up to which every op has a Commit event.
 func (l *incarnationLog) last() op.Number {
 	for n := op.Number(firstOp); ; n++ {
 		if _, ok := l.commits[n+1]; !ok {
@@ -192,7 +192,7 @@ func (l *incarnationLog) last() op.Number {
 	}
 }
 
-// records returns the log from op 1 as TLA+ records. Each op has the effect that was reported
+// records returns the log from op 1 as TLA+ records. Each op has the effect that a replica reported
 // first; TLC checks that every other replica reports the same.
 func (l *incarnationLog) records() []string {
 	out := []string{otherOp}
@@ -220,8 +220,8 @@ func (l *incarnationLog) records() []string {
 // otherOp is the TLA+ record of an op without effect.
 const otherOp = `[k |-> "other"]`
 
-// opRecord returns a TLA+ record of an op that has the effect of a Materialize. For the zero
-// event, which stands for an op that no replica applied, it returns otherOp.
+// opRecord returns the TLA+ record of the op whose effect the Materialize event e reports. For the
+// zero event, which stands for an op that no replica applied, it returns otherOp.
 func opRecord(e observe.Event) string {
 	switch e.Kind {
 	case "append":
@@ -236,8 +236,8 @@ func opRecord(e observe.Event) string {
 	return otherOp
 }
 
-// groupLogs returns TraceLogs for a group piece: the ops that each incarnation adds to those that
-// it keeps.
+// groupLogs returns the TLA+ constant TraceLogs for validating a replica group: for each
+// incarnation, the ops that it adds to those that it inherits.
 func groupLogs(_ Piece, a *partitionLog) [][]string {
 	var out [][]string
 	for _, l := range a.incarnations {
@@ -246,8 +246,8 @@ func groupLogs(_ Piece, a *partitionLog) [][]string {
 	return out
 }
 
-// localLogs returns TraceLogs for a local piece: the log of its incarnation if the replica
-// receives a snapshot, and otherwise nothing.
+// localLogs returns the TLA+ constant TraceLogs for validating one replica: the log of its
+// incarnation if the replica receives a snapshot, and otherwise nothing.
 func localLogs(p Piece, a *partitionLog) [][]string {
 	receives := slices.ContainsFunc(p.Lines, func(l Line) bool {
 		return l.Action == StageManifest || l.Action == CopyState || l.Action == Boot && p.Incarnation > 0 && l.Applied > firstOp

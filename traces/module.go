@@ -42,7 +42,8 @@ func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	return b.Flush()
 }
 
-// reachedOf returns, for each job, the step of its part from which TLC prints its states.
+// reachedOf returns, for each job, the step from which TLC prints its states, counted from the
+// start of the part that is being validated.
 func reachedOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -51,7 +52,7 @@ func reachedOf(batch []*job) []string {
 	return out
 }
 
-// continued returns, for each job, whether another part follows the current one.
+// continued returns, for each job, whether more of its steps remain for a later TLC run.
 func continued(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -62,8 +63,8 @@ func continued(batch []*job) []string {
 
 func tlaBool(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
 
-// policiesOf returns a record for each job: the durability policies, where writes are buffered,
-// and whether leaders are elected, which they are not when a driver decides what commits.
+// policiesOf returns a TLA+ record of each job's settings: the durability policies, where writes are
+// buffered, and whether leaders are elected. They are not if a test driver decides what commits.
 func policiesOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {

@@ -1,7 +1,7 @@
 package traces
 
-// ordered validates each durable step of a replica against Ordered, and the group against
-// OrderedGroup.
+// ordered describes how traces of the ordered design are validated: each durable step of a replica
+// against Ordered.tla, and the replica group against OrderedGroup.tla.
 var ordered = design{
 	name:  "ordered",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
@@ -51,7 +51,8 @@ var ordered = design{
 // the state does not change.
 var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
 
-// groupRules are the group-level rules that ordered and advance share.
+// groupRules are the rules for the events of a replica group that the ordered and advance designs
+// share.
 var groupRules = []Rule{
 	{Action: Rejoin,
 		Group: words("r g ap st en"),

@@ -8,8 +8,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// A job is the validation of one piece. A long piece is validated in consecutive parts, each of
-// which begins in the states in which TLC ended the previous one.
+// A job is the validation of one piece of a trace: the events of one replica or of one group. A
+// long piece is validated in consecutive parts, each of which begins in the states in which TLC
+// ended the previous one.
 type job struct {
 	trace   int // an index into the list given to Validate
 	module  *traceModule
@@ -34,7 +35,7 @@ type job struct {
 	reject   *Rejection
 }
 
-// last reports whether the current part is the last one.
+// last reports whether the steps that are being validated include the job's final step.
 func (j *job) last() bool { return j.to == len(j.steps) }
 
 // ended records that TLC accepted the current part and ended in the given state. The state is
@@ -57,7 +58,7 @@ func (j *job) ended(state tlc.Value) error {
 }
 
 // A batchKind holds the jobs that can share a TLC process. They have the same trace module and
-// variant and, at the group level, the same number of replicas.
+// design variant and, if they validate a replica group, the same number of replicas.
 type batchKind struct {
 	module   *traceModule
 	variant  string
@@ -68,8 +69,8 @@ type batchKind struct {
 	jobs []*job // the jobs whose next part is ready
 }
 
-// kinds groups jobs by batchKind. Within a design the group level comes first, because its steps
-// cost more.
+// kinds groups jobs by batchKind. Within a design, jobs that validate a whole replica group come
+// first, because their steps cost more.
 func kinds(jobs []*job) []*batchKind {
 	var out []*batchKind
 	for _, d := range designs {
@@ -100,8 +101,8 @@ func kinds(jobs []*job) []*batchKind {
 	return out
 }
 
-// A queue hands out batches of parts. The first part of every job is ready at once, and each later
-// part once the previous one is accepted.
+// A queue hands out batches of work for TLC. Each job is validated in consecutive parts: the first
+// is ready at once, and each later one when TLC has accepted the previous one.
 type queue struct {
 	kinds []*batchKind
 	limit int            // the most steps in a batch
@@ -118,8 +119,8 @@ func newQueue(jobs []*job, limit int, cut func(*job) int) *queue {
 	return q
 }
 
-// take returns a batch of at most limit steps, unless a single part is longer. It returns nil when
-// all jobs are finished. The caller must pass each batch to finish.
+// take returns jobs whose next parts total at most limit steps, unless a single part is longer. It
+// returns nil when all jobs are finished. The caller must pass each batch to finish.
 func (q *queue) take() []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -79,7 +79,7 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 // opNumbering is added to the errors that a wrong first op number causes.
 const opNumbering = "op numbers start at 1, and op 1 creates the partition: the first Boot has applied 1 and front 1, and the first Commit has op 2"
 
-// Reasons that several levels and designs share.
+// Reasons for rejecting a step that several designs share, for one replica and for the group.
 const (
 	notRunning     = "the replica is not running: it needs a Boot event first"
 	alreadyRunning = "the replica is already running: a second Boot needs a ProcessCrash or PowerLoss before it"

@@ -7,7 +7,7 @@ import (
 	"purgelab/impl/observe"
 )
 
-// The actions that only reset-record has.
+// The actions that only the reset-record design has.
 const (
 	Journal         observe.Action = "Journal"
 	Filtered        observe.Action = "Filtered"
@@ -27,8 +27,8 @@ const (
 	BeginSequence   observe.Action = "BeginSequence"
 )
 
-// resetRecord validates a replica against ResetRecord, including its journal writes, and the group
-// against ResetRecordGroup.
+// resetRecord describes how traces of the reset-record design are validated: a replica, including
+// its journal writes, against ResetRecord.tla, and the group against ResetRecordGroup.tla.
 var resetRecord = design{
 	name:     "reset-record",
 	variants: words("tagged-bookmarks keep-floor retry-sync"),
@@ -133,7 +133,8 @@ func resetStart(p Piece, restarted bool) string {
 	return fmt.Sprintf("[g |-> %d, floor |-> %d, done |-> %d]", e.Generation, e.Op, done)
 }
 
-// resetGroupStart is resetStart for all replicas of a group.
+// resetGroupStart returns the purge records with which the disks of all replicas of a group start,
+// as resetStart does for one.
 func resetGroupStart(p Piece, restarted bool) string {
 	at := make([]observe.Event, p.Replicas)
 	seen := make([]bool, p.Replicas)

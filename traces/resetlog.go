@@ -10,15 +10,15 @@ import (
 // This file reconstructs the log under reset-record. Each replica purges at its own floor there,
 // so the same op can have different effects on different replicas.
 
-// A resetPoint is a replica's generation and floor. The ops above the floor have the same effects
-// on all replicas with the same resetPoint.
+// A resetPoint is a replica's generation and floor (the last op that its purge removed). The ops
+// above the floor have the same effects on all replicas with the same resetPoint.
 type resetPoint struct {
 	generation op.Generation
 	floor      op.Number
 }
 
-// effectsByReset returns the first Materialize of each op at each resetPoint of a partition.
-// TLC checks that the later ones agree.
+// effectsByReset returns, for each generation and purge floor in a partition, the first event that
+// applies each op. TLC checks that the later ones agree.
 func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]observe.Event {
 	out := map[resetPoint]map[op.Number]observe.Event{}
 	points := make([]resetPoint, t.Header.Replicas+1)
@@ -41,7 +41,8 @@ func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]obser
 	return out
 }
 
-// snapshotEffects returns the effects of the ops above the floor of a StageManifest's snapshot.
+// snapshotEffects returns the effects of the ops in the snapshot that a StageManifest event
+// announces, from the sender's last purge on.
 func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
 	var out []observe.Event
 	effects := a.byReset[resetPoint{manifest.Generation, manifest.Boundary}]
@@ -51,7 +52,8 @@ func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
 	return out
 }
 
-// resetLocalLogs returns TraceLogs for a local piece: the ops of each snapshot that it stages.
+// resetLocalLogs returns the TLA+ constant TraceLogs for validating one reset-record replica: the
+// ops of each snapshot that it receives.
 func resetLocalLogs(p Piece, a *partitionLog) [][]string {
 	var out [][]string
 	for _, l := range p.Lines {
@@ -67,9 +69,10 @@ func resetLocalLogs(p Piece, a *partitionLog) [][]string {
 	return out
 }
 
-// resetGroupLogs returns TraceLogs for a group piece: the committed log from op 1, with each op
-// as it was requested. An append that no replica executed is a retry of another. An op of kind
-// other that stores a bookmark is an auto-commit poll, for the first key that was reported.
+// resetGroupLogs returns the TLA+ constant TraceLogs for validating a reset-record group: the
+// committed log from op 1, with each op as it was requested. An append that no replica executed
+// counts as a retry. An op of kind "other" that stores a consumer offset counts as an auto-commit
+// poll, for the first consumer that was reported.
 func resetGroupLogs(p Piece, a *partitionLog) [][]string {
 	executed, polls := map[op.Number]bool{}, map[op.Number]string{}
 	for _, l := range p.Lines {

@@ -2,8 +2,8 @@ package traces
 
 import "fmt"
 
-// resetReason describes the local rejections that are specific to reset-record, and leaves the
-// others to localReason.
+// resetReason explains why TLC rejected a step of one replica, for the causes that are specific to
+// the reset-record design. It leaves the others to localReason.
 func resetReason(s step, f specState) string {
 	if f.text("up") == "down" {
 		if s.Action != Boot {
@@ -81,8 +81,8 @@ func resetBootReason(s step, f specState) string {
 	return recoveryReason(s, f, d("marks"))
 }
 
-// resetGroupReason describes the group rejections that are specific to reset-record, and leaves the
-// others to groupReason.
+// resetGroupReason explains why TLC rejected a step of a replica group, for the causes that are
+// specific to the reset-record design. It leaves the others to groupReason.
 func resetGroupReason(s step, f specState) string {
 	applied, floor := f.number("now", "applied"), f.number("now", "boundary")
 	if why := leaderReason(s, f); why != "" {

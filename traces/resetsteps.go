@@ -68,7 +68,8 @@ func (p *resetProgress) booted(boot Line) {
 	}
 }
 
-// trackReset updates the purge from a step, and returns the steps to add in its place.
+// trackReset updates the progress of the current purge from step s, and returns the steps to
+// validate in place of s.
 func (d *localState) trackReset(s step) []step {
 	p := &d.reset
 	switch s.Action {
@@ -117,7 +118,7 @@ func (d *localState) trackReset(s step) []step {
 	return []step{s}
 }
 
-// advanceReset applies an event if it is one of resetSteps.
+// advanceReset moves the current purge to its next stage, if the event is one of resetSteps.
 func (d *localState) advanceReset(e observe.Event) {
 	s, ok := findResetStep(e.Action)
 	if !ok {
@@ -134,9 +135,10 @@ func (d *localState) advanceReset(e observe.Event) {
 	}
 }
 
-// journalSteps returns one step for each op of event i, a Journal. A step's count is the number
-// of elections so far, because only a new leader may overwrite ops. Its op is what a later
-// Materialize shows; an op that is filtered or never applied may be anything.
+// journalSteps returns one step for each op that event i, a journal write, covers. A step's Count
+// is the number of elections so far, because only a new leader may overwrite ops. The op's content
+// is taken from the later event that applies it; an op that is filtered out or never applied may
+// have any content.
 func (b *builder) journalSteps(i int, l Line) []step {
 	var steps []step
 	elections := sort.SearchInts(b.log.elections, l.Number)
@@ -150,8 +152,8 @@ func (b *builder) journalSteps(i int, l Line) []step {
 	return steps
 }
 
-// inferReset infers the journal write and the purge steps whose effects event i, a Boot, found.
-// It records in the crash which of the records survived.
+// inferReset infers the unreported journal write and purge steps whose effects event i, a Boot,
+// found on the disk. It notes in the crash step which purge records survived.
 func (b *builder) inferReset(r *replicaState, i int, boot Line) {
 	p, crash := &b.local.reset, &b.steps[r.crash]
 	crash.Last, crash.Count, crash.Kind = boot.Last, boot.Count, boot.Kind

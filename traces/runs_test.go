@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// judged lists runs whose traces the specification must accept. They cover each design, policy,
-// variant and group size, under faults.
+// judged lists runs whose traces the specification must accept. They cover each design, durability
+// policy, design variant and group size, under faults.
 var judged = []run.Settings{
 	{Design: "ordered", Replicas: 1, Faults: "all", Seed: 1},
 	{Design: "ordered", Replicas: 1, Faults: "power-all", Messages: "replicated", Seed: 31},
@@ -54,8 +54,8 @@ var judged = []run.Settings{
 	{Design: "reset-record", Replicas: 3, Faults: "process", Tune: "write-buffer=1000,clean-shutdown=1", Seed: 1, Ops: 100},
 }
 
-// runTraces are the traces of those runs: under -short, of the untuned three-replica runs with
-// compaction, and of one run without.
+// runTraces are the traces of the runs in judged. Under -short they are only those of the untuned
+// three-replica runs with compaction, and of one run without.
 var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 	seen := map[string]int{}
 	for _, s := range judged {

@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// left removes the first event of action a. The next event of action then from the same replica
-// must be rejected.
+// left returns a trace edit that removes the first event of action a. The same replica's next event
+// of the action given as then must be rejected.
 func left(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -22,7 +22,7 @@ func left(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.E
 	}
 }
 
-// after inserts an event after the first one that meets the conditions.
+// after returns a trace edit that inserts e after the first event that meets the conditions.
 func after(e observe.Event, conditions ...func(observe.Event) bool) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, conditions...)
@@ -144,8 +144,8 @@ var advanceCorruptions = []corruption{
 	{"advance-bookmark-lost", "advance-three-replicas", changed(func(e *observe.Event) { e.Count = 0 }, is(Boot), func(e observe.Event) bool { return e.Count > 0 })},
 }
 
-// beyond makes every replica delete one more message at op n than was requested. The Commit, which
-// has the requested offset, is the first event to be rejected.
+// beyond makes every replica delete one more message at op n than was requested. The Commit event,
+// which has the requested offset, is the first to be rejected.
 func beyond(t *testing.T, ev []observe.Event, n op.Number, commit int) int {
 	for k := range ev {
 		if ev[k].Action == Materialize && ev[k].Op == n {
@@ -159,8 +159,8 @@ func beyond(t *testing.T, ev []observe.Event, n op.Number, commit int) int {
 	return commit
 }
 
-// The specification accepts replicas with different floors in one generation, because the design
-// allows that. The guarantee matrix lists the consequences.
+// The specification accepts replicas that purged up to different ops in one generation, because the
+// reset-record design allows that. The guarantee matrix lists the consequences.
 func TestFloorsThatDifferAreAccepted(t *testing.T) {
 	floors := map[op.Generation]map[op.Number]bool{}
 	for _, l := range readSample(t, "testdata/accepted/reset-record-three-replicas.ndjson").Lines {

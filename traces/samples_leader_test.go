@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// refusedWrite inserts a MaterializeFails near the Commit of the first append. below is subtracted
-// from its op, and after is added to its index.
+// refusedWrite returns a trace edit that inserts a MaterializeFails event near the Commit of the first
+// append. The new event's op is the append's minus below, and its index is the Commit's plus after.
 func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit), of("append"))

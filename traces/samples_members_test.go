@@ -10,13 +10,13 @@ import (
 	"purgelab/model/op"
 )
 
-// in narrows a search to an incarnation.
+// in returns a condition that matches the events of incarnation i.
 func in(i op.Incarnation) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Incarnation == i }
 }
 
-// begun edits the NewIncarnation events. The trace must be rejected at the incarnation's first
-// Boot.
+// begun returns a trace edit that changes the NewIncarnation events. The trace must then be
+// rejected at the new incarnation's first Boot.
 func begun(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		for i := range ev {
@@ -28,8 +28,8 @@ func begun(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]obser
 	}
 }
 
-// tails gives the number of events to keep after the rejected one, for samples whose evidence comes
-// later.
+// tails gives, by sample name, how many events to keep after the rejected one. It lists the invalid
+// traces in which only later events reveal the error.
 var tails = map[string]int{"incarnation-lacks-a-persisted-op": 50, "incarnation-agrees-too-far": 50, "reset-led-from-another-state": 40}
 
 // memberCorruptions are invalid traces of membership changes and new incarnations.
@@ -120,7 +120,8 @@ var lateBoot = NewTraceSet(func(t *testing.T) []*Trace {
 	return []*Trace{out}
 })
 
-// A new member votes in the joint configuration that precedes its Joined, and can win then.
+// A new member votes in Raft's joint configuration, before its Joined event, and can already win an
+// election then.
 func TestElectionInAJointConfigurationIsAccepted(t *testing.T) { jointElection.RequireAccepted(t) }
 
 var jointElection = NewTraceSet(func(t *testing.T) []*Trace {

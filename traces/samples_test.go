@@ -43,18 +43,18 @@ func first(t *testing.T, ev []observe.Event, i int, conditions ...func(observe.E
 	return 0
 }
 
-// of narrows a search to a kind.
+// of returns a condition that matches the events of a kind.
 func of(kind string) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Kind == kind }
 }
 
-// by narrows a search to a replica.
+// by returns a condition that matches the events of a replica.
 func by(replica int) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Replica == replica }
 }
 
-// dropped removes step a of the second purge, which no crash interrupts. The next event of action
-// then from the same replica must be rejected.
+// dropped returns a trace edit that removes step a of the second purge, which no crash interrupts.
+// The same replica's next event of the action given as then must be rejected.
 func dropped(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, first(t, ev, 0, is(PurgeComplete))+1, is(a))
@@ -281,7 +281,7 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// assertRejected reports a trace that is not rejected, or for another line.
+// assertRejected fails the test unless the trace was rejected at the given line.
 func assertRejected(t *testing.T, r Report, line int) bool {
 	switch {
 	case r.Verdict != tlc.Fail:

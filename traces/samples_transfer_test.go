@@ -24,7 +24,8 @@ func bootsWith(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]o
 	}
 }
 
-// without removes the first event of action a. The next event of action then must be rejected.
+// without returns a trace edit that removes the first event of action a. The next event of the
+// action given as then must be rejected.
 func without(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -95,8 +96,8 @@ var unreportedInstalls = NewTraceSet(func(t *testing.T) []*Trace {
 	}
 })
 
-// The inferred install replaces only the crash, so an event between it and the Boot is still
-// rejected.
+// An unreported snapshot install is inferred in place of the crash only, so an event between the
+// crash and the next Boot is still rejected.
 func TestEventAfterUnreportedInstallIsRejected(t *testing.T) {
 	reports := servesWhileDown.Reports(t)
 	require.Len(t, reports, 1)
@@ -109,8 +110,8 @@ var servesWhileDown = NewTraceSet(func(t *testing.T) []*Trace {
 	return []*Trace{crashAtInstall(t, []observe.Action{CommitInstall}, PowerLoss, Serve)}
 })
 
-// crashAtInstall returns a sample without the unreported actions, and with the inserted ones at
-// the place of its CommitInstall.
+// crashAtInstall returns a sample trace from which the actions in unreported are removed, and in
+// which the actions in inserted take the place of the CommitInstall event.
 func crashAtInstall(t *testing.T, unreported []observe.Action, inserted ...observe.Action) *Trace {
 	tr := readSample(t, "testdata/accepted/state-taken.ndjson")
 	out := &Trace{Name: tr.Name, Header: tr.Header}

@@ -80,8 +80,8 @@ var situations = func() []situation {
 	)
 }()
 
-// in reports whether the situation applies to a design. never is the reason if its traces still
-// cannot contain it.
+// in reports whether the situation applies to design d. If it applies but d's traces can never
+// contain it, never gives the reason.
 func (s *situation) in(d *design) (never string, ok bool) {
 	if !slices.Contains(s.designs, d) {
 		return "", false
@@ -92,7 +92,8 @@ func (s *situation) in(d *design) (never string, ok bool) {
 	return never, true
 }
 
-// situationsIn lists each occurrence of a situation in a trace, except those of crashesIn.
+// situationsIn lists each occurrence of a coverage situation in a trace, except the crashes that
+// crashesIn finds.
 func situationsIn(t *Trace) []string {
 	var w situationFinder
 	m, b := t.Header.Messages == replicated, t.Header.Bookmarks == replicated
@@ -217,7 +218,7 @@ func isPurgeStep(a observe.Action) bool {
 	return a == PurgeBegin || a == PurgeSwitch || resets && a != PurgeComplete
 }
 
-// crashesIn lists, for each crash in a local piece, the purge step or Boot that it follows.
+// crashesIn lists, for each crash in one replica's steps, the purge step or Boot that precedes it.
 // Inferred steps count too.
 func crashesIn(steps []step) []string {
 	var out []string

@@ -2,10 +2,10 @@ package traces
 
 import "purgelab/model/op"
 
-// Split cuts a trace into pieces. For each partition it returns the group piece, then the local
-// pieces. A replica starts a new local piece when it rejoins or enters a new incarnation, because
-// its disk is then empty. Split omits pieces in which nothing is applied, so the caller must not
-// treat a trace without pieces as accepted.
+// Split cuts a trace into pieces that TLC validates independently. For each partition it returns one
+// piece for the whole replica group, then the pieces of the single replicas. A replica starts a new
+// piece when it rejoins or enters a new incarnation, because its disk is then empty. Split omits pieces
+// in which nothing is applied, so the caller must not treat a trace without pieces as accepted.
 func Split(t *Trace) []Piece {
 	var out []Piece
 	d := findDesign(t.Header.Design)
@@ -45,8 +45,8 @@ func Split(t *Trace) []Piece {
 	return out
 }
 
-// appliesAnything reports whether a replica applies or filters an op, or installs a snapshot, in
-// the piece. A Boot from the directory of a staged snapshot shows an unreported install.
+// appliesAnything reports whether a replica applies or filters out an op, or installs a snapshot,
+// in the events of p. A Boot from a received snapshot's directory counts as an install.
 func appliesAnything(p *Piece) bool {
 	staged := map[int]string{} // by replica
 	for _, l := range p.Lines {

@@ -41,9 +41,9 @@ func inferredAt(at Line, e observe.Event) step {
 	return step{Line: Line{Number: at.Number, Event: e}, inferred: true}
 }
 
-// A builder turns the events of a piece into steps, for every design and both levels. It tracks
-// what each replica has reported, so that it can infer from a Boot which steps the preceding
-// crash left unreported. It never decides whether a step is allowed.
+// A builder turns the trace events of one replica, or of one replica group, into the steps that TLC
+// validates. It tracks what each replica has reported, so that it can infer from a Boot which steps
+// the preceding crash left unreported. It never decides whether a step is allowed.
 type builder struct {
 	design   *design
 	piece    Piece
@@ -70,7 +70,7 @@ type replicaState struct {
 
 const noCrash = -1
 
-// buildSteps returns the steps of a piece.
+// buildSteps converts the trace events of p into the steps that TLC validates.
 func buildSteps(d *design, p Piece, log *partitionLog) []step {
 	b := &builder{design: d, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
 	b.forgetReplicas()
@@ -127,8 +127,8 @@ func (r *replicaState) switchedDir(boot Line) bool {
 	return r.crash != noCrash && boot.Key != r.dataDir
 }
 
-// bootsFromCopy reports whether a replica's first Boot shows an unreported CopyState. Only an
-// incarnation after the first can start from a copied snapshot.
+// bootsFromCopy reports whether a replica's first Boot shows that it copied a snapshot without
+// reporting a CopyState event. Only an incarnation after the first can start from a copied snapshot.
 func (r *replicaState) bootsFromCopy(boot Line, i op.Incarnation) bool {
 	return i > 0 && !r.hasState && r.crash == noCrash && boot.Applied > firstOp
 }
@@ -149,7 +149,7 @@ func (b *builder) inferBeforeCrash(r *replicaState, e observe.Event) {
 	b.insertBeforeCrash(r, inferredAt(b.steps[r.crash].Line, e))
 }
 
-// snapshotEvent returns an event that gives a replica the state that l reports.
+// snapshotEvent returns an event of action a for a snapshot that holds the replica state reported in l.
 func snapshotEvent(a observe.Action, l Line) observe.Event {
 	return observe.Event{Action: a, Op: l.Applied, Generation: l.Generation, Applied: l.Applied, Start: l.Start, End: l.End}
 }

@@ -22,8 +22,8 @@ const (
 	CommitElsewhere observe.Action = "CommitElsewhere"
 )
 
-// transferRules are the rules of those actions. RefuseTransfer and ReclaimOld change nothing that
-// the specification models, so neither level validates them.
+// transferRules are the rules for the events of a snapshot transfer. RefuseTransfer and ReclaimOld
+// change nothing that the specification models, so they are not validated.
 var transferRules = []Rule{
 	{Action: Compact, Needs: words("op"),
 		Local: words("op g ap st en"),
@@ -52,8 +52,8 @@ var transferRules = []Rule{
 		Code: "impl/replica: traceStartup"},
 }
 
-// resetTransferRules returns transferRules for reset-record. That design has no CopyState, and
-// its snapshots also depend on the sender's generation and floor.
+// resetTransferRules adapts transferRules to the reset-record design. That design has no CopyState, and
+// its snapshots also depend on the sender's generation and on the last op that its purge removed.
 func resetTransferRules() []Rule {
 	var out []Rule
 	modules := strings.NewReplacer("TransferGroup!", "TransferResetGroup!", "Transfer!", "TransferReset!")

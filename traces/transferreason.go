@@ -43,8 +43,8 @@ func transferReason(s step, f specState) string {
 	return ""
 }
 
-// stagedReason describes why a StageManifest is rejected: no replica offered the snapshot, or
-// the event differs from the offer.
+// stagedReason explains why TLC rejected the start of a snapshot download (StageManifest): no
+// replica offered the snapshot, or the event differs from the offer.
 func stagedReason(s step, f specState) string {
 	offers, group := f.state.Field("offers")
 	was := ""

@@ -46,8 +46,8 @@ var unnoticed = []struct {
 	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
 
-// next returns a condition: the replica's next action is one of some. "" stands for the end of the
-// trace.
+// next returns a condition that holds if the replica's next action after the mutated event is in
+// some. "" stands for the end of the trace.
 func next(some ...string) func(*mutant) bool {
 	return func(m *mutant) bool {
 		for _, e := range m.in.said[m.at+1:] {
@@ -90,7 +90,7 @@ func (m *mutant) why() int {
 	return -1
 }
 
-// outcomes counts what became of mutants.
+// outcomes counts the results of validating mutated traces.
 type outcomes struct {
 	counts map[string]map[string]int // by kind of change and outcome
 	kept   map[string]int            // of those accepted, by kind and why
@@ -154,7 +154,7 @@ also dropped with the count corrected. TLC validates the rest.
 	return b.String()
 }
 
-// share is n of all, as a percentage.
+// share formats n as a percentage of all.
 func share(n, all int) string {
 	if all == 0 {
 		return ""

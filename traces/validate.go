@@ -40,9 +40,9 @@ type Options struct {
 // which costs as much as a few thousand steps, is then negligible.
 const defaultBatch = 100000
 
-// defaultPart is the number of steps of one piece that TLC validates at once. The next part
-// resumes from the state that TLC printed, so a long trace cannot overflow TLC's stack, and
-// the report is the same as for the whole.
+// defaultPart is the most steps of one replica or group that a TLC run validates. The next run
+// resumes from the state that TLC printed, so a long trace cannot overflow TLC's stack, and the
+// report is the same as from a single run.
 const defaultPart = 16384
 
 // Limit is the default timeout that the commands give one TLC process.
@@ -61,7 +61,8 @@ type Report struct {
 	Rejections []Rejection `json:"rejections,omitempty"` // sorted by line
 }
 
-// Rejection describes the first step of a piece that the specification does not allow.
+// Rejection describes the first step of a replica, or of a replica group, that the specification
+// does not allow.
 type Rejection struct {
 	Piece   Piece         `json:"piece"`
 	Spec    string        `json:"spec"`             // the specification's module
@@ -127,9 +128,9 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	return out, nil
 }
 
-// conclude sets the verdict from the results of the pieces. After silent disk corruption, a boot
-// may mistake corrupt data for a torn write and recover less than the specification expects. If
-// only Boot events are rejected, the trace is therefore undecided.
+// conclude sets a trace's verdict from the results of its separately validated pieces. After silent
+// disk corruption, a boot may mistake corrupt data for a torn write and recover less than the
+// specification expects. If only Boot events are rejected, such a trace is therefore undecided.
 func (r *Report) conclude(silent []string) {
 	// For the same line, the local level gives the more precise reason.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {
@@ -186,7 +187,7 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 	return errors.Join(errs...)
 }
 
-// cut returns the end of the part that begins at j.from.
+// cut returns the index at which the job's next TLC run ends, given that it begins at step j.from.
 func (v *validator) cut(j *job) int {
 	if v.o.cut != nil {
 		return v.o.cut(j)
@@ -194,8 +195,8 @@ func (v *validator) cut(j *job) int {
 	return min(j.from+cmp.Or(v.o.Part, defaultPart), len(j.steps))
 }
 
-// batch validates one part of each job in a single TLC process. If TLC reaches no verdict, for
-// example because one piece stops it or the batch is too large, it retries each half separately.
+// batch validates the next steps of each job in a single TLC process. If TLC reaches no verdict, for
+// example because one job makes it fail or the batch is too large, it retries each half separately.
 func (v *validator) batch(ctx context.Context, batch []*job) error {
 	res, err := v.tlc(ctx, batch, "Consumed")
 	if err != nil {
@@ -251,8 +252,9 @@ func (j *job) judged() int {
 	return j.from
 }
 
-// readPrinted parses <<"DONE", piece, state>>, <<"STEP", piece, cursor>> or <<"AT", piece, cursor,
-// state, enabled>>. The cursor counts the steps of the current part.
+// readPrinted parses a tuple that a trace module printed: <<"DONE", job, state>>, <<"STEP", job,
+// cursor>> or <<"AT", job, cursor, state, enabled>>. The cursor counts the job's steps in the
+// current TLC run.
 func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	if v.Shape != tlc.Tuple || len(v.Items) < 3 {
 		return "", nil, 0
@@ -266,7 +268,7 @@ func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	return strings.Trim(v.Items[0].Text, `"`), batch[piece-1], cursor
 }
 
-// stopsAt records the rejected step, counted from 1 in the whole piece.
+// stopsAt records which step TLC rejected, counted from 1 over all steps of the job.
 func (j *job) stopsAt(cursor int) {
 	cursor = min(cursor, len(j.steps))
 	s := j.steps[cursor-1]
@@ -277,8 +279,8 @@ func (j *job) stopsAt(cursor int) {
 	}
 }
 
-// explain runs rejected parts again to find the furthest state that each reaches. The next step is
-// the rejected one. If this run fails, the parts stay rejected without an explanation.
+// explain runs TLC again on the rejected jobs to find the furthest state that each reaches. The
+// next step is the rejected one. If this run fails, the jobs stay rejected without an explanation.
 func (v *validator) explain(ctx context.Context, rejected []*job) error {
 	res, err := v.tlc(ctx, rejected, "Told")
 	if err != nil {
@@ -310,7 +312,7 @@ func (v *validator) explain(ctx context.Context, rejected []*job) error {
 	return nil
 }
 
-// enabledIn returns the sorted actions that an AT tuple lists as enabled.
+// enabledIn returns, sorted, the enabled actions in an <<"AT", …>> tuple that a trace module printed.
 func enabledIn(at tlc.Value) []string {
 	var out []string
 	for _, a := range at.Items[4].Items {

@@ -90,8 +90,8 @@ func TestRejectionInJSON(t *testing.T) {
 	require.NotContains(t, string(text), `"last"`) // nothing was explained before it
 }
 
-// Progress advances part by part, and after an interrupt the reason says how many steps were
-// accepted.
+// Progress is reported after each part of a long trace, and after an interrupt the report says how
+// many steps were accepted.
 func TestInterruptedBetweenParts(t *testing.T) {
 	tool := FindTLC(t)
 	ctx, stop := context.WithCancel(context.Background())

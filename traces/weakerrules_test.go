@@ -12,8 +12,8 @@ import (
 	"purgelab/impl/observe"
 )
 
-// under maps actions of the specification to the operator through which a trace module takes them,
-// where the names differ.
+// under maps an action of the specification to the operator through which a trace module performs
+// it, if their names differ.
 var under = map[observe.Action]string{
 	Boot: "Boot|OpenHome", ProcessCrash: "ProcessCrash|CrashLeaving", PowerLoss: "PowerLoss|PowerLossLeaving",
 	Materialize: "Materialize|Apply", Filtered: "Filtered|Apply", ResetRecord: "ResetRecord|PurgeLocally",

@@ -3,7 +3,7 @@ package broker
 // Allowance names a guarantee that a user can waive. docs/checking.md describes each one.
 type Allowance string
 
-// The allowances.
+// The allowances, each of which waives one guarantee of a broker's contract.
 const (
 	ShortPolls       Allowance = "short-polls"
 	StaleReads       Allowance = "stale-reads"

@@ -40,7 +40,7 @@ func (p *Partition) checkConsumers() {
 	}
 }
 
-// checkContinuation checks where a poll begins.
+// checkContinuation checks that poll i continues where the client's previous poll left off.
 func (p *Partition) checkContinuation(i, previous int32, removals bool) {
 	o := &p.Ops[i]
 	first, before := p.recordOffset(o, 0), offsetOf(o.Before)

@@ -8,7 +8,7 @@ import (
 	"purgelab/model/search"
 )
 
-// Evidence counts what a passing history exercised, along the order that the search found.
+// Evidence counts what a passing history exercised, in the linearization that the search found.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int
@@ -22,8 +22,9 @@ type Evidence struct {
 	Excused map[Allowance][]int32
 }
 
-// Evidence collects the evidence along an order, which may be nil. It counts the replies that are
-// valid only because of one of the given allowances, or of a late purge.
+// Evidence counts what a passing history exercised in the linearization order, which may be nil.
+// That includes the replies that are valid only because of one of the given allowances (waived
+// guarantees), or because a purge took effect after its reply.
 func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
 	var e Evidence
 	for _, m := range p.all {
@@ -69,9 +70,9 @@ func acknowledgedRemoval(o *foreign.Op) bool {
 	return o.Removes() && (granted(o) || o.Outcome == history.Accepted)
 }
 
-// effectWatch finds the purges whose effect a later reply shows. It follows the order from
-// the state before the latest purge, as if that purge had done nothing, until a reply
-// contradicts that or another purge takes effect.
+// effectWatch finds the purges whose effect a later reply shows. It executes the linearization from
+// the state before the latest purge, as if that purge had done nothing, until a reply contradicts
+// that or another purge takes effect.
 type effectWatch struct {
 	*Partition
 	purge   int32

@@ -10,8 +10,8 @@ import (
 	"purgelab/model/search"
 )
 
-// Excerpt says which operations a history may lack. An excerpt begins in whatever state its
-// operations need.
+// Excerpt says which operations may have been left out of a history. Such a partial history may
+// begin in whatever state its operations need.
 type Excerpt string
 
 const (
@@ -23,7 +23,8 @@ const (
 	Sparse Excerpt = "sparse"
 )
 
-// Weaken returns the rules and the operations with which an excerpt is checked.
+// Weaken relaxes the rules and the recorded replies, so that a partial history of kind e is not
+// rejected merely because operations were left out.
 func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 	if e == Whole {
 		return rules, ops
@@ -54,7 +55,7 @@ func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 	return rules, ops
 }
 
-// dropRecords removes from a poll the messages that an excerpt does not append.
+// dropRecords removes from a poll's reply the messages whose appends were left out of the history.
 func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
 	a := &o.Answer
 	if len(a.Records) == 0 {
@@ -81,9 +82,9 @@ func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
 	}
 }
 
-// Support returns a sorted list of operations with those that they need in an excerpt:
-// the appends of the first and the last message of each poll, the deliveries that a queue's
-// consumer settles, and the new incarnations between them.
+// Support returns ops, sorted, with the other operations that a partial history needs to explain
+// them: the appends of the first and the last message of each poll, the deliveries that a queue's
+// consumer acknowledges or returns, and the new incarnations between them.
 func (p *Partition) Support(ops []int32, e Excerpt) []int32 {
 	out := slices.Clone(ops)
 	first, last := p.window(ops)
@@ -108,7 +109,7 @@ func (p *Partition) Support(ops []int32, e Excerpt) []int32 {
 	return slices.DeleteFunc(slices.Compact(out), func(i int32) bool { return i == noOp })
 }
 
-// window returns the first call and the last call or return of some operations.
+// window returns the time that ops cover, from the first call to the last call or return.
 func (p *Partition) window(ops []int32) (first, last int64) {
 	first = search.Forever
 	for _, i := range ops {
@@ -133,8 +134,8 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	}
 }
 
-// Between lists the other operations, such as purges, that may have changed the state between the
-// given ones, and that an excerpt of those would not account for.
+// Between lists the operations outside ops, such as purges, that may have changed the state while
+// ops ran, and whose absence a partial history of kind e does not allow for.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)

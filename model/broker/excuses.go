@@ -8,11 +8,12 @@ import (
 	"purgelab/model/search"
 )
 
-// excuseWatch follows an order and finds the replies that need an allowance.
+// excuseWatch walks a linearization and finds the replies that are valid only because of an
+// allowance (a waived guarantee).
 //
-// The search places a read at the first instant at which it fits, which may be the only
-// instant at which it needs an excuse. A read therefore counts as excused only if the strict
-// contract rejects it in every state that the order has during the read.
+// The search places a read at the first instant at which it is valid, which may be the only instant
+// at which it needs an allowance. A read therefore counts only if the strict contract rejects it in
+// every state between its call and its return.
 type excuseWatch struct {
 	*Partition
 	order      *search.Order
@@ -32,8 +33,8 @@ type excuseWatch struct {
 	counted   map[*message]bool // dropped messages of a queue
 }
 
-// floatingRead is a claim of a reply that has no step of its own, and may hold at any instant
-// between its call and return.
+// floatingRead is an observation in a reply that has no search step of its own, and may be true at
+// any instant between the operation's call and return.
 type floatingRead struct {
 	execution
 	excuse Allowance // that explains it in the first state in which it was tried
@@ -68,8 +69,8 @@ func newExcuseWatch(p *Partition, order *search.Order, allowances []Allowance) *
 	return w
 }
 
-// floating returns the part of an operation that changes nothing, if it has one: a read,
-// or the claim of a consumer's poll that no further message was due.
+// floating returns the read-only part of operation i, if it has one: the whole of a read, or the
+// claim of a consumer's poll that no further message was available.
 func (w *excuseWatch) floating(i int32) (execution, bool) {
 	o := &w.Ops[i]
 	x := execution{Op: o, index: i, part: part{key: w.keys[o.Ask.Key]}}
@@ -87,7 +88,7 @@ func (w *excuseWatch) floating(i int32) (execution, bool) {
 	return x, isShort(o)
 }
 
-// fits reports whether a step fits a state under other rules.
+// fits reports whether the model would accept step x in state s under the given rules.
 func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	defer func(actual Rules) { w.Rules = actual }(w.Rules)
 	w.Rules = rules
@@ -97,7 +98,8 @@ func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	return len(w.model.apply(s, x, nil)) > 0
 }
 
-// excuse returns the allowance that makes a step valid although the strict contract rejects it.
+// excuse returns the allowance (waived guarantee) that makes a step valid although the strict
+// contract rejects it.
 func (w *excuseWatch) excuse(s search.State, x execution) Allowance {
 	for _, a := range w.allowances {
 		if w.fits(w.strict.With(true, a), s, x) {
@@ -118,7 +120,7 @@ func (w *excuseWatch) add(a Allowance, i int32) {
 	}
 }
 
-// step checks whether the next step of the order needs an allowance.
+// step checks whether the next step of the linearization is valid only under a waived guarantee.
 func (w *excuseWatch) step(step int32, before, after search.State) {
 	x := w.execution(step)
 	if x.isInstant() {
@@ -157,13 +159,14 @@ func (w *excuseWatch) latePurges(x execution, before search.State) {
 	}
 }
 
-// sameContents reports whether two logs differ at most in a generation that no reply shows.
+// sameContents reports whether two log states have the same start and end offsets and, if replies
+// show generations, the same generation.
 func sameContents(a, b *logState) bool {
 	return a.end == b.end && a.start == b.start && (a.generation == b.generation || !a.model.tagged)
 }
 
-// stateExcuse finds the allowances whose effects are stored in the state, and which therefore
-// cannot be detected by checking the step under stricter rules.
+// stateExcuse finds an allowance (a waived guarantee) that a step relies on through the state.
+// Checking the step alone under stricter rules would not detect such an allowance.
 func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allowance {
 	switch s := before.(type) {
 	case *logState:
@@ -244,7 +247,7 @@ func (w *excuseWatch) advance(s search.State) {
 	w.open = open
 }
 
-// next moves past a step of the order.
+// next advances the watch past one step of the linearization.
 func (w *excuseWatch) next(step int32, after search.State) {
 	w.taken, w.now = w.taken+1, max(w.now, w.Steps[step].Call)
 	w.advance(after)

@@ -10,7 +10,8 @@ import (
 // knows only Optional steps without a deadline, so the model enforces it: each such instant
 // is a required step, after which the steps that it fences no longer fit.
 
-// fencedState is a state of a history that has fences.
+// fencedState is a model state together with the latest fence that has passed. A fence is a time
+// after which earlier requests of unknown outcome can no longer take effect.
 type fencedState struct {
 	search.State
 	// passed is 1 plus the instant of the latest fence that has taken effect, or 0.
@@ -32,7 +33,7 @@ func (s *fencedState) Bytes() int {
 	return 0
 }
 
-// unfenced returns the state of the model itself.
+// unfenced returns the model's own state, without the fencedState wrapper if s has one.
 func unfenced(s search.State) search.State {
 	if f, ok := s.(*fencedState); ok {
 		return f.State
@@ -40,8 +41,8 @@ func unfenced(s search.State) search.State {
 	return s
 }
 
-// addFences adds a search step for each fence, after which the requests of unknown outcome that
-// it covers can no longer take effect.
+// addFences adds a search step for each fence: a time after which earlier requests of unknown
+// outcome can no longer take effect.
 func (p *Partition) addFences() {
 	added := map[int64]bool{}
 	for _, s := range slices.Clip(p.Steps) {

@@ -7,12 +7,13 @@ import (
 	"purgelab/model/search"
 )
 
-// Limits say which messages a broker may remove without a request. Zero sets no limit.
+// Limits are the retention limits, under which a broker may remove messages without a request. Zero
+// sets no limit.
 //
-// A stream enforces the limits on size before it acknowledges an append (stream_limits.go).
-// Expiry by age, and all retention of a log, runs in the background and may be late by any
-// time. For those, the history gives each message an instant before which it must stay. Each
-// such instant is a step, after which a reply may show that the message is gone.
+// A stream enforces the size limits before it acknowledges an append (stream_limits.go). Expiry by
+// age, and all retention of a log, runs in the background and may be arbitrarily late. For those,
+// the history determines the earliest time at which each message may be removed. Each such time is
+// a search step, after which a reply may show that the message is gone.
 type Limits struct {
 	Messages, Bytes int64
 	// The size of a message is that of its payload, but at least PaddedTo, plus
@@ -47,9 +48,9 @@ func (l *Limits) exceededBy(v volume) bool { return l.reachedBy(v.minus(volume{1
 
 func volumeOf(m *message) volume { return volume{1, m.size} }
 
-// expiries lists the instants from which the oldest messages may be removed, each with the
-// position below which they may. A message without a known position may go with the one
-// before it, and one without an append at any time.
+// expiries lists the times from which retention may remove the oldest messages, each with the
+// position below which it may do so. A message without a known position may expire with its
+// predecessor, and a message without a recorded append may expire at any time.
 func (p *Partition) expiries() (list highWater) {
 	if p.Limits.Aged == nil && (p.Kind != Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
 		return nil
@@ -76,9 +77,9 @@ func (p *Partition) expiries() (list highWater) {
 	return list
 }
 
-// displacements returns, for each placed message of a log, an instant before which the later
-// messages cannot have filled a limit, or Forever. A leader also counts the messages that it
-// has not replicated yet, so an append counts from its call, even if it is lost afterwards.
+// displacements returns, for each message of a log whose position is known, the earliest time at which
+// later messages may have filled a retention limit, or Forever. A leader also counts the messages that
+// it has not replicated yet, so an append counts from its call, even if it is lost afterwards.
 func (p *Partition) displacements() []int64 {
 	due := slices.Repeat([]int64{search.Forever}, len(p.placed))
 	if p.Kind != Log {
@@ -131,8 +132,8 @@ func (p *Partition) addExpiries() {
 	}
 }
 
-// noCause phrases, for an explanation, that nothing accounts for the loss of a message. The
-// message's name follows it.
+// noCause returns the phrase of a violation report that says that no request, and no retention
+// limit, removed a message. object is appended to the phrase.
 func (p *Partition) noCause(object string) string {
 	if p.Limits.isSet() {
 		return "no request or limit removed" + object

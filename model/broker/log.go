@@ -61,7 +61,7 @@ type logState struct {
 	startBy, endBy, purgeBy, settledBy, registerBy int32
 }
 
-// logBounds is the comparable part of a logState.
+// logBounds holds the fields of a logState that can be compared with ==.
 type logBounds struct {
 	generation, start span
 	end               int64
@@ -100,7 +100,7 @@ func (s *logState) Hash(key search.Key) uint64 {
 	return h
 }
 
-// selected returns the element of one consumer's key, or all elements for search.All.
+// selected returns the element of byKey that belongs to one consumer, or all of them for search.All.
 func selected[T any](byKey []T, key search.Key) []T {
 	if key == search.All {
 		return byKey
@@ -178,14 +178,15 @@ func (m *logModel) initialState(end int64) *logState {
 
 func (m *logModel) Initial() []search.State { return m.initial }
 
-// deletes reports whether an operation moves the start.
+// deletes reports whether an operation removes messages by advancing the log's start offset.
 func (m *logModel) deletes(o *foreign.Op) bool {
 	return o.F == foreign.DeleteRecords || o.F == foreign.Purge && !m.Restarts
 }
 
 func deletesAll(o *foreign.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
-// ranged reports whether a poll that was answered gone says which offsets it had read.
+// ranged reports whether a poll that failed with op.Gone (its records were removed before the
+// reply) reports which offsets it had read.
 func (m *logModel) ranged(o *foreign.Op) bool {
 	a := &o.Answer
 	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
@@ -208,8 +209,8 @@ func (m *logModel) informative(o *foreign.Op) bool {
 	return answered(o) && (o.Answer.Position != nil || o.Answer.Found != nil)
 }
 
-// keyOf returns the key of an operation's steps. Sequence numbers link the operations of
-// different consumers, so a history in which they matter has no keys.
+// keyOf returns the search key of an operation: its consumer, or search.Shared. Sequence numbers
+// link the operations of different consumers, so if they matter, every operation is Shared.
 func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	keyed := consumes(o) || o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark || o.F == foreign.DeleteBookmark
 	if !keyed || len(m.sessions.sequenced) > 0 {
@@ -218,8 +219,8 @@ func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	return m.keys[o.Ask.Key]
 }
 
-// classSuffix returns what distinguishes requests of unknown outcome, apart from their arguments.
-// Requests that differ in neither are interchangeable.
+// classSuffix returns what distinguishes a request of unknown outcome from others with the same
+// arguments. The search treats requests with equal arguments and suffixes as interchangeable.
 func (m *logModel) classSuffix(o *foreign.Op) string {
 	if !m.Protocol {
 		return ""

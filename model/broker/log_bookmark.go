@@ -21,7 +21,7 @@ type bookmark struct {
 // absent lies below every bookmark. A commit of next offset 0 is bookmark -1.
 const absent = -2
 
-// The variants of a poll that resumes at a bookmark.
+// The cases that the search tries for a poll that resumes at a consumer's stored offset.
 const (
 	inRange = iota
 	noBookmark
@@ -30,7 +30,8 @@ const (
 	bookmarkCases
 )
 
-// lastRead converts a bookmark as the file records it.
+// lastRead converts a consumer offset from the history file to the last offset read. Some brokers
+// record the next offset to read instead.
 func (m *logModel) lastRead(recorded int64) int64 {
 	if m.NextOffsetCommits {
 		return recorded - 1
@@ -38,7 +39,7 @@ func (m *logModel) lastRead(recorded int64) int64 {
 	return recorded
 }
 
-// describeBookmark prints a bookmark as the file records it.
+// describeBookmark formats a range of consumer offsets in the history file's convention.
 func (m *logModel) describeBookmark(b span) string {
 	if b.hi == absent {
 		return "no bookmark"
@@ -50,7 +51,7 @@ func (m *logModel) describeBookmark(b span) string {
 	return fmt.Sprintf("a bookmark of %s", span{b.lo + shift, b.hi + shift})
 }
 
-// bookmarkIn checks a reply that shows the bookmark.
+// bookmarkIn checks that the consumer's stored offset can lie in the range that a reply shows.
 func (x *logStep) bookmarkIn(shown span) bool {
 	if x.mark.narrow(shown) {
 		return true
@@ -80,8 +81,8 @@ func (x *logStep) bookmarkIn(shown span) bool {
 		x.model.describeBookmark(shown), foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span))
 }
 
-// earlierCommit finds the latest operation that may have set the bookmark before the purge, for
-// an explanation.
+// earlierCommit finds, for a violation report, the latest operation that may have stored the
+// consumer's offset before the purge.
 func (x *logStep) earlierCommit() int32 {
 	found, ops := int32(noOp), x.model.Ops
 	for i := range int32(len(ops)) {
@@ -101,7 +102,7 @@ func (x *logStep) setBookmark(to span) {
 	}
 }
 
-// commit applies an auto-commit, which never lowers the bookmark.
+// commit applies a poll's auto-commit, which never lowers the consumer's stored offset.
 func (x *logStep) commit(last span) {
 	if last.raise(x.mark.span); last != x.mark.span {
 		x.setBookmark(last)
@@ -129,8 +130,8 @@ func (m *logModel) lowering(key string) activity {
 	return a
 }
 
-// queuedUntil bounds the effect of a write that an operation queued before it returned. The
-// queue is first in, first out, so the bound is the earliest acknowledgement of a write that
+// queuedUntil returns the latest time at which a write that o queued before it returned can take
+// effect. The queue is first in, first out, so that is the earliest acknowledgement of a write that
 // was called later, or else the end of the history.
 func (m *logModel) queuedUntil(o *foreign.Op) int64 {
 	if m.writes == nil {
@@ -181,7 +182,8 @@ func (x *logStep) deleteBookmark() bool {
 	return true
 }
 
-// bookmarkOutOfRange narrows the state to the variant belowStart or aboveEnd.
+// bookmarkOutOfRange assumes that the consumer's stored offset is below the log's start or beyond its
+// end, as x.variant selects. It narrows the state accordingly, and reports whether that is possible.
 func (x *logStep) bookmarkOutOfRange() bool {
 	if x.variant == aboveEnd {
 		return x.mark.narrow(atLeast(x.end))
@@ -206,8 +208,8 @@ func (x *logStep) resumesIn(from span) bool {
 	return x.Ask.Reset == op.Earliest && x.startFits(from)
 }
 
-// blindPoll is an auto-commit poll whose records nobody saw. In variant 0 it is answered
-// and reads nothing.
+// blindPoll applies an auto-commit poll whose records the history does not show. Variant 0 is the
+// case in which the poll was answered and read nothing.
 func (x *logStep) blindPoll() bool {
 	if x.variant != 1 {
 		return x.variant == 0 && answered(x.Op)
@@ -249,7 +251,8 @@ func (x *logStep) blindPoll() bool {
 	return true
 }
 
-// lastOf is the offset of the last of at most n messages that a read from an offset returns.
+// lastOf returns the offset of the last message that a read of at most n messages returns, if it
+// starts at offset from.
 func (x *logStep) lastOf(from, n int64) int64 {
 	if !x.model.Holes {
 		return min(from+n, x.end) - 1

@@ -93,9 +93,9 @@ func (m *logModel) neededStart(i int32) span {
 	return span{0, at}
 }
 
-// canWait reports whether an append of unknown outcome, which nobody read, can be postponed past
-// the required step. It can if that step does not need a longer log, directly or through another
-// unknown outcome.
+// canWait reports whether the search can postpone an append of unknown outcome, which no poll read,
+// until after the step required. It can if that step does not need a longer log, either itself or
+// through another request of unknown outcome.
 func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	if m.endMatters || m.compacts() || !m.Steps[optional].Is(search.Forced) {
 		return false

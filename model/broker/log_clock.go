@@ -8,8 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// The dimensions of the search's clock (quantities that never decrease) for a log or a stream,
-// besides timeClock.
+// The indexes of the quantities in a search.Clock, which never decrease, for a log or a stream.
+// timeClock is declared separately.
 const (
 	endClock   = 0
 	startClock = 1
@@ -39,7 +39,7 @@ func (e era) pack(major, minor int64) int64 {
 
 func (e era) session(s op.Session) int64 { return e.pack(int64(s>>32), int64(uint32(s))) }
 
-// logPoint is a log's place in the order of its states.
+// logPoint orders the states of a log by incarnation, generation, end offset and start offset.
 type logPoint struct {
 	era
 	generation, end, start int64
@@ -51,7 +51,7 @@ func (e era) first() logPoint                   { return e.at(0, 0, 0) }
 func (e era) through(generation int64) logPoint { return e.at(generation, infinite, infinite) }
 func (e era) last() logPoint                    { return e.through(anyGeneration) }
 
-// clock returns the state's values of the clock dimensions for the end and the start.
+// clock returns the search.Clock values that stand for the end and start offsets at p.
 func (m *logModel) clock(p logPoint) (end, start int64) {
 	if m.monotone {
 		return p.end, p.start
@@ -70,8 +70,9 @@ func (s *logState) Clock() search.Clock {
 	return c
 }
 
-// between sets the lower and upper clock bounds of a step. A state may leave offsets open until a
-// reply narrows them, so a lower bound is set only for values that every state knows exactly.
+// between tells the search that step s can take effect only between the log states lo and hi. A
+// state may hold a range of offsets until a reply narrows it, so a lower bound is set only for
+// values that every state knows exactly.
 func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 	s.Lo, s.Hi = search.Clock{}, search.Unbounded
 	if !m.monotone && !m.tagged {
@@ -120,7 +121,7 @@ func (m *logModel) shownPosition(i int32) *foreign.Position {
 	return at
 }
 
-// bound sets the clock bounds of a step.
+// bound tells the search between which log states a step can take effect (Step.Lo and Step.Hi).
 func (m *logModel) bound(s *search.Step) {
 	o := &m.Ops[s.Op]
 	if s.Is(search.Optional) && !m.beginsGeneration(o) || m.late(o) && o.F != foreign.Purge {
@@ -163,7 +164,7 @@ func (m *logModel) bound(s *search.Step) {
 	}
 }
 
-// boundRequest sets the bounds within which a request can change the state.
+// boundRequest tells the search between which log states a step's request can change the log.
 func (m *logModel) boundRequest(s *search.Step) {
 	o := &m.Ops[s.Op]
 	e, known := m.eraOf(o.Ask.Incarnation)

@@ -16,7 +16,7 @@ func (p *Partition) compacts() bool { return p.Limits.PerSubject > 0 }
 // hasGaps reports whether adjacent messages may have offsets that are not consecutive.
 func (p *Partition) hasGaps() bool { return p.Holes || p.compacts() }
 
-// superseded lists, the newest first, the entries that exceed the limit of their subject.
+// superseded lists, newest first, the entries that exceed the limit on messages per subject.
 func (p *Partition) superseded(entries []entry) (out []entry) {
 	if !p.compacts() {
 		return nil
@@ -30,7 +30,8 @@ func (p *Partition) superseded(entries []entry) (out []entry) {
 	return out
 }
 
-// readCompacted applies a poll or a list-offsets.
+// readCompacted calls read, which checks a poll or a list-offsets, on the log without the messages
+// that compaction may have removed and that the reply does not show.
 func (x *logStep) readCompacted(read func() bool) bool {
 	if !x.model.compacts() {
 		return read()

@@ -19,20 +19,22 @@ import (
 //	         retries of lost requests, may follow, because that replica's log may hold them.
 //	primary  The incarnation begins with the recorded bounds.
 
-// era counts the phases of a history. Even eras are incarnations that serve clients, and an
-// odd era is the recovery between two of them.
+// era numbers the phases of a history. An even era is an incarnation, in which the partition serves
+// clients. An odd era is the recovery from possible data loss between two incarnations.
 type era uint32
 
 func (e era) recovering() bool { return e%2 == 1 }
 
-// succession is an answered new-incarnation operation.
+// succession is a completed new-incarnation operation: a restart of the partition's log after a
+// majority of replicas may have lost writes.
 type succession struct {
 	*foreign.Op
 	index   int32
 	diverge search.Step
 }
 
-// findIncarnations lists the successions, and finds the incarnation in which the history begins.
+// findIncarnations lists the completed new-incarnation operations, and finds the incarnation in
+// which the history begins.
 func (m *logModel) findIncarnations() {
 	m.born, m.bornBy = 1, noOp
 	for i := range int32(len(m.Ops)) {
@@ -58,7 +60,7 @@ func (m *logModel) findIncarnations() {
 	}
 }
 
-// eraOf returns the era in which an incarnation serves clients.
+// eraOf returns the phase of the history in which incarnation i serves clients.
 func (m *logModel) eraOf(i op.Incarnation) (era, bool) {
 	if len(m.successions) == 0 || i == m.born {
 		return 0, true
@@ -82,8 +84,8 @@ func (s *logState) incarnationBy() int32 {
 	return s.model.successions[s.era/2-1].index
 }
 
-// survives reports whether a position is still valid after the new incarnations since its own. It
-// is if each of them began in the position's generation, above its offset.
+// survives reports whether a position from an earlier incarnation is still valid. It is valid if
+// every later incarnation began in the position's generation and above its offset.
 func (s *logState) survives(at *foreign.Position) bool {
 	if at.Incarnation > s.incarnation() || at.Incarnation < s.model.born && s.model.BeginsEmpty {
 		return false
@@ -114,7 +116,8 @@ func (m *logModel) addSuccessions() {
 	}
 }
 
-// earliestDivergence is the latest call of a change that the new incarnation must keep.
+// earliestDivergence returns the earliest time from which the new incarnation s may lack changes:
+// the latest call of a change that s must keep.
 func (m *logModel) earliestDivergence(s *succession) int64 {
 	first, kept := s.Call, int64(math.MinInt64)
 	for i := range m.Ops {
@@ -182,8 +185,8 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 	return added
 }
 
-// mayBeLost reports whether the next incarnation may lack the step, and notes a step that
-// can then be retried.
+// mayBeLost reports whether the step's effect may be lost when the next incarnation starts. If the
+// client sent the request more than once, it records that the request may take effect again.
 func (x *logStep) mayBeLost() bool {
 	next := &x.model.successions[x.era/2]
 	narrowed := !x.model.concrete && (isRead(x.Op) || refused(x.Op))
@@ -196,7 +199,8 @@ func (x *logStep) mayBeLost() bool {
 	return true
 }
 
-// newIncarnation applies a step of a succession.
+// newIncarnation applies one search step of a new-incarnation operation, which restarts the log
+// after possible data loss.
 func (x *logStep) newIncarnation() bool {
 	a := &x.Answer
 	g := int64(a.Position.Generation)

@@ -47,7 +47,8 @@ func (m *logModel) findPurges() {
 	m.purges = f
 }
 
-// hasIntent reports whether a purge is made idempotent by its intent.
+// hasIntent reports whether a purge carries the generation that the metadata plane assigned to it
+// (its intent), which makes the purge idempotent.
 func (m *logModel) hasIntent(o *foreign.Op) bool {
 	return m.Protocol && m.Restarts && o.F == foreign.Purge && o.Ask.Intent != 0
 }
@@ -88,14 +89,14 @@ func (m *logModel) delay(s *search.Step) {
 	}
 }
 
-// promised reports whether a purge that applies after its reply is bound to succeed. If so, a
-// higher conditional purge must not be settled before it.
+// promised reports whether a purge that was acknowledged before it was applied must succeed. If so,
+// a conditional purge to a higher generation must not be decided before it.
 func (m *logModel) promised(o *foreign.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
 
-// beginsGeneration reports whether a reply shows the generation of a purge, and only the
-// purge's own step can have begun it.
+// beginsGeneration reports whether some reply shows the generation that purge o requests, and only
+// o's own search step can have begun that generation.
 func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 	_, seen := m.purges.firstSeen[int64(o.Ask.Intent)]
 	repeatable := func(s succession) bool {
@@ -105,9 +106,9 @@ func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 		!m.settledApart(o) && !slices.ContainsFunc(m.successions, repeatable) && (!m.rollsBack || granted(o) && !m.late(o))
 }
 
-// settledApart reports whether a conditional purge may have been settled as a mismatch, and
-// answered ok later because a higher purge had overtaken it. That is visible only if a
-// concurrent purge with a lower intent was refused.
+// settledApart reports whether a conditional purge may have failed its condition and still been
+// answered ok later, because a purge to a higher generation had overtaken it. That is visible only
+// if a concurrent purge to a lower generation was refused.
 func (m *logModel) settledApart(o *foreign.Op) bool {
 	if !m.hasIntent(o) || o.Ask.Expected == nil || !granted(o) {
 		return false
@@ -149,8 +150,9 @@ func (m *logModel) addRestart(s search.Step) {
 	m.pushWithRetries(s, part{})
 }
 
-// addIntent adds a step for each incarnation in which a purge may take effect without a
-// reply. An intent takes effect only while it is not settled, so repeats need no count.
+// addIntent adds a search step for each incarnation in which purge i may take effect without a
+// reply. Such a step applies only until the purge's target generation is decided, so the search
+// need not count repeats.
 func (m *logModel) addIntent(i int32) {
 	o := &m.Ops[i]
 	if answered(o) && o.Answer.Code == op.StaleIncarnation {
@@ -173,8 +175,9 @@ func (m *logModel) addIntent(i int32) {
 	}
 }
 
-// generationsAbove lists the generations, besides the next one, that a purge of unknown
-// outcome and without an intent may begin in a complete history.
+// generationsAbove lists the generations above settled+1 that a purge may begin if its outcome is
+// unknown and its request carries no target generation. It applies to histories whose replies have
+// all their fields.
 func (m *logModel) generationsAbove(settled int64) []int64 {
 	first, _ := slices.BinarySearch(m.purges.generations, settled+2)
 	return m.purges.generations[first:]
@@ -223,7 +226,8 @@ func (x *logStep) restart() bool {
 	return true
 }
 
-// refusedIntent checks a purge that was answered mismatch, and settles its intent.
+// refusedIntent checks a conditional purge that was answered op.Mismatch, and marks its target
+// generation as decided.
 func (x *logStep) refusedIntent() bool {
 	g := int64(x.Ask.Intent)
 	if g == 0 {
@@ -238,8 +242,8 @@ func (x *logStep) refusedIntent() bool {
 	return true
 }
 
-// LateErasures counts the acknowledged appends that an order erases with a purge, although
-// every purge called by then had been acknowledged before the append was called.
+// LateErasures counts the acknowledged appends that a purge erases in the given linearization,
+// although every purge called by then had been acknowledged before the append was called.
 func (p *Partition) LateErasures(order *search.Order) (count int) {
 	// latest[n] is the latest time at which step n of the order can take effect.
 	latest := make([]int64, len(order.Taken)+1)

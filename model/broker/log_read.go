@@ -39,7 +39,7 @@ func (x *logStep) hasTimestamp(e entry, shown int64) bool {
 		x.reject(WrongTimestamp, by(e.append, e.stampedBy), "%s has the timestamps %d and %d", e.message, e.stamp, shown)
 }
 
-// gone is an auto-commit poll whose records were removed before its reply was sent.
+// gone checks an auto-commit poll whose records were removed before its reply was sent.
 func (x *logStep) gone() bool {
 	from, n := x.Answer.Position.Offset, int64(*x.Answer.Count)
 	switch short := n < int64(limit(x.Op)); {
@@ -104,7 +104,7 @@ func (x *logStep) lowestEquivalent(offset int64) int64 {
 	return 0
 }
 
-// locate returns the index of the entry of a record, or -1.
+// locate returns the index in the log's entries of the poll's k-th record, or -1.
 func (x *logStep) locate(k int) int {
 	m, at := x.model.of[x.index][k], x.model.recordOffset(x.Op, k)
 	if at == unknown && !m.shared {
@@ -124,7 +124,8 @@ func (x *logStep) locate(k int) int {
 	return -1
 }
 
-// locateRecords checks that the records are adjacent entries, and returns the first index.
+// locateRecords checks that a poll's records are adjacent in the log, and returns the index of the
+// first one's entry.
 func (x *logStep) locateRecords() (first int, ok bool) {
 	for k, m := range x.model.of[x.index] {
 		if !x.inIncarnation(x.Answer.Records[k].At) || !x.inGeneration(x.Answer.Records[k].At) {
@@ -209,7 +210,8 @@ func (x *logStep) highestReadable() int64 {
 	return max(x.end, x.model.written.at(x.Return))
 }
 
-// beginsIn checks that a poll's strategy selects a first offset within the given range.
+// beginsIn checks that the poll's strategy (its rule for where to start) selects an offset in the
+// range from.
 func (x *logStep) beginsIn(from span) bool {
 	switch x.Ask.Strategy {
 	case op.Next:
@@ -235,7 +237,7 @@ func (x *logStep) beginsIn(from span) bool {
 	}
 }
 
-// lastBeginsIn is beginsIn for a poll of the newest messages.
+// lastBeginsIn checks that a poll of the newest messages starts at an offset in the range from.
 func (x *logStep) lastBeginsIn(from span) bool {
 	switch wanted := int64(limit(x.Op)); {
 	case x.Ask.Max == nil || x.model.stale(x.Op):

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// misdirected reports whether a request names another incarnation. The intent of a purge
-// is carried out in any incarnation once it is committed, so only its reply can tell.
+// misdirected reports whether a request targets an incarnation other than the current one. Once the
+// metadata plane has committed a purge, it applies in any incarnation, so such a purge counts as
+// misdirected only if its reply says so.
 func (x *logStep) misdirected() bool {
 	if x.Ask.Incarnation == 0 || x.Ask.Incarnation == x.incarnation() {
 		return false
@@ -17,13 +18,14 @@ func (x *logStep) misdirected() bool {
 	return x.F != foreign.Purge || !x.model.Restarts || x.Answer.Code == op.StaleIncarnation
 }
 
-// malformed reports whether the contract refuses a request for its shape alone.
+// malformed reports whether the contract refuses a request in every state, such as an empty append.
 func (p *Partition) malformed(o *foreign.Op) bool {
 	return o.F == foreign.Append && len(o.Ask.Payloads) == 0 || o.F == foreign.Poll && limit(o) == 0 ||
 		p.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }
 
-// admit applies the checks of docs/contract.md that precede a request's own, and executes it.
+// admit checks a request's incarnation, form and session as docs/contract.md requires, and then
+// executes it.
 func (x *logStep) admit() bool {
 	switch code := x.Answer.Code; {
 	case x.misdirected():
@@ -40,13 +42,14 @@ func (x *logStep) admit() bool {
 // hasBounds reports whether a reply is a refusal that may report the start and the end.
 func hasBounds(o *foreign.Op) bool { return answered(o) && history.HasBounds(o.Answer.Code) }
 
-// boundsHold checks the bounds that a refusal reports.
+// boundsHold checks the start and end offsets that an error reply reports.
 func (x *logStep) boundsHold() bool {
 	a := &x.Answer
 	return x.inIncarnation(a.Position) && x.inGeneration(a.Position) && (a.End == nil || x.endIs(*a.End)) && (a.Start == nil || x.startIn(exactly(*a.Start)))
 }
 
-// refusal checks that the reason for a refusal holds, and any bounds that it reports.
+// refusal checks that the reason for an error reply holds, and checks any start and end offsets in
+// the reply.
 func (x *logStep) refusal() bool {
 	a := &x.Answer
 	// The bounds in the mismatch of a purge are those of a later instant.
@@ -104,7 +107,7 @@ func (x *logStep) refusalHolds() bool {
 	return false
 }
 
-// checkReplies reports the replies of the replica's protocol that are wrong in any state.
+// checkReplies reports the replies of purgelab's own replicas that are wrong in every state.
 func (m *logModel) checkReplies() {
 	removals := m.activityOf(func(o *foreign.Op) bool { return o.Removes() || o.F == foreign.NewIncarnation })
 	for i := range int32(len(m.Ops)) {
@@ -140,7 +143,7 @@ func (m *logModel) wellFormed(o *foreign.Op) bool {
 	return true
 }
 
-// mayBeRepeated reports whether a new incarnation lacks a purge, which is then carried out again.
+// mayBeRepeated reports whether a new incarnation has lost purge o, which is then executed again.
 func (p *Partition) mayBeRepeated(o *foreign.Op) bool {
 	return p.rollsBack && o.F == foreign.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
 		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation

@@ -46,7 +46,7 @@ func (p *Partition) numbered(o *foreign.Op) bool {
 	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
 }
 
-// takesNumber reports whether the contract reads the session and sequence of a request.
+// takesNumber reports whether the session and sequence number apply to this kind of request.
 func (p *Partition) takesNumber(o *foreign.Op) bool {
 	return !isRead(o) && o.F != foreign.Register && o.F != foreign.NewIncarnation && (o.F != foreign.Purge || !p.Restarts)
 }
@@ -65,7 +65,8 @@ func (m *logModel) sequenced(o *foreign.Op) bool {
 	return len(m.sessions.sequenced) > 0 && m.numbered(o) && m.sessions.sequenced[o.Ask.Session]
 }
 
-// resent reports whether a reply may be that of another request with the same number.
+// resent reports whether o's reply may be the cached reply to another request with the same session
+// and sequence number.
 func (m *logModel) resent(o *foreign.Op) bool {
 	return m.sequenced(o) && m.sessions.copies[numberOf(o)] > 1
 }
@@ -108,8 +109,8 @@ func (m *logModel) findSessions() {
 	m.sessions = t
 }
 
-// addRegister adds the step that opens a session. One of unknown outcome matters only if
-// it can evict another session.
+// addRegister adds the search step that opens a client session. A registration of unknown outcome
+// matters only if it can evict another session.
 func (m *logModel) addRegister(s search.Step) {
 	o := &m.Ops[s.Op]
 	switch id := o.Answer.Session; {
@@ -142,7 +143,8 @@ func (x *logStep) register() bool {
 	return true
 }
 
-// inSession executes a request of a kept session at most once.
+// inSession executes a request at most once per sequence number, for a client session that the
+// state tracks.
 func (x *logStep) inSession() bool {
 	id, number, code := x.Ask.Session, sequence(x.Op), x.Answer.Code
 	n := slices.IndexFunc(x.sessions, func(s session) bool { return s.id == id })

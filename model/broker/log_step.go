@@ -99,7 +99,7 @@ func (x *logStep) run() bool {
 	return x.admit() && (x.kept == nil || x.mayBeLost())
 }
 
-// execute applies a request that has passed the checks of admit.
+// execute applies a request whose incarnation, form and session admit has already checked.
 func (x *logStep) execute() bool {
 	switch {
 	case refused(x.Op):
@@ -173,8 +173,8 @@ func (x *logStep) names(at *foreign.Position) bool {
 		x.reject(StaleRead, by(x.incarnationBy()), "position %s was accepted, but it is not valid in incarnation %d", at, x.incarnation()))
 }
 
-// reaches reports whether the log's end is at least the given offset. If holes are allowed, it
-// extends the log as needed.
+// reaches reports whether the log's end is at least the given offset. If the contract allows gaps
+// between offsets, it extends the log as needed.
 func (x *logStep) reaches(offset int64) bool {
 	if x.model.Holes && offset > x.end {
 		x.end, x.endBy = offset, x.index
@@ -182,7 +182,7 @@ func (x *logStep) reaches(offset int64) bool {
 	return offset <= x.end
 }
 
-// endIs checks a reply that shows the end.
+// endIs checks that the log's end can be the offset that a reply shows.
 func (x *logStep) endIs(offset int64) bool {
 	if !x.reaches(offset) {
 		return x.reject(Gap, by(x.endBy, x.purgeBy), "the reply shows offset %d, but the log ends at %d", offset, x.end)
@@ -224,7 +224,7 @@ func (x *logStep) undoable() int64 {
 	return x.unsure
 }
 
-// startIn checks a reply that shows the start.
+// startIn checks that the log's start offset can lie in the range that a reply shows.
 func (x *logStep) startIn(shown span) bool {
 	switch {
 	case x.startFits(shown):
@@ -239,8 +239,8 @@ func (x *logStep) startIn(shown span) bool {
 	return x.missing(x.start.hi)
 }
 
-// startShownBy returns a reply that showed the current start before this operation, or noOp.
-// It serves explanations only.
+// startShownBy returns an earlier operation whose reply showed the current start offset, or noOp.
+// Only violation reports use it.
 func (x *logStep) startShownBy() int32 {
 	if x.violation == nil || x.startBy == noOp {
 		return noOp

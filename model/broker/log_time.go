@@ -10,8 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// stamp converts a timestamp of a reply. Other systems report 0 or -1 for none, but a
-// complete history omits only a timestamp of 0.
+// stamp converts a reply's timestamp to a number, or to unknown. Other brokers report 0 or -1 for
+// none. In a history whose replies have all fields (Rules.Complete), a missing timestamp is 0.
 func (p *Partition) stamp(t *op.Timestamp) int64 {
 	switch {
 	case t != nil && (*t > 0 || p.Complete):
@@ -22,7 +22,7 @@ func (p *Partition) stamp(t *op.Timestamp) int64 {
 	return unknown
 }
 
-// askedTime is the time of a query, or unknown.
+// askedTime returns the timestamp that a lookup by time asks for, or unknown.
 func (p *Partition) askedTime(o *foreign.Op) int64 {
 	if o.Ask.Timestamp == nil {
 		return p.stamp(nil)
@@ -30,8 +30,8 @@ func (p *Partition) askedTime(o *foreign.Op) int64 {
 	return int64(*o.Ask.Timestamp)
 }
 
-// timeFacts summarize what a complete history shows about the timestamps of appends that have no
-// reply.
+// timeFacts summarize what the replies of a history show about the timestamps of unanswered
+// appends, if those replies have all their fields.
 type timeFacts struct {
 	// ends is the highest end that any operation may need in a generation, or in anyGeneration.
 	ends map[int64]int64

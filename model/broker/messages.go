@@ -163,8 +163,8 @@ func (p *Partition) sight(payload op.Payload, timestamp int64) {
 	}
 }
 
-// mayBeCopy reports whether a poll may have read a message that a new incarnation stored
-// anew, from a request that had no reply or was sent again.
+// mayBeCopy reports whether a poll may have read a second copy of m, which a new incarnation stored
+// because the append had no reply or was resent.
 func (p *Partition) mayBeCopy(poll *foreign.Op, m *message) bool {
 	if !p.rollsBack || m.append == noOp {
 		return false
@@ -288,7 +288,7 @@ func (p *Partition) checkAppendOrder() {
 	}
 }
 
-// placedAt returns the index in placed of the message at a position.
+// placedAt returns the index in p.placed, the messages with known positions, of the one at offset at.
 func (p *Partition) placedAt(at int64) (int, bool) {
 	return slices.BinarySearchFunc(p.placed, at, func(m *message, at int64) int { return cmp.Compare(m.at, at) })
 }
@@ -344,8 +344,9 @@ func (p *Partition) base(i int32) int64 {
 	return unknown
 }
 
-// appendStep returns the step of an append to a log or a stream. Appends that nobody read
-// are interchangeable. Where holes are allowed they have no step, unless a purge counts them.
+// appendStep returns the search step of an append to a log or a stream, and whether it is needed.
+// Appends of unknown outcome that no poll read are interchangeable. If offsets may have gaps, they
+// need no step, unless a purge counts them.
 func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {

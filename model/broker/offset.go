@@ -26,7 +26,7 @@ func InRange(at *foreign.Position) bool {
 	return at == nil || -infinite < at.Offset && at.Offset < infinite
 }
 
-// offsetOf maps a position to a number and keeps the order.
+// offsetOf maps a position to a number, so that later positions get higher numbers.
 func offsetOf(at *foreign.Position) int64 {
 	switch {
 	case at == nil:
@@ -83,9 +83,8 @@ func (s span) String() string {
 // manyMessages exceeds the count of any purge.
 const manyMessages = 1 << 32
 
-// initialEnds lists the end offsets that the log may have had when the recording began, the most
-// likely first. Each is an end that an early reply shows, less the messages appended at
-// unrecorded positions.
+// initialEnds lists the end offsets that the log may have had when the recording began, the most likely
+// first. Each is an end that an early reply shows, minus the messages appended at unrecorded positions.
 func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	if p.creation != noOp {
 		return []int64{empty}
@@ -126,8 +125,8 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	return out
 }
 
-// InitialEnd returns the end of the log at the beginning of an order, and whether messages
-// had been appended before.
+// InitialEnd returns the end of the log before the first step of a linearization, and whether
+// messages had been appended before that.
 func (p *Partition) InitialEnd(order *search.Order) (foreign.Position, bool) {
 	switch s := unfenced(order.Initial).(type) {
 	case *logState:

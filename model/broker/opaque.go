@@ -7,11 +7,13 @@ import (
 	"purgelab/model/op"
 )
 
-// The models compare numbers, so Rules.Opaque gives the nth lowest position of a partition
-// the offset n*rankStride. The offsets in between are for messages whose position no reply shows.
+// rankStride spaces the offsets that stand for opaque message IDs (Rules.Opaque), because the
+// models compare numbers: the nth lowest ID of a partition gets the offset n*rankStride. The
+// offsets in between are for messages whose ID no reply shows.
 const rankStride = 1 << 24
 
-// ranked returns a copy of ops in which each position has its offset, and the positions in order.
+// ranked returns a copy of ops in which each opaque position (a message ID) has a numeric offset.
+// It also returns those positions, sorted.
 func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 	var ids []*foreign.Position
 	byText := map[string]*foreign.Position{}
@@ -44,7 +46,8 @@ func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 	return ops, ids
 }
 
-// opaquePosition describes an offset without inventing a position.
+// opaquePosition converts an offset back to the broker's message ID or, if no recorded ID has that
+// offset, to a description such as "somewhere after ID".
 func (p *Partition) opaquePosition(offset int64) foreign.Position {
 	switch n := min(int(offset/rankStride), len(p.ids)); {
 	case n <= 0:
@@ -56,8 +59,8 @@ func (p *Partition) opaquePosition(offset int64) foreign.Position {
 	}
 }
 
-// prepareOpaque lists the requested positions at which no message is known. It also reports
-// a refusal, because no position is out of range.
+// prepareOpaque lists the message IDs that requests name and no known message has. It also reports
+// a refused request as a violation, because no opaque ID is out of range.
 func (m *streamModel) prepareOpaque() {
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
@@ -76,7 +79,7 @@ func (m *streamModel) prepareOpaque() {
 	}
 }
 
-// lowestEnd is the end that the messages before an offset require.
+// lowestEnd returns the lowest end offset of a log that holds all known messages below offset.
 func (p *Partition) lowestEnd(offset int64) int64 {
 	if n, _ := p.placedAt(offset); n > 0 {
 		return p.placed[n-1].at + 1
@@ -84,8 +87,8 @@ func (p *Partition) lowestEnd(offset int64) int64 {
 	return 0
 }
 
-// unrecordedOffset is the offset of a message whose position no reply shows. The variant
-// selects the end, or a vacant position before the next known message.
+// unrecordedOffset chooses an offset for a message whose position no reply shows. x.variant selects
+// the log's end, or a vacant position before the next known message.
 func (x *streamStep) unrecordedOffset() int64 {
 	m := x.model
 	vacant := notBelow(m.vacant, x.end+1)

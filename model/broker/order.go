@@ -9,14 +9,15 @@ import (
 	"purgelab/model/search"
 )
 
-// Entry is a line of a certificate. model.Placed describes the fields.
+// Entry is a line of a certificate, the file that lists a linearization. model.Placed describes the
+// fields.
 type Entry struct {
 	Open  int64
 	Index int32
 	Kind  EntryKind
 }
 
-// EntryKind is the kind of a certificate's entry, with the same values as model.As.
+// EntryKind is the kind of an entry in a linearization, with the same values as model.As.
 type EntryKind uint8
 
 const (
@@ -25,7 +26,8 @@ const (
 	cut
 )
 
-// effective lists the operations that may have taken effect. An Entry indexes it.
+// effective lists the operations that may have taken effect. An Entry refers to an operation by its
+// index in this list.
 func (p *Partition) effective() []int32 {
 	var out []int32
 	for i := range p.Ops {
@@ -134,8 +136,8 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	return &c, omits, nil
 }
 
-// mayOmit reports whether a certificate may lack an operation, as those of earlier
-// releases do.
+// mayOmit reports whether a certificate (a stored linearization) may leave out operation o, as the
+// certificates of earlier releases do.
 func (p *Partition) mayOmit(o *foreign.Op, key search.Key) bool {
 	_, hasBlindPoll := p.model.(*logModel).tracksPeak[key]
 	partial := o.Partial() && !(len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil)

@@ -5,10 +5,10 @@ import (
 	"purgelab/model/search"
 )
 
-// activity is the time during which some of a set of operations may take effect.
+// activity holds the periods in which at least one operation of a set may take effect.
 type activity highWater
 
-// activityOf returns the activity of the operations that a filter selects.
+// activityOf returns the periods in which an operation that selects accepts may take effect.
 func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 	var until int64
 	for _, i := range p.effectiveByCall(func(o *foreign.Op) bool { return !refused(o) && selects(o) }) {
@@ -21,7 +21,7 @@ func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 	return a
 }
 
-// overlaps reports whether one of the operations may take effect during an answered one.
+// overlaps reports whether any operation of a may take effect during the answered operation o.
 func (a activity) overlaps(o *foreign.Op) bool {
 	return len(a) > 0 && highWater(a).at(o.Return) >= o.Call
 }

@@ -56,7 +56,7 @@ type machine interface {
 	canWait(s search.State, optional, required int32) bool
 }
 
-// part says which part of its operation a step is.
+// part says which phase of an operation, or which copy of its request, a search step stands for.
 type part struct {
 	phase phase
 	role  role
@@ -76,7 +76,8 @@ const (
 	expiry // the instant from which a limit lets some messages be removed
 )
 
-// isInstant reports whether a step marks a point in time, and is no part of its operation.
+// isInstant reports whether a search step only marks a point in time, such as a retention deadline,
+// and performs nothing of an operation.
 func (x part) isInstant() bool { return x.phase == fence || x.phase == expiry }
 
 // role distinguishes the original of a request from its resent copies.
@@ -89,7 +90,7 @@ const (
 	intent      // a purge that the metadata plane proposes until it is settled
 )
 
-// New describes the operations of one partition. It does not change them.
+// New prepares the operations of one partition for a search under rules. It does not change ops.
 func New(rules Rules, ops []foreign.Op) *Partition {
 	p := &Partition{Rules: rules, Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
 	if p.Model = p; rules.Opaque {
@@ -135,7 +136,7 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	return p
 }
 
-// checkSupported finds the histories that lack what the limits or a new topic need.
+// checkSupported detects a history that lacks the data needed to check retention limits or a new topic.
 func (p *Partition) checkSupported() {
 	switch {
 	case p.Limits.isSet() && p.any(func(o *foreign.Op) bool { return o.F == foreign.Append && granted(o) && o.Answer.Position == nil }):
@@ -214,7 +215,7 @@ func (p *Partition) Counts() (checked, unknown, replies int) {
 // fast search does not try a purge too early.
 const timeClock = 2
 
-// step returns a step for the whole interval of an operation.
+// step returns a search step for operation i that may take effect from its call to its deadline.
 func (p *Partition) step(i int32) search.Step {
 	s := search.Step{Op: i, Call: p.Ops[i].Call, Return: p.latest(i), Hi: search.Unbounded}
 	if p.deadline(i) == search.Forever {
@@ -223,7 +224,7 @@ func (p *Partition) step(i int32) search.Step {
 	return s
 }
 
-// push adds a step and returns the value for the After of a step that follows it.
+// push adds a search step. It returns the value that another step sets in After to follow this one.
 func (p *Partition) push(s search.Step, x part) int32 {
 	if !p.ordersIntents {
 		s.Hi[timeClock] = s.Return
@@ -238,7 +239,8 @@ func (p *Partition) push(s search.Step, x part) int32 {
 	return int32(len(p.Steps))
 }
 
-// class numbers the Optional steps that have the same description.
+// class returns the same class number for equal descriptions. The search treats steps of unknown
+// outcome in one class as interchangeable.
 func (p *Partition) class(description ...any) int32 {
 	name := fmt.Sprintln(description...)
 	if p.classes[name] == 0 {
@@ -254,8 +256,8 @@ func (p *Partition) report(class Class, decisive int32, others cite, format stri
 	}
 }
 
-// mergeRetries lets one operation stand for all requests with the same sequence number and
-// payloads. It takes effect between the first call and the first acknowledgement.
+// mergeRetries merges all requests with the same sequence number and payloads into one operation,
+// which takes effect between the first call and the first acknowledgement.
 func (p *Partition) mergeRetries() {
 	type number struct {
 		session  op.Session
@@ -327,7 +329,7 @@ func isBlind(o *foreign.Op) bool {
 	return o.F == foreign.Poll && (o.Outcome == history.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
 }
 
-// stale reports whether a replica that is behind may have served a read.
+// stale reports whether a lagging replica may have served the read o.
 func (p *Partition) stale(o *foreign.Op) bool {
 	return p.StaleReads && !o.Settled() && (o.F == foreign.Poll && !consumes(o) || o.F == foreign.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
 }
@@ -358,7 +360,7 @@ func limit(o *foreign.Op) int {
 	return int(*o.Ask.Max)
 }
 
-// effectiveByCall lists, by call, the selected operations that may have taken effect.
+// effectiveByCall lists the selected operations that may have taken effect, sorted by call time.
 func (p *Partition) effectiveByCall(selects func(*foreign.Op) bool) (ops []int32) {
 	for i := range int32(len(p.Ops)) {
 		if o := &p.Ops[i]; o.Outcome != history.NoEffect && selects(o) {
@@ -376,12 +378,12 @@ func (p *Partition) reusesOffsets() bool { return p.rollsBack || p.Restarts && p
 
 func (p *Partition) byCall(a, b int32) int { return cmp.Compare(p.Ops[a].Call, p.Ops[b].Call) }
 
-// grantedPurges lists the purges that succeeded, by call.
+// grantedPurges lists the purges that succeeded, sorted by call time.
 func (p *Partition) grantedPurges() []int32 {
 	return p.effectiveByCall(func(o *foreign.Op) bool { return o.F == foreign.Purge && granted(o) })
 }
 
-// calledAfter returns the end of a list that is sorted by call.
+// calledAfter returns the operations of ops that were called after time. ops must be sorted by call.
 func (p *Partition) calledAfter(ops []int32, time int64) []int32 {
 	return ops[sort.Search(len(ops), func(n int) bool { return p.Ops[ops[n]].Call > time }):]
 }

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// queueModel is a queue whose consumers settle or return each message. Returned messages
-// are delivered before new ones.
+// queueModel is a queue whose consumers ack each message or return (nack) it. Returned messages are
+// delivered before new ones.
 type queueModel struct {
 	*Partition
 	// releases lists the settles and returns of each message.
@@ -79,8 +79,8 @@ func newQueue(p *Partition) *queueModel {
 	return m
 }
 
-// checkPurges reports a message whose first delivery follows a purge that followed its
-// publish. The search would stop earlier, at the first message that overtakes it.
+// checkPurges reports a message that was published before a purge and first delivered after it. The
+// search alone would stop earlier, at the first message that overtakes the purged one.
 func (m *queueModel) checkPurges() {
 	purges, firstBlind := m.grantedPurges(), int64(search.Forever)
 	for i := range m.Ops {
@@ -133,7 +133,8 @@ func (m *queueModel) add(i int32) {
 }
 
 // enqueuedBy returns the time by which a publish or a nack has enqueued its messages, if it ever
-// does. A fence does not bound a nack, because the broker also requeues when a channel closes.
+// does. A fence (a deadline for requests of unknown outcome) does not bound a nack, because the
+// broker also requeues when a channel closes.
 func enqueuedBy(o *foreign.Op) int64 {
 	if o.F == foreign.Append {
 		return min(o.Return, o.Under().Fence)
@@ -150,7 +151,8 @@ func (m *queueModel) addLanding(i, after int32) {
 	}
 }
 
-// deliveryOpen reports whether a return was called during a poll that got its message.
+// deliveryOpen reports whether operation i, a nack, was called while the same consumer's poll that
+// delivered one of its messages was still running.
 func (m *queueModel) deliveryOpen(i int32) bool {
 	o := &m.Ops[i]
 	for _, named := range m.of[i] {
@@ -180,7 +182,7 @@ func (m *queueModel) contested(i int32, named *message) bool {
 }
 
 // releasedBlindly reports whether a consumer acks or nacks a message more often than its recorded
-// polls had delivered it, so that a poll with unrecorded results may have.
+// polls delivered it. A poll with unrecorded results may then have delivered the message.
 func (m *queueModel) releasedBlindly(named *message) bool {
 	return slices.ContainsFunc(m.releases[named], func(i int32) bool {
 		o, held := &m.Ops[i], 0
@@ -201,15 +203,15 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether the delivery of a poll with unrecorded results can be postponed past a
-// step. It only unblocks the queue, so it need not precede any step that fits, except a purge,
-// from which it saves its message.
+// canWait reports whether the search can postpone a delivery by a poll with unrecorded results
+// until after the step required. Such a delivery only unblocks the queue, so it need not precede a
+// step that is already valid. The exception is a purge, which the delivered message would escape.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
 	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
 }
 
-// earliestDelivery is the time before which a poll cannot have got a message: the call of
-// its publish, or the end of an earlier poll, whose client had to return it first.
+// earliestDelivery returns the earliest time at which poll can have received the message got: the
+// call of its publish, or the end of an earlier poll, whose client had to nack it first.
 func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest int64) {
 	if got.append != noOp {
 		earliest = m.Ops[got.append].Call
@@ -222,8 +224,8 @@ func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest 
 	return earliest
 }
 
-// maxBlindDeliveries bounds the steps of a blind poll. One that asks for more may deliver
-// any number of messages.
+// maxBlindDeliveries bounds the search steps of a poll whose results are unrecorded. Such a poll
+// that asks for more may deliver any number of messages.
 const maxBlindDeliveries = 100
 
 // addPoll adds one step for each delivery.

@@ -55,7 +55,8 @@ func (x *queueStep) appendTo(out []search.State) []search.State {
 	return append(out, &next)
 }
 
-// neverPublished is the outcome in which a fenced publish had no effect.
+// neverPublished appends to out the state in which a publish of unknown outcome has passed its
+// deadline without effect, if that is possible.
 func (x queueStep) neverPublished(out []search.State) []search.State {
 	for _, m := range x.model.of[x.index] {
 		if it, inFlight := x.ready.take(m); !inFlight || x.namedLater(it) {
@@ -75,8 +76,8 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// classified prepares a queue item that no later operation mentions. Retention may have removed
-// it, so it is left in flight, where it can only add to the count of a purge.
+// classified adjusts a queue item if no later operation mentions it. Retention may have removed
+// such an item, so it stays in flight (not yet enqueued), where it can only add to a purge's count.
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
@@ -146,7 +147,8 @@ func (x *queueStep) deliver(m *message) bool {
 	return ok
 }
 
-// mayRelease reports whether a settle or a return can refer to a delivery of this poll.
+// mayRelease reports whether operation i, an ack or a nack, can refer to a delivery of the current
+// poll.
 func (x *queueStep) mayRelease(i int32) bool {
 	o := &x.model.Ops[i]
 	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
@@ -195,7 +197,7 @@ func (x *queueStep) worthHiding(p *pool) []item {
 	return out
 }
 
-// release settles or returns messages. A return without a reply leaves its message in
+// release applies an ack or a nack of messages. A nack without a reply leaves its message in
 // flight: the broker may requeue it, or the consumer may still have it.
 func (x *queueStep) release() bool {
 	for k, m := range x.model.of[x.index] {
@@ -223,7 +225,8 @@ func (x *queueStep) release() bool {
 	return true
 }
 
-// namedLater reports whether a later operation needs a message, so that no purge removes it.
+// namedLater reports whether a later operation needs the item's message, in which case no purge can
+// have removed it.
 func (x *queueStep) namedLater(it item) bool {
 	return it.deliveries < len(it.readers) || slices.ContainsFunc(x.model.releases[it.message], func(i int32) bool {
 		o := &x.model.Ops[i]
@@ -233,9 +236,9 @@ func (x *queueStep) namedLater(it item) bool {
 	})
 }
 
-// removable lists the messages in flight that a purge may remove. Nothing names them
-// later, so they differ only in when they would be enqueued and block the queue. A purge
-// that removes n of them therefore removes the first n.
+// removable lists the messages in flight (not yet enqueued) that a purge may remove. No later
+// operation mentions them, so they differ only in when they would be enqueued and block the queue.
+// A purge that removes n of them therefore removes the first n.
 func (x *queueStep) removable(p pool) []item {
 	var out []item
 	for _, it := range p.flying {

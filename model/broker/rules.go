@@ -16,7 +16,7 @@
 // model, which replays the orders found for replicas.
 package broker
 
-// Kind selects a model.
+// Kind selects the model of a broker: a log, a stream or a queue.
 type Kind uint8
 
 const (
@@ -83,8 +83,8 @@ type Rules struct {
 	excerpt Excerpt
 }
 
-// IsReference reports whether the rules are exactly those of the reference model in package
-// model, so that it must accept every order that they accept.
+// IsReference reports whether the rules are exactly those of the reference model in package model.
+// That model must then accept every linearization that these rules accept.
 func (r *Rules) IsReference() bool {
 	waives := r.ShortPolls || r.StaleReads || r.Retention || r.Holes || r.AcceptedPurges || r.UndoneCuts || r.LowWatermarks
 	return r.Complete && !waives && !r.NextOffsetCommits

@@ -43,7 +43,7 @@ type streamState struct {
 	purges  *removal
 }
 
-// streamBounds is the comparable part of a streamState.
+// streamBounds holds the fields of a streamState that can be compared with ==.
 type streamBounds struct {
 	end int64
 	// Positions from oldStart to oldEnd may hold messages from before the recording.
@@ -76,8 +76,8 @@ func (s *streamState) start() int64 {
 	return s.end
 }
 
-// selectLive lists at most n live messages from one position up to another that a filter
-// selects.
+// selectLive lists at most n stored messages between the positions from and to whose subjects match
+// filter.
 func (s *streamState) selectLive(from, to int64, filter string, n int) []entry {
 	first := seek(s.live, from)
 	entries := s.live[first:max(first, seek(s.live, to))]
@@ -168,9 +168,9 @@ func newStream(p *Partition) *streamModel {
 
 func (m *streamModel) Initial() []search.State { return m.initial }
 
-// canWait reports whether a publish of unknown outcome, which nobody read, can be postponed past
-// the required step. It can if that step needs neither a higher sequence nor more messages, and
-// no purge of unknown outcome can remove the message in between.
+// canWait reports whether the search can postpone a publish of unknown outcome, which no poll read,
+// until after the step required. It can if that step needs neither a higher sequence nor more
+// messages, and no purge of unknown outcome can remove the message in between.
 func (m *streamModel) canWait(from search.State, optional, required int32) bool {
 	s, i := from.(*streamState), m.Steps[required].Op
 	o, need := &m.Ops[i], m.neededEnd(i)
@@ -332,7 +332,8 @@ func matches(filter, subject string) bool {
 	return true
 }
 
-// matcher is matches for many subjects. Most filters have no wildcard.
+// matcher returns a function that tests subjects against one NATS filter, as matches does. Most
+// filters have no wildcard.
 func matcher(filter string) func(subject string) bool {
 	literal := filter != "" && !strings.ContainsAny(filter, "*>")
 	return func(subject string) bool { return subject == filter || !literal && matches(filter, subject) }

@@ -65,7 +65,8 @@ func (m *streamModel) requestsOf(key string) *consumerRequests {
 	return c
 }
 
-// calledBy reports whether a request for a message was called up to an instant.
+// calledBy reports whether the first request for message m was called at or before instant. first
+// holds those call times.
 func calledBy(first map[*message]int64, m *message, instant int64) bool {
 	call, ok := first[m]
 	return ok && call <= instant

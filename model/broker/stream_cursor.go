@@ -44,7 +44,7 @@ func notBelow(list []int64, at int64) []int64 {
 	return list[i:]
 }
 
-// change returns the cursor for a step that changes it.
+// change records that the current step modifies the consumer's cursor, and returns that cursor.
 func (x *streamStep) change() *cursor {
 	c := &x.cursor
 	c.by, x.moved = x.index, true
@@ -63,7 +63,7 @@ func (x *streamStep) advance(to int64) {
 	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
 }
 
-// nothingDue checks that the consumer has no message to get before a position.
+// nothingDue checks that no message below the position before is waiting for delivery to the consumer.
 func (x *streamStep) nothingDue(before int64) bool {
 	for _, at := range x.cursor.returned {
 		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].message) != noOp && !x.noneIn(at, at+1, "") {
@@ -155,8 +155,8 @@ func (x *streamStep) redelivered(m *message) bool {
 	return x.reject(Redelivered, by(m.append, x.delivery(x.model.Partition, m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
 }
 
-// blindPoll delivers as many messages as the variant says. The client did not see them, so
-// it did not acknowledge them.
+// blindPoll applies a poll whose results are unrecorded, and delivers x.variant messages. The
+// client did not see them, so it did not acknowledge them.
 func (x *streamStep) blindPoll() {
 	n := limit(x.Op)
 	if x.Ask.Strategy != op.Next {
@@ -198,8 +198,8 @@ func (x *streamStep) acknowledge() {
 	}
 }
 
-// acknowledgeThrough is a cumulative ack. If the history records no positions, the variant
-// selects the message that it means.
+// acknowledgeThrough applies a cumulative ack. If the history records no positions, x.variant
+// selects the last acknowledged message.
 func (x *streamStep) acknowledgeThrough() {
 	if len(x.model.placed) > 0 {
 		x.advance(min(offsetOf(x.Ask.At)+1, x.end))

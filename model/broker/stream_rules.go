@@ -37,7 +37,7 @@ func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 	return noOp
 }
 
-// lastReader returns the poll at whose call a message was still needed.
+// lastReader returns the last poll, by call time, that shows that m was still stored.
 func (p *Partition) lastReader(m *message) int32 {
 	return m.readers[slices.IndexFunc(m.readers, func(i int32) bool { return p.Ops[i].Call == m.needed })]
 }

@@ -90,7 +90,7 @@ func (x *streamStep) latestPurge() int32 {
 	return x.purges.op
 }
 
-// endIs checks a reply that shows the end.
+// endIs checks that the stream's end can be the position that a reply shows.
 func (x *streamStep) endIs(at int64) bool {
 	class := LatestRegressed
 	switch {
@@ -144,7 +144,7 @@ func (x *streamStep) listOffsets() bool {
 	return x.noneIn(0, at, "") && (x.model.Holes || at == x.start() || x.startIsRemoved(at))
 }
 
-// startIsRemoved rejects a reply that shows the start at a message that was removed.
+// startIsRemoved rejects a reply that gives a removed message as the stream's first one.
 func (x *streamStep) startIsRemoved(at int64) bool {
 	if x.violation == nil {
 		return false
@@ -220,7 +220,7 @@ func (x *streamStep) expire(through entry) {
 	}
 }
 
-// remove removes the messages of a filter below a position.
+// remove removes the messages below a position whose subjects match filter.
 func (x *streamStep) remove(below int64, filter string) {
 	n, removed, selects := seek(x.live, below), 0, matcher(filter)
 	for _, e := range x.live[:n] {
@@ -286,7 +286,7 @@ func (x *streamStep) removedBy(m *message, at int64) int32 {
 	return purge
 }
 
-// get is a read that does not begin at a consumer's position.
+// get checks a read that does not begin at a consumer's position, such as a get by sequence.
 func (x *streamStep) get() bool {
 	stale, records := x.model.stale(x.Op), x.model.of[x.index]
 	// A Pulsar reader is a cursor too, so a concurrent truncation moves it past stored messages.
@@ -345,8 +345,8 @@ func keep(o *foreign.Op) int {
 	return int(*o.Ask.Keep)
 }
 
-// sampledEnd is the end that a purge saw between its call and its effect. It lies above
-// every message that was stored before the call. The variant selects one.
+// sampledEnd returns the end of the stream that a purge saw between its call and its effect. That
+// end lies above every message stored before the call. x.variant selects among the possible ends.
 func (x *streamStep) sampledEnd(candidates []entry) int64 {
 	first := len(x.live)
 	for first > 0 && x.model.storedBy(x.live[first-1].message) >= x.Call {
@@ -363,7 +363,7 @@ func (x *streamStep) sampledEnd(candidates []entry) int64 {
 	return survivors[len(survivors)-x.variant].offset
 }
 
-// purge is a JetStream purge or an XTRIM. A sequence or a keep of 0 is not set.
+// purge applies a JetStream purge or a Redis XTRIM. A sequence or keep argument of 0 means unset.
 func (x *streamStep) purge() bool {
 	filter, below := x.Ask.Subject, offsetOf(x.Ask.At)
 	selected := x.selectLive(0, infinite, filter, math.MaxInt)

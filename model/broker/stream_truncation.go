@@ -17,7 +17,8 @@ import (
 // the two ends. So B may as well wait for A. The exception is a subscription that may not exist
 // yet, which a truncation can miss.
 
-// purgeOrder holds, for each key, the steps for which no other waits yet.
+// purgeOrder chains the search steps of concurrent Pulsar purges. For each subscription it holds
+// the steps that no other step must follow yet.
 type purgeOrder struct {
 	last map[search.Key][]int32
 	// exists is an instant by which a reply has shown the subscription.
@@ -38,7 +39,8 @@ func (m *streamModel) findSubscriptions() {
 	}
 }
 
-// pushPurge adds a step of a purge, after the concurrent one that returns last before it.
+// pushPurge adds a search step of a purge. To spare the search equivalent orders, the step must
+// follow the concurrent purge step that returns last before it.
 func (m *streamModel) pushPurge(s search.Step, x part) {
 	if by, ok := m.purgeOrder.exists[s.Key]; !ok || s.Call <= by || s.Is(search.Optional) {
 		m.push(s, x)

@@ -7,8 +7,8 @@ import (
 	"purgelab/linearizability/foreign"
 )
 
-// Blank returns the reason why a partition's replies record too little to show any violation of a
-// purge, or "".
+// Blank explains why a partition's replies record too little to reveal any purge violation. It
+// returns "" if they record enough.
 func (p *Partition) Blank() string {
 	var polls, recordedPolls, reads, recordedReads int
 	for i := range p.Ops {
@@ -41,16 +41,16 @@ func (p *Partition) exists(m *message) bool {
 	return len(m.readers) > 0 || m.recurs || m.append != noOp && granted(&p.Ops[m.append])
 }
 
-// Hollow is an allowance without which the history might show nothing, so that its pass may be
-// meaningless.
+// Hollow names an allowance (a waived guarantee) that excuses so much of a history that a pass may
+// be meaningless.
 type Hollow struct {
 	Allowance Allowance
 	Reason    string
 }
 
-// Hollow lists the allowances that excuse every read that should have returned a message,
-// or every acknowledged purge. Reads by position and consumers' polls count separately, and
-// so do purges and deletions.
+// Hollow lists the allowances (waived guarantees) that may make a pass meaningless, because they
+// excuse every read that should have returned a message, or every acknowledged purge. Reads by
+// position and consumers' polls count separately, and so do purges and deletions.
 func (p *Partition) Hollow(e Evidence) []Hollow {
 	var out []Hollow
 	for _, consumer := range []bool{false, true} {
@@ -83,8 +83,8 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 	return out
 }
 
-// readAcrossPurges reports whether polls returned older messages after at least two
-// acknowledged purges. After one, a healthy replica may simply be behind.
+// readAcrossPurges reports whether at least two acknowledged purges were each followed by a poll
+// that returned a message from before the purge. After only one, a healthy replica may be lagging.
 func (p *Partition) readAcrossPurges(polls []int32) bool {
 	count := 0
 	return p.any(func(purge *foreign.Op) bool {

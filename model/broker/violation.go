@@ -91,7 +91,7 @@ func (v *Violation) Promise() string { return promises[v.Class] }
 // noOp stands for no operation.
 const noOp = -1
 
-// cite lists the operations, besides the decisive one, that show a violation.
+// cite lists the operations that help to show a violation, besides the one whose reply is rejected.
 type cite [4]int32
 
 func by(ops ...int32) cite {
@@ -117,11 +117,10 @@ type execution struct {
 	violation *Violation
 }
 
-// isCopy reports whether the step is another copy of its request, whose reply nobody got.
+// isCopy reports whether the step is an extra execution of its request, whose reply no client got.
 func (x *execution) isCopy() bool { return x.role == retry || x.role == intent }
 
-// reject records the reason why a step does not fit, if an explanation is wanted, and returns
-// false.
+// reject returns false. If an explanation is wanted, it first records why the model rejects the step.
 func (x *execution) reject(class Class, others cite, format string, args ...any) bool {
 	if x.violation != nil && x.violation.Class == "" {
 		*x.violation = newViolation(class, x.index, others, format, args...)

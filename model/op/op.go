@@ -52,7 +52,7 @@ func (p Position) String() string {
 	return fmt.Sprintf("i%d:g%d:%d", p.Incarnation, p.Generation, p.Offset)
 }
 
-// ParsePosition reads what String prints.
+// ParsePosition is the inverse of Position.String.
 func ParsePosition(s string) (Position, error) {
 	var p Position
 	var rest string
@@ -133,7 +133,7 @@ func (k Kind) String() string {
 	return "kind(" + strconv.Itoa(int(k)) + ")"
 }
 
-// ParseKind reads what String prints.
+// ParseKind is the inverse of Kind.String.
 func ParseKind(s string) (Kind, error) {
 	for k := Register; int(k) < len(kindNames); k++ {
 		if kindNames[k] == s {
@@ -175,7 +175,7 @@ var strategyNames = [...]string{"next", "offset", "first", "last", "timestamp"}
 
 func (s Strategy) String() string { return strategyNames[s] }
 
-// ParseStrategy reads what String prints.
+// ParseStrategy is the inverse of Strategy.String.
 func ParseStrategy(s string) (Strategy, error) {
 	for i, n := range strategyNames {
 		if n == s {
@@ -185,8 +185,8 @@ func ParseStrategy(s string) (Strategy, error) {
 	return 0, fmt.Errorf("strategy %q: expected one of %v", s, strategyNames)
 }
 
-// Reset decides what a poll by Next does when the next offset lies below the
-// start because records were deleted.
+// Reset decides what a poll that resumes at a consumer's offset (Next) does when that offset lies
+// below the log's start because records were deleted.
 type Reset uint8
 
 const (
@@ -202,7 +202,7 @@ var resetNames = [...]string{"earliest", "latest", "error"}
 
 func (r Reset) String() string { return resetNames[r] }
 
-// ParseReset reads what String prints.
+// ParseReset is the inverse of Reset.String.
 func ParseReset(s string) (Reset, error) {
 	for i, n := range resetNames {
 		if n == s {
@@ -212,7 +212,7 @@ func ParseReset(s string) (Reset, error) {
 	return 0, fmt.Errorf("reset %q: expected one of %v", s, resetNames)
 }
 
-// Which selects what ListOffsets answers.
+// Which selects the offset that a ListOffsets request asks for.
 type Which uint8
 
 const (
@@ -225,7 +225,7 @@ var whichNames = [...]string{"earliest", "latest", "timestamp"}
 
 func (w Which) String() string { return whichNames[w] }
 
-// ParseWhich reads what String prints.
+// ParseWhich is the inverse of Which.String.
 func ParseWhich(s string) (Which, error) {
 	for i, n := range whichNames {
 		if n == s {
@@ -235,7 +235,8 @@ func ParseWhich(s string) (Which, error) {
 	return 0, fmt.Errorf("offset kind %q: expected one of %v", s, whichNames)
 }
 
-// Losses is a set of the kinds of ops that a new incarnation may have lost.
+// Losses is a set of the kinds of log entries that a partition may have lost when it restarted its
+// log as a new incarnation.
 type Losses uint8
 
 const (
@@ -252,7 +253,7 @@ const (
 
 var lossNames = [...]string{"messages", "bookmarks", "synced"}
 
-// Names lists the set.
+// Names returns the names of the kinds in the set.
 func (l Losses) Names() []string {
 	var out []string
 	for i, n := range lossNames {
@@ -263,7 +264,7 @@ func (l Losses) Names() []string {
 	return out
 }
 
-// ParseLosses reads what Names lists.
+// ParseLosses is the inverse of Losses.Names.
 func ParseLosses(names []string) (Losses, error) {
 	var l Losses
 next:
@@ -402,7 +403,7 @@ func (c Code) String() string {
 	return "code(" + strconv.Itoa(int(c)) + ")"
 }
 
-// ParseCode reads what String prints.
+// ParseCode is the inverse of Code.String.
 func ParseCode(s string) (Code, error) {
 	for i, n := range codeNames {
 		if n == s {

@@ -11,11 +11,11 @@ const (
 	sessionIncarnationBits  = 22
 )
 
-// NewSession returns the session that op n of incarnation i registers; 0 means the first
-// incarnation. Op numbers repeat in another incarnation, but session numbers do not.
+// NewSession returns the ID of the session that log entry n of incarnation i registers; an i of 0
+// means the first incarnation. Entry numbers repeat in another incarnation, but session IDs do not.
 func NewSession(i Incarnation, n Number) Session {
 	return Session((max(i, 1)-1)%(1<<sessionIncarnationBits))<<sessionIncarnationShift | Session(n)
 }
 
-// Op returns the op that registered a session of NewSession.
+// Op returns the number of the log entry that registered s, which must come from NewSession.
 func (s Session) Op() Number { return Number(s % (1 << sessionOpBits)) }

@@ -26,7 +26,8 @@ const (
 	stackBytes   = 640
 )
 
-// diagnose looks for the smallest projection that explains a dead end.
+// diagnose looks for the smallest set of consumers whose steps, with the shared steps, explain why
+// the search is stuck at node n.
 func (a *attempt) diagnose(n *node) {
 	if len(a.suspects) == 0 || !a.viable(n, whole, Shared) {
 		return
@@ -51,8 +52,9 @@ func (a *attempt) diagnose(n *node) {
 	a.culprit = All
 }
 
-// viable reports whether node n can still pass the goal in each suspect projection that is
-// smaller than the current view and includes the consumer that changed.
+// viable reports whether node n can still get past the goal step in each projection (the steps of a
+// few consumers) that is suspected of blocking it. It tests only the projections that are smaller
+// than within and include the consumer changed.
 func (a *attempt) viable(n *node, within view, changed Key) bool {
 	if within.key() != All {
 		return true
@@ -73,8 +75,8 @@ func (a *attempt) promising(n *node, v view, first bool) bool {
 	return a.novelty.admits(n, v) && a.viable(n, v, n.changed)
 }
 
-// explore returns a path from start past the goal, or nil. In a projection the path may
-// end at a node that is known to lead there.
+// explore returns a path from start that gets past the goal step, or nil. If v holds only some
+// consumers, the path may end at a node that is already known to lead past the goal.
 func (a *attempt) explore(start *node, v view) []cursor {
 	var stack []cursor
 	var hashes []uint64

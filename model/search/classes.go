@@ -6,11 +6,11 @@ import (
 	"sort"
 )
 
-// classes groups the Optional steps of a problem.
+// classes groups the Optional steps (those of unknown outcome) that are interchangeable.
 //
-// Steps of one class differ only in their call, and none has a deadline. Any order
-// therefore stays valid when they are exchanged so that the earliest call goes first, and
-// a search needs to know only how many of each class it has used.
+// Steps of one class differ only in their call time, and none has a deadline. Any order therefore
+// stays valid when they are exchanged so that the earliest call goes first, and a search needs to
+// know only how many of each class it has used.
 type classes struct {
 	steps   []Step
 	byCall  []int32         // all Optional steps
@@ -40,19 +40,19 @@ func newClasses(steps []Step, key Key) *classes {
 	return c
 }
 
-// sample returns a step that stands for its class.
+// sample returns one step that represents a class of interchangeable steps.
 func (c *classes) sample(class int32) *Step { return &c.steps[c.members[class][0]] }
 
-// calledIn lists the Optional steps that were called in a closed interval.
+// calledIn lists the steps of unknown outcome that were called between from and to, inclusive.
 func (c *classes) calledIn(from, to int64) []int32 {
 	first := sort.Search(len(c.byCall), func(n int) bool { return c.steps[c.byCall[n]].Call >= from })
 	last := sort.Search(len(c.byCall), func(n int) bool { return c.steps[c.byCall[n]].Call > to })
 	return c.byCall[first:last]
 }
 
-// relevant keeps the classes of Optional steps that belong to a projection and can still fit at
-// the given clock. Dropping the others merges states that differ only in steps that can never be
-// taken.
+// relevant filters used, the classes of the steps of unknown outcome taken so far. It keeps those
+// that belong to view v and can still take effect at the given clock. Dropping the others merges
+// states that differ only in steps that can never be taken.
 func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	irrelevant := func(class int32) bool {
 		s := c.sample(class)

@@ -104,7 +104,8 @@ func (f *fast) extend(n *node) {
 	}
 }
 
-// classesIn lists the Optional steps that a part of an order uses up.
+// classesIn returns the class of each step in taken that has an unknown outcome and can be used
+// only once.
 func (f *fast) classesIn(taken []Taken) multiset {
 	var used multiset
 	for _, t := range taken {

@@ -63,7 +63,8 @@ const (
 	takenBytes = 24
 )
 
-// Sized is a State that may not share its lists with the state before it.
+// Sized is a State that reports the size of its lists, because it might not share their memory with
+// the previous state.
 type Sized interface {
 	// Bytes estimates the size of those lists.
 	Bytes() int

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// DeadEnd is a step that does not fit, and the state in which it was due.
+// DeadEnd is a step that the model rejects, and the state in which the step had to take effect.
 type DeadEnd struct {
 	Step  int32
 	State State
@@ -17,15 +17,16 @@ type DeadEnd struct {
 // the model's description of its steps.
 const NoStep = -1
 
-// locateLevels is the number of repair levels after which Locate accepts a dead end.
+// locateLevels is the number of rounds of ever wider backtracking after which Locate accepts a dead
+// end as final.
 const locateLevels = 3
 
-// Locate finds the first reply that no order explains, in a problem that a checker has
-// refuted. It serves explanations only: the verdict does not depend on it.
+// Locate finds the first reply that no order explains, in a problem that a checker has found not
+// linearizable. Only explanations use it: the verdict does not depend on it.
 //
-// The fast search often stops before that reply, at a correct step that would take the
-// clock past the bound of the wrong one. Locate therefore searches again without the upper
-// bounds of the steps that were still to come.
+// The fast search often stops before that reply, at a correct step that would advance the Clock
+// past the wrong step's upper bound. Locate therefore searches again without the upper bounds of
+// the steps that were still to come.
 func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) DeadEnd {
 	relaxed := &Problem{p.Model, slices.Clone(p.Steps)}
 	for i := range relaxed.Steps {
@@ -54,7 +55,8 @@ func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) Dead
 	return DeadEnd{Step: NoStep}
 }
 
-// deadEnd picks the earliest state in which the first open step was due.
+// deadEnd returns the step at which the search is stuck, with the earliest state in which that step
+// was due and the model rejected it.
 func (f *fast) deadEnd() DeadEnd {
 	tip := f.tip()
 	d := DeadEnd{f.byRank[tip.progress()], tip.state, f.err}

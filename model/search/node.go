@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// node is a state together with the set of steps that led to it. That set is
-// byCall[:called] without the open steps.
+// node is a model state together with the set of steps that led to it. That set is byCall[:called]
+// without the steps in open, which have been called but have not taken effect.
 type node struct {
 	move
 	clock  Clock
@@ -18,7 +18,7 @@ type node struct {
 	open []int32
 }
 
-// progress is the lowest rank that has not taken effect.
+// progress returns the rank (the place in deadline order) of the first step that has not taken effect.
 func (n *node) progress() int32 {
 	if len(n.open) == 0 {
 		return math.MaxInt32
@@ -42,13 +42,13 @@ type graph struct {
 
 func (g *graph) step(rank int32) *Step { return &g.Steps[g.byRank[rank]] }
 
-// waits reports whether the step that must precede x is still open.
+// waits reports whether the step that must precede x has not taken effect yet.
 func (g *graph) waits(n *node, x *Step) bool {
 	return x.After > 0 && slices.Contains(n.open, g.rankOf[x.After-1])
 }
 
-// ceiling returns the highest clock at which all remaining steps except one can still take
-// effect.
+// ceiling returns the highest Clock at which all remaining steps, apart from the one of rank
+// except, can still take effect.
 func (g *graph) ceiling(n *node, except int32) Clock {
 	hi := g.futureHi[n.called]
 	for _, rank := range n.open {
@@ -59,8 +59,9 @@ func (g *graph) ceiling(n *node, except int32) Clock {
 	return hi
 }
 
-// child returns the node after a move that ends with the given rank. It returns nil if
-// the move takes the clock past the bound of a remaining step, which can then never fit.
+// child returns the node that move m leads to from n; rank identifies the move's last step. It
+// returns nil if the move advances the Clock past the upper bound of a remaining step, which could
+// then never take effect.
 func (g *graph) child(n *node, v view, rank int32, m move) *node {
 	clock := m.state.Clock()
 	if clock != n.clock {
@@ -82,7 +83,7 @@ func (g *graph) child(n *node, v view, rank int32, m move) *node {
 	return c
 }
 
-// project returns n without the steps of other keys.
+// project returns n without the steps of the consumers that are not in view v.
 func (g *graph) project(n *node, v view) *node {
 	// No step has the key All, so settle skips the reads that did not fit n.
 	p := &node{clock: n.clock, called: n.called, changed: All, open: make([]int32, 0, len(n.open))}
@@ -96,7 +97,8 @@ func (g *graph) project(n *node, v view) *node {
 	return p
 }
 
-// settle marks the steps that have been called as available, and takes those that need no choice.
+// settle adds the steps that have been called by now to n.open, and applies at once those that need
+// no branching.
 func (g *graph) settle(n *node, v view) {
 	for checked := State(nil); checked != n.state; {
 		checked = n.state
@@ -120,11 +122,12 @@ func (g *graph) settle(n *node, v view) {
 	}
 }
 
-// takeAtOnce takes a read that fits, or a step that commutes, without branching.
+// takeAtOnce applies a step without branching, if it is a read that the model accepts or a step
+// that commutes with the others.
 //
-// Take any valid order from n and move the step to its front. Real time allows that,
-// because the step is open. The step fits there, and by the claim of its flag all other
-// steps still fit. So if n leads to an order, it leads to one that begins with this step.
+// This loses no solution. Take any valid order from n and move the step to its front. Real time
+// allows that, because the step may come next. The model accepts the step there and, as its flag
+// (Observes or Commutes) guarantees, still accepts all other steps.
 func (g *graph) takeAtOnce(n *node, step int32) bool {
 	x := &g.Steps[step]
 	if !x.Is(Observes|g.eager) || !x.Lo.atMost(&n.clock) || g.waits(n, x) {
@@ -150,8 +153,8 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 }
 
 // cursor enumerates the children of a node, in passes over its available steps: first those that
-// can help the step with the earliest deadline, then chains of Optional steps, and last the
-// Barriers that are not yet due.
+// can help the step with the earliest deadline, then sequences of steps of unknown outcome, and
+// last the steps flagged Barrier that are not yet due.
 type cursor struct {
 	*node
 	pass    int
@@ -168,7 +171,8 @@ const (
 	passEarlyBarriers
 )
 
-// nextChild returns nil after the last child. Without a supply it tries no chains.
+// nextChild returns the next child of the cursor's node, or nil after the last. If s is nil, it
+// tries no steps of unknown outcome.
 func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
 	for !g.stopped() {
 		if len(c.pending) > 0 {
@@ -192,7 +196,8 @@ func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
 	return nil
 }
 
-// moves lists the moves of the current pass that end with the cursor's step.
+// moves lists the edges from the cursor's node that end with the cursor's current step and belong
+// to its current pass.
 func (g *graph) moves(c *cursor, v view, s *supply) []move {
 	step := g.byRank[c.rank]
 	x := &g.Steps[step]

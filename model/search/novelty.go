@@ -1,15 +1,15 @@
 package search
 
-// novelty prunes a heuristic (narrow) attempt. With n concurrent writes, up to 2^n nodes share
-// one state and one first deadline. After some of them have failed, another is entered only if it
-// has taken a step that none of them took, or left out one that all of them took. That leaves at
-// most 2n. Pruning can miss an order, so it is never used to prove a violation.
+// novelty prunes a heuristic (narrow) search attempt. With n concurrent writes, up to 2^n nodes
+// share one state and one first deadline. After some of them have failed, another is explored only
+// if it has taken a step that none of them took, or left out one that all of them took. That leaves
+// at most 2n nodes. Pruning can miss an order, so it is never used to prove a violation.
 type novelty map[uint64]openSets
 
-// openSets are the ranks that were open in any, and in all, of the failed nodes.
+// openSets hold the steps that were still pending in any, and in all, of the failed search nodes.
 type openSets struct{ any, all rankSet }
 
-// rankSet holds ranks modulo its size.
+// rankSet is a bit set of step ranks (places in deadline order), taken modulo its number of bits.
 type rankSet [4]uint64
 
 func noveltyKey(n *node, v view) (key uint64, open rankSet) {
@@ -27,7 +27,8 @@ func (s openSets) with(open rankSet) openSets {
 	return s
 }
 
-// admits reports whether a node is novel enough to be explored. A nil novelty admits every node.
+// admits reports whether a node differs enough from the nodes that failed to be worth exploring. A
+// nil novelty admits every node.
 func (f novelty) admits(n *node, v view) bool {
 	if f == nil {
 		return true

@@ -32,17 +32,18 @@ type supply struct {
 	narrow bool
 }
 
-// noQuota lets a search use any number of Optional steps.
+// noQuota lets a search use any number of steps of unknown outcome.
 const noQuota = 1 << 30
 
-// move is one edge of the search: a chain of Optional steps, usually followed by a required step.
+// move is one edge of the search: a sequence of steps of unknown outcome, usually followed by a
+// step that must take effect.
 type move struct {
 	state State
 	used  multiset // classes used since the search began
 	taken []Taken
 }
 
-// site is the point of an order at which chains of Optional steps are tried.
+// site is the point in an order at which the search tries to insert steps of unknown outcome.
 type site struct {
 	state State
 	used  multiset
@@ -51,8 +52,8 @@ type site struct {
 	hi    Clock // the chain must not move the clock above this
 }
 
-// chains lists the moves that consist of at least one Optional step and then x, the
-// shortest first.
+// chains lists the moves that consist of at least one step of unknown outcome followed by step x,
+// the shortest first.
 func (s *supply) chains(at *site, x int32) []move {
 	direct := s.apply(at.state, x, nil)
 	if s.Steps[x].Is(Observes) && slices.Contains(direct, at.state) {
@@ -90,9 +91,9 @@ func (s *supply) chains(at *site, x int32) []move {
 	return moves
 }
 
-// candidates selects the classes of Optional steps that may have to precede step x. Those of
-// another consumer can be postponed, unless x is a Barrier, or they are Timed and the shared
-// state is about to change.
+// candidates selects the classes of Optional steps (those of unknown outcome) that may have to
+// precede step x. Those of another consumer can be postponed, unless x is flagged Barrier, or they
+// are flagged Timed and the state that all consumers share is about to change.
 func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	clock := at.state.Clock()
 	var out []int32
@@ -122,7 +123,8 @@ func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	})
 }
 
-// next returns the next unused step of a class, if it is available.
+// next returns the next unused step in a class of interchangeable steps, if it is available at time
+// now.
 func (s *supply) next(class int32, used multiset, now int64) (int32, bool) {
 	n, members := used.count(class), s.members[class]
 	i := n + int(s.spent[class])
@@ -133,7 +135,7 @@ func (s *supply) next(class int32, used multiset, now int64) (int32, bool) {
 	return members[i], free || s.charged(used) < s.quota
 }
 
-// charged counts the used steps to which the quota applies.
+// charged counts the steps in used that count against the search's quota of steps of unknown outcome.
 func (s *supply) charged(used multiset) int {
 	total := 0
 	for i, class := range used {
@@ -144,7 +146,8 @@ func (s *supply) charged(used multiset) int {
 	return total
 }
 
-// closure lists, breadth first, the chains of the given classes that may precede x.
+// closure lists, breadth first, the sequences of steps of unknown outcome that may precede step x.
+// It draws the steps from the classes in candidates.
 func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	postponer, _ := s.Model.(Postponer)
 	chains := []move{{state: at.state, used: at.used}}
@@ -184,7 +187,7 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	return chains[1:]
 }
 
-// chainID hashes the classes of a chain, regardless of their order.
+// chainID hashes a sequence of steps of unknown outcome by their classes, regardless of their order.
 func (s *supply) chainID(chain []Taken) uint64 {
 	var id uint64
 	for _, t := range chain {
@@ -193,8 +196,8 @@ func (s *supply) chainID(chain []Taken) uint64 {
 	return id
 }
 
-// canWait reports whether the same state is also reached when one Optional step of the chain is
-// moved after the required step, which makes the chain redundant.
+// canWait reports whether a chain (a sequence of steps of unknown outcome before a required step)
+// is redundant, because moving one of its steps after the required step gives the same state.
 func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash uint64) bool {
 	id := s.chainID(chain)
 	for i, t := range slices.Backward(chain) {
@@ -209,14 +212,15 @@ func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash u
 	return false
 }
 
-// frontier records with which sets of Optional steps each state was reached. A state
-// reached with a subset can do everything that it can do with the superset.
+// frontier records, for each state, the sets of steps of unknown outcome that were used to reach
+// it. Reaching a state with a subset leaves every option that the superset leaves.
 type frontier map[uint64][]multiset
 
-// comparisonsPerStep converts subset tests into steps, so that the limits cover them.
+// comparisonsPerStep is the number of subset tests that count as one step towards the search limits.
 const comparisonsPerStep = 32
 
-// covers reports whether the state was reached with a subset of used.
+// covers reports whether the state with this hash was already reached with a subset of the steps in
+// used.
 func (f frontier) covers(m *meter, hash uint64, used multiset) bool {
 	for i, known := range f[hash] {
 		if known.subsetOf(used) {
@@ -229,7 +233,8 @@ func (f frontier) covers(m *meter, hash uint64, used multiset) bool {
 	return false
 }
 
-// add records a state and reports whether it was not covered before.
+// add records that a state was reached with the steps in used. It returns false if the state was
+// already reached with a subset of them.
 func (f frontier) add(m *meter, hash uint64, used multiset) bool {
 	if f.covers(m, hash, used) {
 		return false

@@ -10,10 +10,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Porcupine decides a problem with the porcupine library. Porcupine orders the required
-// steps by their recorded intervals alone, without the reductions of the fast search.
+// Porcupine decides a problem with the porcupine library. Porcupine orders the required steps by
+// their recorded intervals alone, without the reductions of the fast search.
 //
-// The first pass uses Optional steps only where a reply needs them at once. That finds
+// The first pass uses steps of unknown outcome only where a reply needs them at once. That finds
 // most orders cheaply. If it finds none, the second pass tries them everywhere.
 func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 	a := NewAdapter(ctx, p, limits)
@@ -30,9 +30,9 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 	return Result{Err: a.Err(), Steps: a.Steps(), Key: All}
 }
 
-// Adapter presents a problem to porcupine. The input of an operation is the index of its
-// step, as an int32. An Optional step is an instant at its call, at which it becomes
-// available to chains; as an operation without a return it would double the search.
+// Adapter presents a problem to porcupine. The input of an operation is the index of its step, as an
+// int32. A step of unknown outcome becomes an instantaneous operation at its call, after which it may
+// be applied before other steps. As an operation without a return it would double the search.
 type Adapter struct {
 	supply    supply
 	followers map[int32][]int32 // the steps whose After names a step
@@ -113,7 +113,8 @@ func (a *Adapter) States(state any) []State {
 	return out
 }
 
-// step returns nil if the step fits no state of the set.
+// step returns the set of states after a step, or nil if the model rejects the step in every state
+// of from.
 func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 	s := &a.supply
 	x := &s.Steps[step]

@@ -19,9 +19,10 @@ type effort struct {
 	unlimited bool
 }
 
-// efforts lists the attempts of a repair level. An Optional step that is used needlessly may be
-// missing much later, so a longer search without such steps comes before a shorter one with them.
-// Recent steps are tried first, because a timed-out request rarely takes effect late.
+// efforts lists the attempts to get past a dead end at one level of effort. A step of unknown
+// outcome that is used needlessly may be missing much later, so a longer search without such steps
+// comes before a shorter one with them. Recent steps are tried first, because a timed-out request
+// rarely takes effect late.
 func efforts(level int) []effort {
 	d := 8 << (2 * level)
 	if level == 0 {
@@ -102,8 +103,8 @@ func (e effort) within(other effort) bool {
 		(other.speculative || !e.speculative) && (e.narrow || !other.narrow)
 }
 
-// try makes one attempt to get past the dead end, and adopts the path that it finds, unless the
-// attempt is only a probe.
+// try makes one attempt to get past the dead end. Unless e.probe is set, the path that it finds
+// replaces the end of the order.
 func (f *fast) try(e effort) bool {
 	goal := f.tip().progress()
 	kept := sort.Search(len(f.checkpoints), func(i int) bool { return int(f.checkpoints[i].progress()) > int(goal)-e.distance })
@@ -141,7 +142,8 @@ func (f *fast) try(e effort) bool {
 	return true
 }
 
-// findPath explores from a node of the order, or without one from each initial state.
+// findPath searches for a way past the dead end, starting at the node from or, if that is nil, at
+// each initial state.
 func (f *fast) findPath(a *attempt, from *node) (initial State, path []cursor) {
 	if from != nil {
 		path = a.explore(from, whole)
@@ -160,7 +162,7 @@ func (f *fast) findPath(a *attempt, from *node) (initial State, path []cursor) {
 	return nil, nil
 }
 
-// supply selects the Optional steps for an attempt.
+// supply selects the steps of unknown outcome that one attempt to get past a dead end may use.
 func (f *fast) supply(e effort, previous multiset) *supply {
 	s := &supply{meter: f.meter, classes: f.classes, spent: f.spent, previous: previous, quota: e.quota, speculative: e.speculative}
 	s.unlimited, s.narrow = e.unlimited, e.narrow

@@ -79,7 +79,8 @@ func (s *schedule) tighten(steps []Step, dimension int) {
 	}
 }
 
-// contradiction returns the earliest deadline that precedes the call of its step.
+// contradiction finds the earliest deadline that lies before its own step's call, which no order
+// can meet.
 func (s *schedule) contradiction(steps []Step) (deadline int64, found bool) {
 	for _, i := range s.byRank {
 		if s.deadline[i] < steps[i].Call {
@@ -89,7 +90,8 @@ func (s *schedule) contradiction(steps []Step) (deadline int64, found bool) {
 	return 0, false
 }
 
-// deadlineAt returns the deadline of a rank, or of the nearest rank that exists.
+// deadlineAt returns the deadline of the step at place rank in deadline order, or of the nearest
+// step if rank is out of range.
 func (s *schedule) deadlineAt(rank int) int64 {
 	return s.deadline[s.byRank[min(max(rank, 0), len(s.byRank)-1)]]
 }

@@ -27,7 +27,8 @@ type Model interface {
 	Apply(s State, step int32, out []State) []State
 }
 
-// Postponer is a Model that can rule out a chain before the search builds it.
+// Postponer is a Model that can tell the search that a step of unknown outcome need not precede a
+// required step, which spares the search from trying it there.
 type Postponer interface {
 	// CanWait claims that an Optional step that takes effect in s, on the way to a required
 	// step, could as well follow the required step.
@@ -55,7 +56,7 @@ const (
 	All Key = -1
 )
 
-// Covers reports whether the projection onto k includes the steps of another key.
+// Covers reports whether a search that is restricted to key k includes the steps of key other.
 func (k Key) Covers(other Key) bool { return k == All || other == Shared || other == k }
 
 // Clock holds quantities that no step decreases, such as the end and the start of a log.
@@ -90,7 +91,7 @@ type Step struct {
 	Flags Flags
 }
 
-// Flags describe a step.
+// Flags state properties of a step that the search relies on, such as an unknown outcome.
 type Flags uint8
 
 const (
@@ -135,7 +136,7 @@ type Taken struct {
 	Outcome int32
 }
 
-// unchanged is the outcome of a step that is known to leave the state as it is.
+// unchanged is the Taken.Outcome of a step that is known to leave the state as it is.
 const unchanged = -1
 
 // Order is a sequence of steps that the model accepts.

@@ -2,8 +2,8 @@ package search
 
 import "slices"
 
-// view is a projection of a problem: the Shared steps and the steps of a few keys. Unused
-// elements are Shared.
+// view selects a part of a problem: the Shared steps and the steps of a few keys (consumers).
+// Unused elements are Shared.
 type view [3]Key
 
 // whole is the view that holds every step.
@@ -13,7 +13,7 @@ func (v view) covers(key Key) bool {
 	return key == Shared || v[0] == All || key == v[0] || key == v[1] || key == v[2]
 }
 
-// contains reports whether other is a smaller view.
+// contains reports whether other selects a proper subset of the keys of v.
 func (v view) contains(other view) bool {
 	return v != other && !slices.ContainsFunc(other[:], func(key Key) bool { return !v.covers(key) })
 }
@@ -36,7 +36,7 @@ func (v view) key() Key {
 	return v[0]
 }
 
-// maxCombined bounds the keys from which viewsOf forms pairs and triples.
+// maxCombined bounds the number of keys from which viewsOf forms pairs and triples.
 const maxCombined = 8
 
 // viewsOf lists the views of some keys, the smallest first.

@@ -2,14 +2,14 @@ package behaviours
 
 import "regexp"
 
-// contractModule is the bounded model of the contract. Its behaviours are client requests,
-// which need no SIM module.
+// contractModule is the bounded model of the client contract. Its behaviours are client requests,
+// which can be replayed without one of the SIM*.tla modules.
 const contractModule = "MCPartition.tla"
 
 var continues = regexp.MustCompile(`(?m)^\s*Numbering = "continue"$`)
 
-// contractHeader returns the header for the design whose offset numbering a configuration
-// has.
+// contractHeader returns a behaviour header for the TLC configuration cfg: the advance design if
+// offsets continue after a purge, and otherwise the ordered design.
 func contractHeader(cfg []byte) Header {
 	if continues.Match(cfg) {
 		return Header{Design: "advance", Replicas: 3}

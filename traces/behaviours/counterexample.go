@@ -64,7 +64,7 @@ var adapters = map[string]adapter{
 	},
 }
 
-// incarnationAdapters replace those for configurations that start new incarnations.
+// incarnationAdapters are used instead of adapters for configurations that start new incarnations.
 var incarnationAdapters = map[string]adapter{
 	"MCOrderedGroup.tla": {
 		module: "SIMOrderedGroupSuccession.tla", begins: "Succession", led: "LedBegins", shows: "LedForgets",
@@ -87,8 +87,8 @@ var incarnationAdapters = map[string]adapter{
 
 var begins = regexp.MustCompile(`(?m)^\s*Begins = TRUE$`)
 
-// replicaModule wraps a single-replica SIM module. Its view includes the model's counters,
-// such as that of crashes, because they bound the search.
+// replicaModule is the text of a module that wraps a single-replica SIM*.tla module. Its TLC VIEW
+// includes the model's counters, such as that of crashes, because they bound the search.
 const replicaModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 CountedView == <<View, %[2]sView>>
@@ -96,8 +96,8 @@ CountedSpec == %[2]sInit /\ [][%[2]sNext /\ %[3]s]_<<vars, %[2]sView>> /\ %[4]s
 ====
 `
 
-// groupModule wraps a group's SIM module. It also stores the derived state SimShown in a
-// variable, so that TLC prints it.
+// groupModule is the text of a module that wraps a replica group's SIM*.tla module. It also stores
+// the derived state SimShown in a variable, so that TLC prints it.
 const groupModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 VARIABLE shown

@@ -42,7 +42,7 @@ func (g *Graph) begin(number int) *Behaviour {
 	return b
 }
 
-// act returns a with the given resulting state.
+// act returns action a with the graph's state of the given number as its resulting state.
 func (g *Graph) act(a Act, state int) Act {
 	a.State = g.states[state]
 	a.fill()

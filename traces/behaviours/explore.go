@@ -15,9 +15,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// printing wraps a SIM module so that TLC prints its steps. The module defines SimShown,
-// the state to compare, and Taken, which TLC evaluates once for each state that it
-// expands.
+// printing is the text of a module that wraps a SIM*.tla module so that TLC prints its steps. The
+// wrapped module defines SimShown, the state to compare, and Taken, which TLC evaluates once for
+// each state that it expands.
 const printing = `---- MODULE Behaviours ----
 EXTENDS %s
 PrintFrom == PrintT(ToString(<<"FROM", last, SimShown>>))
@@ -35,7 +35,7 @@ func (e *NotDrivableError) Error() string {
 	return fmt.Sprintf("model %s cannot be replayed: its module is %s, not %s", e.Model, e.Module, e.Want)
 }
 
-// modules gives the design and group size of each SIM module.
+// modules gives the design and group size of each SIM*.tla module that generates behaviours.
 var modules = map[string]Header{
 	"SIMOrdered.tla":                 {Design: "ordered"},
 	"SIMTransfer.tla":                {Design: "ordered"},
@@ -117,7 +117,7 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 	return bad
 }
 
-// printed parses a line of PrintFrom or PrintTo.
+// printed parses a line that the TLA+ operator PrintFrom or PrintTo printed.
 func printed(s string) (mark, last, shown string, ok bool) {
 	s, ok = strings.CutPrefix(s, `"<<\"`)
 	if !ok {
@@ -197,7 +197,8 @@ func newAct(last, shown string) (Act, error) {
 	return a, nil
 }
 
-// parameters converts the variable last into an action and its parameters.
+// parameters converts the TLA+ variable last, which records the latest action, into an Act with
+// that action's parameters.
 func parameters(last tlc.Value) Act {
 	a := Act{With: plain(last).(map[string]any)}
 	a.Action = observe.Action(text(a.With["a"]))
@@ -205,7 +206,7 @@ func parameters(last tlc.Value) Act {
 	return a
 }
 
-// fill sets the fields of the trace event from the parameters and the state.
+// fill sets the trace event fields of a from its parameters and its resulting state.
 func (a *Act) fill() {
 	if a.Replica = 1; a.With["r"] != nil {
 		fmt.Sscanf(text(a.With["r"]), "r%d", &a.Replica)

@@ -75,7 +75,7 @@ func (f *flow) distances(source, sink int) bool {
 	return far < unlimited
 }
 
-// push sends at most much flow from v to sink along one shortest path.
+// push sends flow from v to sink along one shortest path. The parameter much limits the amount.
 func (f *flow) push(v, sink, much int) int {
 	if v == sink {
 		return much

@@ -20,7 +20,7 @@ const (
 
 var states = flag.Int("states", 5000, "take models of at most that many states")
 
-// The behaviours that cover each single-replica model are short in total.
+// The behaviours that cover all transitions of a single-replica model have few steps in total.
 func TestCoversAreShort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: one TLC run per model; traces/replay covers one model under -short")

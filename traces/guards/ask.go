@@ -144,9 +144,9 @@ func (a *Asker) detects(ctx context.Context, w *workspace, c *check, g *Guard) (
 	return false, fmt.Errorf("%v: %s: %w", g, c.name, err)
 }
 
-// cachedRun returns the failure of a check under the mutation g, or "" if it passes. A nil
-// g means no mutation. A failure is cached only if the check passes without the mutation,
-// because the fix for a broken check may not change its inputs.
+// cachedRun returns the failure of a check under the mutation g, or "" if it passes. A nil g means
+// no mutation. A failure is cached only if the check passes without the mutation, because repairing
+// a broken check might not change its cache key.
 func (a *Asker) cachedRun(ctx context.Context, w *workspace, c *check, g *Guard) (string, error) {
 	if failure, ok := a.results.Get(c.resultKey(g)); ok {
 		return failure, nil
@@ -168,8 +168,8 @@ func (a *Asker) cachedRun(ctx context.Context, w *workspace, c *check, g *Guard)
 	return failure, a.results.Put(c.resultKey(g), failure)
 }
 
-// detectorKey is the key of the check that last detected a mutation. Unlike a result, it
-// survives a change to the specification.
+// detectorKey returns the cache key that stores which check last detected mutation g. Unlike a
+// cached result, that entry survives a change to the specification.
 func detectorKey(g *Guard) string { return "detector of " + g.String() }
 
 // run applies the mutation to the workspace, runs the check and restores the module.

@@ -19,7 +19,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Kind is the kind of a check.
+// Kind says whether a check runs TLC on a model or compares the specification with something else.
 type Kind string
 
 const (
@@ -53,7 +53,7 @@ type check struct {
 	hash  string          // of all inputs
 }
 
-// prepare computes reads and hash.
+// prepare computes which modules the check reads, and a hash of its inputs.
 func (c *check) prepare(a *Asker, imports map[string][]string) error {
 	c.reads = map[string]bool{}
 	for _, m := range c.modules {
@@ -118,8 +118,9 @@ const (
 	timeoutPerSecond = 40 * time.Second // per second in the manifest
 )
 
-// allChecks returns the cross-checks and the models. Smoke-tier models that must pass come
-// first, then those that must fail, then the rest; within each group, the cheapest first.
+// allChecks returns the cross-checks (comparisons of the specification with traces or Go code) and
+// the TLC models. Smoke-tier models that must pass come first, then those that must fail, then the
+// rest; within each group, the cheapest first.
 func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 	rank := func(m *models.Model) int {
 		switch {

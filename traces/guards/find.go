@@ -20,7 +20,7 @@ var (
 	singleWord = regexp.MustCompile(`^\w+$`)
 )
 
-// A span is a definition; text[from:to] is its body.
+// A span locates a TLA+ definition in a module's text; text[from:to] is its body.
 type span struct {
 	name     string
 	from, to int
@@ -38,7 +38,8 @@ func masked(text string) string {
 	})
 }
 
-// definitions returns the definitions of a masked text, except module instances.
+// definitions returns the definitions in a module's text, except module instances. Comments must
+// already be blanked out.
 func definitions(text string) []span {
 	var out []span
 	at := definition.FindAllStringSubmatchIndex(text, -1)
@@ -82,7 +83,7 @@ func nextStateNames(modules map[string]string) map[string]bool {
 	}
 }
 
-// isStatePredicate reports whether a masked text refers only to the current state.
+// isStatePredicate reports whether TLA+ text without comments refers only to the current state.
 func isStatePredicate(text string, next map[string]bool) bool {
 	return !strings.Contains(text, "'") && !strings.Contains(text, "[]") &&
 		!slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return w == "UNCHANGED" || next[w] })
@@ -152,7 +153,7 @@ func read(imports map[string][]string, name string, seen map[string]bool) {
 	}
 }
 
-// finder looks for the guards of one definition in the masked text of its module.
+// finder looks for the guards of one definition in its module's text, with comments blanked out.
 type finder struct {
 	module, name, text string
 	next               map[string]bool

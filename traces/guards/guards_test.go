@@ -83,8 +83,8 @@ func TestGuards(t *testing.T) {
 	}
 }
 
-// Every listed exception names an existing guard, and the page records a detected mutation
-// for each module.
+// Every mutation that is listed as undetectable names an existing guard, and testdata/mutations.md
+// records a detected mutation for each module.
 func TestListed(t *testing.T) {
 	a, of := asker(t, t.TempDir())
 	for m := range of {
@@ -95,7 +95,8 @@ func TestListed(t *testing.T) {
 	}
 }
 
-// A cross-check replays each SIM module, and workspaces have a directory for its package.
+// For each SIM*.tla module, some check replays its behaviours on the implementation, and the
+// mutation workspace has a directory for that check's package.
 func TestReplays(t *testing.T) {
 	a, _ := asker(t, t.TempDir())
 	for _, c := range a.checks {
@@ -108,7 +109,7 @@ func TestReplays(t *testing.T) {
 	}
 }
 
-// The first check of the contract is the one that reads the fewest other modules.
+// Among the checks that read Contract.tla, the one that reads the fewest other modules runs first.
 func TestTiesThatReadTheLeastComeFirst(t *testing.T) {
 	a, _ := asker(t, t.TempDir())
 	i := slices.IndexFunc(a.checks, func(c check) bool { return c.reads["Contract"] })

@@ -48,7 +48,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// A cross-check whose test does not exist is an error, not a pass.
+// A check that names a Go test that does not exist is an error, not a pass.
 func TestNoSuchTest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the test binary of another package")

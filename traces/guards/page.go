@@ -86,8 +86,8 @@ func (g *Guard) cells() []string {
 	return []string{g.Module, g.Name, "`" + clip(g.Text, 90) + "`", string(g.Change)}
 }
 
-// parseHints maps the cells of each guard on an earlier page, as a Markdown row, to the
-// check that detected its mutation. A hint only decides which check runs first.
+// parseHints reads an earlier mutation report, and maps each guard's Markdown cells to the check
+// that detected its mutation. Such a hint only decides which check runs first.
 func parseHints(page string) map[string]string {
 	hints := map[string]string{}
 	for _, t := range batch.ParseTables(page) {

@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// chunkSize is the number of guards of a module that are tried together. If the cross-checks
-// miss the first chunk, the models take over.
+// chunkSize is the number of a module's guards whose mutations are tried together. If the checks
+// against traces and Go code detect none in the first chunk, the TLC models are tried next.
 const chunkSize = 4
 
 // A tryFunc reports whether a check detects a mutation.
@@ -101,8 +101,8 @@ func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 	return nil
 }
 
-// lastDetector returns the check that last detected the mutation, according to the cache
-// or the page, or nil.
+// lastDetector returns the check that last detected the mutation, according to the cache or the
+// stored mutation report, or nil.
 func (a *Asker) lastDetector(g *Guard) *check {
 	name, ok := a.results.Get(detectorKey(g))
 	if !ok {

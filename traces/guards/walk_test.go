@@ -47,7 +47,7 @@ func toy(t *testing.T, folder string, others map[string]string, words ...failure
 	return a, of["Toy"]
 }
 
-// asked walks the list and returns each check that ran, with its mutation.
+// asked tests the mutations of list and returns each check that ran, with its mutation.
 func asked(t *testing.T, a *Asker, list []Guard, all bool) (out []string) {
 	for i := range a.checks {
 		c := &a.checks[i]
@@ -70,8 +70,8 @@ func asked(t *testing.T, a *Asker, list []Guard, all bool) (out []string) {
 	return out
 }
 
-// Cross-checks run until one detects a mutation, and that one then runs without it. Cached
-// results are not computed again.
+// Checks run until one detects a mutation, and that check then runs on the unmutated specification.
+// Cached results are not computed again.
 func TestWalk(t *testing.T) {
 	folder := t.TempDir()
 	words := []failure{{Tie, "three"}, {Model, "two"}}
@@ -103,7 +103,7 @@ func TestAnswersHold(t *testing.T) {
 	require.NotEmpty(t, asked(t, a, list, false))
 }
 
-// After such a change, the check that last detected a mutation runs first.
+// After the inputs of the checks change, the check that last detected a mutation runs first.
 func TestWhoNoticedIsAskedAgain(t *testing.T) {
 	folder := t.TempDir()
 	a, list := toy(t, folder, nil, failure{Tie, "five"}, failure{Tie, "three"})
@@ -112,13 +112,14 @@ func TestWhoNoticedIsAskedAgain(t *testing.T) {
 	require.Equal(t, []string{"check of three: three", "check of three: nothing"}, asked(t, a, list, false))
 }
 
-// A cross-check runs on a whole chunk before the next one starts.
+// One check runs on a whole chunk of mutations before the next check starts.
 func TestTiesInTurn(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "five"}, failure{Tie, "two"})
 	require.Equal(t, []string{"check of five: one", "check of five: two", "check of five: three", "check of five: four", "check of two: one", "check of two: two", "check of two: nothing"}, asked(t, a, list, false))
 }
 
-// Models run on all guards if the cross-checks miss the first chunk or do not apply.
+// TLC models run on all mutations if the checks against traces and Go code detect none in the first
+// chunk, or do not apply.
 func TestModelsComeLast(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "five"}, failure{Model, "two"})
 	require.Equal(t, []string{"check of five: one", "check of five: two", "check of five: three", "check of five: four", "check of two: one", "check of two: two", "check of two: nothing"}, asked(t, a, list, false))
@@ -145,7 +146,8 @@ func TestRedWithoutAChange(t *testing.T) {
 	require.Zero(t, a.Answer(&list[0]).Asked, "once it is mended it is asked again")
 }
 
-// Without a cache, the page selects the first check but is not trusted as a result.
+// Without a cache, the stored mutation report selects the first check to run, but its results are
+// not trusted.
 func TestPageIsAHint(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "one"}, failure{Model, "five"})
 	a.hints = parseHints("| module | definition | guard | mutation | detected by |\n|---|---|---|---|---|\n" +

@@ -16,7 +16,8 @@ import (
 // A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
 // describes. This file derives them, so that a configuration or --set needs only the switch.
 
-// overridden is the constant that names the switches whose overrides a configuration has.
+// overridden names the TLA+ constant that lists the defect switches for which a configuration
+// overrides operators.
 const overridden = "Overridden"
 
 // rootWithDefects names the generated module that adds the defects to a model's module.
@@ -27,12 +28,12 @@ var (
 	reVariant = regexp.MustCompile(`(?m)^([[:alnum:]]+)_(\w+)(?:\([^)]*\))?\s*==`)
 )
 
-// A variant is the wrong version of an operator that a switch selects.
+// A variant is a deliberately wrong version of a TLA+ operator, which a defect switch selects.
 type variant struct{ module, switchName, operator string }
 
 func (v variant) name() string { return v.switchName + "_" + v.operator }
 
-// variantsOf returns the variants of every design module that root extends.
+// variantsOf returns the deliberately wrong operators of every design module that root extends.
 func variantsOf(dirs []string, root string) ([]variant, error) {
 	files, err := moduleFiles(dirs)
 	if err != nil {
@@ -62,9 +63,9 @@ func variantsOf(dirs []string, root string) ([]variant, error) {
 	return variants, nil
 }
 
-// matchSwitches rewrites a configuration so that it has the overrides of exactly the switches
-// that are on, and returns the modules that define them. If it has them already, it is
-// returned as it is. Overrides that the constant Overridden does not account for are kept.
+// matchSwitches rewrites a TLC configuration so that it overrides operators for exactly the defect
+// switches that are on, and returns the modules that define the overrides. A configuration that already
+// matches is returned unchanged. Overrides that the constant Overridden does not account for are kept.
 func matchSwitches(cfg string, variants []variant) (text string, modules []string) {
 	list := assignments(cfg)
 	values := map[string]string{}

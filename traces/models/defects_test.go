@@ -22,8 +22,8 @@ func overridesIn(cfg string) (lines []string) {
 	return lines
 }
 
-// Each listed configuration has the overrides that its switches alone would give it, so plain
-// TLC checks the same model as purgelab. Each variant is used by some model.
+// Each configuration in the manifest overrides exactly the operators that its defect switches select,
+// so plain TLC checks the same model as purgelab. Each wrong operator is used by some model.
 func TestConfigurationsMatchTheirSwitches(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)
@@ -63,8 +63,8 @@ func TestMatchSwitches(t *testing.T) {
 	}
 }
 
-// A configuration that has only the switch, as in earlier releases, still has the bug, even
-// with a module that does not extend the defects. Plain TLC refuses it.
+// A configuration that sets a defect switch without overriding operators, as in earlier releases,
+// still has the bug, even with a module that does not extend the defects. Plain TLC refuses it.
 func TestSwitchAloneIsEnough(t *testing.T) {
 	tool, dir := findTLC(t), t.TempDir()
 	m := Model{Module: filepath.Join(dir, "Mine.tla"), Cfg: filepath.Join(dir, "mine.cfg"), Expect: "StartMonotone"}

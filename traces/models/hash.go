@@ -26,7 +26,8 @@ func HashModule(h io.Writer, dirs []string, name string) error {
 	return hashModules(h, dirs, name, verbatim)
 }
 
-// reading returns the part of a module's text that is hashed, and the part that names other modules.
+// reading is a function that splits out of a module's text the part to hash, and the part that
+// names other modules.
 type reading func(text string) (hashed, imports string)
 
 func imports(text string) string {
@@ -35,7 +36,7 @@ func imports(text string) string {
 
 func verbatim(text string) (string, string) { return text, imports(text) }
 
-// hashModules is HashModule with another reading.
+// hashModules is like HashModule, but read selects what is hashed and which modules are followed.
 func hashModules(h io.Writer, dirs []string, root string, read reading) error {
 	return walkModules(dirs, root, read, func(name, text string) { fmt.Fprintf(h, "%q %q\n", name, text) })
 }

@@ -60,7 +60,8 @@ type Model struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
-// counted reports whether the model is of the kind that has a state count.
+// counted reports whether the manifest records a state count for this kind of model: an exhaustive
+// check that must pass.
 func (m Model) counted() bool { return m.Mode == "check" && m.Expect == ExpectPass }
 
 // Uncounted returns the model without its recorded state count, so that only its
@@ -143,7 +144,7 @@ func (m Model) check(dir string) error {
 	return nil
 }
 
-// Within reports whether the tier wanted includes a model of the tier own.
+// Within reports whether running the tier named wanted includes a model whose tier is own.
 func Within(own, wanted string) bool {
 	return slices.Index(Tiers, own) <= slices.Index(Tiers, wanted)
 }
@@ -176,7 +177,8 @@ func Select(list []Model, tier string, names []string) ([]Model, error) {
 	return out, nil
 }
 
-// unknownModel suggests a few of the names that contain the given one, or that it contains.
+// unknownModel returns the error for an unknown model name. It suggests a few models whose names
+// contain that name or are contained in it.
 func unknownModel(list []Model, name string) error {
 	var similar []string
 	for _, m := range list {

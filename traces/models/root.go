@@ -29,7 +29,8 @@ func Root() (string, error) {
 	return "", fmt.Errorf("not inside a purgelab checkout: no spec directory in or above %v", starts)
 }
 
-// isSpec recognizes a copy of the specification by its manifest and its contract.
+// isSpec reports whether dir is a copy of the specification, judging by its manifest and its
+// contract module.
 func isSpec(dir string) bool {
 	return isFile(filepath.Join(dir, Manifest)) && isFile(filepath.Join(dir, "Partition.tla"))
 }

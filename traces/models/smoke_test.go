@@ -47,7 +47,8 @@ func TestSmokeTier(t *testing.T) {
 	}
 }
 
-// One real model, which needs modules from every level of the search path.
+// TestRepresentativeModel checks one real model, which needs modules from every level of the search
+// path.
 func TestRepresentativeModel(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)

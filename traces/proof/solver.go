@@ -22,7 +22,8 @@ var (
 	unlimited = attempt{}
 )
 
-// within searches for an example. Instantiation by patterns only distracts from that.
+// within returns an attempt that searches for a counterexample of the given size. It disables Z3's
+// pattern-based quantifier instantiation, which only slows that search.
 func within(size int, small bool) attempt {
 	return attempt{[]string{"rlimit=8000000", "smt.ematching=false"}, &smt.Bounds{Size: size, Small: small}}
 }
@@ -44,8 +45,8 @@ type solver struct {
 	step  *smt.Step
 }
 
-// satisfiable reports whether the step can violate the goal or, if that is nil, occur at all.
-// The example is nil if no search has found one.
+// satisfiable reports whether the step can violate the goal or, if goal is nil, whether the step
+// can occur at all. The example is nil if no search has found one.
 func (s solver) satisfiable(ctx context.Context, goal *smt.Goal) (bool, *smt.Example, error) {
 	attempts := goalAttempts
 	if goal == nil {

@@ -20,14 +20,14 @@ import (
 //	Propose n=2 append 1 c1
 //	Answer r=r2 poll k1 next 3 earliest
 
-// opWords lists the fields of each kind of op, in the order in which they are written. An
-// append with a session ends with the client's name. A store ends with "bare" if the
-// client sends no generation; g is then the generation in which it read the offset.
+// opWords lists the fields of each kind of op, in the order in which an action's text has them. An
+// append with a session ends with the client's name. A store of a consumer offset ends with "bare"
+// if the client sends no generation; g is then the generation in which it read the offset.
 var opWords = map[string][]string{
 	"append": {"n"}, "store": {"key", "o", "g"}, "commit": {"key", "n"}, "delete": {"key"}, "advance": {"o"}, "purge": {"g"}, "other": {},
 }
 
-// readWords is opWords for reads.
+// readWords lists the fields of each kind of read, in the order in which an action's text has them.
 var readWords = map[string][]string{
 	"poll": {"key", "strategy", "max", "reset"}, "get": {"key"}, "list": {"which"},
 }

@@ -30,8 +30,8 @@ func takeListOffsets(d *driver, a *localAct) error {
 	return nil
 }
 
-// takePowerLossAdvance keeps what the specification keeps. Its count s includes removed
-// batches.
+// takePowerLossAdvance simulates a power loss in the advance design, and keeps on the disk what the
+// specification keeps. The action's batch count s includes removed batches.
 func takePowerLossAdvance(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
@@ -81,7 +81,7 @@ type advanceState struct {
 
 type advanceCheckpoint struct{ Applied, Start, End int }
 
-// advanceDisk is what is compared of the disk.
+// advanceDisk holds the disk contents that are compared with Advance.tla.
 type advanceDisk struct {
 	Ckpt      advanceCheckpoint
 	Segs      []batch

@@ -15,7 +15,8 @@ import (
 // and counting its acknowledgement are separate actions. The module does not model applying
 // ops, so replicas apply them as soon as they learn of the commit.
 
-// agreedLog is the additional state of such a group. Some of its methods accept nil.
+// agreedLog is the additional state of a group that replays AgreedLog.tla. Some of its methods
+// accept a nil receiver.
 type agreedLog struct {
 	acks     []ack          // by ID: the latest acknowledgement to the current leader
 	late     []ack          // by ID: the last one from before the replica lost writes
@@ -28,7 +29,7 @@ type agreedLog struct {
 // An ack is a member's acknowledgement of the log up to a raft index.
 type ack struct{ member, op uint64 }
 
-// useAgreedLog switches a started group to AgreedLog.
+// useAgreedLog makes a started group replay the actions of AgreedLog.tla.
 func (g *group) useAgreedLog() {
 	g.agreed = &agreedLog{term: 1}
 	g.agreed.resetAcks(len(g.members))
@@ -94,9 +95,9 @@ func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	}
 }
 
-// write is runConsensus, except under AgreedLog. There it stops before an fsync, which is
-// a separate action, and applies committed ops, because a leader that never does so steps
-// down.
+// write does a replica's pending Raft work. When replaying AgreedLog.tla, it stops before an fsync,
+// which is a separate action there. It then also applies committed ops, because a leader that never
+// does so steps down.
 func (g *group) write(m *member) error {
 	for v := m.Replica.View(); v.Agreeing && !(v.Syncing && g.agreed != nil); v = m.Replica.View() {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Agree}); err != nil {
@@ -116,7 +117,7 @@ func (g *group) report(m *member, wasUp bool, crash observe.Action) {
 	}
 }
 
-// reboot boots a replica, which detects whether it must rejoin.
+// reboot boots a replica, which detects whether it may have lost writes and must rejoin the group.
 func (m *member) reboot() error {
 	err := m.boot()
 	if err == nil {
@@ -310,8 +311,7 @@ func takeStop(g *group, a *groupAct) error {
 
 func takeReturn(g *group, a *groupAct) error { return g.of(a).reboot() }
 
-// takeAdmission delivers all messages, without elections, until a replica is a voter
-// again.
+// takeAdmission delivers all messages, without elections, until a rejoining replica is a voter again.
 func takeAdmission(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {

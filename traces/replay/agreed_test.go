@@ -10,8 +10,8 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Three replicas follow AgreedLog under either policy. They depart from it with a defect
-// in syncing, rejoining or starting an incarnation.
+// Three replicas match AgreedLog.tla under either durability policy. They deviate from it if they
+// have a defect in syncing, rejoining or starting an incarnation.
 func TestAgreedLog(t *testing.T) {
 	skipIfShort(t)
 	for _, c := range []struct {

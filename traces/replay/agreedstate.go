@@ -28,7 +28,8 @@ func valueOf(data []byte) string {
 	return "persisted"
 }
 
-// entries returns the journal entries above the base that the specification also has.
+// entries returns the member's journal entries that the specification also has, which excludes the
+// setup and membership ops.
 func (m *member) entries(d *crashfs.Disk) ([]agreedEntry, error) {
 	jr, err := m.openJournal(d)
 	if err != nil {
@@ -91,8 +92,8 @@ type agreedEntry struct {
 	Term  int    `tla:"t"`
 }
 
-// agreedReplicaView is what is compared of a replica: its journal above the base or, if it is
-// suspect, only the length that it reports.
+// agreedReplicaView holds what is compared of a replica: its journal since the incarnation began
+// or, if the replica may have lost acknowledged writes, only the length that it reports.
 type agreedReplicaView struct {
 	Down, Suspect bool
 	Journal       []agreedEntry
@@ -122,8 +123,8 @@ func (s *agreedState) compare(g *group) *Difference {
 	return differ("", want, got)
 }
 
-// viewReplica fills in both views of a replica. It returns a difference if the replica's journal
-// cannot be read.
+// viewReplica fills in the state of a replica that the specification expects (want) and its actual
+// state (got). It returns a difference if the replica's journal cannot be read.
 func (s *agreedState) viewReplica(m *member, want, got *agreedReplicaView) *Difference {
 	g, name := m.g, m.name()
 	suspect := s.Suspect[name] != notSuspect

@@ -42,8 +42,8 @@ func differ[T any](path string, want, got T) *Difference {
 	return d
 }
 
-// differValues is differ with a relative path. The invalid Value stands for a missing field or
-// element.
+// differValues is like differ, but the returned path is relative to the two values. The invalid
+// Value stands for a missing field or element.
 func differValues(want, got reflect.Value) *Difference {
 	want, got = indirect(want), indirect(got)
 	switch kind := want.Kind(); {

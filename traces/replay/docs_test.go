@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata/actions.md")
 
-// testdata/actions.md lists the tables that the drivers execute.
+// testdata/actions.md matches the tables that say how replay performs each action.
 func TestDocumentedTables(t *testing.T) {
 	const file = "testdata/actions.md"
 	text := "# How each action is replayed\n\nGenerated from table.go by `go test ./traces/replay -run TestDocumentedTables -update`.\n"
@@ -53,7 +53,7 @@ func markdown(rows []Row) string {
 	return strings.ReplaceAll(out, "|  |", "| |")
 }
 
-// replayed maps each replayed module to its table.
+// replayed maps each replayed TLA+ module to the table that says how its actions are performed.
 var replayed = map[string][]Row{
 	"Ordered": orderedRows, "Transfer": orderedRows, "Advance": advanceRows, "ResetRecord": resetRows, "TransferReset": resetRows,
 	"OrderedGroup": plain(logGroupRows), "TransferGroup": plain(transferGroupRows), "ResetRecordGroup": plain(resetGroupRows), "TransferResetGroup": plain(transferResetRows),
@@ -79,7 +79,7 @@ var untakenActions = []struct{ module, action, why string }{
 
 var header = regexp.MustCompile(`(?m)^\(\* ACTION (\w+)`)
 
-// Every action of the specification is in a table, or is exempt for a stated reason.
+// Every action of the specification is in a replay table, or is exempt for a stated reason.
 func TestEveryActionHasItsPlace(t *testing.T) {
 	files, err := filepath.Glob(specDir + "/*.tla")
 	require.NoError(t, err)

@@ -61,9 +61,9 @@ var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTra
 // NeedsLeader reports whether checking the action requires the leader's events.
 func NeedsLeader(a *behaviours.Act) bool { return slices.Contains(withLeader, a.Action) }
 
-// Take performs an action. For PowerLoss, With["keep"] has the format of Left. If the
-// error satisfies Stopped, the replica stopped by itself and has been crashed. Any other
-// error except ErrNotTaken is a failure of the driver.
+// Take performs an action. For PowerLoss, With["keep"] names the unsynced changes that survive, in
+// the format that Left returns. If the error satisfies Stopped, the replica stopped by itself and
+// has been crashed. Any other error except ErrNotTaken is a failure of the driver.
 func (v *Drive) Take(action *behaviours.Act) error {
 	a, _ := parseLocalAct(action) // a scenario may give any value to a parameter that the action does not use
 	d := v.d
@@ -130,8 +130,8 @@ func Stopped(err error) bool {
 	return errors.As(err, &end)
 }
 
-// endOf returns the crash that follows a replica's error. After a failed fsync the page
-// cache cannot be trusted, so that is a power loss. Corruption persists either way.
+// endOf returns the kind of crash to simulate after a replica stops with err. After a failed fsync
+// the page cache cannot be trusted, so that is a power loss. Corruption persists either way.
 func endOf(err error) observe.Action {
 	if errors.Is(err, corrupt.ErrCorrupt) {
 		return "ProcessCrash"
@@ -175,7 +175,7 @@ func (v *Drive) Left() string {
 	}
 }
 
-// parseKept parses the result of Left.
+// parseKept parses a list of the disk changes that survive a power loss, as Drive.Left formats it.
 func parseKept(text string) func(crashfs.Change) bool {
 	return func(c crashfs.Change) bool {
 		return text == "all" || slices.Contains(strings.Split(text, ","), nameOf(c))
@@ -238,8 +238,8 @@ func (v *Drive) Rest() error {
 
 const patience = 15
 
-// Follow replays b and also returns its actions as text that does not depend on the
-// states, so that a Drive can perform them with any defect or none.
+// Follow replays b and also returns its actions as self-contained text, which a Drive can perform
+// with any defect or none.
 func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	diff, err = follow(b, defects, func(d *driver, a *behaviours.Act) {
 		if a.Action == "Init" {

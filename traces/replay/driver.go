@@ -117,7 +117,7 @@ func (d *driver) config(disk *crashfs.Disk) replica.Config {
 
 func (d *driver) processCrash() { d.crash(host.ProcessCrash()) }
 
-// crash crashes the machine at the point that the last action had reached.
+// crash crashes the replica's machine at the point that the last action had reached.
 func (d *driver) crash(f host.Failure) {
 	if d.image != nil {
 		d.Disk = d.image
@@ -175,7 +175,7 @@ func (d *driver) step(in replica.Input) error {
 	return err
 }
 
-// work runs one step of a job and reports whether it emitted the action.
+// work runs one step of the replica's job j, and reports whether the replica emitted action.
 func (d *driver) work(j replica.Job, action observe.Action) (bool, error) {
 	seen := len(d.events)
 	if err := d.step(replica.Input{Work: true, Job: j}); err != nil {
@@ -189,7 +189,7 @@ func (d *driver) work(j replica.Job, action observe.Action) (bool, error) {
 	return false, nil
 }
 
-// until runs a job until it emits the action.
+// until runs the replica's job j until the replica emits action.
 func (d *driver) until(j replica.Job, action observe.Action) error {
 	const most = 32 // more than any job needs
 	for range most {

@@ -18,7 +18,7 @@ const markSize = 32 // the size of a bookmark file's header, and of each version
 func segmentsIn(dataDir string) string  { return dataDir + "/segments" }
 func bookmarksIn(dataDir string) string { return dataDir + "/bookmarks/consumer" }
 
-// flatLayout is the contents of one disk image.
+// flatLayout is the parsed contents of a disk in the layout of package engine/flat.
 type flatLayout struct {
 	resetRecords
 	dataDir string // the data directory
@@ -26,7 +26,8 @@ type flatLayout struct {
 	marks   map[string][]bookmark // the versions of each bookmark, oldest first
 }
 
-// resetRecords are the three records of the layout.
+// resetRecords are the three records that track a purge on the disk in the reset-record design: the
+// checkpoint, the reset record and the last completed generation.
 type resetRecords struct {
 	Ckpt  flatCheckpoint
 	Reset resetRecord
@@ -43,11 +44,12 @@ type resetRecord struct {
 	Floor      int
 }
 
-// resetting reports whether a reset has begun and is not recorded yet. Bookmarks are then
-// irrelevant, because the replica serves nothing until they are removed.
+// resetting reports whether a purge has begun and its reset record is not written yet. Consumer
+// offsets are then irrelevant, because the replica serves nothing until they are removed.
 func (r resetRecords) resetting() bool { return r.Ckpt.Resetting > r.Reset.Generation }
 
-// cleaning reports whether a reset is recorded and its bookmark cleanup is not.
+// cleaning reports whether a purge has written its reset record but has not yet recorded the
+// removal of the consumer offsets.
 func (r resetRecords) cleaning() bool { return r.Reset.Generation > r.Done }
 
 func (p location) readFlat(disk *crashfs.Disk) (*flatLayout, error) {

@@ -15,9 +15,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A group takes several replicas through a behaviour. It delays, truncates and drops their
-// Raft messages, so that each follower has exactly the log that the behaviour needs and the
-// leader sees exactly the acknowledgements.
+// A group takes several replicas through a behaviour. It delays, truncates and drops their Raft
+// messages, so that each follower has exactly the log, and the leader sees exactly the
+// acknowledgements, that the behaviour needs.
 type group struct {
 	*host.Group[*replica.Replica] // its Queue holds the Raft messages
 	cluster                       *host.Cluster[*replica.Replica]
@@ -161,7 +161,8 @@ func (m *member) crash(f host.Failure) observe.Action {
 	return m.g.cluster.Crash(m.ID, f)
 }
 
-// open opens the replica in the group's incarnation. It may still lack its base.
+// open opens the replica in the group's current incarnation. The replica may not yet have copied
+// the log from which that incarnation continues.
 func (m *member) open() error {
 	if m.missed != nil {
 		if err := m.reportsLate(); err != nil {
@@ -258,7 +259,7 @@ func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 const rounds = 150
 
 // replicate makes the leader send a follower exactly the ops up to n. The leader sees
-// acknowledgements only up to op heard.
+// acknowledgements only up to the op number given as heard.
 func (g *group) replicate(to, n, heard int) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
@@ -360,7 +361,7 @@ func (g *group) elect(id int) error {
 	return g.electBy(id, slices.DeleteFunc(g.followers(), func(x int) bool { return x == id }))
 }
 
-// electBy is elect with the given voters.
+// electBy makes replica id the leader, with the votes of the given voters.
 func (g *group) electBy(id int, voters []int) error {
 	was := g.lead
 	m := g.members[id]
@@ -441,8 +442,8 @@ func (m *member) applyTo(n int) error {
 	return nil
 }
 
-// emitted reports whether the replica emitted an action since the last call, for op n
-// unless n is 0.
+// emitted reports whether the replica has emitted action a since the last call. If n is not 0, the
+// event must be for op n.
 func (m *member) emitted(a observe.Action, n int) bool {
 	defer func() { m.seen = m.seen[:0] }()
 	return slices.ContainsFunc(m.seen, func(e observe.Event) bool { return e.Action == a && (n == 0 || e.Op == m.g.implOp(n)) })

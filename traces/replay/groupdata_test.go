@@ -65,7 +65,7 @@ func bookmarkIn(f map[string]any) map[string]any {
 
 func hasBookmark(f map[string]any) bool { return bookmarkIn(f) != nil }
 
-// misplaced requires that a wrong expected bookmark is reported.
+// misplaced checks that replay reports a difference if a behaviour expects a wrong consumer offset.
 func misplaced(t *testing.T, list []*behaviours.Behaviour) {
 	for _, b := range list {
 		for i := range b.Acts {

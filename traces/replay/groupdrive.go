@@ -41,7 +41,8 @@ type stopped struct {
 func (s *stopped) Error() string { return s.err.Error() }
 func (s *stopped) Unwrap() error { return s.err }
 
-// GroupDrive is the counterpart of Drive for a group.
+// GroupDrive takes a group of replicas through actions without comparing states, as Drive does for
+// one replica.
 type GroupDrive struct {
 	g      *group
 	table  *Group
@@ -69,7 +70,7 @@ func NewGroupDrive(n int, design replica.Design, policy replica.Policy, defects 
 	return v, nil
 }
 
-// Agree switches to the actions of the module AgreedLog.
+// Agree makes the drive perform the actions of AgreedLog.tla from now on.
 func (v *GroupDrive) Agree() {
 	v.table = &Groups[slices.IndexFunc(Groups, func(t Group) bool { return t.Name == agreedName })]
 	v.g.useAgreedLog()
@@ -87,8 +88,8 @@ func (v *GroupDrive) Member(id int) *replica.Replica { return v.g.members[id].Re
 // Leader returns the leader's ID, or 0.
 func (v *GroupDrive) Leader() int { return v.g.lead }
 
-// Incarnation returns the current incarnation and the last op before it, numbered as by
-// Op.
+// Incarnation returns the current incarnation and the last op before it, in the specification's
+// numbering.
 func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
 	return v.g.incarnation, v.g.specOp(v.g.basis)
 }
@@ -130,8 +131,7 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 	return v.handleError(err)
 }
 
-// handleError crashes a replica that stopped by itself, and otherwise returns
-// outcome(err).
+// handleError crashes a replica that stopped by itself. It converts any other error with outcome.
 func (v *GroupDrive) handleError(err error) error {
 	var end *stopped
 	if errors.As(err, &end) {
@@ -171,7 +171,8 @@ func (v *GroupDrive) answer(a *groupAct) error {
 	return nil
 }
 
-// FollowGroup is the counterpart of Follow for a group.
+// FollowGroup replays a behaviour of a group and also returns its actions as text, as Follow does
+// for one replica.
 func FollowGroup(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	if diff, err = Replay(b, defects); err != nil {
 		return nil, nil, err

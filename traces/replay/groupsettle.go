@@ -42,10 +42,9 @@ func (v *GroupDrive) tick() error {
 // restTicks is long enough for an election and for retries of failed disk calls.
 const restTicks = 20 * host.ElectionTicks
 
-// Rest boots all stopped replicas, gives them the last purge intent, and runs the group
-// until it has converged. Replicas that lost writes rejoin, or the group starts a new
-// incarnation, which is forced if necessary. The error says why the group did not
-// converge.
+// Rest boots all stopped replicas, gives them the last committed purge request, and runs the group
+// until it has converged. Replicas that lost writes rejoin, or the group starts a new incarnation,
+// which is forced if necessary. The error says why the group did not converge.
 func (v *GroupDrive) Rest() error {
 	g := v.g
 	g.aside = nil
@@ -82,7 +81,7 @@ func (v *GroupDrive) Rest() error {
 	return v.atRest()
 }
 
-// deliverIntent gives the last purge intent to all replicas.
+// deliverIntent gives all replicas the last purge request that the metadata plane has committed.
 func (v *GroupDrive) deliverIntent() error {
 	for _, m := range v.g.members[1:] {
 		if v.intent > 0 {
@@ -94,7 +93,8 @@ func (v *GroupDrive) deliverIntent() error {
 	return nil
 }
 
-// UnsettledError reports a replica that has caught up without completing a purge intent.
+// UnsettledError reports a replica that has caught up with the log but has not completed a purge
+// that the metadata plane committed.
 type UnsettledError struct {
 	Replica         int
 	Settled, Intent op.Generation

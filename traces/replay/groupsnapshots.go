@@ -17,7 +17,7 @@ import (
 
 // This file tracks the snapshot transfers of a group.
 
-// transfers holds the transfer messages that a group is holding back.
+// transfers holds the snapshot transfer messages whose delivery a group is delaying.
 type transfers struct {
 	faults *faultfs.Set             // shared by all disks
 	reply  *replica.Message         // the leader's last message
@@ -63,7 +63,7 @@ func (s *transfers) configure(cfg *replica.Config) {
 	cfg.Transfer = replica.TransferOptions{ChunkBytes: 1, Window: 1}
 }
 
-// sent holds back a transfer message.
+// sent stores a snapshot transfer message that m has sent, so that a later action can deliver it.
 func (s *transfers) sent(m *member, x replica.Message) {
 	switch t := x.Transfer; {
 	case t.Request != nil:
@@ -90,16 +90,17 @@ func (m *member) trackFetch(e observe.Event) {
 	}
 }
 
-// interrupted records that the member has stopped. Staged data remains.
+// interrupted records that the member stopped during a snapshot download. The data that it has
+// received remains.
 func (p *fetch) interrupted() { p.from, p.asked, p.done = 0, nil, nil }
 
-// kept reports whether a change belongs to the staged snapshot, which survives power
+// kept reports whether a disk change belongs to the snapshot being received, which survives power
 // losses.
 func (p *fetch) kept(c crashfs.Change) bool {
 	return p.dataDir != "" && (c.Path == p.dataDir || strings.HasPrefix(c.Path, p.dataDir+"/") || c.Path+"/"+c.To == p.dataDir)
 }
 
-// stagedView is the op and the number of batches of a staged snapshot.
+// stagedView is the last op of a snapshot being received, and the number of batches that have arrived.
 type stagedView struct{ N, Batches int }
 
 func (m *member) identity() record.Identity { return host.Identity(m.ID, 0, m.g.incarnation) }

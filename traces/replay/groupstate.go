@@ -14,8 +14,8 @@ import (
 
 // This file holds the parts of an action and of a state that the group modules share.
 
-// A groupAct is an action of a group. Its parameters have their names in the specification's
-// variable last, or are added by groupState.completeParameters.
+// A groupAct is an action of a replica group. Its parameters are named as in the specification's
+// variable last, which records the latest action, or are added by groupState.completeParameters.
 type groupAct struct {
 	sparse
 	Action  observe.Action `tla:"-"`
@@ -63,7 +63,8 @@ type groupState interface {
 	compare(g *group) *Difference
 }
 
-// selfContained returns a copy of an action with complete parameters, and its state.
+// selfContained returns a copy of an action that also has the parameters implied by its resulting
+// state, and that state.
 func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, error) {
 	s := t.newState()
 	if err := decode("state", a.State, s); err != nil {
@@ -76,8 +77,8 @@ func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, e
 	return &out, s, nil
 }
 
-// A groupView is what is compared of a group after each action. A value that the specification
-// leaves open is zero on both sides.
+// A groupView holds the values of a group that are compared after each action. A value that the
+// specification leaves open is zero in both the expected and the actual view.
 type groupView[R any] struct {
 	Rep    map[string]R
 	Leader string `tla:",optional"`
@@ -87,7 +88,7 @@ type groupView[R any] struct {
 	Inc    int
 }
 
-// newViews returns the views of the specification and of the replicas, with their leaders.
+// newViews returns the expected and the actual view of a group, with only the leader filled in.
 func newViews[R any](g *group, leader replicaSet) (want, got groupView[R]) {
 	want.Rep, got.Rep = map[string]R{}, map[string]R{}
 	want.Leader = leader.String()

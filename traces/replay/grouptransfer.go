@@ -94,7 +94,7 @@ func takeGroupChunk(g *group, a *groupAct) error {
 	}
 }
 
-// chunk transfers one chunk.
+// chunk transfers one chunk of a snapshot to a member.
 func (g *group) chunk(m *member) error {
 	return g.exchange(m, func(t *transfer.Message) bool { return t.Chunk != nil })
 }
@@ -133,8 +133,8 @@ func takeGroupDropTransfer(g *group, a *groupAct) error {
 	return g.until(m, replica.Clear, "ReclaimOld")
 }
 
-// dropOvertaken makes a member notice that its log has overtaken the snapshot: just before
-// the install, or when its request times out.
+// dropOvertaken makes a member drop a snapshot download that its own log has overtaken. The member
+// notices that just before the install, or when its request times out.
 func (g *group) dropOvertaken(m *member) error {
 	if m.pull.from != 0 && m.pull.asked == nil {
 		return g.until(m, replica.Install, "DropTransfer")
@@ -180,8 +180,8 @@ func (g *group) failNextSnapshotWrite(m *member) error {
 	return g.until(m, replica.Install, "DropTransfer")
 }
 
-// takeDropOffer ticks the leader until its offer expires. A former leader has already
-// dropped it.
+// takeDropOffer ticks the leader until its snapshot offer expires. A former leader has already
+// dropped the offer.
 func takeDropOffer(g *group, a *groupAct) error {
 	m := g.of(a)
 	if a.Replica != g.lead {
@@ -278,7 +278,7 @@ func (g *group) exchange(m *member, wanted func(*transfer.Message) bool) error {
 	return &notTaken{"snapshot response"}
 }
 
-// resume repeats the offer unless the member is already fetching from the leader.
+// resume repeats the snapshot offer unless the member is already fetching from the leader.
 func (g *group) resume(m *member) error {
 	if m.pull.from == g.lead {
 		return nil

@@ -17,7 +17,7 @@ func seenOf(list []*behaviours.Behaviour) map[string]int {
 	return transfersSeen(list)
 }
 
-// resetTransfersSeen is transfersSeen for reset-record.
+// resetTransfersSeen counts the state-transfer situations in behaviours of the reset-record design.
 func resetTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{
 		"offers": 0, "installs": 0, "installs that are a purge": 0, "installs of another floor": 0, "installs of messages": 0,
@@ -61,7 +61,8 @@ func resetTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 	return n
 }
 
-// laterTransfersSeen is transfersSeen for replicas that lose their state.
+// laterTransfersSeen counts the state-transfer situations in behaviours in which replicas lose
+// their state.
 func laterTransfersSeen(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{
 		"installs": 0, "offers in a later incarnation": 0, "offers of one before": 0, "incarnations that begin while a state is taken": 0,

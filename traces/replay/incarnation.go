@@ -26,8 +26,8 @@ import (
 //	                base                        9 is the last op of the base
 //	                                            of the third incarnation
 
-// implOp converts op n of the specification to the implementation's number. The op that
-// starts an incarnation maps to its predecessor.
+// implOp converts the specification's op number n to the implementation's. The specification's op
+// that starts an incarnation maps to the op before it.
 func (g *group) implOp(n int) op.Number {
 	at := n + base
 	for _, s := range g.begun {
@@ -49,7 +49,8 @@ func (g *group) specOp(n op.Number) int {
 	return x
 }
 
-// reached is specOp, but includes any ops that directly follow n and start an incarnation.
+// reached converts the implementation's op number n to the specification's, and then advances over
+// any directly following ops that start an incarnation.
 func (g *group) reached(n op.Number) int {
 	x := g.specOp(n)
 	for slices.Contains(g.begun, x+1) {
@@ -86,16 +87,16 @@ func VariantsOf(b *behaviours.Behaviour) replica.Variants {
 	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "SyncFails" && a.With["step"] != nil })}
 }
 
-// A change is one step of a membership change: op n, for a replica, named as in the
-// models.
+// A change is one step of a membership change: op n performs, for replica id, the step that the
+// specification calls step.
 type change struct {
 	n    int
 	id   int
 	step string
 }
 
-// proposeChange makes the leader propose the next step of a replica's admission. The
-// replica requests each step except the last, which the leader proposes itself.
+// proposeChange makes the leader propose the next membership change that admits a replica to the
+// group. The replica requests each change except the last, which the leader proposes itself.
 func (g *group) proposeChange(a *groupAct) error {
 	id, err := replicaOf("of", a.Of, len(g.members)-1)
 	if err != nil {
@@ -182,8 +183,8 @@ func (m *member) losePower(n int) error {
 	return &notTaken{"PowerLoss"}
 }
 
-// takeRejoin replaces the replica's disk, unless a power loss under a replicated policy
-// has already made it suspect.
+// takeRejoin replaces the replica's disk, unless the replica must already rejoin because a power
+// loss may have cost it writes that it acknowledged without an fsync.
 func takeRejoin(g *group, a *groupAct) error {
 	m := g.of(a)
 	if !m.Off || g.policy == (replica.Policy{}) {
@@ -218,8 +219,8 @@ func takeNewIncarnation(g *group, a *groupAct) error {
 	return g.startIncarnation(false)
 }
 
-// startIncarnation seals the running replicas, lets the plane (or an operator) choose a
-// base, and restarts them from it.
+// startIncarnation makes the running replicas stop and report their logs, lets the metadata plane
+// (or an operator) choose the log to continue from, and restarts the replicas from that log.
 func (g *group) startIncarnation(operator bool) error {
 	if g.watch != nil {
 		g.watch.Ending(g.incarnation)
@@ -261,7 +262,8 @@ func (g *group) startIncarnation(operator bool) error {
 	return nil
 }
 
-// adoptBase prepares a member that ran the incarnation was for the plane's current one.
+// adoptBase prepares a member to continue from the log that the metadata plane chose for the
+// current incarnation. was is the member's configuration in its previous incarnation.
 func (m *member) adoptBase(was replica.Config) {
 	past := []replica.Past{{Incarnation: was.Incarnation, Dir: was.Dir}}
 	if was.Base != nil {
@@ -286,7 +288,7 @@ func (g *group) checkAgreement(e *observe.Event) {
 	}
 }
 
-// copyBases runs the replicas until all have copied their base.
+// copyBases runs the replicas until all have copied the log from which the new incarnation continues.
 func (g *group) copyBases() error {
 	const most = 1000 // rounds of work and ticks
 	for range most {
@@ -318,7 +320,7 @@ func (g *group) copyBases() error {
 	return errors.New("no replica has the log that the new incarnation continues from")
 }
 
-// replayBase applies all ops of the base.
+// replayBase makes the replica apply all ops that the new incarnation inherited.
 func (m *member) replayBase() error {
 	const most = 1000 // steps
 	for range most {

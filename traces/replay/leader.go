@@ -21,7 +21,7 @@ type proposal struct {
 	term uint64
 }
 
-// notDiverged means that the replica's journal is a prefix of the log.
+// notDiverged means that the replica's journal is a prefix of the leader's log.
 const notDiverged = int(^uint(0) >> 1)
 
 // propose adds an op to the log.
@@ -34,8 +34,8 @@ func (d *driver) replaceLeader(n int) {
 	d.term++
 }
 
-// commitAs records r as committed op n. If the log has another op there, that takes a new
-// leader.
+// commitAs records r as committed op n. If the leader's log has another op there, a new leader
+// replaces it.
 func (d *driver) commitAs(n int, r op.Request) error {
 	switch same := n <= len(d.log) && reflect.DeepEqual(d.log[n-1].Request, r); {
 	case n <= d.committed && !same:
@@ -90,7 +90,7 @@ func (d *driver) deliver(n, committed int) error {
 	return d.fromLeader(m)
 }
 
-// takeCut elects a leader whose log ends at op n.
+// takeCut elects a leader whose log ends at the op that the action names.
 func takeCut(d *driver, a *localAct) error {
 	n, last := a.N, int(d.Replica.View().Last)-1
 	held := n < d.divergedAt && n < len(d.log) // the leader's log has the ops to be cut

@@ -17,8 +17,8 @@ func takeBoot(d *driver, _ *localAct) error {
 	return d.boot()
 }
 
-// take performs an action. A disk image is valid only for the action after the one that
-// made it.
+// take performs an action. A saved disk image (d.image) is valid only for the action after the one
+// that saved it, so take then discards it.
 func (d *driver) take(r *Row, a *localAct) error {
 	was := d.image
 	err := r.take(d, a)
@@ -58,7 +58,7 @@ func takeMaterialize(d *driver, a *localAct) error {
 	return d.once(replica.ApplyOne, "Materialize")
 }
 
-// once runs one step of a job, which must emit the action.
+// once runs one step of the replica's job j, in which the replica must emit action.
 func (d *driver) once(j replica.Job, action observe.Action) error {
 	done, err := d.work(j, action)
 	if err == nil && !done {

@@ -8,7 +8,7 @@ import (
 
 // This file compares a group with the states of OrderedGroup and of the modules that extend it.
 
-// logGroupState is a state of those modules.
+// logGroupState is a state of OrderedGroup.tla or of a module that extends it.
 type logGroupState struct {
 	partial
 	Log    []operation
@@ -45,7 +45,7 @@ type logReplica struct {
 	Seen ignored `tla:",optional"` // the session table
 }
 
-// logReplicaView is what is compared of a running replica.
+// logReplicaView holds the values of a running replica that are compared with OrderedGroup.tla.
 type logReplicaView struct {
 	memory
 	Up      bool
@@ -99,8 +99,8 @@ func (s *logGroupState) compare(g *group) *Difference {
 	return differ("", want, got)
 }
 
-// viewReplica fills in both views of a running replica. It returns a difference if the replica's
-// cannot be read.
+// viewReplica fills in the state of a running replica that the specification expects (want) and its
+// actual state (got). It returns a difference if the actual state cannot be read.
 func (s *logGroupState) viewReplica(m *member, want, got *logReplicaView) *Difference {
 	g, name, v := m.g, m.name(), m.Replica.View()
 	want.memory, got.memory = s.Rep[name].view(), memoryOf(m.Replica, &v.Facts, g.specOp)
@@ -146,8 +146,9 @@ func (s *logGroupState) viewReplica(m *member, want, got *logReplicaView) *Diffe
 // A receivedSnapshot is the snapshot at op N that a replica is receiving. Got counts its chunks.
 type receivedSnapshot struct{ N, Batches, Got int }
 
-// view returns the batches that have arrived. The specification's two chunks correspond to all
-// batches but the last, and the last; other data travels with the offer.
+// view returns the snapshot's op and the number of batches that have arrived. The specification has
+// two chunks: the first stands for all batches but the last, and the second for the last batch.
+// Other data travels with the offer.
 func (x receivedSnapshot) view() stagedView {
 	switch x.Got {
 	case 1:

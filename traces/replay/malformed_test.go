@@ -113,8 +113,8 @@ func TestDown(t *testing.T) {
 	}
 }
 
-// Under a replicated policy, a single replica's power loss is a power loss of all
-// machines, which is a separate action.
+// If writes are acknowledged without an fsync, the power loss of a lone replica counts as a power
+// loss of all machines, which is a separate action.
 func TestPowerOfAll(t *testing.T) {
 	d, err := newDriver(replica.ResetRecord, 0)
 	require.NoError(t, err)
@@ -139,7 +139,8 @@ func TestPanicOfTheImplementation(t *testing.T) {
 	require.Contains(t, diff.Error(), "the implementation has panic: ")
 }
 
-// While a purge is begun, a boot opens the highest older directory that still exists.
+// While a purge has begun but not completed, a boot opens the highest older generation's directory
+// that still exists.
 func TestOpenedAtBoot(t *testing.T) {
 	var s orderedState
 	s.Disk.Marker = marker{State: "begun", Generation: 11}

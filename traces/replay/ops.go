@@ -34,15 +34,17 @@ type operation struct {
 	Bare       bool   // the store is sent without its generation
 }
 
-// theSession is the session of the one client of a group that has one. In the specification it is
-// registered from the start and has a single append, which it may retry. Its ID is the op of its
-// registration.
+// theSession is the ID of the only client session in a group's behaviour, which is the number of
+// the op that registered it. In the specification the session is registered from the start and has
+// a single append, which the client may retry.
 const theSession op.Session = base
 
-// hasSession reports whether o is that client's append. Its payloads are then the client's name.
+// hasSession reports whether o is an append by the client that has a session. Its payloads are then
+// the client's name.
 func (o operation) hasSession() bool { return o.Kind == "append" && strings.HasPrefix(o.Client, "c") }
 
-// request converts o as op n of the log. Its payloads are n, n.2, n.3 and so on.
+// request converts o, which is op n of the log, to a client request. Its payloads are n, n.2, n.3
+// and so on.
 func (o operation) request(n int) (op.Request, error) {
 	switch o.Kind {
 	case "append":
@@ -81,7 +83,7 @@ func operandsOf(a *behaviours.Act) (o operation, q query) {
 	return o, q
 }
 
-// Bare reports whether an action stores a bookmark by its bare offset.
+// Bare reports whether an action stores a consumer offset without its generation.
 func Bare(a *behaviours.Act) bool {
 	o, _ := operandsOf(a)
 	r, err := o.request(1)

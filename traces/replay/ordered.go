@@ -14,7 +14,8 @@ type progress struct{ steps int }
 func (p progress) begun() bool    { return p.steps >= 1 }
 func (p progress) switched() bool { return p.steps >= 2 }
 
-// takePowerLossOrdered keeps what the specification keeps.
+// takePowerLossOrdered simulates a power loss in the ordered design, and keeps on the disk what the
+// specification keeps.
 func takePowerLossOrdered(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
@@ -44,7 +45,7 @@ func takePowerLossOrdered(d *driver, a *localAct) error {
 	return nil
 }
 
-// survivors selects the entries of a directory that survive a power loss.
+// survivors selects the message batches and consumer offsets on a disk that survive a power loss.
 type survivors struct {
 	dataDir string // the data directory
 	back    map[string]bool
@@ -72,8 +73,8 @@ func (k *survivors) leave(f *directory, s, b int) {
 	}
 }
 
-// change reports whether a change survives. Surviving entries and the names of their files
-// do, and so does everything that is not an entry.
+// change reports whether an unsynced disk change survives the power loss. The selected batches and
+// consumer offsets survive with the names of their files, and so do all other kinds of data.
 func (k *survivors) change(c crashfs.Change) bool {
 	for g := range k.back { //purgelab:unordered it only tests for a match
 		if c.Path == k.dataDir+"/"+g && c.From != "" {
@@ -100,7 +101,7 @@ type orderedState struct {
 	Undoable []int
 }
 
-// orderedDisk is what is compared of the disk.
+// orderedDisk holds the disk contents that are compared with Ordered.tla.
 type orderedDisk struct {
 	Marker   marker
 	Stable   marker // the marker that survives any power loss
@@ -108,7 +109,8 @@ type orderedDisk struct {
 	Undoable []int // the removed directories that a power loss can restore
 }
 
-// addDirectory adds a directory. Its synced lengths count only if a boot would open it.
+// addDirectory adds the directory of generation g to the view. Its synced lengths are compared only
+// if a boot would open it.
 func (v *orderedDisk) addDirectory(g int, f directory, opened bool) {
 	if !opened {
 		f.SegsSynced, f.BmsSynced = 0, 0
@@ -128,7 +130,8 @@ func (s *orderedState) view() localView {
 	return s.viewWith(disk, max(s.Disk.Marker.Op, front(f.Ckpt.Applied, f.Segs, f.Bms)))
 }
 
-// openedAtBoot implements the operator OpenedAtBoot.
+// openedAtBoot returns the generation whose directory a boot would open, as the TLA+ operator
+// OpenedAtBoot does.
 func (s *orderedState) openedAtBoot() int {
 	opened := 0
 	switch m := s.Disk.Marker; m.State {

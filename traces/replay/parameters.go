@@ -23,7 +23,7 @@ var parameters = map[observe.Action]string{
 	"CommitElsewhere": "o", "StageManifest": "n", "RefuseTransfer": "n", "StageChunk": "", "SyncPiece": "", "StageState": "", "CommitInstall": "", "DropTransfer": "",
 }
 
-// groupParameters is parameters for a group.
+// groupParameters lists the required parameters of each action of a replica group.
 var groupParameters = map[observe.Action]string{
 	"RequestPurge": "g", "Reconcile": "r g", "Propose": "n o", "Commit": "n", "BecomeLeader": "r n commit", "Materialize": "r n",
 	"PurgeComplete": "r n", "PurgeDuplicate": "r n", "Answer": "r q", "ProcessCrash": "r", "PowerLoss": "r", "Boot": "r", "Rejoin": "r", "NewIncarnation": "",
@@ -33,7 +33,7 @@ var groupParameters = map[observe.Action]string{
 	"ProposeAt": "r n v", "Receive": "r n", "SyncJournal": "r", "CommitBy": "n by", "LosePower": "r n", "ReplaceDisk": "r", "Stop": "r", "Return": "r", "Elect": "r by",
 }
 
-// resetGroupParameters is parameters for a reset-record group.
+// resetGroupParameters lists the required parameters of each action of a reset-record group.
 var resetGroupParameters = map[observe.Action]string{
 	"Propose": "n o", "StoreProgress": "n o", "Receive": "r n commit", "Commit": "n", "RequestPurge": "g", "Apply": "r n", "PurgeLocally": "r g",
 	"Answer": "r q", "BecomeLeader": "r", "ProcessCrash": "s", "PowerLoss": "s", "Boot": "r",
@@ -73,8 +73,8 @@ var textParameters = []string{"keep", "step", "k", "without", "s", "by", "v"}
 // highest exceeds any number in a behaviour.
 const highest = 9999
 
-// parseNumber parses a parameter or a field of an op. Where least allows it, -1 means the
-// end offset or a bookmark without a generation.
+// parseNumber parses a parameter or a field of an op. If the minimum least permits -1, that value
+// means the end offset, or a consumer offset without a generation.
 func parseNumber(name, word string, least int) (float64, error) {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < least || n > highest {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Every function, method or type that a table names exists.
+// Every function, method or type that a replay table names exists.
 func TestCodePlacesAreThere(t *testing.T) {
 	known := map[string]map[string]bool{} // by directory
 	places := 0

@@ -19,14 +19,14 @@ func (g *group) up() []*member {
 	return slices.DeleteFunc(slices.Clone(g.members[1:]), func(m *member) bool { return m.Replica == nil })
 }
 
-// incarnationEnds ticks the plane and reports whether it has decided to end the current
+// incarnationEnds ticks the metadata plane and reports whether it has decided to end the current
 // incarnation.
 func (g *group) incarnationEnds() (bool, error) {
 	err := g.cluster.TickPlane()
 	return slices.ContainsFunc(g.members[1:], func(m *member) bool { return host.Ending(g.Planned(m.ID)) >= g.incarnation }), err
 }
 
-// decideIncarnation runs the plane until all its replicas know the next incarnation. If
+// decideIncarnation runs the metadata plane until all its replicas know the next incarnation. If
 // operator is set, an operator forces the decision when the plane cannot make it.
 func (g *group) decideIncarnation(operator bool) error {
 	const maxTicks = 1000
@@ -54,7 +54,8 @@ func (g *group) decideIncarnation(operator bool) error {
 	return fmt.Errorf("%w: the metadata plane did not end incarnation %d", &notTaken{"NewIncarnation"}, g.incarnation)
 }
 
-// needsOperator reports whether all members have answered and no majority is intact.
+// needsOperator reports whether all members have reported their logs to the metadata plane and no
+// majority is intact, so that only an operator can start a new incarnation.
 func (g *group) needsOperator() bool {
 	id := g.cluster.Plane.Leader()
 	if id == 0 {
@@ -73,7 +74,7 @@ func (g *group) needsOperator() bool {
 	return 2*intact < len(g.members)
 }
 
-// force makes the plane continue with the logs that are left.
+// force makes the metadata plane start a new incarnation from the logs that are left.
 func (g *group) force() error {
 	reply, err := g.cluster.Plane.Force(0, g.incarnation)
 	if err != nil {
@@ -88,8 +89,8 @@ func (g *group) force() error {
 	return nil
 }
 
-// reportsLate handles a member that was down when an incarnation began, which only a
-// defective plane allows. The member reports its old log, then follows the plane.
+// reportsLate handles a member that was down when an incarnation began, which only a defective
+// metadata plane allows. The member reports its old log, then follows the plane's decision.
 func (m *member) reportsLate() error {
 	old := *m.missed
 	old.Sink, m.missed = nil, nil

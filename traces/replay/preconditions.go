@@ -26,7 +26,7 @@ var (
 	errCommitted = &invalidAction{"the action would replace a committed op"}
 )
 
-// checkOp returns an error unless op n is in the log, or at most more ops beyond its end.
+// checkOp returns an error unless op n is in the log or beyond its end by at most the number more.
 func (d *driver) checkOp(n, more int) error {
 	if n < 1 || n > len(d.log)+more {
 		return &invalidAction{fmt.Sprintf("the action refers to op %d, but the log has %d ops", n, len(d.log))}

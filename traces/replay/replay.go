@@ -61,8 +61,8 @@ func Replay(b *behaviours.Behaviour, defects defect.Set) (*Difference, error) {
 	return follow(b, defects, func(*driver, *behaviours.Act) {})
 }
 
-// follow is Replay with a callback, which it calls after each action of a single replica
-// and before the comparison.
+// follow is like Replay, but for a single replica it calls performed after each action, before the
+// states are compared.
 func follow(b *behaviours.Behaviour, defects defect.Set, performed func(*driver, *behaviours.Act)) (*Difference, error) {
 	design, err := replica.ParseDesign(b.Design)
 	if err != nil {
@@ -124,7 +124,7 @@ func (d *driver) perform(t *Design, a *localAct) error {
 	return d.take(&t.Rows[i], a)
 }
 
-// tableOf returns the table for a behaviour of a group.
+// tableOf returns the table that says how to perform the actions of a group's behaviour.
 func tableOf(b *behaviours.Behaviour) (*Group, error) {
 	name := b.Design
 	if isAgreed(b) {

@@ -130,8 +130,8 @@ func TestEveryTransition(t *testing.T) {
 	}
 }
 
-// follows fails at the first difference. It is a separate subtest, so that package guards
-// can run it alone against a mutated specification.
+// follows replays the behaviours and fails the test at the first difference. It is a separate
+// subtest, so that package guards can run it alone against a mutated specification.
 func follows(t *testing.T, list []*behaviours.Behaviour) {
 	t.Run("follows", func(t *testing.T) {
 		if !slices.ContainsFunc(list, func(b *behaviours.Behaviour) bool { return len(b.Acts) > 1 }) {
@@ -143,7 +143,7 @@ func follows(t *testing.T, list []*behaviours.Behaviour) {
 	})
 }
 
-// first is the first difference.
+// first replays the behaviours with the defects d and returns the first difference.
 func first(t *testing.T, list []*behaviours.Behaviour, d defect.Set) *Difference {
 	t.Helper()
 	for _, b := range list {

@@ -28,7 +28,8 @@ const (
 	syncBookmarks  = "purge.bookmark.dirsync"
 )
 
-// image returns the disk at that point of the boot, and whether the boot reached it.
+// image returns the disk as it is when the boot is interrupted at the chosen disk call, and whether
+// the boot reached that call.
 func (o *partialBoot) image(d *driver) (disk *crashfs.Disk, there bool) {
 	disk = o.before.Clone()
 	stop := host.Trigger{Label: string(o.last), Nth: o.times, After: true}
@@ -60,7 +61,8 @@ func takeBootReset(d *driver, a *localAct) error {
 	return nil
 }
 
-// advanceBoot continues the partial boot up to a disk call.
+// advanceBoot continues an interrupted boot up to the disk call labelled last; times says which
+// occurrence of that call.
 func (d *driver) advanceBoot(last vfs.Label, times int, action observe.Action) error {
 	next := partialBoot{d.partialBoot.before, last, times}
 	disk, there := next.image(d)
@@ -141,7 +143,8 @@ func takeProcessCrashReset(d *driver, _ *localAct) error {
 	return nil
 }
 
-// takePowerLossReset keeps what the next state of the specification has.
+// takePowerLossReset simulates a power loss in the reset-record design, and keeps on the disk what
+// the specification's next state has.
 func takePowerLossReset(d *driver, a *localAct) error {
 	was, is := a.before.(*resetState).Disk, a.after.(*resetState).Disk
 	now, err := d.readFlat(d.crashImage())
@@ -207,7 +210,7 @@ var nextCall = map[string]string{
 	"reset": unlinkSegment, "unlinked": syncSegments, "empty": "purge.reset", "clean": unlinkBookmark, "cleaned": "purge.gen",
 }
 
-// takeStepFails makes the next step's disk call fail.
+// takeStepFails makes the disk call of the purge's next step fail.
 func takeStepFails(d *driver, a *localAct) error {
 	label, ok := nextCall[a.Step]
 	if !ok {
@@ -223,7 +226,8 @@ func takeStepFails(d *driver, a *localAct) error {
 	return d.failing(faultfs.FailBefore, label, a.Action)
 }
 
-// nextDirSync is nextCall for the steps that fsync a directory.
+// nextDirSync maps a completed step of a purge to the label of the next step's directory fsync, if
+// it has one.
 var nextDirSync = map[string]string{"unlinked": syncSegments, "clean": syncBookmarks}
 
 // takeSyncFails fails a directory fsync so that its changes stay visible but are not

@@ -10,10 +10,10 @@ import (
 
 // This file performs the actions of ResetRecordGroup.
 
-// consumer owns the one bookmark.
+// consumer is the only consumer that stores an offset in ResetRecordGroup.tla.
 var consumer = op.Key{ID: 1}
 
-// consumerPoll is the only read of the module.
+// consumerPoll is the only kind of read in ResetRecordGroup.tla.
 var consumerPoll = query{Kind: "poll", Key: keyName(consumer), Strategy: "next", Max: 100, Reset: "earliest"}
 
 func takeResetPropose(g *group, a *groupAct) error {

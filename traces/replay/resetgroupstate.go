@@ -9,7 +9,7 @@ import (
 
 // This file compares a group with the states of ResetRecordGroup and TransferResetGroup.
 
-// resetGroupState is a state of those modules.
+// resetGroupState is a state of ResetRecordGroup.tla or TransferResetGroup.tla.
 type resetGroupState struct {
 	partial
 	Log    []resetEntry
@@ -50,7 +50,7 @@ type resetBookmark struct {
 	Offset     int `tla:"o"`
 }
 
-// resetReplicaView is what is compared of a running replica.
+// resetReplicaView holds the values of a running replica that are compared with ResetRecordGroup.tla.
 type resetReplicaView struct {
 	Up                              bool
 	Applied, Gen, Floor, Start, End int
@@ -93,8 +93,8 @@ func (s *resetGroupState) compare(g *group) *Difference {
 	return differ("", want, got)
 }
 
-// viewReplica fills in both views of a running replica. It returns a difference if the replica's
-// cannot be read.
+// viewReplica fills in the state of a running replica that the specification expects (want) and its
+// actual state (got). It returns a difference if the actual state cannot be read.
 func (s *resetGroupState) viewReplica(m *member, want, got *resetReplicaView) *Difference {
 	g, r, v := m.g, s.Rep[m.name()], m.Replica.View()
 	f := &v.Facts
@@ -162,7 +162,7 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 	}
 }
 
-// setRequest sets the parameters that request an entry of the log.
+// setRequest sets the parameters of action a to the client request that produces log entry e.
 func (s *resetGroupState) setRequest(a *behaviours.Act, e resetEntry) {
 	switch e.Kind {
 	case "advance":

@@ -7,7 +7,7 @@ import (
 
 // This file compares a single replica with the states of ResetRecord and TransferReset.
 
-// resetState is a state of those modules.
+// resetState is a state of ResetRecord.tla or TransferReset.tla.
 type resetState struct {
 	commonState
 	Disk struct {
@@ -36,7 +36,7 @@ type version struct {
 	Generation int `tla:"g"`
 }
 
-// resetDisk is what is compared of the disk.
+// resetDisk holds the disk contents that are compared with ResetRecord.tla.
 type resetDisk struct {
 	resetRecords
 	Segs       []batch

@@ -12,7 +12,7 @@ import (
 // This file restarts op numbers in the reset-record design, after all machines lose power
 // under a replicated policy or the partition is recreated.
 
-// restartLabel is the disk call whose second occurrence in a boot completes the restart.
+// restartLabel labels a disk call. Its second occurrence in a boot completes the restart of op numbers.
 const restartLabel = "replica.sequence.dirsync"
 
 // volatile reports whether a power loss restarts op numbers.

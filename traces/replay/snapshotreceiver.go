@@ -19,7 +19,7 @@ import (
 // This file takes a single replica through a snapshot transfer. The driver's leader offers the
 // state of a second replica that has applied the log up to a given op.
 
-// incoming is the state of the transfer.
+// incoming is the state of a snapshot transfer to the replica.
 type incoming struct {
 	state  snapshotPoint     // the staged snapshot; zero if there is none
 	sender *transfer.Sender  // of the current offer, or nil
@@ -32,7 +32,8 @@ type incoming struct {
 	leader    *driver // see Drive.ShowLeader; may be nil
 }
 
-// A snapshotPoint identifies a snapshot by its op and, under reset-record, its generation and floor.
+// A snapshotPoint identifies a snapshot by its last op and, in the reset-record design, by its
+// generation and floor (the last op that the purge removed).
 type snapshotPoint struct {
 	Op         int           `tla:"n"`
 	Generation op.Generation `tla:"g"`
@@ -47,12 +48,13 @@ func offeredBy(a *localAct) snapshotPoint {
 	return snapshotPoint{a.N, a.G, a.Floor}
 }
 
-// interrupted records that the replica has stopped. Staged data remains.
+// interrupted records that the replica stopped during a snapshot transfer. The data that it has
+// received remains.
 func (c *incoming) interrupted() {
 	c.sender, c.asked, c.installed, c.holding, c.withheld = nil, nil, nil, false, nil
 }
 
-// withhold holds back the events from an install onwards, and reports whether e is one.
+// withhold holds back e if it is a snapshot install or follows one, and reports whether it did.
 func (c *incoming) withhold(e observe.Event) bool {
 	if c.holding = c.holding || e.Action == "CommitInstall"; c.holding {
 		c.withheld = append(c.withheld, e)
@@ -117,7 +119,7 @@ func (d *driver) deliverTransfer(m *transfer.Message) error {
 	return d.step(replica.Input{Message: &replica.Message{From: leader, To: self, Incarnation: 1, Member: leader, Transfer: m}})
 }
 
-// resume repeats the offer after a crash.
+// resume repeats the snapshot offer after a crash.
 func (d *driver) resume() error {
 	if d.incoming.sender != nil || d.incoming.state.Op == 0 {
 		return nil
@@ -185,9 +187,9 @@ func takeRefuseTransfer(d *driver, a *localAct) error {
 	return err
 }
 
-// withImage calls take and saves, in d.image, the disk just before the first call with the
-// given label that follows a call labelled after. An empty label matches any call. If
-// there is no such call, it saves the final disk.
+// withImage calls take and saves a copy of the disk in d.image. The copy is made just before the
+// first disk call named by label that follows a call named by after; an empty label matches any
+// call. If there is no such call, it saves the final disk.
 func (d *driver) withImage(after, label vfs.Label, take func() error) error {
 	passed := after == ""
 	var image *crashfs.Disk

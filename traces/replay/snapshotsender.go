@@ -46,8 +46,9 @@ func (w leaderSink) Observe(e observe.Event) {
 	w.Sink.Observe(e)
 }
 
-// advanceLeader brings the replica of ShowLeader to a snapshot's op. Under reset-record
-// that waits for an offer, because the leader's floor depends on when it purges.
+// advanceLeader makes the leader replica that ShowLeader started apply the log up to snapshot x. In
+// the reset-record design this waits for a snapshot offer, because what the leader's purge removes
+// depends on when it purges.
 func (d *driver) advanceLeader(x snapshotPoint) error {
 	l := d.incoming.leader
 	if l == nil || x.Op <= len(l.log) {
@@ -74,7 +75,7 @@ func (d *driver) reportOffer(m *transfer.Manifest) {
 	})
 }
 
-// offering runs a new replica up to a snapshot's op and returns its offer.
+// offering makes a new replica apply the log up to snapshot x, and returns its offer of that snapshot.
 func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest, error) {
 	fail := func(err error) (*transfer.Sender, *transfer.Manifest, error) {
 		return nil, nil, fmt.Errorf("preparing the snapshot sender for op %d: %v", x.Op, err) // not %w: this is no error of the replica under test
@@ -118,8 +119,8 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 	return s, m, nil
 }
 
-// purgeAt makes a reset-record replica purge when its journal ends at the snapshot's
-// floor. It pads the journal with uncommitted ops if necessary.
+// purgeAt makes a reset-record replica purge when its journal ends at x's floor, the last op that
+// the purge must remove. It pads the journal with uncommitted ops if necessary.
 func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
 	if x.Generation == 0 {
 		return nil

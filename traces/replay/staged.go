@@ -42,7 +42,7 @@ type stage struct {
 	f       *directory
 }
 
-// messages reads the staged batches.
+// messages reads the message batches of the snapshot being received.
 func (s *stage) messages(fs vfs.FS) (*directory, error) {
 	if s.flat {
 		return readSegments(fs, segmentsIn(s.dataDir))
@@ -50,12 +50,13 @@ func (s *stage) messages(fs vfs.FS) (*directory, error) {
 	return s.readDirectory(fs, s.generationDir())
 }
 
-// generationDir returns their directory in the layout of package engine/tagged.
+// generationDir returns the directory of the received snapshot's messages, in the layout of package
+// engine/tagged.
 func (s *stage) generationDir() string {
 	return s.dataDir + "/gen-" + strconv.Itoa(int(s.m.Point.Generation))
 }
 
-// staging finds the staging directory.
+// staging finds the data directory that a snapshot transfer is filling.
 func (d *driver) staging(fs vfs.FS, present string) (*stage, error) {
 	names, err := fs.List(d.dir)
 	if err != nil {
@@ -96,8 +97,8 @@ func (s *stage) whole(fs vfs.FS) bool {
 	return there(in+"/checkpoint") && (s.m.Point.Generation == 0 || there(s.dataDir+last))
 }
 
-// stageState is the specification's staged snapshot. TransferReset identifies it by X, and
-// Transfer by its op N.
+// stageState is the specification's state of a snapshot being received. TransferReset.tla
+// identifies the snapshot by the field X, and Transfer.tla by its last op N.
 type stageState struct {
 	N      int           `tla:",optional"`
 	X      snapshotPoint `tla:",optional"`
@@ -106,7 +107,7 @@ type stageState struct {
 	State  string        // whether its records are written: yes, no or, with a defect, unsynced
 }
 
-// stageView is what is compared of a staged snapshot.
+// stageView holds the values of a snapshot being received that are compared with the specification.
 type stageView struct {
 	N     int
 	X     snapshotPoint
@@ -115,7 +116,8 @@ type stageView struct {
 	State string
 }
 
-// view returns the view of a snapshot of which at least kept chunks are durable.
+// view returns the expected values of a snapshot being received. kept is the least number of chunks
+// that are durable.
 func (s *stageState) view(kept int) stageView {
 	if s.Synced {
 		kept = s.Got

@@ -12,8 +12,8 @@ import (
 
 // This file holds the parts of an action and of a state that the single-replica designs share.
 
-// A localAct is an action of a single replica. Its parameters have their names in the
-// specification's variable last.
+// A localAct is an action of a single replica. Its parameters are named as in the specification's
+// variable last, which records the latest action.
 type localAct struct {
 	sparse
 	Action observe.Action `tla:"-"`
@@ -51,7 +51,7 @@ type localState interface {
 	view() localView
 }
 
-// commonState holds the variables that all those modules have.
+// commonState holds the variables that the single-replica modules of all designs share.
 type commonState struct {
 	partial
 	Log []operation
@@ -131,7 +131,7 @@ func memoryOf(r *replica.Replica, f *engine.Facts, number func(op.Number) int) m
 	return m
 }
 
-// A localView is what is compared of a single replica after each action.
+// A localView holds the values of a single replica that are compared after each action.
 type localView struct {
 	Disk any // an orderedDisk, an advanceDisk or a resetDisk
 	Up   string
@@ -144,8 +144,8 @@ type localView struct {
 	Stage stageView
 }
 
-// viewWith returns the view of a state, given the view of its disk. The replica serves once it
-// has applied op front.
+// viewWith returns the values that the specification expects of a replica, given those of its disk.
+// The replica serves clients once it has applied the op numbered front.
 func (s *commonState) viewWith(disk any, front int) localView {
 	v := localView{Disk: disk, Up: s.Up}
 	if s.Up == "replay" && s.Mem.Applied >= front {

@@ -63,8 +63,7 @@ var Groups = []Group{
 
 func newLogGroupState() groupState { return new(logGroupState) }
 
-// purging lists the actions that advance lacks, because its purge is a deletion of
-// records.
+// purging lists the actions that the advance design lacks, because its purge is a deletion of records.
 var purging = map[observe.Action]bool{"RequestPurge": true, "Reconcile": true, "PurgeComplete": true, "PurgeDuplicate": true}
 
 var orderedRows = []Row{

@@ -18,7 +18,7 @@ import (
 // This file parses a disk in the layout of package engine/tagged into the specification's
 // variable disk. It follows the documented formats and does not use that package's code.
 
-// A directory holds one generation.
+// A directory holds the parsed files of one purge generation.
 type directory struct {
 	Ckpt checkpoint
 	Segs []batch
@@ -27,7 +27,7 @@ type directory struct {
 	SegsSynced, BmsSynced int
 }
 
-// checkpoint is the record of a generation.
+// checkpoint is the parsed checkpoint record in a generation's directory.
 type checkpoint struct{ Applied, Boundary, Settled, Start, End int }
 
 // A batch holds the N messages of an op, from offset Base.
@@ -42,7 +42,7 @@ type extent struct {
 	end  int64
 }
 
-// A mark is an entry of a bookmark log.
+// A mark is an entry in the log file of consumer offsets.
 type mark struct {
 	bookmark
 	Key string
@@ -56,7 +56,7 @@ type marker struct {
 	Op         int    `tla:"p"`
 }
 
-// layout is the contents of one disk image.
+// layout is the parsed contents of a disk in the layout of package engine/tagged.
 type layout struct {
 	dataDir     string // the data directory
 	marker      marker

@@ -17,10 +17,11 @@ import (
 // class data sharing archive, which this file writes once into the tool directory, from a run of a
 // small model. If Java cannot use the archive, it silently loads TLC's jar instead.
 
-// archiveLimit bounds the run that writes an archive.
+// archiveLimit bounds the TLC run that writes Java's class data sharing archive.
 const archiveLimit = time.Minute
 
-// archiveModel makes TLC load what most models need, temporal properties included.
+// archiveModel is a small TLA+ module that makes TLC load the Java classes that most models need,
+// including those for temporal properties.
 const archiveModel = `---- MODULE Archive ----
 EXTENDS Integers, Sequences, FiniteSets, TLC
 CONSTANTS a, b
@@ -47,9 +48,9 @@ PROPERTIES
 CHECK_DEADLOCK FALSE
 `
 
-// archive returns the path of the archive for a tool, and writes it if necessary. It returns "" if
-// there is none. An empty file records that this Java cannot write one, so that it is not tried
-// again.
+// archive returns the path of the class data sharing archive that speeds up TLC's start, and writes
+// the archive if necessary. It returns "" if there is none. An empty file records that this Java
+// cannot write one, so that it is not tried again.
 func archive(ctx context.Context, tool Tool, version []byte, tools string, log io.Writer) string {
 	jar, err := os.Stat(tool.path())
 	if err != nil {
@@ -96,7 +97,7 @@ func (t Tool) path() string {
 	return t.Jar
 }
 
-// writeArchive runs TLC on archiveModel and has Java write the loaded classes to the file made.
+// writeArchive runs TLC on archiveModel and has Java write the loaded classes to the path in made.
 func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 	for name, text := range map[string]string{"Archive.tla": archiveModel, "Archive.cfg": archiveConfig} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {

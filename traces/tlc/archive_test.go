@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Java loads TLC from the archive. An invalid archive changes no result, and one that cannot be
-// written is not attempted again.
+// Java loads TLC from a class data sharing archive. An invalid archive changes no result, and one
+// that cannot be written is not attempted again.
 func TestArchive(t *testing.T) {
 	found := tool(t)
 	require.NotEmpty(t, found.Archive)

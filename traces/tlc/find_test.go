@@ -19,7 +19,8 @@ func write(t *testing.T, path, text string, mode os.FileMode) string {
 	return path
 }
 
-// fakeTools puts programs named java and mvn, as far as asked for, alone in PATH.
+// fakeTools sets PATH to a directory that holds only fake java and mvn programs, each if its flag
+// is set. The fake mvn runs the shell commands mvnDoes.
 func fakeTools(t *testing.T, java, mvn bool, mvnDoes string) {
 	t.Helper()
 	bin := t.TempDir()

@@ -53,7 +53,7 @@ func TestLiveRuns(t *testing.T) {
 	}
 }
 
-// A safety PROPERTY keeps its workers.
+// A liveness check runs with one TLC worker, but a safety PROPERTY keeps all its workers.
 func TestLivenessHasOneWorker(t *testing.T) {
 	for _, c := range []struct {
 		module, config, property string

@@ -180,7 +180,7 @@ func (r *reader) message(m Message) {
 	}
 }
 
-// report passes on a progress message, except the one that TLC prints with its verdict.
+// report forwards a progress message to the caller, except the one that TLC prints with its verdict.
 func (r *reader) report(m Message, depth int) {
 	if r.progress == nil || r.success || r.violation.Number != 0 || len(r.result.Errors) > 0 {
 		return

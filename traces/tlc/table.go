@@ -92,8 +92,8 @@ func stillText(s Step) string {
 	return "(nothing)"
 }
 
-// actionText is the action's name, with the fields of last if it is a record
-// that this step wrote.
+// actionText returns the name of step i's action, with its parameters if the step wrote them as a
+// record to the variable last.
 func actionText(steps []Step, i int) string {
 	s := steps[i]
 	if s.Action == "Initial predicate" {

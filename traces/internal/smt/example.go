@@ -24,8 +24,9 @@ type Example struct {
 	Constants, State, Arguments, Next []tlc.Binding
 }
 
-// Search is Query within bounds. It takes two scripts, because a solver finds an example much
-// faster without quantifiers, and checks a given example quickly even with them.
+// Search looks for a counterexample to a proof obligation within bounds. It uses two solver
+// scripts, because a solver finds an example much faster without quantifiers, and checks a given
+// example quickly even with them.
 type Search struct {
 	finite  *finite
 	decls   []string
@@ -67,7 +68,8 @@ func (s *Search) Guess() string {
 	return b.String()
 }
 
-// Check returns the example with these values, and a script that is satisfiable if it is real.
+// Check returns the example with the values that Guess's script printed, and a script that is
+// satisfiable if the example is a real counterexample.
 func (s *Search) Check(values []string) (Example, string, error) {
 	f := s.finite
 	if len(values) != len(f.terms) {
@@ -89,8 +91,8 @@ func named(decls []*sany.Decl, state map[*sany.Decl]value) []binding {
 	return all
 }
 
-// finite constrains values to its bounds. Each method returns a function that reads the value
-// from the solver's output.
+// finite restricts symbolic values to the Bounds of a counterexample search. Each method returns a
+// function that reads the value from the solver's output.
 type finite struct {
 	*logic
 	Bounds
@@ -137,7 +139,8 @@ func (f *finite) bindings(all []binding) func() []tlc.Binding {
 	}
 }
 
-// value bounds v under the condition that it exists, as an element inside a domain does.
+// value restricts v to the bounds whenever the formula exists holds, as it does for a function's
+// element inside the domain.
 func (f *finite) value(v value, exists string) func() tlc.Value {
 	switch v.kind {
 	case kindRecord:
@@ -191,7 +194,8 @@ func (f *finite) candidates(v value) (all []value) {
 	return all
 }
 
-// collection requires that every member of a set or domain is a candidate.
+// collection requires that every member of a set, or of a function's domain, is one of the bounded
+// values that candidates returns.
 func (f *finite) collection(v value, exists string) func() tlc.Value {
 	type entry struct {
 		present   func() string

@@ -37,7 +37,8 @@ func (s scope) with(name *sany.Decl, v value) scope {
 	return s.bind(name, func(bool) value { return v })
 }
 
-// prime drops @, whose value belongs to the unprimed state.
+// prime returns the scope for a primed expression. It drops EXCEPT's @, whose value belongs to the
+// unprimed state.
 func (s scope) prime() scope { return scope{names: s.names, primed: true} }
 
 // enter returns the scope for the body of the definition that e applies.
@@ -93,7 +94,8 @@ func (t *translator) count() {
 	}
 }
 
-// locate is deferred, and gives a refusal the line of the innermost expression.
+// locate must be deferred. If the translation panics with a refusal that has no line number yet,
+// locate gives it the line of e.
 func locate(e *sany.Expr) {
 	switch r := recover().(type) {
 	case nil:
@@ -107,7 +109,7 @@ func locate(e *sany.Expr) {
 	}
 }
 
-// operands are those of one application of a built-in operator.
+// operands are the arguments of one application of a built-in TLA+ operator.
 type operands struct {
 	t *translator
 	*sany.Expr
@@ -128,7 +130,8 @@ func (o operands) terms(f func(int) string) []string {
 	return terms
 }
 
-// binder returns the set of a constructor's only bound variable, and its body as a function.
+// binder returns the set S of a construct that binds one variable, as in {x \in S : P}, and the
+// body as a function of that variable.
 func (o operands) binder() (value, func(value) value) {
 	if len(o.Bounds) != 1 {
 		refuse("only one bound variable is supported, in %s", o.Text)

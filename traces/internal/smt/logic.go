@@ -42,7 +42,7 @@ func (l *logic) symbol(name string, args []value, sort string) string {
 	return call(name, terms...)
 }
 
-// arbitrary returns an unconstrained value with the shape of another. It may depend on args.
+// arbitrary returns an unconstrained value of the same type as shape. It may depend on args.
 func (l *logic) arbitrary(shape value, name string, args []value) value {
 	with := func(x value) []value { return slices.Concat(args, x.like(*shape.member).scalars()) }
 	if shape.has != nil && (shape.member == nil || shape.kind != kindSet && shape.at == nil) {
@@ -79,7 +79,8 @@ func (l *logic) apply(f, x value) value {
 	return ite(f.has(x), inside, l.arbitrary(inside, l.newName(), slices.Clone(l.bound)))
 }
 
-// forall is the formula that body holds for all values of a shape. A nil shape has none.
+// forall returns the formula that body holds for all values of the same type as shape. A nil shape
+// has no values, so the formula is true.
 func (l *logic) forall(shape *value, body func(value) string) string {
 	if shape == nil {
 		return "true"

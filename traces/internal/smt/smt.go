@@ -261,7 +261,7 @@ func terms(goals ...Goal) []string {
 	return all
 }
 
-// markGiven sets Given in the goals that consist of the premise's conjuncts.
+// markGiven sets Given in each goal whose conjuncts all appear in the premise.
 func markGiven(goals []Goal, premise []string) []Goal {
 	for i, g := range goals {
 		goals[i].Given = !slices.ContainsFunc(terms(g), func(term string) bool { return !slices.Contains(premise, term) })

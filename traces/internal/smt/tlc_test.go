@@ -248,7 +248,7 @@ func (c *comparison) is(variables map[*sany.Decl]value, state string) string {
 	return and(each...)
 }
 
-// query is satisfiable, or not, if the translation agrees with TLC.
+// query is an SMT formula with the answer that Z3 must give if the translation agrees with TLC.
 type query struct{ formula, want, problem string }
 
 // differences compares the initial state and the successors of the states.
