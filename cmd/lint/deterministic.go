@@ -15,8 +15,8 @@ var (
 	shell         = []string{"impl/vfs/osfs", "impl/node/..."}
 )
 
-// bannedImports reach the machine, the clock of the scheduler, or randomness
-// that the caller did not provide.
+// bannedImports are the packages that deterministic code must not import, because they expose the
+// operating system, goroutine scheduling, or randomness that the caller did not provide.
 var bannedImports = []string{"os/...", "net/...", "sync/...", "syscall", "crypto/rand", "math/rand", "unsafe"}
 
 // bannedTime are the functions of package time that read or wait for a clock.
@@ -139,8 +139,8 @@ func (w *walker) use(id *ast.Ident) {
 	}
 }
 
-// call allows slices.Sorted(maps.Keys(m)), by inspecting only the other arguments of a sorting
-// call.
+// call inspects a function call. To allow slices.Sorted(maps.Keys(m)), it skips the argument that a
+// sorting call sorts.
 func (w *walker) call(c *ast.CallExpr) bool {
 	if !w.sorts(c) {
 		return true

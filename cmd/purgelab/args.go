@@ -13,7 +13,8 @@ func subcommandPath(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 }
 
-// someOf requires at least one argument, which the error calls what.
+// someOf returns a validator that requires at least one argument. The parameter what names the
+// missing argument in the error message.
 func someOf(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {

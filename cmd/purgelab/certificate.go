@@ -22,8 +22,8 @@ func needsCertificates(c *contract.Contract, h *contract.History) error {
 	return nil
 }
 
-// writeCertificate writes the orders that prove a pass. If a partition has none, there is
-// no certificate, and a line says so.
+// writeCertificate writes a certificate: the linearization of each partition, which proves that the
+// history passes. If a partition has no linearization, it prints a notice and writes no file.
 func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *contract.History, all []check.Result) error {
 	if err := needsCertificates(c, h); err != nil {
 		return err
@@ -41,7 +41,8 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 	return errors.Join(c.WriteCertificate(f, h, all), f.Close())
 }
 
-// verifyHistory checks a history against a certificate, and describes the result to text.
+// verifyHistory checks a history against a certificate (its stored linearizations), and prints the
+// result to the writer text.
 func verifyHistory(cmd *cobra.Command, text io.Writer, certificate string, c *contract.Contract, h *contract.History) (*checkLine, error) {
 	if err := needsCertificates(c, h); err != nil {
 		return nil, err

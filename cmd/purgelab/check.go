@@ -141,7 +141,7 @@ type checkLine struct {
 	contract.Findings
 }
 
-// check checks one history, and describes the result to text.
+// check checks one history, and prints the result to the writer text.
 func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string, page string) (*checkLine, error) {
 	debug.SetGCPercent(readingGCPercent)
 	h, c, err := f.read(cmd, paths)
@@ -231,8 +231,8 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	return nil
 }
 
-// pageFiles names the page of each history. Several histories get the names of their
-// files as a suffix, and a number if those are equal.
+// pageFiles returns the name of the HTML report of each history. With several histories, each name
+// gets the history's file name as a suffix, and also a number if it would not be unique.
 func pageFiles(html string, histories [][]string) []string {
 	if len(histories) == 1 {
 		return []string{html}

@@ -37,8 +37,8 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration for ISO-8601 times")
 }
 
-// read reads a history and returns the contract that applies to it. Without --semantics that
-// is the contract that the file declares, with the settings that other flags replace.
+// read reads a history and returns the contract to check it against. Without --semantics, it uses
+// the contract that the file declares, and the other flags override individual settings.
 func (f *contractFlags) read(cmd *cobra.Command, paths []string) (*contract.History, *contract.Contract, error) {
 	if _, err := f.contract(cmd, nil); err != nil && !f.defersToFile(cmd) {
 		return nil, nil, err
@@ -61,7 +61,8 @@ func (f *contractFlags) defersToFile(cmd *cobra.Command) bool {
 	return !cmd.Flags().Changed("semantics")
 }
 
-// contract combines the flags with the declaration of a history, which may be nil.
+// contract builds the contract to check from the flags and from the contract that the history h
+// declares. h may be nil.
 func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contract.Contract, error) {
 	d, given := history.Declaration{Semantics: f.semantics.value}, cmd.Flags().Changed
 	if h != nil && h.Declared != nil && f.defersToFile(cmd) {

@@ -32,7 +32,7 @@ import (
 // For `$ make TARGET` the test only checks that the target exists. Under -short it
 // only parses the flags of slow commands and of commands that read their output.
 
-// block is one fenced block of commands.
+// block is one fenced block of shell commands in the documentation.
 type block struct {
 	line     int // of the fence, from 0
 	exit     int
@@ -125,7 +125,8 @@ func agree(shown, printed []string) bool {
 	return len(shown) == len(printed)
 }
 
-// shorten abbreviates new output like the old: it keeps as many lines before and after the "…".
+// shorten abbreviates a command's new output as the document abbreviates the old: it keeps the same
+// number of lines before and after the "…".
 func shorten(shown, printed []string) []string {
 	for i, s := range shown {
 		if s == anyLines {

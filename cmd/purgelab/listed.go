@@ -17,7 +17,8 @@ func listing(s *run.Settings, property string) string {
 	return "unexpected"
 }
 
-// listings returns the JSON field "listed". Programs match its two values.
+// listings returns the JSON field "listed", which says for each violated property whether the
+// guarantee matrix expects the violation. Other programs depend on the exact text of the values.
 func listings(s *run.Settings, properties []string) map[string]string {
 	if len(properties) == 0 {
 		return nil

@@ -148,7 +148,8 @@ func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output m
 	return reportMatrix(cmd, m, sum, output)
 }
 
-// partOfMatrix selects the runs to repeat; if both lists are nil, all of them.
+// partOfMatrix selects the designs and fault classes for which the guarantee matrix is recomputed.
+// If both lists are nil, the whole matrix is.
 type partOfMatrix struct{ designs, classes []string }
 
 func designNames() []string {
@@ -161,8 +162,8 @@ func designNames() []string {
 	return out
 }
 
-// choose restricts o to the part. The rest comes from the embedded matrix, so the number
-// of runs must match it.
+// choose restricts o to the selected designs and fault classes. The other cells come from the
+// guarantee matrix embedded in the binary, so the number of runs must match that matrix.
 func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	if p.designs == nil && p.classes == nil {
 		return nil
@@ -206,7 +207,7 @@ func reportMatrix(cmd *cobra.Command, m *guarantee.Matrix, sum guarantee.Summary
 	return exitWith(sum.Verdict.ExitCode())
 }
 
-// printMatrix prints how many properties each subject violates under each class.
+// printMatrix prints how many properties each configuration violates under each class of faults.
 func printMatrix(w io.Writer, m *guarantee.Matrix, s guarantee.Summary, output matrixOutput) error {
 	var b bytes.Buffer
 	t := table{header: []string{"properties violated by"}}

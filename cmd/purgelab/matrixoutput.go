@@ -40,8 +40,8 @@ func prepareMatrixOutput(page string) (matrixOutput, error) {
 	return out, makeFolder("out", filepath.Dir(page))
 }
 
-// write writes the page and the data. It writes nothing if the cells contradict one of
-// guarantee.Answers.
+// write writes the guarantee matrix as a Markdown page and as data. It writes nothing if the matrix
+// contradicts one of the documented conclusions in guarantee.Answers.
 func (o matrixOutput) write(m *guarantee.Matrix, command string) error {
 	if o.page == "" {
 		return nil

@@ -13,9 +13,9 @@ import (
 	"purgelab/linearizability/teeth"
 )
 
-// table minimizes one run for each named defect, or for all that random runs detect. It
-// updates the document after each, and keeps interrupted searches in a directory beside
-// it.
+// table implements "minimize --defects". It minimizes one failing run for each named defect (a
+// known bug that can be switched on), or for every defect that random runs detect. It updates the
+// output table after each defect, and saves interrupted searches in a directory beside it.
 func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	list, err := teeth.Select(teeth.Table, names)
 	if err != nil {

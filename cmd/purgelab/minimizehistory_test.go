@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// interruptible is a context that cancels itself when it is checked and now returns true.
+// interruptible is a context that calls its function now whenever it is polled, and cancels itself
+// once that function returns true.
 type interruptible struct {
 	context.Context
 	stop context.CancelFunc
@@ -40,8 +41,8 @@ func (c *interruptible) Err() error {
 	return c.Context.Err()
 }
 
-// malformedPurge is a history in which only one reply matters. It is wrong by itself, so the
-// checker cites no excerpt and the minimizer has to search.
+// malformedPurge returns a history whose only error is one purge reply that is invalid on its own.
+// The checker then cites no excerpt of the history, so the minimizer has to search.
 func malformedPurge() []byte {
 	var b bytes.Buffer
 	for i := range 12 {

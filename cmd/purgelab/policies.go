@@ -138,7 +138,8 @@ func printPolicies(w io.Writer, all []run.PolicySweep) error {
 	return err
 }
 
-// printTicks prints the liveness figures of the slowest run and their limits.
+// printTicks prints how many ticks the slowest run took to settle and to serve requests after the
+// last fault, and the limit of each.
 func printTicks(w io.Writer, rested, served int64) {
 	fmt.Fprintf(w, "after the last fault: settled within %s (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
 		plural(int(rested), "tick"), run.RestTicks, served, run.ServeTicks)

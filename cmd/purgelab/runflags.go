@@ -88,8 +88,8 @@ func matrixClasses() []string {
 	return out
 }
 
-// fromPlan fills in the flags that were not given from the settings stored in the fault
-// plan, if it has any.
+// fromPlan sets each flag that the user omitted to the value stored in the fault plan file, if that
+// file stores settings.
 func (f *runFlags) fromPlan(cmd *cobra.Command) error {
 	if slices.Contains(f.faults.legal, f.faults.value) {
 		return nil
@@ -148,7 +148,7 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 	return s, nil
 }
 
-// leaveOpen leaves the settings whose flags were not given for the seed to choose.
+// leaveOpen marks each setting whose flag the user omitted, so that the seed chooses its value.
 func leaveOpen(s *run.Settings, given func(flag string) bool) {
 	for flag, v := range map[string]any{
 		"replicas": &s.Replicas, "partitions": &s.Partitions, "clients": &s.Clients, "ops": &s.Ops,

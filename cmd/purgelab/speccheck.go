@@ -153,7 +153,8 @@ func modelCase(o models.Outcome) junit.Case {
 	return c
 }
 
-// specPage builds the page of the outcomes. args, if any, name their models in order.
+// specPage builds the HTML report of the model checks. args, if any, name the models in the order
+// of outcomes.
 func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) report.Page {
 	page := report.Page{Title: "purgelab spec check: " + plural(len(outcomes), "model"), Verdict: report.Pass}
 	for i, o := range outcomes {

@@ -32,7 +32,8 @@ func specDir(cmd *cobra.Command) (string, error) {
 	return dir, nil
 }
 
-// resolveSpec is specDir without output. The origin of the embedded copy is empty.
+// resolveSpec locates the specification as specDir does, but prints nothing. origin says why dir
+// was chosen, and is empty for the copy embedded in the binary.
 func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
 	if f := cmd.Flags().Lookup("spec"); f != nil && (f.Changed || f.Value.String() != "") {
 		dir, origin = f.Value.String(), "--spec"

@@ -148,7 +148,8 @@ func printTeeth(w io.Writer, m *teeth.Matrix, replays bool) error {
 	return err
 }
 
-// teethJSON prints each cell, each control, and the totals.
+// teethJSON prints the results of the defect-detection self-check as JSON: each cell of its table,
+// each control (the same check without a defect), and the totals.
 func teethJSON(w io.Writer, m *teeth.Matrix) error {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {

@@ -12,7 +12,8 @@ import (
 // wrongHistories is the number of failing histories examined per defect.
 const wrongHistories = 10
 
-// teethReasons checks how the violations of each defect are classified, and writes the table.
+// teethReasons switches on each defect (a known bug), checks that the history checker assigns the
+// expected class to the resulting violations, and writes the results to file as a table.
 func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
 	if err := prepareOutputFile("reasons", file); err != nil {
 		return err

@@ -77,7 +77,7 @@ func locateTLC(cmd *cobra.Command) (tlc.Tool, error) {
 	return tool, toolError(cmd, err)
 }
 
-// locateZ3 is locateTLC for Z3.
+// locateZ3 finds the Z3 solver, in the same way as locateTLC finds TLC.
 func locateZ3(cmd *cobra.Command) (proof.Z3, error) {
 	dir, err := toolDir()
 	if err != nil {

@@ -102,8 +102,8 @@ func readTraces(files []string) ([]*traces.Trace, error) {
 	return list, nil
 }
 
-// printCoverage prints one row per action and situation, and returns how many of them
-// could have occurred and did not.
+// printCoverage prints how often the traces contain each action of the specification and each
+// situation (a notable combination of events). It returns how many could have occurred but did not.
 func printCoverage(cmd *cobra.Command, rows []traces.Shown, count int) (missed int, err error) {
 	w := cmd.OutOrStdout()
 	t := table{header: []string{"design", "action or situation", "count", "first"}}

@@ -89,7 +89,7 @@ func (f *queueFlags) connect(cmd *cobra.Command) (q *queue.Queue, err error) {
 	return q, nil
 }
 
-// queueError makes a refusal a usage error.
+// queueError converts queue.ErrRefused, such as a bad address or login, into a usage error.
 func queueError(err error) error {
 	if errors.Is(err, queue.ErrRefused) {
 		return &exitError{exitUsage, err}

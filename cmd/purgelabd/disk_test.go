@@ -131,8 +131,8 @@ func TestPurgeFreesTheDataDirectory(t *testing.T) {
 	}
 }
 
-// A node whose disk is down to its reserve refuses only appends. The test sets a reserve slightly
-// above the free space, so that it needs no privileges.
+// A node whose free disk space has fallen to the reserved minimum refuses appends but no other
+// request. The test sets the reserve slightly above the free space, so that it needs no privileges.
 func TestReserveRefusesOnlyAppends(t *testing.T) {
 	c := servertest.Start(t, servertest.Options{})
 	n := c.Nodes[0]

@@ -19,7 +19,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// childVariable turns the test binary into the program, which saves linking it.
+// childVariable is the environment variable that makes the test binary run as purgelabd, so that
+// the tests need not build the server separately.
 const childVariable = "PURGELABD_TEST_RUN_MAIN"
 
 func init() {
@@ -28,7 +29,7 @@ func init() {
 	}
 }
 
-// runCommand runs the command, which stops at once if it starts.
+// runCommand runs purgelabd with a cancelled context, so a server that starts stops at once.
 func runCommand(args ...string) (code int, output string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

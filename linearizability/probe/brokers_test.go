@@ -55,7 +55,8 @@ func keep(t *testing.T, history []byte, name string) {
 	}
 }
 
-// brokerOptions describes a probe of a target with an optional cluster size.
+// brokerOptions returns the options that probe the named broker. The name may include a cluster
+// size, as in "nats:3".
 func brokerOptions(t *testing.T, name string) Options {
 	kind, size, _ := strings.Cut(name, ":")
 	o := Defaults(kind)

@@ -22,7 +22,8 @@ import (
 // reportTopic stands for the topic's random name in a bug report.
 const reportTopic = "test"
 
-// bugReport is a failed replay in terms that need no knowledge of purgelab.
+// bugReport describes a replayed script that showed a violation, in terms that need no knowledge of
+// purgelab.
 type bugReport struct {
 	violation check.Violation
 	version   string
@@ -33,7 +34,8 @@ type bugReport struct {
 	request  string
 }
 
-// bugReport describes a failed replay. It reads the node's configuration from the logs.
+// bugReport builds the report of a replayed script that showed a violation. It reads the node's
+// configuration from the log directory.
 func (p *probe) bugReport() *bugReport {
 	b := &bugReport{violation: p.result.firstViolation(), version: p.result.Version, configuration: p.describeConfiguration()}
 	ops := map[int]*foreign.Op{}
@@ -88,7 +90,8 @@ func (p *probe) explain(o *foreign.Op) string {
 	return code(o.DescribeRequest())
 }
 
-// describeStep returns the text of a step that is no request, and the beginning of one that is.
+// describeStep returns a script step's text for a bug report. For a request it returns only a
+// prefix about timing, if any, to which the caller adds the request.
 func describeStep(s *script.Step, nodes int) (text string) {
 	if s.Races {
 		text = fmt.Sprintf("%s after the previous step began, without waiting for its reply: ", s.Delay)
@@ -140,7 +143,7 @@ func (p *probe) describeConfiguration() string {
 	return b.String()
 }
 
-// markdown writes the report. The reproduction is nil for a script of the user's.
+// markdown renders the bug report. r is nil if the user supplied the script.
 func (b *bugReport) markdown(s *script.Script, r *Reproduction) []byte {
 	var out bytes.Buffer
 	v := b.violation
@@ -162,5 +165,5 @@ func (b *bugReport) markdown(s *script.Script, r *Reproduction) []byte {
 // oneLine makes a broker's or a user's text safe for a line of a file or a terminal.
 func oneLine(text string) string { return excerpt.Message(text) }
 
-// code quotes such text in Markdown, where it then has no markup.
+// code formats a broker's or a user's text as Markdown inline code, so that it cannot add markup.
 func code(text string) string { return "`" + strings.ReplaceAll(oneLine(text), "`", "'") + "`" }

@@ -10,8 +10,8 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// deployment is a broker that the probe has started. The replays of a shrinking share one,
-// each with a topic of its own.
+// deployment is a broker that the probe has started. The replays that shrink a failing script share
+// one deployment, and each uses its own topic.
 type deployment struct {
 	*cluster.Cluster
 	addrs []string

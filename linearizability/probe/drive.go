@@ -32,7 +32,8 @@ type driver struct {
 	extensions int
 }
 
-// drive records the history: a first read, and then rounds of workload that each end with a settle.
+// drive records the history: an initial read, and then rounds of workload. Each round ends with a
+// settle phase, which lets the broker catch up without faults and reads everything back.
 func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *deployment) (err error) {
 	history, err := os.Create(p.path(HistoryFile))
 	if err != nil {
@@ -94,7 +95,8 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	return nil
 }
 
-// extend doubles a drawn duration, a few times, while no fault has taken effect.
+// extend doubles the probe's duration if --vary chose it and no fault has taken effect yet. It does
+// so at most four times, and reports whether it did.
 func (d *driver) extend() bool {
 	const maxExtensions = 4
 	if !d.Vary || slices.Contains(d.Fixed, "duration") || len(d.Faults) == 0 || len(d.result.Effective()) > 0 || d.extensions == maxExtensions {
@@ -140,9 +142,9 @@ func (d *driver) warnIfOverdue() {
 	}
 }
 
-// runWorkload runs the clients and the nemesis until a settle is due, the time is up or one
-// of them fails. A broker that did not catch up gets no settle before the last, because each
-// would take the whole timeout.
+// runWorkload runs the clients and the fault injector until the next fault-free read-back (a
+// settle) is due, the time is up or one of them fails. If the broker failed to catch up in an
+// earlier settle, only the final one remains, because each would take the whole timeout.
 func (d *driver) runWorkload(ctx context.Context) error {
 	begin, left, round := time.Now(), d.Duration-d.elapsed, d.SettleInterval
 	if d.clients.Overdue() > 0 || left < round+round/2 {

@@ -64,8 +64,9 @@ type failure struct {
 	script *Reproduction // nil unless shrunk and done
 }
 
-// add notes a failed probe. The probe is to be shrunk if it is the first with its symptom, or
-// if the others with that symptom are done and have taken less than budget together.
+// add records a failed probe, and decides whether to shrink it to a short script. The first probe
+// with a given symptom is shrunk. A later one is shrunk only if the earlier ones with that symptom
+// have finished, and took less than budget in total.
 func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	v := p.result.firstViolation()
 	f := &failure{seed: p.Seed, reason: v.Reason, met: Cause{Class: string(v.Class), Nodes: p.Nodes}, begin: time.Now()}

@@ -14,7 +14,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// lifecycleCase is a topic, the text that a passing history of it must hold, and the quirks that must fail.
+// lifecycleCase describes a mock topic, the text that its passing history must contain, and the
+// simulated bugs (quirks) that must make the probe fail.
 type lifecycleCase struct {
 	name    string
 	profile target.Profile
@@ -23,7 +24,8 @@ type lifecycleCase struct {
 	quirks  string
 }
 
-// removal stands for evidence that the limits removed a message.
+// removal is a placeholder among the texts that a history must contain. It requires evidence that
+// the topic's retention limits removed a message.
 const removal = "a removal"
 
 func limits(l history.Limits, features ...target.Feature) func(*target.Profile) {
@@ -58,8 +60,8 @@ var lifecycleCases = []lifecycleCase{
 	{"new log", logProfile("kafka"), features(target.RecreateTopic, target.Bookmarks), "recreate-topic", "recreation-keeps-messages recreation-keeps-bookmarks"},
 }
 
-// untilSeed probes a mock with one seed after another until a result will do. A short probe may
-// not reach the requests in question, least of all on a busy machine.
+// untilSeed probes a mock broker with one seed after another until done accepts the result. A short
+// probe may not send the requests under test, especially on a busy machine.
 func untilSeed(t *testing.T, profile target.Profile, quirk string, clients int, done func(*Result) bool) {
 	const seeds = 12
 	for seed := range uint64(seeds) {

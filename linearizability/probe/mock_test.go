@@ -15,11 +15,12 @@ import (
 	"purgelab/model/op"
 )
 
-// mockLag is the delay of a mock that is late. The mocks compare it with the clock and run
-// no timers, so a busy machine cannot make them later.
+// mockLag is the delay of a mock broker that simulates lag. The mocks compare it with the clock and
+// run no timers, so a busy machine cannot lengthen the delay.
 const mockLag = 15 * time.Millisecond
 
-// mock is an in-memory broker. It is correct except for its quirks.
+// mock is an in-memory broker. It is correct except for the deviations (quirks) that a test
+// enables.
 type mock struct {
 	target.Profile
 	quirks []string
@@ -65,7 +66,8 @@ func (c mockClient) Do(_ context.Context, o *foreign.Op) (foreign.Answer, error)
 	return c.do(c.id, o)
 }
 
-// probeMock probes a mock with one client. Spaces separate the quirks.
+// probeMock probes a mock broker with one client. quirks is a space-separated list of the
+// deviations from correct behaviour to enable.
 func probeMock(t *testing.T, profile target.Profile, quirks string, changes ...func(*Options)) *Result {
 	t.Helper()
 	profile.Version = "mock"

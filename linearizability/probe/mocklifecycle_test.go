@@ -102,7 +102,8 @@ func (s *livingStream) release(o *foreign.Op) bool {
 	return had
 }
 
-// redeliver returns the deliveries whose ack wait has passed.
+// redeliver queues a consumer's unacknowledged messages for redelivery once their ack timeout has
+// passed.
 func (s *livingStream) redeliver(key string) {
 	for _, e := range s.live {
 		d := pendingAck{key, e.payload}

@@ -21,8 +21,9 @@ var plantIn = flag.String("plant", "", "brokers whose histories get planted viol
 // plantings is the number of violations of each kind per broker.
 const plantings = 10
 
-// A planter lists the edits that each put a certain violation into a recording. An edit
-// changes everything that the bug would have changed, so that no other reply gives it away.
+// A planter returns edits, each of which plants one kind of violation in a recorded history. An
+// edit changes every reply that the simulated bug would have changed, so that the checker cannot
+// find the violation through an unrelated inconsistency.
 type planter func(*recording) (edits []func())
 
 func plantersFor(target string) map[string]planter {
@@ -73,8 +74,9 @@ func TestPlantedViolations(t *testing.T) {
 	}
 }
 
-// passingProbe tries a few seeds, because the brokers have bugs under these faults, and an
-// unknown purge without a fence leaves few places where a violation is certain.
+// passingProbe returns a passing probe in whose history violations can be planted. It tries a few
+// seeds, because the brokers have bugs under these faults, and because a purge whose outcome stays
+// unknown leaves few places where an edit is certainly a violation.
 func passingProbe(t *testing.T, name string) *Result {
 	o := brokerOptions(t, name)
 	o.Clients, o.Rate, o.Duration, o.SettleInterval = 4, 60, 30*time.Second, 250*time.Millisecond
@@ -147,7 +149,8 @@ func (r *recording) hide(polls func(*operation) bool, hidden func(record) bool) 
 	}
 }
 
-// plantPurgedMessage gives a consumer, in a settled period, a message that a purge removed.
+// plantPurgedMessage returns edits that each deliver a purged message to a consumer, at a time when
+// the broker has caught up.
 func plantPurgedMessage(r *recording) (edits []func()) {
 	messages := r.messages()
 	var start int64
@@ -187,7 +190,8 @@ func plantMissingAppend(r *recording) (edits []func()) {
 	return edits
 }
 
-// plantExcessDeletion makes a purge ask for and report one message less, and leaves its effect.
+// plantExcessDeletion returns edits that each make a purge appear to delete one message too many:
+// the request and the reply cover one message fewer, but later reads are unchanged.
 func plantExcessDeletion(r *recording) (edits []func()) {
 	messages := r.messages()
 	for i, o := range r.ops {
@@ -222,7 +226,8 @@ func plantExcessDeletion(r *recording) (edits []func()) {
 	return edits
 }
 
-// plantOldBookmark undoes the store of a bookmark, until the next change of that bookmark.
+// plantOldBookmark returns edits that each make reads return the previous value of a stored
+// consumer offset, until that offset next changes.
 func plantOldBookmark(r *recording) (edits []func()) {
 	previous := map[string]*operation{}
 	for _, o := range r.where(func(o *operation) bool { return o.is("store-bookmark") && o.succeeded() }) {
@@ -248,7 +253,8 @@ func plantOldBookmark(r *recording) (edits []func()) {
 	return edits
 }
 
-// plantStarvation gives one consumer nothing from a settled period on.
+// plantStarvation returns edits that each leave one consumer without any message, starting at a
+// time when the broker has caught up.
 func plantStarvation(r *recording) (edits []func()) {
 	messages := r.messages()
 	for _, o := range r.where(func(o *operation) bool { return o.settled != 0 && r.consumes(o) }) {

@@ -123,7 +123,8 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return p.run(ctx)
 }
 
-// run repeats a script that passes as often as it asks.
+// run runs the probe. If it replays a script, it repeats the replay while it passes, up to the
+// script's number of attempts.
 func (p *probe) run(ctx context.Context) (*Result, error) {
 	for attempt := 1; ; attempt++ {
 		if p.script != nil {
@@ -159,7 +160,7 @@ func (p *probe) runOnce(ctx context.Context) (*Result, error) {
 	return p.result, p.writeFiles()
 }
 
-// explainFailure writes the files that follow a violation.
+// explainFailure writes the output files that explain a violation.
 func (p *probe) explainFailure(ctx context.Context) error {
 	wanted := p.wantsScript == nil || p.wantsScript()
 	if len(p.partitions) > 0 && (wanted || p.ShrinkTimeout == 0) && len(p.result.Violations[0].Shown) > 0 {
@@ -275,7 +276,8 @@ func (p *probe) warnOfLeftover(format string, args ...any) {
 	}
 }
 
-// warnNow also logs the warning. An adapter's warnings can be endless, so it keeps only the first.
+// warnNow adds a warning to the result and logs it at once. An adapter may warn endlessly, so only
+// the first maxLoggedWarnings are kept.
 func (p *probe) warnNow(format string, args ...any) {
 	if p.logged.Load() >= maxLoggedWarnings {
 		return

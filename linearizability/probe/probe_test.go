@@ -50,7 +50,7 @@ func readFile(t *testing.T, path ...string) []byte {
 	return b
 }
 
-// operationLines counts the lines of a history that are not those of the nemesis.
+// operationLines counts the lines of a history that belong to client operations.
 func operationLines(history []byte) int {
 	return bytes.Count(history, []byte("\n")) - bytes.Count(history, []byte(`{"process":"nemesis"`))
 }

@@ -27,7 +27,7 @@ func buildPurgelabd(t testing.TB) string {
 	return path
 }
 
-// probeUntil doubles the duration until a probe has met what the test is about, which takes
+// probeUntil repeats a probe with twice the duration until enough accepts its result, which takes
 // longer on a busy machine. It never repeats a probe that found a violation.
 func probeUntil(t *testing.T, o Options, enough func(*Result) bool) *Result {
 	for o.Force = true; ; o.Duration *= 2 {
@@ -83,8 +83,8 @@ func TestPurgelabd(t *testing.T) {
 	})
 }
 
-// testWrongAnswers probes a correct server through a proxy that plays a bug. Each bug may
-// change the fields of a request, or answer it with a status and a body.
+// testWrongAnswers probes a correct server through a proxy that simulates bugs. Each bug may change
+// the fields of a request, or answer it with a status and a body.
 func testWrongAnswers(t *testing.T, o Options) {
 	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs[0]})
 	type fields = map[string]json.RawMessage

@@ -75,7 +75,8 @@ func (p *probe) record(ctx context.Context) error {
 	return err
 }
 
-// createTopic tries until a local broker has started, or a few times on a running one.
+// createTopic creates the probe's topic. It retries until a broker that the probe launched has
+// started, but only a few times on a broker that was already running.
 func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cluster.Cluster) (target.Profile, error) {
 	remind := p.reminder(startTimeout)
 	for attempt, begin := 1, time.Now(); ; attempt++ {
@@ -143,7 +144,8 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	return nil
 }
 
-// selectRequests leaves out the requests that the user names, and those that a varied probe draws.
+// selectRequests removes from the workload the kinds of request that the user has excluded, and
+// those that the seed excludes under --vary.
 func (p *probe) selectRequests(profile *target.Profile) {
 	if p.Vary {
 		offered := *profile

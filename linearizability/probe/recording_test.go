@@ -60,8 +60,9 @@ func (o *operation) is(f string) bool { return o.call.F == f }
 func (o *operation) purges() bool     { return o.is("purge") || o.is("delete-records") }
 func (o *operation) succeeded() bool  { return o.reply.Type == "ok" && o.reply.Value.Code == "" }
 
-// recording is a history with plain offsets that tests can inspect and edit. It does not
-// use the checker's reader, whose view of settled periods and fences is under test.
+// recording is a history with numeric offsets that tests can inspect and edit. It does not use the
+// checker's parser, because the tests check how that parser interprets the history's "settled" and
+// "fence" events.
 type recording struct {
 	events []*event
 	ops    []*operation // by call

@@ -15,7 +15,8 @@ import (
 
 const maxScriptMiB = 4
 
-// loadScript reads the script of Replay, and takes from it what the user has not fixed.
+// loadScript reads the script file that Options.Replay names, and takes from it the options that
+// the user has not set.
 func (o *Options) loadScript() error {
 	text, err := textfile.ReadFile(o.Replay, maxScriptMiB)
 	if err != nil {
@@ -43,7 +44,7 @@ func (o *Options) loadScript() error {
 	return nil
 }
 
-// useScript makes the options those of a replay.
+// useScript sets the options, such as nodes, settings and faults, to those that replaying s needs.
 func (o *Options) useScript(s *script.Script) {
 	o.script, o.Vary, o.Clients = s, false, s.Clients()
 	o.Nodes, o.Settings, o.Without, o.Faults = s.Nodes, s.Settings, s.Without, s.Faults()

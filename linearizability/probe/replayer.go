@@ -70,8 +70,8 @@ func (r *replayer) remove(dir string) {
 	}
 }
 
-// check runs a replay and returns the reason why its recording is incomplete. A warning about
-// what the replay left behind becomes one of the failed probe.
+// check runs and checks one replay. Its error says why the recording is incomplete. Warnings about
+// resources that the replay left behind are added to the original, failed probe.
 func (r *replayer) check(ctx context.Context, p *probe) error {
 	if err := claimDirectory(p.Out, false); err != nil {
 		return err
@@ -122,7 +122,8 @@ func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
 	return p.result
 }
 
-// deploymentKey is equal for probes that start their nodes in the same way.
+// deploymentKey returns a key that is equal for probes that start their nodes in the same way, and
+// can therefore share a broker.
 func (o *Options) deploymentKey() string {
 	config := o.config()
 	key := fmt.Sprint(o.Nodes, config.Faults, config.Power, o.injects(nemesis.Partition))

@@ -56,8 +56,8 @@ type Cause struct {
 	Purges []string `json:"purges,omitempty"`
 }
 
-// firstViolation returns the violation that the earliest operation decides. The later ones
-// may only follow from it.
+// firstViolation returns the violation whose evidence ends earliest in the history. Later ones may
+// be mere consequences of it.
 func (r *Result) firstViolation() check.Violation {
 	line := func(v check.Violation) int {
 		if len(v.Shown) == 0 {
@@ -68,8 +68,8 @@ func (r *Result) firstViolation() check.Violation {
 	return slices.MinFunc(r.Violations, func(a, b check.Violation) int { return cmp.Compare(line(a), line(b)) })
 }
 
-// shows reports whether the result has a violation of a class. Any violation will do for one
-// without a class.
+// shows reports whether the result has a violation of the given class. An empty class matches any
+// violation.
 func (r *Result) shows(class string) bool {
 	return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return class == "" || string(v.Class) == class })
 }
@@ -134,7 +134,8 @@ func (p *probe) reproduce(ctx context.Context) error {
 	return p.confirm(ctx, replays, s.Renamed(), seen[s.Key()])
 }
 
-// confirm replays a script on new brokers. If fewer than all of those fail, it replays more.
+// confirm measures how often a script reproduces its violation on freshly started brokers, and
+// writes the script and the bug report. If some replays pass, it runs more.
 func (p *probe) confirm(ctx context.Context, replays *replayer, s *script.Script, v check.Violation) error {
 	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
 	if p.target.SlowStart {

@@ -11,7 +11,8 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// settleOnly leaves the workload no time, so that the history is that of one settle.
+// settleOnly gives the workload no time, so that the history holds only the fault-free phase in
+// which the probe lets the broker catch up and reads everything back.
 func settleOnly(o *Options) { o.Duration = time.Nanosecond }
 
 func TestSettleMeetsEveryKindOfPurgedMessage(t *testing.T) {

@@ -23,8 +23,8 @@ const SweepFile = "probes.json"
 // MaxJobs bounds Sweep.Jobs.
 const MaxJobs = 64
 
-// shrinkShare is the inverse of the part of a sweep's time that goes into shrinking further
-// probes whose violation resembles an earlier one. They may yet have another cause.
+// shrinkShare limits the time spent on shrinking probes whose violation resembles an earlier one to
+// 1/shrinkShare of the sweep's time. They are shrunk at all because their cause may differ.
 const shrinkShare = 20
 
 // Sweep is a probe for each seed of a range. Options.Seed, Log and Progress are not used.
@@ -66,7 +66,7 @@ type Undecided struct {
 // SeedDir is the directory of one probe of a sweep.
 func SeedDir(out string, seed uint64) string { return filepath.Join(out, fmt.Sprintf("seed-%d", seed)) }
 
-// sweeping is the state of one Run.
+// sweeping is the state of one call of Sweep.Run.
 type sweeping struct {
 	*Sweep
 	begin time.Time

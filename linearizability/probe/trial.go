@@ -17,7 +17,8 @@ import (
 var errEarlyViolation = errors.New("the first requests already break the contract, with one client and no fault, so the workload did not run; " +
 	"check the adapter and the semantics that it declares")
 
-// checkDeclaration refuses a feature of an adapter program that its contract does not define.
+// checkDeclaration returns an error if an adapter program declares a feature that its declared
+// contract does not define.
 func (p *probe) checkDeclaration(profile *target.Profile) error {
 	for _, s := range traffic.Samples(profile, foreign.At(1)) {
 		if p.contract.Accepts(&s.Op) != nil || s.Feature == target.PurgeKey && p.contract.Name != "pulsar" {

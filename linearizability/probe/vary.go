@@ -21,8 +21,8 @@ const (
 // maxDraws bounds the search for drawn options that are valid together.
 const maxDraws = 200
 
-// vary draws what the user has not fixed, and completes the options. It draws again while
-// they are invalid, as a partition of one node is.
+// vary chooses at random the options that the user has not set, and derives the rest. It chooses
+// again while the combination is invalid, such as a network partition with only one node.
 func (o *Options) vary() (err error) {
 	r := rand.New(rand.NewPCG(o.Seed, optionStream))
 	for range maxDraws {
@@ -110,8 +110,9 @@ var (
 	reads  = []target.Feature{target.PollOffset, target.PollFirst, target.PollNext}
 )
 
-// drawWithout draws the requests that a varied probe leaves out, so that a bug which one kind
-// of request causes cannot hide the others in every seed. One purge and one read always stay.
+// drawWithout chooses at random the kinds of request that a probe omits under --vary, so that a bug
+// in one kind of request cannot hide other bugs in every seed. One kind of purge and one kind of
+// read always remain.
 func drawWithout(seed uint64, profile *target.Profile) (without []string) {
 	r := rand.New(rand.NewPCG(seed, requestStream))
 	// With a single kind of purge, no other repairs its damage before a read or a fault.

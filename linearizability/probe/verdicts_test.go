@@ -50,7 +50,8 @@ func probeMocks(t *testing.T, cases []mockCase) {
 	}
 }
 
-// The profiles with the allowances that the probe gives the real brokers under faults.
+// Profiles of mock brokers, each with the allowances (waived guarantees) that the probe grants the
+// corresponding real broker under faults.
 var (
 	likeKafka  = logProfile("kafka", "short-polls", "undone-cuts")
 	likeIggy   = logProfile("iggy")
@@ -108,7 +109,8 @@ func TestBrokenMocksDoNotPass(t *testing.T) {
 	})
 }
 
-// allowanceCases have a mock that needs each allowance, and mocks that abuse it.
+// allowanceCases has, for each allowance (a guarantee that a contract waives), a mock broker that
+// passes only with it, and mocks that go beyond what it permits.
 var allowanceCases = map[string]struct {
 	profile func(allow ...string) target.Profile
 	use     string

@@ -19,8 +19,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// fixedRuns together cover everything that a trace can contain. A change to the simulator
-// can make a seed lose its situation; TestCoverageGate then names what is missing.
+// fixedRuns are simulated runs whose traces together contain every traceable action and situation
+// (a notable combination of events). After a change to the simulator, a seed may no longer produce
+// its situation; TestCoverageGate then names what is missing.
 var fixedRuns = []struct {
 	run.Settings
 	seeds []uint64

@@ -21,9 +21,9 @@ var update = flag.Bool("update", false, "rewrite testdata/rows.txt; review the d
 
 var fixedSet = sync.OnceValues(func() ([]*traces.Trace, error) { return Traces(context.Background()) })
 
-// The fixed runs cover every action and situation that a trace can contain. The golden
-// file lists the rows and their exemptions, so that neither changes unnoticed; counts and
-// seeds vary with the code and are left out.
+// The fixed simulated runs cover every action and situation (a notable combination of events) that
+// a trace can contain. The golden file lists the rows of the coverage page and their exemptions, so
+// that neither changes unnoticed; counts and seeds vary with the code and are left out.
 func TestCoverageGate(t *testing.T) {
 	actions, err := models.Actions("../../../spec")
 	require.NoError(t, err)
@@ -44,8 +44,8 @@ func TestCoverageGate(t *testing.T) {
 	require.Equal(t, string(want), got, "go test ./cmd/internal/coverage -update rewrites it")
 }
 
-// For each situation, removing any one kind of event that it consists of from its first trace
-// makes it no longer count.
+// A situation is a combination of trace events, such as a change of leader during a purge. The
+// first trace that covers one must stop covering it when any one kind of those events is removed.
 func TestSituationsNeedTheirEvents(t *testing.T) {
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {

@@ -63,7 +63,8 @@ The last column gives the number of states that TLC reaches through the action i
 	return b.String()
 }
 
-// firstShown returns the flags of the first run that contains r, or why there is none.
+// firstShown returns the flags of the first run whose trace contains the action or situation r, or
+// the reason why no trace contains it.
 func firstShown(r *traces.Shown) string {
 	switch {
 	case r.Count > 0:

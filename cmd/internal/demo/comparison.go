@@ -10,17 +10,17 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// designs are the columns of the comparison.
+// designs are the purge designs, which form the columns of the demo's comparison table.
 var designs = []struct{ name, purge, offsets string }{
 	{"ordered", "is an entry in the Raft log", "restart at 0"},
 	{"advance", "moves the start offset", "continue"},
 	{"reset-record", "is local to each replica", "restart at 0"},
 }
 
-// compared are the properties that get a row of their own.
+// compared are the properties that get their own row in the demo's comparison of the designs.
 var compared = []string{"BoundaryAgreement", "NoResurrectedMessage", "NoHiddenFresh", "OffsetUnique", "Linearizable"}
 
-// anyProperty stands for the verdict of a whole run.
+// anyProperty replaces a property's name in the keys that count the verdicts of whole runs.
 const anyProperty = ""
 
 // tally counts the verdicts of the replicated runs by design and property.

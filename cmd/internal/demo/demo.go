@@ -146,8 +146,9 @@ func (d *demo) finish() (*Result, error) {
 // exampleModel has the bug with which the report opens: a retried purge deletes a newer message.
 const exampleModel = "defect-duplicate-purge-wipes"
 
-// withExampleFirst moves the bug that the report shows step by step to the front. Without
-// TLC, it is an expected violation of a simulated run. A real failure still precedes it.
+// withExampleFirst reorders the report's sections so that its step-by-step example of a bug comes
+// first, after any real failure. Without TLC, the example is an expected violation in a simulated
+// run.
 func withExampleFirst(sections []report.Run) []report.Run {
 	i := slices.IndexFunc(sections, func(r report.Run) bool { return r.Name == exampleModel })
 	if i < 0 {
@@ -161,7 +162,7 @@ func withExampleFirst(sections []report.Run) []report.Run {
 	return slices.Insert(slices.Delete(sections, i, i+1), 0, example)
 }
 
-// specArgument repeats the user's --spec in a replay command.
+// specArgument returns the user's --spec flag, if any, for the commands that the report suggests.
 func (d *demo) specArgument() string {
 	if d.SpecFlag == "" {
 		return ""

@@ -25,8 +25,8 @@ func testOptions(t *testing.T) Options {
 	return Options{Out: t.TempDir(), Stage: func(string, int) (step, done func()) { return func() {}, func() {} }}
 }
 
-// finished returns the result and the HTML report of a demo that starts with every
-// topic covered and that fill then changes.
+// finished returns the result and the HTML report of a fake demo. The demo starts with every topic
+// (purge, retry, recovery, transfer) covered, and the callback fill then modifies it.
 func finished(t *testing.T, fill func(*demo)) (*Result, string) {
 	d := newDemo(testOptions(t))
 	d.inModels, d.inRuns, d.inTraces = allTopics, allTopics, allTopics

@@ -28,8 +28,8 @@ func (d *demo) checkModels(ctx context.Context) {
 	})
 }
 
-// addModel records one outcome. Only a model that holds adds to the coverage: a
-// counterexample shows a topic, but verifies nothing about it.
+// addModel records the result of one model check. Only a model without a violation adds to the
+// demo's coverage, because a counterexample verifies nothing about the steps that it takes.
 func (d *demo) addModel(o models.Outcome) {
 	m := report.ModelOf(o)
 	c := report.Check{Layer: layerModels, Name: o.Model.Name, Detail: o.Problem}

@@ -47,8 +47,8 @@ func (d *demo) proveFile(ctx context.Context, file string) ([]proof.Result, erro
 	return m.Prove(ctx, d.Z3, proof.Options{Timeout: toolTimeout, Done: func(proof.Result) { step() }}), nil
 }
 
-// addProof records the steps of one module. Unless all passed, it names the first step that
-// has the module's verdict.
+// addProof records the proof of one TLA+ module as a check of the demo. If the proof did not pass,
+// the check describes the first proof step that caused that verdict.
 func (d *demo) addProof(c report.Check, results []proof.Result) {
 	v := proof.Verdict(results)
 	if v == tlc.Pass {

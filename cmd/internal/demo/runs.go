@@ -44,15 +44,16 @@ var configurations = []struct {
 	{"reset-record", 1, 0, 1},
 }
 
-// drawnTuning are the low-level parameters that the demo's seeds draw. The others keep
-// their defaults: some are slow, and with some, such as a write buffer or an external
+// drawnTuning lists the low-level parameters that each seed of the demo chooses at random. The
+// others keep their defaults: some are slow, and with some, such as a write buffer or an external
 // store, a correct replica takes steps that the specification does not model.
 var drawnTuning = []string{
 	"async-fsync", "preallocate", "fsync-ms", "disk-work-ms", "clock-skew-ms", "clock-drift", "election-ticks",
 	"sessions", "checkpoint-ops", "segment-bytes", "journal-bytes", "compact-bytes", "bookmark-weight", "keys",
 }
 
-// varied returns the settings of a configuration. The seed draws all others.
+// varied returns run settings with the given design, cluster size and compaction threshold. Each
+// run's seed chooses the other settings at random.
 func varied(design string, replicas, compactOps int) run.Settings {
 	var defaults []string
 	for _, name := range run.TuningNames() {
@@ -89,7 +90,7 @@ func clusterName(s *run.Settings) string {
 	return name
 }
 
-// checkRuns sweeps each configuration and keeps samples of it.
+// checkRuns simulates many seeds of each cluster configuration, and keeps some runs as samples.
 func (d *demo) checkRuns(ctx context.Context) error {
 	weights := 0
 	for _, c := range configurations {
@@ -140,8 +141,9 @@ func (d *demo) checkRuns(ctx context.Context) error {
 	return nil
 }
 
-// searches lists the runs to search for a topic that no sample shows. Retry usually needs this,
-// because the metadata plane absorbs most retries.
+// searches gives, for each demo topic (purge, retry, recovery, transfer), the settings of the extra
+// runs to try if no kept run has exercised it. Retry usually needs them, because the metadata plane
+// deduplicates most retried purges.
 var searches = [numTopics]struct {
 	faults     faults.Class
 	compactOps int
@@ -153,8 +155,8 @@ var searches = [numTopics]struct {
 	transfer: {faults.Transfer, compactOps, "a snapshot is installed"},
 }
 
-// findSample adds a sample whose trace shows a topic. The search also stops at a run that
-// does not pass, and reports it.
+// findSample tries more runs until a trace exercises the given demo topic, such as a retried purge,
+// and keeps that run. The search also stops at a run that does not pass, and reports it.
 func (d *demo) findSample(ctx context.Context, topic int) error {
 	search := searches[topic]
 	s := run.Settings{Design: "ordered", Replicas: 3, Faults: string(search.faults), CompactOps: search.compactOps}
@@ -192,7 +194,8 @@ func (d *demo) findSample(ctx context.Context, topic int) error {
 	return nil
 }
 
-// sweep runs seeds 1 to n and counts the topics of each run that reached a verdict.
+// sweep runs seeds 1 to n. For each run that reached a verdict, it counts the purges, retries,
+// recoveries and state transfers.
 func (d *demo) sweep(ctx context.Context, s run.Settings, n int) (*run.Summary, map[uint64]counts, error) {
 	step, done := d.Stage(fmt.Sprintf("simulating %s under faults: %s", text.Plural(n, "run"), clusterName(&s)), n)
 	defer done()
@@ -225,8 +228,8 @@ func unexpected(s *run.Settings, failing []run.Red) []run.Red {
 	})
 }
 
-// addSweep records one check for the sweep, and one for each group of similar runs
-// that failed unexpectedly or are undecided.
+// addSweep records one check for a sweep of seeds, and one for each group of similar runs that
+// failed unexpectedly or are undecided.
 func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds float64) {
 	filtered := *sum
 	filtered.Reds = unexpected(s, sum.Reds)
@@ -268,8 +271,8 @@ func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds 
 	}
 }
 
-// sampleSeeds chooses the runs to keep: the first failing ones, and the lowest seed
-// among the runs that show the most topics.
+// sampleSeeds chooses the runs to keep: the first failing ones, and the lowest seed among those
+// that exercise the most demo topics (purge, retry, recovery, transfer).
 func sampleSeeds(failing []run.Red, bySeed map[uint64]counts) []uint64 {
 	var seeds []uint64
 	for _, r := range failing[:min(len(failing), maxFailingSamples)] {

@@ -13,7 +13,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// The topics, as indexes of counts.
+// The topics that the demo must exercise. They index the type counts.
 const (
 	purge = iota
 	retry
@@ -22,8 +22,8 @@ const (
 	numTopics
 )
 
-// topics has the name of each topic, the action of the specification that stands for
-// it, and the units in which runs and traces count it.
+// topics describes each behaviour that the demo must exercise: its name, the corresponding action
+// of the specification, and the units in which runs and traces count it.
 var topics = [numTopics]struct {
 	name             string
 	action           observe.Action
@@ -35,10 +35,11 @@ var topics = [numTopics]struct {
 	transfer: {"transfer", traces.CommitInstall, unit{"transfer", " completed"}, unit{"snapshot", " installed"}},
 }
 
-// unit is what a count counts: a noun in the singular and the words that follow it.
+// unit is the label after a number, as in "3 purges completed": a singular noun and the words that
+// follow it.
 type unit struct{ noun, rest string }
 
-// counts says how often each topic occurred.
+// counts holds the number of purges, retries, recoveries and state transfers that occurred.
 type counts [numTopics]int
 
 func (c *counts) add(o counts) {
@@ -47,7 +48,7 @@ func (c *counts) add(o counts) {
 	}
 }
 
-// occurred returns the names of the topics that occurred.
+// occurred returns the names of the demo topics, such as purge or retry, whose count is not zero.
 func (c counts) occurred() []string {
 	var names []string
 	for t, n := range c {
@@ -60,7 +61,8 @@ func (c counts) occurred() []string {
 
 func (c counts) String() string { return strings.Join(c.occurred(), " ") }
 
-// Coverage says in words how often a topic occurred in each layer.
+// Coverage is one row of the demo's coverage table: how often a topic, such as purge or retry,
+// occurred in the specification, in runs and in validated traces.
 type Coverage struct {
 	Topic                string
 	Models, Runs, Traces string
@@ -119,9 +121,9 @@ func countRun(r *run.Result) counts {
 	return c
 }
 
-// countEvents counts the topics in a trace. A purge counts once, however many replicas
-// apply or replay it. A retry is a second op in the log for the same generation or,
-// in the reset-record design, a repeated cleanup.
+// countEvents counts the purges, retries, recoveries and state transfers in a trace. A purge counts
+// once, however many replicas apply or replay it. A retry is a second log entry for the same purge
+// generation or, in the reset-record design, a repeated cleanup.
 func countEvents(design string, events []observe.Event) counts {
 	type logPosition struct {
 		partition   op.Partition

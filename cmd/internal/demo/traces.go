@@ -50,7 +50,8 @@ func (d *demo) validateTraces(ctx context.Context) {
 	}
 }
 
-// addTrace records the report on sample i. Only an accepted trace adds to the coverage.
+// addTrace records the result of validating the trace of sample run i. Only an accepted trace adds
+// to the demo's coverage.
 func (d *demo) addTrace(i int, r traces.Report, seconds float64) {
 	s := d.samples[i]
 	c := report.Check{Layer: layerTraces, Name: s.name, Topics: s.topics.String(), Detail: r.Reason, Seconds: seconds}

@@ -16,7 +16,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// chunkBytes is the size of the messages of an object.
+// chunkBytes is the size of the chunks in which NATS stores an uploaded archive.
 const chunkBytes = 128 << 10
 
 // upload stores the run directories in dir as one tar archive.
@@ -58,8 +58,9 @@ func download(ctx context.Context, store jetstream.ObjectStore, name string, rea
 	return err
 }
 
-// extract writes the directories of the given seeds. It looks names up in the list of files
-// that it expects, so no path comes from the archive. A local error is an *fs.PathError.
+// extract unpacks the run directories of the given seeds from a worker's archive. It accepts only
+// the file names that it expects, so the archive cannot choose a path. An error of the local file
+// system is an *fs.PathError.
 func extract(r io.Reader, w *run.Sweep, seeds []uint64) error {
 	type file struct {
 		path     string

@@ -237,7 +237,8 @@ func (c *coordinator) publish(ctx context.Context, numbers []int) error {
 	return nil
 }
 
-// receive counts a result. It ignores one that is invalid, and its task stays unfinished.
+// receive adds the result of a worker's task to the sweep. An invalid result is ignored, and its
+// task stays unfinished.
 func (c *coordinator) receive(ctx context.Context, l *layout, data []byte) error {
 	var r result
 	if err := decode(data, &r, c.build); err != nil {

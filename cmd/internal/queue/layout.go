@@ -19,7 +19,7 @@ const (
 // maxIdleJobs is how many jobs of all workers can wait for a task at a time.
 const maxIdleJobs = 100_000
 
-// layout is what a coordinator has created on the server.
+// layout holds the JetStream resources that a coordinator has created on the NATS server.
 type layout struct {
 	tasks, results jetstream.Consumer
 	store          jetstream.ObjectStore

@@ -17,7 +17,7 @@ import (
 	"purgelab/linearizability/workload"
 )
 
-// version is that of the messages and of the layout of a queue.
+// version is the format version of a queue's messages and of its resources on the NATS server.
 const version = 1
 
 // Limits of what a queue carries.
@@ -70,7 +70,8 @@ type message interface{ head() *header }
 
 func (h *header) head() *header { return h }
 
-// decode parses a message. One of a newer version or another build gives ErrRefused.
+// decode parses a queue message. It returns ErrRefused if the message has a newer format version or
+// comes from another build of purgelab.
 func decode(data []byte, m message, build string) error {
 	err := json.Unmarshal(data, m) // it decodes the header even if other fields have changed their types
 	switch h := m.head(); {
@@ -134,7 +135,8 @@ func (t *task) check() error {
 	return nil
 }
 
-// check validates a result against the seeds of its task, and returns those that did not pass.
+// check validates a worker's result against the seeds of its task, and returns the seeds whose runs
+// did not pass.
 func (r *result) check(seeds []uint64) (failed []uint64, err error) {
 	if len(r.Outcomes) != len(seeds) {
 		return nil, fmt.Errorf("%d outcomes for %d seeds", len(r.Outcomes), len(seeds))

@@ -58,8 +58,9 @@ func Fingerprint(v *run.TraceJudge) (string, error) {
 	return fmt.Sprintf("%s, specification %016x", v.Tool.Build, h.Sum64()), nil
 }
 
-// Run serves one sweep after another until ctx ends, and returns the number of runs that it
-// delivered. It gives unfinished tasks back. A sweep of another build gives ErrRefused.
+// Run works on one sweep after another until ctx ends, and returns the number of runs that it
+// delivered. It returns unfinished tasks to the queue. It fails with ErrRefused if another build of
+// purgelab started the sweep.
 func (w *Worker) Run(ctx context.Context, q *Queue) (runs int, err error) {
 	w.queue = q
 	if _, err := q.owner(ctx); err != nil && ctx.Err() == nil {
@@ -139,7 +140,8 @@ func (w *Worker) handle(ctx context.Context, m jetstream.Msg) error {
 	return m.Ack()
 }
 
-// deliver publishes a result, after the runs in dir. If the task failed, it publishes that.
+// deliver uploads the run directories in dir and then publishes the task's result. If the task
+// failed, the published result carries the error instead.
 func (w *Worker) deliver(ctx context.Context, r *result, failure error, dir string) error {
 	q := w.queue
 	data, err := json.Marshal(r)

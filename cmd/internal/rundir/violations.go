@@ -17,7 +17,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// run.json gives the place of these two violations only in the text of their reasons.
+// These patterns extract the partition of a non-linearizable history and the line of a rejected
+// trace from a violation's reason, because run.json has no fields for them.
 var (
 	historyReason = regexp.MustCompile(`^partition (\d+): (.*)`)
 	traceReason   = regexp.MustCompile(`^line (\d+) of `)
@@ -83,7 +84,8 @@ func (r *Run) placeInTrace(v *report.Violation) {
 	})
 }
 
-// Rejected places a violation at the event on a line of a run's trace.
+// Rejected returns v with its location set to e, the trace event on the given line that the
+// specification rejected.
 func Rejected(v report.Violation, line int, e observe.Event) report.Violation {
 	v.At, v.Partition, v.Replica, v.Event = e.Time, int(e.Partition), e.Replica, line-1
 	return v

@@ -82,8 +82,9 @@ type TraceCounts struct {
 	Tool      string `json:"tlc"`
 }
 
-// CountTraces returns nil if traces were not validated. The second result lists the
-// traces that were not accepted and whose runs are reported under another property.
+// CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if
+// traces were not validated. secondary lists the traces that were not accepted and whose runs are
+// reported under another property.
 func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
 	if validator == nil {
 		return nil, nil

@@ -43,8 +43,8 @@ func (b *Broker) awaitCluster() error {
 	}
 }
 
-// form tries to form the cluster from the hellos that other nodes have sent so far, and reports
-// whether this node now belongs to one.
+// form tries to form the cluster from the handshakes (hellos) that other nodes have sent so far,
+// and reports whether this node now belongs to a cluster.
 func (b *Broker) form() (formed bool, err error) {
 	own := b.hello()
 	if own.Cluster != 0 {
@@ -69,8 +69,9 @@ func (b *Broker) form() (formed bool, err error) {
 	return true, b.adopt(rand.Uint64()|1, disks)
 }
 
-// adopt makes this node part of a cluster. A crash before the node record is written repeats
-// the format, which is harmless because the replica has not run.
+// adopt makes this node part of a cluster, and formats its metadata replica if the node is a
+// founding member. After a crash before the membership is saved, the replica is formatted again,
+// which is harmless because it has not run yet.
 func (b *Broker) adopt(cluster uint64, founders []uint64) error {
 	founder := founders[b.cfg.ID-1] == b.identity.get().Disk
 	if founder {

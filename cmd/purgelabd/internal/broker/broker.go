@@ -174,8 +174,9 @@ func (b *Broker) load() (err error) {
 	return b.openPlane()
 }
 
-// openPlane opens the metadata replica of a node that knows its cluster. A replacement directory
-// claims the store later, when the cluster has accepted it.
+// openPlane opens the metadata replica of a node that knows its cluster, after claiming the message
+// database. A data directory that replaces a lost one claims the database later, when the cluster
+// has accepted it.
 func (b *Broker) openPlane() error {
 	if !b.identity.get().Replacement {
 		if err := b.pairing.claim(); err != nil {

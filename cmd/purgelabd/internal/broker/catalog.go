@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// catalog is the set of topics as of one op of the metadata plane. It is never modified.
+// catalog is an immutable snapshot of the topics, as of one entry of the metadata log.
 type catalog struct {
 	topics     map[string]*topic
 	partitions map[op.Partition]*partition
@@ -44,7 +44,7 @@ func (c *catalog) partition(name string, index int) *partition {
 	return nil
 }
 
-// numbered returns nil for an unknown partition. c may be nil.
+// numbered returns the partition with a cluster-wide ID, or nil if there is none. c may be nil.
 func (c *catalog) numbered(id op.Partition) *partition {
 	if c == nil {
 		return nil
@@ -52,7 +52,8 @@ func (c *catalog) numbered(id op.Partition) *partition {
 	return c.partitions[id]
 }
 
-// findUnsupervised lists the partitions that have a directory or an entry in the node record.
+// findUnsupervised collects the partitions that have a local directory or an entry in the node's
+// identity file, so that those which the cluster has deleted can be removed.
 func (b *Broker) findUnsupervised() error {
 	b.unsupervised = map[op.Partition]bool{}
 	for id := range b.identity.get().Formatted {
@@ -67,8 +68,9 @@ func (b *Broker) findUnsupervised() error {
 	return err
 }
 
-// reconcile makes the node follow the plane's state as of op applied. It starts a supervisor for
-// each new partition and tells the others what has changed. It does not wait for them.
+// reconcile brings the node in line with the cluster metadata s, as of the log index applied. It
+// starts a supervisor goroutine for each new partition, and tells the existing supervisors what has
+// changed. It does not wait for them.
 func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 	if err := b.inheritReplicas(s, applied); err != nil {
 		return err
@@ -112,9 +114,9 @@ func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 	return nil
 }
 
-// inheritReplicas runs once on a replacement disk, when its metadata replica has become a voter.
-// The state then includes all that the lost disk knew, so that disk can only have held replicas
-// that exist now. They count as formatted, and therefore rejoin as new members.
+// inheritReplicas runs once on a disk that replaces a lost one, when its metadata replica has
+// become a voter. By then the metadata lists every partition that the lost disk may have held. They
+// are all recorded as already formatted, so their replicas rejoin as new Raft members.
 func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
 	if !b.identity.get().Replacement {
 		return nil

@@ -21,7 +21,8 @@ const (
 
 var errUnknownOutcome = errors.New("the leader did not answer; the request may have taken effect")
 
-// session is one of the node's own sessions of the metadata plane. Its id is 0 until it is used.
+// session is a client session that this node holds with the metadata Raft group, to deduplicate its
+// own commands. Its id is 0 until it is first used.
 type session struct {
 	id   op.Session
 	last op.Sequence
@@ -35,8 +36,9 @@ func newSessionPool() chan *session {
 	return pool
 }
 
-// askLeader repeats a query until the node that leader names answers it. A query that is not
-// idempotent is repeated only after refusals. After an error the outcome is unknown.
+// askLeader sends q to the node that the callback leader returns, and retries until it gets an
+// answer. A query that is not idempotent is retried only after a refusal. After an error the
+// outcome is unknown.
 func (b *Broker) askLeader(ctx context.Context, leader func() (int, error), q *query, idempotent bool) (r result, err error) {
 	timeout, ambiguous := minAttempt, false // an earlier attempt may have taken effect
 	if !idempotent {
@@ -61,7 +63,8 @@ func (b *Broker) askLeader(ctx context.Context, leader func() (int, error), q *q
 	}
 }
 
-// forgetsEarlierAttempts reports whether a refusal says nothing about earlier attempts of its query.
+// forgetsEarlierAttempts reports whether r is a refusal, such as an expired session, that leaves it
+// unknown whether an earlier attempt of the same query took effect.
 func (r *result) forgetsEarlierAttempts() bool {
 	code := cmp.Or(r.Command.Code, r.Purge.Code)
 	return code == op.SessionExpired || code == op.StaleSequence || code == op.StorageError
@@ -104,7 +107,7 @@ func (b *Broker) executeOnce(ctx context.Context, r meta.Request) (result, error
 	}
 }
 
-// awaitCatalog waits until the catalog reflects op n of the plane.
+// awaitCatalog waits until this node's view of the topics includes entry n of the metadata log.
 func (b *Broker) awaitCatalog(ctx context.Context, n op.Number) error {
 	_, err := b.plane.until(ctx, func(s planeStatus) bool { return s.applied >= n })
 	return err

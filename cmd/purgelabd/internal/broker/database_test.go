@@ -116,7 +116,8 @@ func (c *cluster) copyOf(id int) (dir string) {
 	return dir
 }
 
-// mismatch requires that a node refuses to start, and changes neither its directory nor d.
+// mismatch requires that a node refuses to start with a MismatchError of the given cause, and that
+// it changes neither its data directory nor the database d.
 func (c *cluster) mismatch(id int, d *database, cause string) *MismatchError {
 	c.t.Helper()
 	files, stored := c.files(id), d.dump("")

@@ -8,7 +8,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// wrapDisk gives a file system in the data directory access to the reserve.
+// wrapDisk wraps a file system of the data directory so that it can use the space that the node
+// reserves for a full disk.
 func (b *Broker) wrapDisk(fs vfs.FS) vfs.FS {
 	if fs = b.reserve.Wrap(fs); b.cfg.WrapDisk != nil {
 		fs = b.cfg.WrapDisk(fs)
@@ -16,8 +17,9 @@ func (b *Broker) wrapDisk(fs vfs.FS) vfs.FS {
 	return fs
 }
 
-// space is the partition's replica.Config.Space. An internal topic may use a quarter of the
-// reserve, so that consumer groups can go on reading from a full disk.
+// space implements replica.Config.Space for the partition. An internal topic, such as that of
+// committed offsets, may use a quarter of the reserved disk space, so that consumer groups keep
+// working when the disk is full.
 func (p *partition) space() replica.Space {
 	s := p.b.reserve.Space()
 	if p.topic.internal {
@@ -38,7 +40,7 @@ func (d *deletions) setBytes(bytes int64) {
 	d.status.Bytes = bytes
 }
 
-// attempted notes the result of an attempt.
+// attempted records the result of one attempt to remove the data of a deleted topic.
 func (d *deletions) attempted(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -47,7 +49,8 @@ func (d *deletions) attempted(err error) {
 	}
 }
 
-// total adds the removals within the given topics.
+// total returns the progress of all background removals: those of deleted topics, plus those within
+// the partitions of the given topics.
 func (d *deletions) total(topics []Topic) engine.Removal {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -20,7 +20,8 @@ const (
 	nodeVersion = 1
 )
 
-// nodeRecord is the value of the node record, as JSON.
+// nodeRecord is the JSON content of the file "node", which identifies the node and its cluster and
+// lists the replicas that it has formatted.
 type nodeRecord struct {
 	Version int `json:"version"`
 	ID      int `json:"id"`
@@ -41,14 +42,14 @@ type nodeRecord struct {
 	Applied op.Number `json:"applied,omitempty"`
 }
 
-// identity keeps the node record.
+// identity holds the node's nodeRecord and keeps it on disk.
 type identity struct {
 	fs      vfs.FS
 	writing sync.Mutex
 	current atomic.Pointer[nodeRecord] // durable, and never modified
 }
 
-// loadIdentity reads the node record, or creates it in an unused directory.
+// loadIdentity reads the node's identity file, or creates it in an unused data directory.
 func loadIdentity(fs vfs.FS, id, nodes int) (*identity, error) {
 	n, r := &identity{fs: fs}, &nodeRecord{}
 	b, answer, err := record.Read(fs, nodeFile, record.Identity{})
@@ -89,7 +90,7 @@ func (n *identity) create(id, nodes int) error {
 
 func (n *identity) get() *nodeRecord { return n.current.Load() }
 
-// update changes the record durably. After record.ErrNotSynced the node must stop.
+// update changes the node's identity file durably. After record.ErrNotSynced the node must stop.
 func (n *identity) update(change func(*nodeRecord)) error {
 	n.writing.Lock()
 	defer n.writing.Unlock()

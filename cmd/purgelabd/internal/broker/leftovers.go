@@ -26,10 +26,11 @@ const (
 	keptSuffix = ".kept"
 )
 
-// ErrUnknownLeftover means that this node has no leftover of that name.
+// ErrUnknownLeftover means that this node has no Leftover (unused partition data) of that name.
 var ErrUnknownLeftover = errors.New("unknown leftover")
 
-// Leftover is what this node holds of one incarnation of a partition, and does not use.
+// Leftover is partition data that this node still stores but no longer uses. It belongs to one
+// incarnation (lifetime of the partition's Raft log), and stays until an operator removes it.
 type Leftover struct {
 	Name        string
 	Incarnation op.Incarnation
@@ -44,7 +45,8 @@ type Leftover struct {
 	partition op.Partition
 }
 
-// sweepStore drops this node's logs of deleted topics and superseded incarnations.
+// sweepStore drops from the database this node's logs of deleted topics, and those of partition
+// incarnations (lifetimes of a Raft log) that a later one has replaced.
 func (b *Broker) sweepStore() {
 	if b.Ready(b.ctx) != nil {
 		return
@@ -66,9 +68,9 @@ func (b *Broker) dropLogs(ctx context.Context, drop func(op.Partition, op.Incarn
 	return store.SweepWatched(ctx, b.store(), b.identity.get().Cluster, b.cfg.ID, func(id op.Partition, i op.Incarnation) bool { return !drop(id, i) }, b.deletions.setBytes)
 }
 
-// disposable reports whether an incarnation's logs may be dropped: the metadata plane has ended
-// it without loss or deleted its topic, and its directory is gone. A stale catalog can only make
-// the answer no.
+// disposable reports whether the stored logs of one incarnation (lifetime of a partition's Raft
+// log) may be dropped. Its directory must be gone, and the cluster must have deleted its topic or
+// replaced it without data loss. Stale metadata can only make the result false.
 func (b *Broker) disposable(id op.Partition, i op.Incarnation) bool {
 	c := b.catalog.Load()
 	if p := c.numbered(id); p != nil {
@@ -97,7 +99,8 @@ func (b *Broker) ownLogs(ctx context.Context, from store.Reader) (logs []store.N
 	return logs, err
 }
 
-// Leftovers lists this node's leftovers. Its error is an ErrNotReady.
+// Leftovers lists the unused partition data that this node keeps until an operator removes it. Any
+// error is an ErrNotReady.
 func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 	var logs []store.Name
 	var err error
@@ -141,7 +144,8 @@ func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 	return all, nil
 }
 
-// RemoveLeftover removes one of this node's leftovers. A repeat finishes a removal that failed.
+// RemoveLeftover removes one item of the unused partition data that Leftovers lists. Calling it
+// again finishes a removal that failed.
 func (b *Broker) RemoveLeftover(ctx context.Context, name string) error {
 	all, err := b.Leftovers(ctx)
 	if err != nil {
@@ -162,8 +166,9 @@ func (b *Broker) RemoveLeftover(ctx context.Context, name string) error {
 	return err
 }
 
-// refuseCollision keeps a new partition from getting the number, and so the logs, of one that
-// only the store knows. Those exist only after an operator has accepted a mismatch.
+// refuseCollision returns an error if the database holds logs of a partition that the cluster does
+// not know, because a new partition could get the same ID and inherit them. Such logs exist only
+// after an operator has accepted a database that did not match the data directory.
 func (b *Broker) refuseCollision(ctx context.Context) error {
 	if r := b.pairing.record.Load(); r == nil || !r.Overridden {
 		return nil

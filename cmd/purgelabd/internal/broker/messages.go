@@ -16,7 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The first byte of a peer message is its kind. The version of the peer protocol covers all.
+// The kinds of message between nodes. The first byte of each message is its kind, and the version
+// of the peer protocol applies to all kinds.
 const (
 	// kindReplica is followed by a message of package node. The raft messages of the metadata
 	// plane travel as those of partition meta.OwnPartition.
@@ -35,7 +36,8 @@ const (
 	serveTimeout = 2 * maxAttempt
 )
 
-// control has one of Report, Query and Result. ID pairs a result with its query.
+// control is a message between nodes that is not replica traffic. Exactly one of Report, Query and
+// Result is set. ID pairs a result with its query.
 type control struct {
 	Report *meta.Request `cbor:"1,keyasint,omitempty"`
 	ID     uint64        `cbor:"2,keyasint,omitempty"`
@@ -43,8 +45,8 @@ type control struct {
 	Result *result       `cbor:"4,keyasint,omitempty"`
 }
 
-// query asks a leader for a command of the plane, or for a purge of Purge.Partition or the
-// registration that precedes it.
+// query is a request that a node forwards to a leader: either a metadata command, or a purge of
+// Purge.Partition or the session registration that precedes such a purge.
 type query struct {
 	Command *meta.Request `cbor:"1,keyasint,omitempty"`
 	Purge   *op.Request   `cbor:"2,keyasint,omitempty"`
@@ -73,7 +75,8 @@ func (r *remoteCalls) init() {
 	r.serving, r.last, r.waiting = make(chan struct{}, maxServing), rand.Uint64(), map[uint64]chan result{}
 }
 
-// replicaSender returns a node.Options.Send with a buffer of its own.
+// replicaSender returns the function through which a replica sends messages to other nodes
+// (node.Options.Send). Each returned function has its own encoding buffer.
 func (b *Broker) replicaSender() func(*replica.Message) {
 	buf := make([]byte, 0, 16<<10)
 	return func(m *replica.Message) { b.sendReplicaMessage(buf, m) }
@@ -96,13 +99,15 @@ func (b *Broker) sendPlaneMessage(m *meta.Message) {
 	b.sendReplicaMessage(nil, &replica.Message{From: m.From, To: m.To, Partition: meta.OwnPartition, Raft: m.Raft, Join: m.Join})
 }
 
-// sendControl returns false if the message will never arrive.
+// sendControl queues a control message for another node. It returns false if the message was
+// dropped and will never arrive.
 func (b *Broker) sendControl(to int, c *control) bool {
 	body, err := cbor.Marshal(c)
 	return err == nil && b.peers.Send(to, append([]byte{kindControl}, body...))
 }
 
-// decodePeerMessage returns one of its first two results. from and to are those of the connection.
+// decodePeerMessage decodes either a replica's message or a control message. from and to are the
+// IDs of the nodes at the two ends of the connection.
 func decodePeerMessage(from, to int, payload []byte) (*replica.Message, *control, error) {
 	switch {
 	case len(payload) > 0 && payload[0] == kindReplica:

@@ -73,8 +73,8 @@ func (b *Broker) openStore() (err error) {
 	return b.disk.Remove("broker.storage.remove", pairingFile)
 }
 
-// check returns a *MismatchError unless the directory may claim the store. from is nil if the
-// node has no durable store.
+// check returns a *MismatchError unless the data directory may use the database that from reads.
+// from is nil if the node has no durable database.
 func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 	node, r, kind := p.b.identity.get(), p.record.Load(), cmp.Or(p.b.cfg.StoreKind, segmentFiles)
 	if r == nil && (from == nil || node.Cluster == 0 || node.Replacement) {
@@ -103,14 +103,16 @@ func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 	return p.refusal(cause, found)
 }
 
-// refusal's returns the error for a data directory and a store that do not match. Its override
-// token depends on both stamps, so a flag that is left in a script accepts no later mismatch.
+// refusal returns the error for a data directory and a database that do not belong together. The
+// error has a token with which an operator can override it. The token depends on the state of both,
+// so an override flag that is left in a script accepts no later mismatch.
 func (p *pairing) refusal(cause string, found stamp) error {
 	token := crc32.ChecksumIEEE(fmt.Append(nil, cause, found, p.directory(), p.record.Load()))
 	return &MismatchError{Cause: cause, Token: fmt.Sprintf("%08x", token)}
 }
 
-// explain says why the store has a stamp that the directory does not know.
+// explain describes the likely reason why the database's stamp (the version marker that ties it to
+// a data directory) differs from the stamps that this directory has recorded.
 func (p *pairing) explain(r *pairingRecord, found stamp) string {
 	counters := fmt.Sprintf("(the directory's counter is %d, the store's %d)", r.Current.Counter, found.Counter)
 	switch {
@@ -144,8 +146,9 @@ func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	return err
 }
 
-// compareLogs checks a directory and a store that have no stamps, because they are new or from
-// an earlier release. It returns the cause of a mismatch, or "".
+// compareLogs checks that a data directory and a database belong together by comparing their
+// partitions. It is used when neither has a version stamp, because they are new or from an earlier
+// release. It returns the cause of a mismatch, or "".
 func (p *pairing) compareLogs(ctx context.Context, from store.Reader) (string, error) {
 	logs, err := p.b.ownLogs(ctx, from)
 	if err != nil {

@@ -14,12 +14,14 @@ import (
 	"purgelab/model/op"
 )
 
-// ErrNotSealed is the refusal of ForceIncarnation: the incarnation is not the current one, is
-// not sealed, or no replica has reported since the seal.
+// ErrNotSealed means that ForceIncarnation cannot restart a partition's log: the request names an
+// incarnation other than the current one, the partition is not sealed (stopped for recovery), or no
+// replica has reported its log since it was sealed.
 var ErrNotSealed = errors.New("partition is not sealed")
 
-// SealPartition ends an incarnation of a partition; ending is 0 for the current one. The next
-// incarnation starts without loss once every replica has reported, or by ForceIncarnation.
+// SealPartition stops a partition for recovery, which ends the current incarnation (lifetime) of
+// its Raft log. ending names that incarnation, or is 0. The next incarnation starts without loss
+// once every replica has reported its log, or earlier through ForceIncarnation.
 func (b *Broker) SealPartition(ctx context.Context, topic string, partition int, ending op.Incarnation) error {
 	p, err := b.repairable(ctx, topic, partition)
 	if err != nil {
@@ -39,7 +41,8 @@ func (b *Broker) SealPartition(ctx context.Context, topic string, partition int,
 	return b.awaitCatalog(ctx, res.Op)
 }
 
-// Forced describes a forced incarnation.
+// Forced describes the result of ForceIncarnation, which restarts a partition's Raft log without
+// waiting for all replicas.
 type Forced struct {
 	Incarnation op.Incarnation
 	// It continues from the log of node Node, up to op LastOp. Node is 0 if it starts empty.
@@ -59,9 +62,10 @@ func (b *Broker) PreviewForce(ctx context.Context, topic string, partition int, 
 	return b.describeForce(&t, t.nextBase), nil
 }
 
-// ForceIncarnation starts the next incarnation of a sealed partition without waiting for the
-// replicas that have not reported. It may lack acknowledged writes, so every node keeps its old
-// log as a leftover. ending names the incarnation to end; 0 means the current one.
+// ForceIncarnation resumes a sealed partition (one stopped for recovery) with a new incarnation of
+// its Raft log, without waiting for the replicas that have not reported their logs. The new log may
+// lack acknowledged writes, so every node keeps its old one as a Leftover. ending names the
+// incarnation to end; 0 means the current one.
 func (b *Broker) ForceIncarnation(ctx context.Context, topic string, partition int, ending op.Incarnation) (Forced, error) {
 	p, t, err := b.sealedTarget(ctx, topic, partition, ending)
 	if err != nil {
@@ -82,7 +86,9 @@ func (b *Broker) ForceIncarnation(ctx context.Context, topic string, partition i
 	return b.describeForce(&t, p.currentTarget().Source), nil // a report may have come meanwhile
 }
 
-// sealedTarget returns the state of a partition that can be forced.
+// sealedTarget returns a partition and its metadata. It fails with ErrNotSealed unless the
+// partition is stopped for recovery and a replica has reported its log, as ForceIncarnation
+// requires.
 func (b *Broker) sealedTarget(ctx context.Context, topic string, index int, ending op.Incarnation) (*partition, target, error) {
 	p, err := b.repairable(ctx, topic, index)
 	if err != nil {
@@ -132,8 +138,8 @@ func (b *Broker) RebuildReplica(ctx context.Context, topic string, partition int
 	}
 }
 
-// rebuild makes the local replica rejoin with a new log. It runs on the supervisor, which reopens
-// the old member if the rebuild is refused.
+// rebuild makes the local replica rejoin its Raft group with a new log. It runs on the partition's
+// supervisor goroutine, which reopens the old replica if the rebuild is refused.
 func (p *partition) rebuild(ctx context.Context, t *target) error {
 	if t.Deleted {
 		return ErrUnknownTopic

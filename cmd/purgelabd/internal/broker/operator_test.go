@@ -14,7 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// awaitSeal waits until every node has reported its replica of topic a as sealed.
+// awaitSeal waits until topic a is sealed (stopped for recovery) and every node has reported the
+// state of its replica.
 func (c *cluster) awaitSeal() {
 	c.t.Helper()
 	c.eventually("all replicas have reported", func() bool {
@@ -23,8 +24,8 @@ func (c *cluster) awaitSeal() {
 	})
 }
 
-// loseLogs fills topic a, and restarts all nodes on a database that has only their stamps. It
-// returns the logs when the partition is sealed.
+// loseLogs fills topic a, removes all message logs from the database, and restarts every node. It
+// waits until the partition has stopped for recovery, and returns the removed logs.
 func (c *cluster) loseLogs(d *database) objects {
 	c.create(1, TopicConfig{Name: "a"})
 	c.put("a", 0, numbered(40)...)

@@ -36,7 +36,8 @@ const (
 	closeTimeout = 2 * time.Second
 )
 
-// stamp is zero if there is none.
+// stamp is a version marker that both a data directory and its database hold, so that a stale or
+// foreign copy of either is detected. The zero value means that there is no stamp.
 type stamp struct {
 	Directory int64 `json:"directory"` // the disk ID of the node record
 	Counter   int64 `json:"counter"`
@@ -48,7 +49,8 @@ func (s stamp) state() store.State {
 	return store.State{Version: s.Counter, Writer: s.Nonce, Timestamp: op.Timestamp(s.Directory)}
 }
 
-// pairingRecord is the value of the record pairingFile, as JSON.
+// pairingRecord is the JSON content of pairingFile, in which the data directory records the version
+// stamp that it expects its database to have.
 type pairingRecord struct {
 	Version int    `json:"version"`
 	Kind    string `json:"kind"`
@@ -60,8 +62,8 @@ type pairingRecord struct {
 
 func (r *pairingRecord) knows(s stamp) bool { return s == r.Current || s == r.Next && s != stamp{} }
 
-// pairing maintains the stamp that ties a data directory to its database. It does nothing for
-// segment files or a volatile store.
+// pairing maintains the stamp, a version marker that ties a data directory to its database. It does
+// nothing if the messages are in segment files or in memory.
 type pairing struct {
 	b      *Broker
 	record atomic.Pointer[pairingRecord] // nil if there is none; never modified
@@ -118,15 +120,17 @@ func (p *pairing) save(r pairingRecord) error {
 	return nil
 }
 
-// errNotRecorded marks a failure of the data directory. A full disk must not keep a node from
-// starting or purging, so the counter then waits for the next change.
+// errNotRecorded marks a failure to write the database's next version stamp to the data directory.
+// A full disk must not keep a node from starting or purging, so the stamp is then left as it is
+// until the database changes again.
 var errNotRecorded = errors.New("record the store's stamp")
 
 func tolerable(err error) bool {
 	return errors.Is(err, errNotRecorded) && !errors.Is(err, record.ErrNotSynced)
 }
 
-// adopt makes the directory continue from whichever stamp the store has.
+// adopt pairs the data directory with the database, by recording whichever version stamp the
+// database currently has.
 func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 	found, err := p.load(ctx, p.b.cfg.Store)
 	if err != nil {
@@ -135,8 +139,9 @@ func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 	return p.save(pairingRecord{Version: pairingVersion, Kind: p.b.cfg.StoreKind, Current: found, Overridden: overridden})
 }
 
-// claim raises the stamp's counter before any replica runs, which makes every copy of the
-// directory outdated. openStore has checked that this directory may do so.
+// claim advances the version stamp that the data directory and the database share, before any
+// replica runs. Every copy of the directory is then outdated. openStore has already checked that
+// the directory and the database belong together.
 func (p *pairing) claim() (err error) {
 	if !p.durable() {
 		return nil
@@ -159,8 +164,8 @@ func (p *pairing) claim() (err error) {
 	return fmt.Errorf("claim the store: %w", err)
 }
 
-// raise increments the stamp's counter. Concurrent calls share one increment that began after
-// them.
+// raise increments the counter of the version stamp that the data directory and the database share.
+// Concurrent calls may share one increment, which begins after all of them were made.
 func (p *pairing) raise(ctx context.Context) error {
 	before := p.begun.Load()
 	select {
@@ -195,7 +200,8 @@ func (p *pairing) raise(ctx context.Context) error {
 
 func (p *pairing) directory() int64 { return int64(p.b.identity.get().Disk & math.MaxInt64) }
 
-// verify returns the store's stamp, or a *MismatchError if the directory does not know it.
+// verify returns the database's version stamp, or a *MismatchError if it is not one that the data
+// directory has recorded.
 func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	for {
 		r, began := p.record.Load(), time.Now()
@@ -214,8 +220,9 @@ func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	}
 }
 
-// judge stops the node if err, from raising or verifying the store's stamp, cannot be repaired.
-// It returns an error that no replica will take for data loss.
+// judge handles an error from advancing or verifying the database's version stamp. It stops the
+// node if the error cannot be repaired. Any error that it returns is a store.ErrNoEffect, so that
+// no replica mistakes it for data loss.
 func (p *pairing) judge(err error) error {
 	if err == nil || tolerable(err) {
 		return nil
@@ -228,7 +235,8 @@ func (p *pairing) judge(err error) error {
 	return fmt.Errorf("%w: check the store's stamp: %s", store.ErrNoEffect, err.Error())
 }
 
-// followChanges raises the counter after changes of the store, until the broker stops.
+// followChanges advances the version stamp that the data directory and the database share whenever
+// the database has changed, until the broker stops.
 func (p *pairing) followChanges() {
 	for {
 		if _, err := await(p.b.ctx, p.b, p.changed); err != nil {
@@ -245,7 +253,8 @@ func (p *pairing) followChanges() {
 	}
 }
 
-// close raises the counter for the last changes. If that fails, the stamps still match.
+// close advances the version stamp once more if the database has changed since the last time. If
+// that fails, the data directory and the database still match.
 func (p *pairing) close() {
 	if len(p.changed) > 0 && !p.broken.Load() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

@@ -135,7 +135,8 @@ func TestStoreThatIsEmptiedStopsTheNode(t *testing.T) {
 	}
 }
 
-// failingStamps fails the writes of the stamp's record whose ordinal is at least from.
+// failingStamps is a file system on which writes of the node-stamp file fail, starting with write
+// number from.
 type failingStamps struct {
 	vfs.FS
 	from *atomic.Int64
@@ -197,8 +198,8 @@ func TestReplacementDirectoryTakesOverTheStore(t *testing.T) {
 	c.mismatch(3, d, "belongs to another data directory")
 }
 
-// If neither the data directory nor the database has a stamp yet, as after an upgrade, the first
-// start compares their logs.
+// If neither the data directory nor the database has the version stamp that pairs them, as after an
+// upgrade, the first start compares their logs instead.
 func TestFirstPairingComparesLogs(t *testing.T) {
 	c, d := startOnDatabase(t, 1)
 	unstamp := func(dir string) string {

@@ -32,7 +32,7 @@ const (
 	maxRetry = 30 * time.Second
 )
 
-// target is what the metadata plane says about a partition as of op applied.
+// target is the desired state of a partition: its metadata as of the log index applied.
 type target struct {
 	meta.Partition
 	applied  op.Number
@@ -80,7 +80,7 @@ func (b *Broker) replicaDir(id op.Partition, i op.Incarnation) string {
 
 func (p *partition) root() string { return p.b.partitionRoot(p.id) }
 
-// follow gives the supervisor a new target.
+// follow passes the partition's latest metadata to the goroutine that supervises its replica.
 func (p *partition) follow(t target) {
 	p.mu.Lock()
 	p.target = t
@@ -122,8 +122,8 @@ func (p *partition) supervise() {
 	p.b.fail(p.stop())
 }
 
-// tend starts, seals or replaces the replica so that it matches what the metadata plane has
-// decided.
+// tend starts the local replica, stops it for recovery (seals it) or replaces it, so that it
+// matches the partition's committed metadata t.
 func (p *partition) tend(t *target) {
 	if p.decisions.Outdated(&t.Partition) {
 		p.failed(p.stop())
@@ -158,7 +158,8 @@ func (p *partition) tend(t *target) {
 	}
 }
 
-// open starts the replica, after formatting it if this node has never run that incarnation.
+// open starts the local replica. It formats the replica first if this node has never run the
+// current incarnation (lifetime) of the partition's Raft log.
 func (p *partition) open(t *target) error {
 	b, c := p.b, &p.b.cfg
 	o := node.Options{
@@ -196,7 +197,8 @@ func (p *partition) open(t *target) error {
 	return nil
 }
 
-// record changes the node record because of the plane's op applied.
+// record applies change to the node's identity file, and notes there that the file reflects the
+// metadata log up to the index applied.
 func (p *partition) record(applied op.Number, change func(*nodeRecord)) error {
 	err := p.b.identity.update(func(r *nodeRecord) {
 		r.Applied = max(r.Applied, applied)
@@ -225,7 +227,7 @@ func (p *partition) stop() error {
 	return err
 }
 
-// failed decides when the replica is opened again after err, which may be nil.
+// failed schedules the reopening of a replica that has stopped with err, which may be nil.
 func (p *partition) failed(err error) {
 	if err == nil {
 		return
@@ -255,8 +257,9 @@ func (p *partition) backOff() {
 	p.retryAt = time.Now().Add(p.retry)
 }
 
-// retire removes the directories of earlier incarnations, once the running one has copied its
-// base log. If that incarnation was forced, it keeps them for the operator instead.
+// retire removes the directories of the partition's earlier incarnations (lifetimes of its Raft
+// log), once the current replica has copied the log from which it continues. A directory whose
+// incarnation an operator ended by force is kept for the operator instead.
 func (p *partition) retire(t *target) {
 	for p.retired = max(p.retired, t.First); p.retired < t.Incarnation; p.retired++ {
 		dir := p.b.replicaDir(p.id, p.retired)

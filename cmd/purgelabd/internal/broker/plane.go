@@ -244,8 +244,8 @@ func (p *plane) call(ctx context.Context, r *meta.Request) (meta.Answer, error) 
 	return a, err
 }
 
-// stands passes a local replica's recovery status to the metadata replica, which reports it to
-// the leader.
+// stands passes the recovery status of a local partition replica to this node's metadata replica,
+// which reports it to the metadata leader.
 func (p *plane) stands(l meta.Local) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -254,7 +254,7 @@ func (p *plane) stands(l meta.Local) {
 	}
 }
 
-// forget drops the replica report of a deleted partition.
+// forget drops the recovery status that this node reports for a partition that has been deleted.
 func (p *plane) forget(id op.Partition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

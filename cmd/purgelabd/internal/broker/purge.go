@@ -14,8 +14,9 @@ import (
 // the partition will carry out whatever happens. The partition's leader then reports when it has.
 // After the first step, no answer may claim that the purge had no effect.
 
-// purgerBit marks the sessions of RegisterPurger. A partition numbers its own sessions in the
-// same way as the plane does, and one of those must not be taken for a session of the plane.
+// purgerBit is set in the session IDs that RegisterPurger returns. Partitions and the metadata Raft
+// group number their sessions in the same way, and the bit keeps a partition's session from being
+// mistaken for a metadata session.
 const purgerBit op.Session = 1 << 40
 
 // RegisterPurger opens a session of the metadata plane, for retry-safe purges. Its number is
@@ -63,7 +64,8 @@ func (b *Broker) purge(ctx context.Context, p *partition, req *op.Request) (repl
 	return b.awaitIntent(ctx, p, reply.Results[0], req)
 }
 
-// awaitIntent waits until the partition has settled the intent that the plane reported.
+// awaitIntent waits until the partition has executed or refused an intent, which is a purge request
+// that the metadata Raft group has committed.
 func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Result, req *op.Request) (replica.Answer, error) {
 	switch {
 	case intent.Partition != p.id || intent.Code == op.OK && intent.Generation == 0:
@@ -93,7 +95,7 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 	return a, err
 }
 
-// askPartition sends a purge or a registration to the partition's leader.
+// askPartition sends a purge or a session registration to the partition's leader.
 func (b *Broker) askPartition(ctx context.Context, p *partition, req *op.Request, idempotent bool) (replica.Answer, error) {
 	req.Partition = p.id
 	to := 0
@@ -147,8 +149,9 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 	return replies, nil
 }
 
-// planPurge commits what makes the purge of each partition happen once: an intent, or for an
-// advance topic a session of that partition. An advance topic without a session needs no plan.
+// planPurge commits a metadata entry that makes the purge of each partition happen only once. The
+// entry holds a purge request per partition or, in the advance design (Kafka's DeleteRecords), a
+// session per partition. That design needs no entry if the client has no session.
 func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, sequence op.Sequence) (meta.Reply, error) {
 	r := meta.Request{Kind: meta.PurgeTopic, Topic: t.id, Session: session, Sequence: sequence}
 	switch {

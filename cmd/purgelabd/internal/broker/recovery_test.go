@@ -20,7 +20,8 @@ import (
 	"purgelab/traces"
 )
 
-// member is the raft member ID of a node's replica. That of a founder is the node's ID.
+// member returns the Raft member ID of a node's replica. For an original member of the group, it
+// equals the node's ID.
 func (c *cluster) member(id int, topic string) uint64 {
 	return c.node(id).catalog.Load().partition(topic, 0).running().State().View.Member
 }

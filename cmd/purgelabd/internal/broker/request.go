@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// lookupTimeout limits the check that a topic which this node does not know does not exist.
+// lookupTimeout limits how long a node tries to confirm that an unknown topic really does not
+// exist.
 const lookupTimeout = 2 * time.Second
 
 // Call is a submitted request.
@@ -76,8 +77,8 @@ func refuse(code op.Code) func(context.Context) (replica.Answer, error) {
 	return func(context.Context) (replica.Answer, error) { return refusal(code), nil }
 }
 
-// refuseUnknown answers a request for a partition that was not in the catalog. The catalog may
-// have been stale, and the client should then try again.
+// refuseUnknown answers a request for a partition that this node did not know. If the node's
+// metadata may have been stale, the answer tells the client to try again.
 func (b *Broker) refuseUnknown(ctx context.Context, name string, index int) replica.Answer {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

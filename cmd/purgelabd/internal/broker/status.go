@@ -10,8 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// termBits is the part of a leader epoch that holds the raft term. Terms restart in each
-// incarnation, so the bits above count the incarnations since the topic was created.
+// termBits is the number of low bits of a leader epoch that hold the Raft term. Terms restart when
+// a partition starts a new Raft log (an incarnation), so the higher bits count the incarnations
+// since the topic was created.
 const termBits = 22
 
 // Topic is a topic as this node knows it.

@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// engine returns the replica.Config.Engine of every partition.
+// engine returns the factory of every partition's storage engine, or nil for the default, which
+// uses segment files.
 func (b *Broker) engine() engine.Factory {
 	if b.cfg.Store == nil {
 		return nil
@@ -28,9 +29,10 @@ func (b *Broker) store() store.Store {
 	return checkedStore{b.cfg.Store, b.pairing}
 }
 
-// checkedStore verifies the stamp before it reports that something is missing, and before it
-// creates or removes anything. A store that was emptied, restored or swapped under the running
-// node therefore stops the node, and no replica concludes that it has lost data.
+// checkedStore wraps the message database. Before it reports that something is missing, and before
+// it creates or removes anything, it verifies that the database still matches the data directory. A
+// database that was emptied, restored or swapped under the running node therefore stops the node,
+// and no replica concludes that it has lost data.
 type checkedStore struct {
 	store.Store
 	pairing *pairing
@@ -41,7 +43,8 @@ func (s checkedStore) verify(ctx context.Context) error {
 	return s.pairing.judge(err)
 }
 
-// mayChange lets a burst of changes share one verification.
+// mayChange verifies, before a change, that the database still matches the data directory. It skips
+// the check if one has just succeeded, so a burst of changes needs only one.
 func (s checkedStore) mayChange(ctx context.Context) error {
 	if at := s.pairing.verifiedAt.Load(); at != nil && time.Since(*at) < stampEvery && !s.pairing.broken.Load() {
 		return nil
@@ -49,8 +52,8 @@ func (s checkedStore) mayChange(ctx context.Context) error {
 	return s.verify(ctx)
 }
 
-// confirm runs a read of the store. It believes a "not found" only if that recurs between two
-// checks that the store is the right one.
+// confirm runs a read of the database. It accepts a "not found" only if the read misses again
+// between two checks that the database still matches the data directory.
 func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err error)) error {
 	for range 2 {
 		if miss, err := read(); err != nil || !miss {
@@ -63,8 +66,8 @@ func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err e
 	return nil
 }
 
-// Load always verifies that the store is the right one, because it is rare, and an old state is
-// as misleading as a missing one.
+// Load returns a log's state. It always verifies that the database matches the data directory,
+// because loads are rare, and an outdated state is as misleading as a missing one.
 func (s checkedStore) Load(ctx context.Context, log string) (state store.State, err error) {
 	err = s.confirm(ctx, func() (_ bool, err error) {
 		state, err = s.Store.Load(ctx, log)
@@ -96,8 +99,9 @@ func (s checkedStore) Find(ctx context.Context, log string, from op.Offset, ts o
 	return b, found, err
 }
 
-// Commit needs no verification for a log that exists, because the commit is conditional, and
-// the engine loads the state after a conflict.
+// Commit writes to a log. For an existing log it does not verify that the database matches the data
+// directory, because the write is conditional, and after a conflict the engine calls Load, which
+// does.
 func (s checkedStore) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	if next.Version == 1 {
 		if err := s.mayChange(ctx); err != nil {

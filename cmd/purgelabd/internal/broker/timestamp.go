@@ -5,8 +5,9 @@ import (
 	"purgelab/model/op"
 )
 
-// LastTimestamp returns the highest timestamp that the local replica of an advance partition has
-// applied. It returns 0 for any other partition, and while the replica is down.
+// LastTimestamp returns the highest message timestamp that the local replica has applied. It
+// returns 0 while the replica is down, and unless the topic has the advance design (Kafka's
+// semantics).
 func (b *Broker) LastTimestamp(topic string, partition int) op.Timestamp {
 	p := b.catalog.Load().partition(topic, partition)
 	if n := p.running(); n != nil && p.topic.design == replica.Advance {

@@ -150,8 +150,8 @@ func (b *Broker) DeleteTopic(ctx context.Context, name string) error {
 	return err
 }
 
-// DeleteTopicOnce is DeleteTopic under a session of RegisterPurger, so that a retry cannot
-// delete the topic's successor. The code is op.OK or a refusal of the session.
+// DeleteTopicOnce is DeleteTopic with a session from RegisterPurger, so that a retry cannot delete
+// a new topic of the same name. The returned code is op.OK, or says why the session was refused.
 func (b *Broker) DeleteTopicOnce(ctx context.Context, name string, session op.Session, sequence op.Sequence) (op.Code, error) {
 	if checkName(name) != nil {
 		return 0, ErrUnknownTopic
@@ -188,8 +188,8 @@ func (b *Broker) LookUp(ctx context.Context, name string) (Topic, error) {
 	return b.describe(t), nil
 }
 
-// findTopic is LookUp for a topic that has a partition with that index. A stale catalog may hold
-// a predecessor with fewer partitions.
+// findTopic is like LookUp, but also requires the topic to have a partition with the given index.
+// Stale metadata may show a deleted topic of the same name that had fewer partitions.
 func (b *Broker) findTopic(ctx context.Context, name string, index int) (*topic, error) {
 	if p := b.catalog.Load().partition(name, index); p != nil {
 		return p.topic, nil

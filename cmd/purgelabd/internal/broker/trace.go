@@ -35,7 +35,8 @@ type tracer struct {
 	events int
 }
 
-// check refuses a trace file that this node must not continue.
+// check returns an error if the configured trace file already holds a trace that this node must not
+// continue.
 func (t *tracer) check() error {
 	if t.file, _ = t.cfg.Trace.(*TraceFile); t.file == nil {
 		return nil
@@ -46,8 +47,8 @@ func (t *tracer) check() error {
 // continues reports whether the trace is that of a killed process.
 func (t *tracer) continues() bool { return t.file != nil && t.file.previous != nil }
 
-// begin is told of each topic before its replicas are opened, and fresh says that they do not
-// exist yet. It starts the trace with the first such topic, or continues that of a killed process.
+// begin is called for each topic before its replicas are opened; fresh is true if they do not exist
+// yet. It starts tracing the first fresh topic, or resumes the trace of a killed process.
 func (t *tracer) begin(of *topic, fresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +115,8 @@ func (t *tracer) observe(p *partition, e *observe.Event) {
 	}
 }
 
-// write reports whether the trace can go on.
+// write appends an event to the trace. It returns false if the trace has reached its size or age
+// limit, or the write fails.
 func (t *tracer) write(p *partition, e observe.Event) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,7 +130,7 @@ func (t *tracer) write(p *partition, e observe.Event) bool {
 	return t.writer.Close() == nil // flushes, so that a killed process loses no event
 }
 
-// end ends the trace if it is of that topic.
+// end stops tracing if the given topic is the one being traced.
 func (t *tracer) end(of *topic, reason string) {
 	if t.topic.CompareAndSwap(of, nil) {
 		t.cfg.Logger.Warn("the trace ends here", "reason", reason)
@@ -145,7 +147,8 @@ func (t *tracer) release() error {
 	return t.file.release()
 }
 
-// close flushes the trace. Without a topic it is a header alone, which validates as undecided.
+// close flushes the trace. If no topic was traced, the file has only a header, and validating it
+// gives the verdict undecided.
 func (t *tracer) close() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 	"purgelab/traces"
 )
 
-// TraceFile is a Config.Trace that the next process continues if this one is killed. While the
-// trace can be continued, the file PATH.open beside it says by whom.
+// TraceFile is a trace output (Config.Trace) that the next process continues if this one is killed.
+// While the trace can be continued, the file PATH.open beside it names the node that owns it.
 type TraceFile struct {
 	*os.File
 	// previous is what killed processes have recorded, or nil if the file is new.
@@ -22,7 +22,8 @@ type TraceFile struct {
 	owner    traceOwner
 }
 
-// traceOwner is the content of PATH.open.
+// traceOwner identifies the node, boot and topic that a trace belongs to. It is stored beside the
+// trace file, in PATH.open.
 type traceOwner struct {
 	Dir    string     `json:"dir"`
 	BootID uint64     `json:"boot-id"`
@@ -79,7 +80,8 @@ func (f *TraceFile) checkOwner(c *Config) error {
 	return nil
 }
 
-// claim records that the trace is of a topic, and can be continued.
+// claim writes PATH.open beside the trace file. That file names the node and the traced topic, and
+// allows a later process to continue the trace.
 func (f *TraceFile) claim(c *Config, topic meta.Topic) error {
 	dir, err := filepath.Abs(c.Dir)
 	if err != nil {

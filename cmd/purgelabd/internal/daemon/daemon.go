@@ -122,7 +122,7 @@ func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
 	return nil
 }
 
-// openBroker opens the broker and what it writes to.
+// openBroker opens the broker with its database and its trace file, if the flags name them.
 func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err error) {
 	if url := d.flags.storage; url != "" {
 		db := &storage.Deferred{URL: url}

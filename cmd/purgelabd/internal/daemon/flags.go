@@ -242,9 +242,9 @@ func (f *Flags) completeAddresses(s listen.Security) error {
 	return nil
 }
 
-// advertised returns the address that clients get for a listener that was asked for addr
-// and is bound to port. For all interfaces it uses the node's name in --peers, or else the
-// machine's name.
+// advertised returns the address to give to clients for a listener that was configured as addr and
+// is bound to port. If addr means all interfaces, the host is the node's name in --peers, or else
+// the machine's name.
 func (f *Flags) advertised(addr string, port int) (string, error) {
 	host, _, err := listen.Split(addr)
 	if listen.Wildcard(host) && len(f.peers) > 0 {

@@ -10,7 +10,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/listen"
 )
 
-// completed validates flags. That opens no socket, so the addresses are only classified.
+// completed parses and validates a command line. It opens no socket, so the addresses in args are
+// checked but never bound.
 func completed(t *testing.T, args string) (*Flags, error) {
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f := NewFlags(fs)

@@ -68,7 +68,7 @@ func Wrap(timestamp op.Timestamp, fields []byte) op.Payload {
 	return op.Payload(string(binary.AppendVarint(append(head[:0], kafkaRecord...), int64(timestamp))) + string(fields))
 }
 
-// HasTimestamp reports whether Wrap made a payload.
+// HasTimestamp reports whether p is a Kafka record from Wrap, and so carries its own timestamp.
 func HasTimestamp(p op.Payload) bool { return strings.HasPrefix(string(p), kafkaRecord) }
 
 // Check validates the encoded key, value and headers of a Kafka record, without allocating.

@@ -220,7 +220,8 @@ func (c *Coordinator) forget(g *group) {
 	delete(c.dirty, g.name)
 }
 
-// account updates the size of a group and its deadline of removal after a change.
+// account updates a group's memory estimate after a change, and the time at which the group is
+// removed if it is unused.
 func (c *Coordinator) account(g *group) {
 	size := g.size()
 	c.memberBytes, g.bytes = c.memberBytes+size-g.bytes, size

@@ -38,7 +38,8 @@ type group struct {
 	bytes    int    // its part of Coordinator.memberBytes
 }
 
-// membership is the part of a group that one record stores.
+// membership is the state of a consumer group without its committed offsets. It is stored as one
+// record of the offsets topic.
 type membership struct {
 	state        state
 	generation   int32
@@ -70,7 +71,8 @@ type member struct {
 	synced           bool   // the member has asked for its assignment in this generation
 }
 
-// assignedTopic is a topic as of an assignment. id is -1 if the topic did not exist.
+// assignedTopic is a topic's name with the ID that it had when its partitions were assigned. id is
+// -1 if the topic did not exist.
 type assignedTopic struct {
 	name string
 	id   int64
@@ -133,7 +135,8 @@ func (g *group) identify(id string, instance *string) (*member, *kerr.Error) {
 	return m, nil
 }
 
-// current is identify for a request that must belong to the current generation.
+// current returns the member that sent a request, as identify does, and also requires the request
+// to name the group's current generation.
 func (g *group) current(id string, instance *string, generation int32) (*member, *kerr.Error) {
 	m, err := g.identify(id, instance)
 	if err == nil && generation != g.generation {
@@ -142,7 +145,8 @@ func (g *group) current(id string, instance *string, generation int32) (*member,
 	return m, err
 }
 
-// takePending removes a pending ID and reports whether it existed.
+// takePending removes a member ID that was issued to a client that has not joined with it yet, and
+// reports whether the ID existed.
 func (g *group) takePending(id string) bool {
 	before := len(g.pending)
 	g.pending = slices.DeleteFunc(g.pending, func(p pendingID) bool { return p.id == id })
@@ -156,7 +160,8 @@ func (g *group) rebalanceTimeout() (longest Millis) {
 	return longest
 }
 
-// shared returns those of the protocols that every member other than except supports.
+// shared returns the names of the given protocols that all members support, ignoring the member
+// except.
 func (g *group) shared(protocols []kmsg.JoinGroupRequestProtocol, except *member) (names []string) {
 	for _, p := range protocols {
 		if g.find(func(m *member) bool { return m != except && m.metadata(p.Name) == nil }) == nil {
@@ -166,7 +171,8 @@ func (g *group) shared(protocols []kmsg.JoinGroupRequestProtocol, except *member
 	return names
 }
 
-// electProtocol returns the shared protocol that most members prefer to the other shared ones.
+// electProtocol picks the group's protocol by vote. Each member votes for its first choice among
+// the protocols that all members support.
 func (g *group) electProtocol() (winner string) {
 	candidates, votes := g.shared(g.members[0].protocols, nil), map[string]int{}
 	for _, m := range g.members {

@@ -66,7 +66,8 @@ func newMember(r Request, req *kmsg.JoinGroupRequest) *member {
 	return m
 }
 
-// admit checks a JoinGroup. It returns the member that next replaces, or nil.
+// admit validates the JoinGroup request of the member next. It returns the existing member that
+// next replaces, or nil.
 func (c *Coordinator) admit(g *group, req *kmsg.JoinGroupRequest, next *member) (old *member, err *kerr.Error) {
 	switch {
 	case req.Group == "" || len(req.Group) > maxNameBytes:
@@ -157,7 +158,8 @@ func (c *Coordinator) rebalance(g *group) {
 	}
 }
 
-// startGeneration answers the waiting members. The group is empty, or has such a member.
+// startGeneration ends a rebalance and answers the waiting JoinGroup requests. Unless the group is
+// empty, at least one member must be waiting.
 func (c *Coordinator) startGeneration(g *group) {
 	g.generation++
 	c.dirty[g.name] = g

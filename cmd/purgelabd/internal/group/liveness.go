@@ -81,8 +81,8 @@ func (c *Coordinator) expire(g *group) {
 	c.account(g)
 }
 
-// removeMembers removes the members that match, and rebalances the rest. It also ends a
-// rebalance that no longer waits for a pending ID.
+// removeMembers removes the members that match, and rebalances the rest. It also completes a
+// rebalance that was waiting only for a new member whose issued ID has since been dropped.
 func (c *Coordinator) removeMembers(g *group, match func(*member) bool) {
 	before := len(g.members)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool {

@@ -11,14 +11,15 @@ import (
 	"purgelab/model/op"
 )
 
-// partition names a partition by the ID of its topic, so that a commit ends with the topic.
+// partition identifies a partition by its topic's ID, so that a re-created topic does not inherit
+// the committed offsets of the deleted one.
 type partition struct {
 	topic uint32
 	index int32
 }
 
-// commit is a committed offset. A bookmark cannot hold it: Kafka accepts any offset, and
-// stores metadata with it.
+// commit is a committed offset. The replica's own consumer offsets (bookmarks) cannot hold it,
+// because Kafka accepts any offset and stores metadata with it.
 type commit struct {
 	offset      int64
 	leaderEpoch int32

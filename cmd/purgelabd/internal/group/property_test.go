@@ -119,8 +119,8 @@ func (w *world) commit(c *consumer) {
 	}
 }
 
-// receive is the fencing property: a commit is accepted only if no generation has begun since it
-// was sent, and no other member has been given the partition.
+// receive delivers an offset commit and checks fencing: the commit may be accepted only if no
+// generation has begun since it was sent, and no other member has been given the partition.
 func (w *world) receive(req *kmsg.OffsetCommitRequest) {
 	if p := req.Topics[0].Partitions[0]; commitError(w.do(req)) == nil {
 		require.Equal(w, w.owner[p.Partition], req.MemberID)
@@ -158,7 +158,8 @@ func (w *world) disturb(c *consumer) {
 	w.deliver()
 }
 
-// check compares the coordinator with the acknowledged commits, and with its successor.
+// check requires the coordinator to return the acknowledged offsets, and a new coordinator that
+// replays the log to reach the same state.
 func (w *world) check() {
 	for p := range int32(4) {
 		want, ok := w.commits[p]
@@ -176,8 +177,8 @@ func (w *world) check() {
 	}
 }
 
-// settle is the liveness property: once the disturbances end, the running consumers divide
-// all partitions among them.
+// settle checks liveness: once the disturbances end, the running consumers must divide all
+// partitions among them.
 func (w *world) settle() {
 	seen := map[string]bool{}
 	w.consumers = slices.DeleteFunc(w.consumers, func(c *consumer) bool { // processes of one instance fence each other

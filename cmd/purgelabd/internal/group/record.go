@@ -160,7 +160,8 @@ func readMembership(in *kbin.Reader) membership {
 	return g
 }
 
-// valid reports whether the state fits the members, and they share a protocol.
+// valid reports whether the group's phase is consistent with its having members or none, and
+// whether all members support a common protocol.
 func (g *group) valid() bool {
 	if len(g.members) == 0 {
 		return g.state == empty

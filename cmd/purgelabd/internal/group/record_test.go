@@ -13,7 +13,7 @@ import (
 // stored returns a record, in which a dot stands for a zero byte.
 func stored(s string) op.Payload { return op.Payload(strings.ReplaceAll(s, ".", "\x00")) }
 
-// version1 is a commit of the group g in partition 3 of topic 1.
+// version1 returns an offset commit in record format 1, for the group g and partition 3 of topic 1.
 func version1(origin, offset string) op.Payload {
 	return stored("\x01" + origin + ".\x01g...\x01...\x03......." + offset + "...\x05.\x01m")
 }

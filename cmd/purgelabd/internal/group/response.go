@@ -42,8 +42,8 @@ func Refuse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	panic(fmt.Sprintf("group: unexpected request %T", req))
 }
 
-// Size estimates the bytes that a message causes beyond the size of the request: the records
-// of an OffsetCommit, or the stored data that a response carries.
+// Size estimates the memory that a Kafka request or response needs beyond the request's own bytes:
+// the log records that an OffsetCommit produces, or the stored data that a response carries.
 func Size(message any) (n int) {
 	switch m := message.(type) {
 	case *kmsg.OffsetCommitRequest:

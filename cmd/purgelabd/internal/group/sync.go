@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sync handles SyncGroup. The request waits for that of the leader.
+// sync handles SyncGroup. A member's request waits until the group leader has sent the assignments.
 func (c *Coordinator) sync(t Ticket, req *kmsg.SyncGroupRequest) {
 	g := c.groups[req.Group]
 	m, err := g.current(req.MemberID, req.InstanceID, req.Generation)
@@ -77,11 +77,11 @@ func (c *Coordinator) assignedTopics(assignment []byte) (topics []assignedTopic)
 	return topics
 }
 
-// outlived reports whether a member was assigned a topic that has since been created again.
-// Requests name topics, so the member would read and commit the successor from its position in
-// the predecessor. It therefore cannot commit that topic, and its next heartbeat removes it.
-// Clients forget their positions when a heartbeat fails. After a refused commit or a rebalance,
-// a cooperative one may keep them.
+// outlived reports whether a member was assigned a topic that has since been deleted and created
+// again. Requests identify topics by name, so the member would carry its old position into the new
+// topic. Its commits to that topic are therefore refused, and its next heartbeat removes it from
+// the group. Clients forget their positions when a heartbeat fails, whereas a cooperative client
+// may keep them after a refused commit or a rebalance.
 func (c *Coordinator) outlived(m *member) bool { return slices.ContainsFunc(m.topics, c.replaced) }
 
 func (c *Coordinator) replaced(t assignedTopic) bool {

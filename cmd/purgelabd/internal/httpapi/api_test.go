@@ -88,7 +88,7 @@ func (c client) op(name, body string, status int, fields string) map[string]any 
 	return c.want("POST "+partition+name, body, status, fields)
 }
 
-// numbered returns the fields of a session's first request.
+// numbered returns the JSON fields session and sequence for the first request of a new session.
 func numbered(registration map[string]any) string {
 	return fmt.Sprintf(`"session":%.0f,"sequence":1`, registration["session"])
 }
@@ -125,7 +125,8 @@ func TestContract(t *testing.T) {
 	c.op("purge", `{"incarnation":1}`, 409, `{"code":"stale-incarnation","end":1}`)
 }
 
-// With a node gone, a sealed partition goes on only when an operator forces it.
+// While a node is missing, a partition that was stopped for recovery (sealed) resumes only when an
+// operator forces it to.
 func TestForceIncarnation(t *testing.T) {
 	cluster := servertest.Start(t, servertest.Options{Nodes: 3})
 	c := client{t, cluster.Nodes[0].HTTP}

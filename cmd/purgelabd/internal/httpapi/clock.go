@@ -8,13 +8,13 @@ import (
 	"purgelab/model/op"
 )
 
-// clockTolerance is how far a Kafka producer's clock may carry the timestamps of appends ahead.
+// clockTolerance is how far a partition's latest timestamp may lie in the future, because of a
+// Kafka producer's fast clock, before HTTP appends store the current time in each message.
 const clockTolerance = time.Second
 
-// append runs an append. A partition dates it no earlier than any record before it, and a Kafka
-// producer may have dated one up to an hour ahead. The messages then carry the present time
-// themselves, as Kafka records do. The partition's own timestamps must stay ahead, because
-// they are the index of look-ups by time.
+// append runs an append. A partition's timestamps never decrease, because they index look-ups by
+// time, and a Kafka producer may have pushed them up to an hour into the future. In that case
+// append stores the current time inside each message, as a Kafka record does.
 func (s *Server) append(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	now := time.Now()
 	last := s.config.Broker.LastTimestamp(topic, partition)
@@ -37,8 +37,9 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	return answer, err
 }
 
-// datedByProducer reports whether a timestamp may stem from a Kafka record. If it stems from a
-// server's clock that was ahead, the contract holds and timestamps do not fall.
+// datedByProducer reports whether the partition's timestamp t may come from a Kafka producer.
+// Otherwise it comes from a server whose clock was ahead, and later appends must not report an
+// earlier time.
 func (s *Server) datedByProducer(c *call, topic string, partition int, t op.Timestamp) bool {
 	answer, err := s.do(c, topic, partition, &op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: t, Max: 1})
 	records := answer.Reply.Records

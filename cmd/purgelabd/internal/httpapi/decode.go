@@ -118,7 +118,8 @@ func text[T any](to *T, parse func(string) (T, error)) field {
 	}
 }
 
-// optional is text for a value that is nil unless it is given.
+// optional reads and parses a JSON string, as text does, into a pointer that stays nil if the field
+// is absent.
 func optional[T any](to **T, parse func(string) (T, error)) field {
 	return text(to, func(s string) (*T, error) {
 		v, err := parse(s)
@@ -135,7 +136,8 @@ func parsePosition(s string) (op.Position, error) {
 	return p, nil
 }
 
-// positionOrOffset reads the position of a request. A number makes the request bare.
+// positionOrOffset reads a request's position: a string such as "i1:g0:5", or a number, which is a
+// bare offset without an incarnation or purge generation.
 func positionOrOffset(r *op.Request) field {
 	return func(d *jsontext.Decoder) error {
 		if r.Bare = d.PeekKind() == '0'; r.Bare {

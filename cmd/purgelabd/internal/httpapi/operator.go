@@ -46,8 +46,8 @@ func (s *Server) forceIncarnation(c *call) (response, error) {
 	}{success, dryRun, f.Incarnation, f.Node, f.LastOp, discards}, err
 }
 
-// ending reads which incarnation an operator wants to end. The number is required, so that
-// a retry cannot end the next one too.
+// ending parses an operator's request to end an incarnation (one lifetime of a partition's Raft
+// log). The incarnation's number is required, so that a retry cannot end the next one too.
 func (c *call) ending(allowed fields) (topic string, partition int, ending op.Incarnation, err error) {
 	allowed["incarnation"] = integer(&ending, 1, math.MaxUint32)
 	if _, err = decode(c.body, allowed); err != nil {

@@ -13,7 +13,7 @@ import (
 // recordOverhead is the memory that a decoded message needs besides its bytes.
 const recordOverhead = 48
 
-// reply is the response to an operation of the contract.
+// reply is the JSON response to a partition operation, such as an append, a poll or a purge.
 type reply struct {
 	outcome
 	Leader    string        `json:"leader,omitzero"` // the address in a redirect
@@ -28,7 +28,7 @@ type reply struct {
 	Next      string        `json:"next,omitzero"` // the position after the records
 }
 
-// operate runs one operation of the contract on one partition.
+// operate runs one operation, such as an append, a poll or a purge, on one partition.
 func (s *Server) operate(c *call) (response, error) {
 	kind, err := op.ParseKind(c.PathValue("operation"))
 	if err != nil || kind > op.Purge {
@@ -87,7 +87,7 @@ func (s *Server) do(c *call, topic string, partition int, request *op.Request) (
 	return answer, err
 }
 
-// redirect points a refusal to the leader, if this node knows where that is.
+// redirect adds the leader's address to a follower's refusal, if this node knows that address.
 func (s *Server) redirect(c *call, r *reply, leader int) {
 	for _, n := range s.config.Broker.Nodes() {
 		if n.ID != leader || n.HTTPAddr == "" {

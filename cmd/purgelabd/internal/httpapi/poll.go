@@ -11,8 +11,8 @@ import (
 
 // poll reads at most MaxPollBytes plus one record.
 //
-// The replica fixes the range of an auto-commit poll without looking at sizes. That poll
-// therefore follows a plain read, which lowers its max if the records are large.
+// The replica chooses the range of an auto-commit poll without looking at record sizes. Such a poll
+// is therefore preceded by a plain read, and its record limit is lowered if the records are large.
 func (s *Server) poll(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	if err := c.lease.Grow(MaxPollBytes); err != nil {
 		return replica.Answer{}, err

@@ -9,11 +9,11 @@ import (
 	"purgelab/model/op"
 )
 
-// defaultPollRecords is the max of a poll that names none.
+// defaultPollRecords is the most records that a poll returns if the request sets no limit.
 const defaultPollRecords = 100
 
-// errEmptyPurge guards against a condition that got lost: curl -d @FILE, for example, sends an
-// empty body if the file is missing.
+// errEmptyPurge refuses a purge with an empty body, because the client may have meant to send a
+// condition: curl -d @FILE, for example, sends an empty body if the file is missing.
 var errEmptyPurge = badRequest("a purge needs a body; send {} for an unconditional one")
 
 // parseRequest reads the body of an operation of the contract. It refuses every field that

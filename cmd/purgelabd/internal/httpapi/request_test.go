@@ -86,8 +86,8 @@ func TestEveryRefusalHasAStatus(t *testing.T) {
 	}
 }
 
-// FuzzRequest requires a refusal to be short and without effect, and an accepted body to be
-// JSON for the standard library too.
+// FuzzRequest checks that a refused request body gives a short error that promises no effect, and
+// that the standard library also parses every accepted body as JSON.
 func FuzzRequest(f *testing.F) {
 	for _, c := range validRequests {
 		f.Add(uint8(c.want.Kind), []byte(c.body))
@@ -113,7 +113,8 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// FuzzPayload requires the JSON of any bytes to append those bytes.
+// FuzzPayload checks that any bytes, encoded as a JSON payload, are decoded unchanged from an
+// append request.
 func FuzzPayload(f *testing.F) {
 	for _, s := range []string{"", "a\"\\\n\u2028", "\xff\x00", "\xed\xa0\x80", "\xffPLE\x01\x01"} {
 		f.Add([]byte(s))

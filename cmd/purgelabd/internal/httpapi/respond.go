@@ -18,7 +18,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The effects that an error can state.
+// The values of an error response's field "effect", which says whether the request changed
+// anything.
 const (
 	effectNone    = "none"
 	effectUnknown = "unknown"
@@ -26,7 +27,7 @@ const (
 	effectPartial = "partial" // a topic's purge failed on some partitions only
 )
 
-// outcome begins every response.
+// outcome holds the fields with which every JSON response begins, such as its result code.
 type outcome struct {
 	Code    string `json:"code"`
 	Effect  string `json:"effect,omitempty"`
@@ -43,7 +44,7 @@ type response interface{ head() outcome }
 
 func (o outcome) head() outcome { return o }
 
-// failure is an outcome as an error.
+// failure is an error that carries the code and the other common fields of an error response.
 type failure struct{ outcome }
 
 func (f failure) Error() string { return f.Message }
@@ -101,7 +102,8 @@ func wrongMethod(method string, methods map[string]endpoint) failure {
 	return f
 }
 
-// classify translates an error. One that it does not know has an unknown outcome.
+// classify converts an error to an API failure. An unrecognized error is reported as a request
+// whose effect is unknown.
 func classify(err error) failure {
 	if f, ok := errors.AsType[failure](err); ok {
 		return f

@@ -120,7 +120,8 @@ func (w logWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// excess marks the context of a connection that was accepted beyond the limit.
+// excess is the context key whose value says whether a connection was accepted beyond the limit on
+// connections.
 type excess struct{}
 
 // Serve accepts connections until Close, and then returns nil.

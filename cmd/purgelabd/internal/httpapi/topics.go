@@ -131,8 +131,8 @@ func (s *Server) deleteTopic(c *call) (response, error) {
 	return outcomeOf(code), err
 }
 
-// beginRemoval reads the session of a request that purges or deletes a whole topic, and makes
-// sure that the topic's name is not resolved from a stale catalog.
+// beginRemoval parses the session of a request that purges or deletes a whole topic, and makes sure
+// that the topic's name is not resolved from stale metadata.
 func (s *Server) beginRemoval(c *call) (*op.Request, error) {
 	request, allowed := &op.Request{Kind: op.Purge}, fields{}
 	addSession(allowed, request)

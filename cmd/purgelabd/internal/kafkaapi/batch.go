@@ -96,14 +96,15 @@ func decodeBatch(raw []byte, needKeys bool, now time.Time, lease *listen.Lease) 
 	return req, nil
 }
 
-// sequence is a place in the order of a producer's records.
+// sequence is an idempotent producer's ID and epoch, with the sequence number of one record.
 type sequence struct {
 	producer int64
 	epoch    int16
 	number   int32
 }
 
-// sequencesOf returns the sequences of the batch with that header and of the next one.
+// sequencesOf reads a batch header, and returns the producer's sequence number for this batch and
+// the one that its next batch must have.
 func sequencesOf(header []byte) (first, next sequence) {
 	in := kbin.Reader{Src: header[producerAt:]}
 	first = sequence{in.Int64(), in.Int16(), in.Int32()}
@@ -116,7 +117,7 @@ type batchBuilder struct {
 	record, fields []byte // reused buffers
 }
 
-// size returns the length of what bytes returns.
+// size returns the length of the encoded batch.
 func (b *batchBuilder) size() int {
 	if b.batch.NumRecords == 0 {
 		return 0
@@ -150,7 +151,8 @@ func (b *batchBuilder) add(offset op.Offset, r op.Record, reserve func(bytes int
 	return true, nil
 }
 
-// bytes returns the batch. Without records it is empty but not nil, which clients reject.
+// bytes returns the encoded batch. Without records it returns an empty slice, because clients
+// reject a null one.
 func (b *batchBuilder) bytes() []byte {
 	if b.batch.NumRecords == 0 {
 		return []byte{}

@@ -21,7 +21,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// spawn starts a program and passes on each line of its output. Both results wait for its end.
+// spawn starts a program and calls line for each line of its output. The returned functions stop
+// and kill both wait until the program has exited.
 func spawn(t *testing.T, line func(string), args ...string) (stop, kill func()) {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(*clientsDir, "python"), "NODE_PATH="+filepath.Join(*clientsDir, "node_modules"))
@@ -51,7 +52,7 @@ func spawn(t *testing.T, line func(string), args ...string) (stop, kill func()) 
 	return func() { end(syscall.SIGTERM) }, func() { end(syscall.SIGKILL) }
 }
 
-// program is a client that runs as the command which args returns.
+// program returns a Kafka client that runs as a child process. args builds its command line.
 func program(name string, args func(brokers, topic, reset string) []string) consumerClient {
 	return consumerClient{name: name, start: func(t *testing.T, addrs []string, topic, reset string, seen func(string)) (stop, kill func()) {
 		return spawn(t, seen, args(strings.Join(addrs, ","), topic, reset)...)

@@ -19,8 +19,8 @@ import (
 // dst, or returns io.ErrShortBuffer.
 var codecs = []func(dst, src []byte) ([]byte, error){1: gunzip, 2: unsnappy, 3: unlz4, 4: unzstd}
 
-// decompress returns the records of a batch. It trusts no size that the data announces: it
-// tries growing buffers up to maxBatchBytes, and charges each to the lease.
+// decompress returns the records of a batch. It does not trust the sizes that the data declares: it
+// tries growing buffers up to maxBatchBytes, and charges each to the request's memory lease.
 func decompress(codec int, src []byte, lease *listen.Lease) ([]byte, error) {
 	if codec == 0 {
 		return src, nil

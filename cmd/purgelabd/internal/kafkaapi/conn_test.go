@@ -18,7 +18,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// serve starts a node and a further server for it, with its own limits.
+// serve starts a node, and an additional Kafka server on that node with the limits in config.
 func serve(t *testing.T, config kafkaapi.Config) (addr string, node *servertest.Node) {
 	node = servertest.Start(t, servertest.Options{}).Nodes[0]
 	addr, _ = serveOn(t, node, config)

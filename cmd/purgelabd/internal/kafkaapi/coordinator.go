@@ -161,7 +161,8 @@ func (c *coordinator) load(ctx context.Context) error {
 	return nil
 }
 
-// persist appends the records of an output, or else confirms that its answers are current.
+// persist appends the group coordinator's new records to the offsets topic. If there are only
+// responses, it checks instead that no other coordinator has written to that topic.
 func (c *coordinator) persist(ctx context.Context, out group.Output) error {
 	if len(out.Records) == 0 && len(out.Answers) > 0 {
 		bounds, err := c.bounds(ctx, c.store)
@@ -196,7 +197,8 @@ func (c *coordinator) compact(ctx context.Context, state group.Output) error {
 	return err
 }
 
-// resign discards the machine, and makes the waiting clients look for the coordinator again.
+// resign discards the in-memory group state, and makes the waiting clients look for the coordinator
+// again.
 func (c *coordinator) resign(err error) {
 	refusal := kerr.CoordinatorNotAvailable
 	switch codeOf(err) {

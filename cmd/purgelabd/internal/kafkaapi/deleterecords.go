@@ -13,8 +13,9 @@ type deletion struct {
 	err           error
 }
 
-// deleteRecords runs one op in each partition. The replica validates the cutoff, at the
-// op's position in its log. Of two cutoffs for one partition the last counts, as in Kafka.
+// deleteRecords handles DeleteRecords with one log entry per partition. The replica validates the
+// cutoff offset when it applies that entry. If a request names a partition twice, the last cutoff
+// counts, as in Kafka.
 func (r *request) deleteRecords(req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) {
 	var all, valid []*deletion
 	byName := map[partition]*deletion{}

@@ -1,6 +1,7 @@
 package kafkaapi
 
-// The external tests need these. They cannot be internal, because servertest imports this package.
+// SealBatch exposes sealBatch to the tests. They must be in an external test package, because they
+// import servertest, which imports this package.
 var SealBatch = sealBatch
 
 const MaxBatchBytes = maxBatchBytes

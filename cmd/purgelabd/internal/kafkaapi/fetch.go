@@ -88,8 +88,8 @@ func (r *request) refreshBounds(f *fetchedPartition) {
 	}
 }
 
-// readRecords adds at most room bytes to f and returns their number. The first record of a
-// response may exceed every limit, so that a consumer always makes progress.
+// readRecords adds at most room bytes of records to f, and returns the number of bytes added. The
+// first record of a response may exceed every limit, so that a consumer always makes progress.
 func (r *request) readRecords(f *fetchedPartition, room int, first bool) (added int) {
 	room = min(room, f.maxBytes-f.records.size())
 	if room <= 0 && !first {
@@ -126,8 +126,8 @@ func (r *request) readRecords(f *fetchedPartition, room int, first bool) (added 
 	return added
 }
 
-// dropRecords lets go of all copies of the fetched records but the encoded response, of the given
-// size, which a slow client may take long to read.
+// dropRecords frees the fetched records once the response is encoded. Only the encoded bytes stay
+// in memory while a slow client reads them.
 func (r *request) dropRecords(resp kmsg.Response, encoded int) {
 	if fetched, ok := resp.(*kmsg.FetchResponse); ok {
 		fetched.Topics = nil

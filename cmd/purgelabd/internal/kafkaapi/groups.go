@@ -86,8 +86,8 @@ func (r *request) askCoordinator(req kmsg.Request) (kmsg.Response, *kerr.Error) 
 	}
 }
 
-// listGroups is asked of every node, and the client merges the answers. A node reports that it
-// has no groups only if another node has them, or if there are none.
+// listGroups handles ListGroups, which a client sends to every node. A node returns an empty list
+// only if another node coordinates the groups, or if no group exists.
 func (r *request) listGroups(req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) {
 	if _, err := r.topic(OffsetsTopic); errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return

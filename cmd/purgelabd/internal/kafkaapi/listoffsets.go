@@ -68,9 +68,9 @@ func (s *Server) lookUp(ctx context.Context, p target, wanted op.Timestamp) (op.
 	}
 }
 
-// searchTimestamp finds the first record whose producer's timestamp is at least wanted, or
-// returns -1 twice. The partition indexes the running maximum of these timestamps. That leads
-// to the right batch, unless the maximum belongs to a deleted record; then the scan is longer.
+// searchTimestamp finds the first record whose producer timestamp is at least wanted. If there is
+// none, both results are -1. The partition indexes the running maximum of these timestamps, so the
+// scan starts at the right batch, or earlier if that maximum came from a deleted record.
 func (s *Server) searchTimestamp(ctx context.Context, p target, wanted op.Timestamp) (offset op.Offset, timestamp op.Timestamp, err error) {
 	const chunk = 64 << 10
 	offset, timestamp = -1, -1

@@ -14,8 +14,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// metadata reports no leader epochs, which serve to detect truncation: a consumer only ever
-// sees committed records.
+// metadata handles a Metadata request. It omits leader epochs, which clients use to detect log
+// truncation, because a consumer only ever sees committed records.
 func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 	if all && !r.broker.Status().CaughtUp && r.sync() != nil {

@@ -31,8 +31,9 @@ type partition struct {
 	index int32
 }
 
-// target is a partition of the topic that a request has looked up. A topic that is created
-// again starts in a later incarnation, so a delayed request cannot reach it.
+// target is a partition together with the incarnation (lifetime of its Raft log) that a request
+// looked up. A re-created topic starts in a later incarnation, so a delayed request cannot reach
+// it.
 type target struct {
 	partition
 	incarnation op.Incarnation
@@ -43,15 +44,15 @@ func targetOf(t broker.Topic, index int32) target {
 	return target{partition{t.Name, index}, t.Partitions[index].Incarnation, t.CompactOnly}
 }
 
-// errUndecided is the answer of a node that cannot tell yet whether a topic exists. Producers
-// give up on a topic that is reported as unknown, but not on one whose leader is.
+// errUndecided is returned by a node that cannot tell yet whether a topic exists. It reports a
+// missing leader, because producers retry after that error but give up on an unknown topic.
 var errUndecided = refuse(kerr.NotLeaderForPartition, "this node cannot reach a majority, and does not know whether the topic exists")
 
 // topic returns a topic that Kafka clients may use.
 func (r *request) topic(name string) (broker.Topic, error) { return r.topicOf(partition{name, 0}) }
 
-// topicOf returns the topic of a partition that Kafka clients may use. Before a miss counts, the
-// node catches up with the metadata plane, because another node may have created the topic.
+// topicOf returns the topic of a partition, if Kafka clients may use it. Before it reports an
+// unknown topic, the node refreshes its metadata, because another node may have just created it.
 func (r *request) topicOf(p partition) (broker.Topic, error) {
 	t, _ := r.broker.Topic(p.topic)
 	if p.index >= int32(len(t.Partitions)) {
@@ -69,7 +70,8 @@ func (r *request) topicOf(p partition) (broker.Topic, error) {
 	return t, nil
 }
 
-// resolve looks up a partition. Only a miss needs the description of the whole topic.
+// resolve looks up the partition that a request names. It loads the description of the whole topic
+// only if the fast look-up fails.
 func (r *request) resolve(p partition) (target, error) {
 	if route, ok := r.broker.Route(p.topic, int(p.index)); ok && route.Design == replica.Advance {
 		return target{p, route.Incarnation, route.CompactOnly}, nil
@@ -93,7 +95,7 @@ func (s *Server) submit(to target, req *op.Request) *broker.Call {
 	return s.broker.Submit(to.topic, int(to.index), req)
 }
 
-// read runs a request that has no effect. Each of its errors is one that consumers handle.
+// read runs a read-only request on a partition. It returns only errors that Kafka consumers handle.
 func (s *Server) read(ctx context.Context, p target, req *op.Request) (op.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
@@ -104,8 +106,8 @@ func (s *Server) read(ctx context.Context, p target, req *op.Request) (op.Reply,
 	return a.Reply, errorOf(a.Reply.Code)
 }
 
-// bounds returns a reply with the Start, End and incarnation of a partition at one instant.
-// The refusal of a poll that is out of range carries all three.
+// bounds returns a partition's start offset, end offset and incarnation, all as of one instant. It
+// gets them by polling out of range, because the error reply carries all three.
 func (s *Server) bounds(ctx context.Context, p target) (op.Reply, error) {
 	reply, err := s.read(ctx, p, &op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: -1}, Bare: true, Max: 1})
 	if err == nil { // only a defect accepts that poll

@@ -117,12 +117,12 @@ func (r *request) prepare(b *producedBatch) (*op.Request, error) {
 	return decodeBatch(b.raw, found.compactOnly, time.Now(), r.lease)
 }
 
-// resume gives a batch whose sequence was refused a second attempt, in which a producer that the
-// partition does not know may begin at any sequence, as in Kafka. The partition may have evicted
-// the producer, or belong to a topic that was created again. The batches behind such a batch
-// were refused as gaps, and follow it in order.
+// resume resubmits a batch that was refused because of its sequence number. On this second attempt,
+// a producer that the partition does not know may begin at any sequence number, as in Kafka: the
+// partition may have evicted the producer, or its topic may have been created again. The producer's
+// later batches, which were refused as gaps, are resubmitted in order.
 //
-// A batch behind one that failed stays refused, so that the producer can retry both in order.
+// A batch that follows a failed one stays refused, so that the producer can retry both in order.
 func (c *conn) resume(ctx context.Context, b *producedBatch) {
 	first, next := sequencesOf(b.header[:])
 	after, failed := c.afterFailure[b.partition]

@@ -222,8 +222,8 @@ func TestRetryOnTheNextLeader(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2}, []int64{produce(0), produce(1), produce(2)})
 }
 
-// A producer that 1,024 others have evicted from the table can continue, even with five batches
-// in flight.
+// An idempotent producer can continue, even with five batches in flight, after 1,024 other
+// producers have evicted it from the partition's session table.
 func TestEvictedProducerContinues(t *testing.T) {
 	w := dial(t, servertest.Start(t, servertest.Options{}).Nodes[0].Kafka)
 	w.create("t", 1)

@@ -94,8 +94,8 @@ func startKafka(t *testing.T) string {
 	return addr
 }
 
-// TestScriptsOnKafka shows that the scripts hold the answers of Apache Kafka. With -rewrite
-// it records them.
+// TestScriptsOnKafka checks that the expected responses in the test scripts are those of a real
+// Apache Kafka. With -rewrite it records them.
 func TestScriptsOnKafka(t *testing.T) {
 	needClients(t)
 	runScripts(t, startKafka(t))

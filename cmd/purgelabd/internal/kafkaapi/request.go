@@ -31,7 +31,7 @@ const (
 	maxTimeout = 30 * time.Second
 )
 
-// api is one supported API. The versions end before those that identify topics by UUID.
+// api describes one supported Kafka API. Versions that identify topics by UUID are not supported.
 type api struct {
 	minVersion, maxVersion int16
 	handle                 func(*request, kmsg.Request) kmsg.Response
@@ -177,7 +177,7 @@ type frame struct {
 	err    error
 }
 
-// take reserves the next n bytes.
+// take accounts for the next n bytes of the request, and reports whether they can be read.
 func (f *frame) take(n int) bool {
 	if f.err == nil && (n < 0 || n > f.left) {
 		f.err = errTruncated

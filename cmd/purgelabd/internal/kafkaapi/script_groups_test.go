@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// scriptMember is a client of a script, which the argument as names. It remembers what the
-// coordinator has told it.
+// scriptMember is a group member in a test script, which selects it with the argument "as". It
+// remembers the member ID and the generation that the coordinator has given it.
 type scriptMember struct {
 	*wire
 	id         string
@@ -46,7 +46,8 @@ func (s *script) generation(m *scriptMember) int32 {
 	return int32(s.number("generation", int64(m.generation)))
 }
 
-// join takes one protocol per line, followed by the topics of its subscription.
+// join runs the script command for JoinGroup. Each input line has a protocol, followed by the
+// topics that the member subscribes to.
 func (s *script) join() {
 	s.awaitCoordinator()
 	m := s.member()
@@ -64,7 +65,7 @@ func (s *script) join() {
 	s.start(m, req)
 }
 
-// sync takes a member and its assignment per line.
+// sync runs the script command for SyncGroup. Each input line has a member and its assignment.
 func (s *script) sync() {
 	m := s.member()
 	req := &kmsg.SyncGroupRequest{Group: s.text("group"), MemberID: m.id, InstanceID: m.instance, Generation: s.generation(m)}
@@ -76,8 +77,9 @@ func (s *script) sync() {
 	s.start(m, req)
 }
 
-// start sends a request. With the argument until, it does not wait for the answer, but for the
-// group to have that state and the number of members in the argument members.
+// start sends a member's request and waits for the response. If the script command has the argument
+// "until", it waits instead until the group is in that state and has as many members as the
+// argument "members" says.
 func (s *script) start(m *scriptMember, req kmsg.Request) {
 	m.send(req)
 	if m.waiting = req; !s.HasArg("until") {

@@ -15,8 +15,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// TestScripts compares the answers of purgelabd with those of Apache Kafka, which the
-// scripts hold. TestScriptsOnKafka checks and rewrites them.
+// TestScripts replays the request scripts on purgelabd, and compares its responses with the
+// recorded ones of Apache Kafka. TestScriptsOnKafka verifies and re-records those responses.
 func TestScripts(t *testing.T) {
 	if flag.Lookup("rewrite").Value.String() == "true" {
 		t.Skip("only Apache Kafka may rewrite the scripts")
@@ -46,7 +46,8 @@ var scriptCommands = map[string]func(*script){
 	"describe": (*script).describe, "list-groups": (*script).listGroups, "delete-group": (*script).deleteGroup, "delete-offset": (*script).deleteOffset,
 }
 
-// script runs one command. Its arguments topic and p name a partition.
+// script runs one command of a test script. The command's arguments "topic" and "p" name a
+// partition.
 type script struct {
 	*wire
 	*datadriven.TestData
@@ -80,7 +81,7 @@ func (s *script) number(key string, otherwise int64) int64 {
 
 func (s *script) partition() int32 { return int32(s.number("p", 0)) }
 
-// createTopic takes one setting per line.
+// createTopic runs the script command that creates a topic. Each input line is a topic setting.
 func (s *script) createTopic() {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: s.text("topic"), NumPartitions: int32(s.number("partitions", 1)), ReplicationFactor: int16(s.number("replicas", 1))}
 	for _, setting := range strings.Fields(s.Input) {
@@ -100,7 +101,7 @@ func (s *script) deleteTopic() {
 	s.printf("%s", errorName(code))
 }
 
-// createTopics sends one request for the names of its input.
+// createTopics sends one CreateTopics request for all topic names in the script command's input.
 func (s *script) createTopics() {
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, ValidateOnly: s.HasArg("validate-only")}
 	for _, name := range strings.Fields(s.Input) {
@@ -122,7 +123,8 @@ func (s *script) deleteTopics() {
 	slices.Sort(s.out)
 }
 
-// configs describes the settings of its input, of a topic or else of a broker.
+// configs sends DescribeConfigs for the settings named in the script command's input. It asks about
+// a broker if the command has the argument "broker", and otherwise about the command's topic.
 func (s *script) configs() {
 	asked := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s.text("topic"), ConfigNames: strings.Fields(s.Input)}
 	if s.HasArg("broker") {
@@ -225,7 +227,8 @@ func (s *script) commit() {
 	s.printf("%s", errorName(s.wire.commit(req)))
 }
 
-// committed asks for one partition or, without a topic, for all.
+// committed fetches a group's committed offset for one partition, or for all partitions if the
+// script command names no topic.
 func (s *script) committed() {
 	s.awaitCoordinator()
 	req := &kmsg.OffsetFetchRequest{Group: s.text("group")}

@@ -16,7 +16,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// versions are the highest that purgelabd supports. Real Kafka gets the same requests.
+// versions has the highest version of each Kafka API that purgelabd supports. The tests send the
+// same versions to real Kafka.
 var versions = map[kmsg.Key]int16{
 	kmsg.Produce: 8, kmsg.Fetch: 12, kmsg.ListOffsets: 6, kmsg.DeleteRecords: 2, kmsg.Metadata: 9, kmsg.CreateTopics: 6,
 	kmsg.DeleteTopics: 5, kmsg.InitProducerID: 4, kmsg.FindCoordinator: 3, kmsg.OffsetCommit: 8, kmsg.OffsetFetch: 7, kmsg.ApiVersions: 4,
@@ -107,7 +108,8 @@ func (w *wire) listOffset(topic string, partition int32, timestamp int64) kmsg.L
 	return w.do(req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 }
 
-// newBatch returns a batch without a producer. Its records have the timestamps of their deltas.
+// newBatch returns a record batch without a producer ID. Its base timestamp is 0, so each record's
+// timestamp equals its TimestampDelta64.
 func newBatch(records ...kmsg.Record) kmsg.RecordBatch {
 	b := kmsg.RecordBatch{
 		Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,

@@ -93,9 +93,9 @@ func (l *Lease) Grow(n int) error {
 	return nil
 }
 
-// GrowSpare is Grow for bytes that a response can do without, such as the records after its
-// first. It leaves a quarter of the budget to Grow, and gives a lease at most a quarter of what
-// the others leave of the rest. Responses therefore shrink as memory gets scarce.
+// GrowSpare is like Grow, but for bytes that a response can do without, such as the records after
+// its first. Such bytes may use only three quarters of the budget, and one lease gets at most a
+// quarter of what the other leases leave of that. Responses therefore shrink as memory gets scarce.
 func (l *Lease) GrowSpare(n int) bool {
 	b := l.budget
 	b.mu.Lock()

@@ -18,7 +18,8 @@ import (
 
 const namespace = "purgelabd"
 
-// maxScrapes bounds the scrapes in progress, whose memory no lease covers.
+// maxScrapes limits concurrent Prometheus scrapes, because the memory budget of client requests
+// does not cover them.
 const maxScrapes = 4
 
 // Config names the sources of the metrics. All fields are required.

@@ -9,7 +9,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/broker"
 )
 
-// metric is a number that is read from a T.
+// metric is a Prometheus metric whose value is read from a status of type T.
 type metric[T any] struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType
@@ -20,7 +20,7 @@ func node(kind prometheus.ValueType, name, help string, value func(broker.Status
 	return metric[broker.Status]{prometheus.NewDesc(namespace+"_"+name, help, nil, nil), kind, value}
 }
 
-// replica is the replica of a partition on the node with an ID.
+// replica is the status of a partition's local replica, with the ID of this node.
 type replica struct {
 	broker.Partition
 	node int
@@ -82,7 +82,8 @@ var partitionMetrics = []metric[replica]{
 		func(r replica) float64 { return float64(r.Removal.Failures) }),
 }
 
-// statusCollector reads all of these metrics from one status.
+// statusCollector is a Prometheus collector that reads all its metrics from one snapshot of the
+// broker's status.
 type statusCollector func() broker.Status
 
 func (statusCollector) Describe(out chan<- *prometheus.Desc) {

@@ -93,7 +93,8 @@ func readHello(r io.Reader) (h Hello, err error) {
 	return h, json.Unmarshal(payload, &h)
 }
 
-// check returns an error unless h comes from another node of the cluster that own describes.
+// check returns an error unless the handshake h comes from another node of the same cluster. own is
+// this node's handshake.
 func (h *Hello) check(own *Hello) error {
 	switch {
 	case h.Nodes != own.Nodes:

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// errNoCluster ends a connection whose only purpose was to exchange hellos.
+// errNoCluster closes a connection after the handshake, because the cluster is not formed yet.
 var errNoCluster = errors.New("the cluster has not been formed yet")
 
 // link is the connection to one node, with its queue.

@@ -86,7 +86,8 @@ func TestMessagesArriveInOrder(t *testing.T) {
 	}
 }
 
-// opening returns the bytes with which node 1 begins a connection, after an edit of its hello.
+// opening returns the bytes with which node 1 begins a connection. edit modifies the handshake
+// message before it is encoded.
 func opening(edit func(*Hello)) []byte {
 	h, b := helloOf(1), new(bytes.Buffer)
 	h.To = 2

@@ -67,10 +67,11 @@ func (x *bench) appendAll(n int) {
 	}
 }
 
-// drain waits until the database has every append, as the answer to a read does.
+// drain waits until every append has reached the database. It sends a read, which is answered only
+// then.
 func (x *bench) drain() { x.time(op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}) }
 
-// appendWhile returns the latencies of one append after the other.
+// appendWhile appends sequentially while more returns true, and returns the latency of each append.
 func (x *bench) appendWhile(more func(done int) bool) (latencies []time.Duration) {
 	for more(len(latencies)) {
 		latency, _ := x.time(x.append)
@@ -79,7 +80,8 @@ func (x *bench) appendWhile(more func(done int) bool) (latencies []time.Duration
 	return latencies
 }
 
-// deleteAll deletes all records, and appends until they are removed.
+// deleteAll deletes all records, and keeps appending until they are physically removed. It returns
+// the latency of the deletion and of each append.
 func (x *bench) deleteAll() (answer time.Duration, appends []time.Duration) {
 	answer, reply := x.time(op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true})
 	return answer, x.appendWhile(func(int) bool { return x.removed.Load() < int64(reply.Position.Offset) })
@@ -162,7 +164,8 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// throughput collects the turns of one side of BenchmarkAppend.
+// throughput accumulates the measurements of one side of BenchmarkAppend: the server or the bare
+// database driver.
 type throughput struct {
 	latencies []time.Duration
 	elapsed   time.Duration

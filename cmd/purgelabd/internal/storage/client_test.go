@@ -23,7 +23,7 @@ const (
 	latest, earliest = -1, -2
 )
 
-// value and timestamp return those of the record that is produced for an offset.
+// value and timestamp return the value and the timestamp of the test record at an offset.
 func value(partition int32, offset int64) string { return fmt.Sprintf("<%d:%d>", partition, offset) }
 func timestamp(offset int64) int64               { return 1_700_000_000_000 + offset }
 
@@ -50,7 +50,8 @@ func send[R kmsg.Response](c *client, req kmsg.Request) (R, error) {
 	return typed, err
 }
 
-// settle repeats an attempt on one node after the other, until it gets an answer about the data.
+// settle calls attempt on each node in turn until it succeeds or fails with a definite answer about
+// the data, and returns that result.
 func (c *client) settle(attempt func() error) (answer error) {
 	eventually(c.t, func() error {
 		answer = attempt()

@@ -10,16 +10,16 @@ import (
 	"purgelab/impl/engine/store"
 )
 
-// Deferred is a database that its user opens only when it is entitled to, because opening
-// SlateDB fences the process that has it open. Only Open and Close may be called before Open
-// has succeeded.
+// Deferred is a database that is opened later, once the node has checked that it may use it,
+// because opening SlateDB fences any other process that has it open. Only Open and Close may be
+// called before Open has succeeded.
 type Deferred struct {
 	URL string
 	Store
 }
 
-// Open opens the database. If that would fence another process, it first calls check with a
-// reader that does not, and returns check's error.
+// Open opens the database. If opening would fence another process, Open first calls check with a
+// read-only view that fences nobody, and fails if check does.
 func (d *Deferred) Open(ctx context.Context, check func(context.Context, store.Reader) error) (err error) {
 	if Kind(d.URL) == "slatedb" {
 		if err := d.checkSlateDB(ctx, check); err != nil {
@@ -44,7 +44,7 @@ func (d *Deferred) checkSlateDB(ctx context.Context, check func(context.Context,
 	return errors.Join(check(ctx, reader), reader.Close(ctx))
 }
 
-// Volatile is that of store.Volatile.
+// Volatile reports whether the database loses its contents when the process ends.
 func (d *Deferred) Volatile() bool { return store.Volatile(d.Store) }
 
 // Close closes the database if it is open.

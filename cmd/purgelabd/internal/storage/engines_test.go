@@ -16,7 +16,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 )
 
-// row is one test, which runs on every engine.
+// row is one test that runs on every storage engine, and one row of the table of results.
 type row struct {
 	name string
 	run  func(t *testing.T, e, other storagetest.Engine)
@@ -52,7 +52,8 @@ var rows = []row{
 	mistake("end-from-records", highWatermark, "wrong Latest"),
 }
 
-// TestEngines runs every row on every engine. With -engines it prints the table.
+// TestEngines runs every test of the suite on every storage engine. With -engines it prints a table
+// of the results.
 func TestEngines(t *testing.T) {
 	t.Parallel()
 	engines := append([]storagetest.Engine{segments}, storagetest.Engines(t)...)
@@ -109,7 +110,8 @@ func scenario(name string, run func(*fixture)) row {
 	return row{name, func(t *testing.T, e, _ storagetest.Engine) { run(newFixture(t, t, e)) }, "ok"}
 }
 
-// mistake switches on a defect, and requires a scenario to fail with a message that matches.
+// mistake returns a test that switches on a known bug, and requires the scenario run to fail with
+// an error that matches message.
 func mistake(defect string, run func(*fixture), message string) row {
 	return row{"mistake: " + defect, func(t *testing.T, e, _ storagetest.Engine) {
 		var failure expectedFailure

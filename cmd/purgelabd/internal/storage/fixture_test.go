@@ -102,7 +102,8 @@ func (b *backend) segmentFiles(t testing.TB) (files []string) {
 	return files
 }
 
-// setSchema raises the version of the database, or of each segment file, by +1 and restores it by -1.
+// setSchema raises the format version of the database, or of each segment file, if change is +1,
+// and restores it if change is -1.
 func (b *backend) setSchema(t testing.TB, change int) {
 	if b.db != nil {
 		b.db.SetSchema(t, layout.Schema+max(change, 0))
@@ -212,8 +213,8 @@ func (f *fixture) restart() {
 	f.node.Start()
 }
 
-// expectStored waits until the storage holds, of partition 0, exactly the records
-// from first up to end. It fails at once if one of those was there and is gone.
+// expectStored waits until the stored records of partition 0 are exactly those from offset first up
+// to end. It fails at once if one of them was stored earlier and has disappeared.
 func (b *backend) expectStored(t testing.TB, checks require.TestingT, first, end int64) {
 	eventually(checks, func() (pending error) {
 		contents := b.contents(t)

@@ -35,7 +35,7 @@ const releaseDir = "testdata/b1f7674"
 
 var releaseBinary = flag.String("release", "", "the purgelabd `program` with which TestWriteRelease writes the fixtures")
 
-// release is one archive.
+// release describes one archive of the data that an earlier release of purgelabd stored.
 type release struct {
 	name   string
 	engine storagetest.Engine
@@ -58,7 +58,7 @@ func releases(t *testing.T) []release {
 
 func (r release) archive() string { return filepath.Join(releaseDir, r.name+".zip") }
 
-// issued is what the release gave to its clients.
+// issued holds the sessions and the producer ID that the earlier release gave to its clients.
 type issued struct {
 	Sessions map[string]int64 // by topic
 	Purger   int64
@@ -133,7 +133,8 @@ func on(topic, operation string) string {
 	return "POST /topics/" + topic + "/partitions/0/" + operation
 }
 
-// run starts the release on every node, and returns the function that stops it with a signal.
+// run starts the earlier release of purgelabd on every node, and returns a function that stops
+// those processes with a signal.
 func (s *site) run(args func(id int) []string) (stop func(syscall.Signal)) {
 	var processes []*exec.Cmd
 	for _, n := range s.Nodes {

@@ -61,7 +61,8 @@ func noOp(f *fixture) {
 	f.expect(1, 0, 0)
 }
 
-// besideSibling returns the scenario of a request whose first partition does not exist.
+// besideSibling returns a scenario in which one DeleteRecords request names a partition that does
+// not exist and then a valid one. The valid deletion must still succeed.
 func besideSibling(unknown cut) func(*fixture) {
 	return func(f *fixture) {
 		outcomes, err := f.tryDelete(unknown, cut{topic, 0, 12})
@@ -101,8 +102,8 @@ func oppositeOrders(f *fixture) {
 	f.expect(1, 12, 20)
 }
 
-// failedRemoval returns the scenario of a removal that fails until it is swept,
-// by the same process or by the next.
+// failedRemoval returns a scenario in which the physical removal of deleted records fails at first.
+// A later sweep must finish it, in the same process or, if restart is set, in the next.
 func failedRemoval(restart bool) func(*fixture) {
 	return func(f *fixture) {
 		f.removalFails.Store(true)
@@ -250,7 +251,8 @@ func newerSchema(f *fixture) {
 	f.expectAll(0, 20)
 }
 
-// purge purges and then deletes a topic of the ordered design, which Kafka has no request for.
+// purge purges and then deletes a topic of the ordered design, in which a purge is a log entry that
+// restarts the offsets. The Kafka protocol has no request for such a purge.
 func purge(f *fixture) {
 	const name = "ordered"
 	b, ctx := f.node.Broker, f.tb.Context()

@@ -13,7 +13,7 @@ import (
 // because one of them may read thousands of small objects.
 const callTimeout = 10 * time.Second
 
-// limited applies callTimeout to every call.
+// limited is a Store that applies callTimeout to every call.
 type limited struct{ Store }
 
 func (l limited) Volatile() bool { return store.Volatile(l.Store) }

@@ -62,7 +62,8 @@ func (s *site) poll(topic, body string) (payloads []string) {
 	return payloads
 }
 
-// expectRelease checks all that fill and useSessions wrote, without changing it.
+// expectRelease checks that the cluster still has all the data and sessions that the earlier
+// release stored. It changes none of them.
 func (s *site) expectRelease(r release, clients issued) {
 	t := s.t
 	for name, position := range map[string]string{"ordered": "i1:g1:20", "again": "i1:g0:1", "second": "i2:g0:1"} {

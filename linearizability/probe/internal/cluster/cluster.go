@@ -95,7 +95,7 @@ func New(o Options) (_ *Cluster, err error) {
 	return c, nil
 }
 
-// Dir is the temporary directory that holds those of the nodes.
+// Dir returns the temporary directory that contains the nodes' directories.
 func (c *Cluster) Dir() string { return c.dir }
 
 // PID returns the process ID of a node that is up.

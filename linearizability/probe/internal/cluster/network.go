@@ -33,8 +33,8 @@ func newNetwork() *Network {
 	return n
 }
 
-// Proxy returns the address at which other nodes reach addr, a listener of the node to.
-// Without a Network that is addr itself.
+// Proxy returns the address at which other nodes reach addr, on which node number to listens. If n
+// is nil, there is no proxy and it returns addr.
 func (n *Network) Proxy(source Source, to int, addr string) (string, error) {
 	if n == nil {
 		return addr, nil

@@ -39,7 +39,8 @@ type exitCount struct {
 	first     time.Time
 }
 
-// note records the end of a request, and reports whether the program is wrong.
+// note records whether the adapter program responded to a request or exited. It returns true if the
+// program has kept exiting on this kind of request, and has never responded to one.
 func (e *exits) note(kind string, responded bool) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

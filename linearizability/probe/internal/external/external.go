@@ -33,7 +33,8 @@ var Target = target.Target{Name: "exec", Nodes: []int{1, 2, 3, 4, 5}, Launch: la
 // maxLine bounds one response, in bytes.
 const maxLine = 16 << 20
 
-// silenceHint is how long create may take before the user hears of the usual cause.
+// silenceHint is how long the adapter program may take to answer the request "create" before the
+// probe prints a hint about the usual cause.
 const silenceHint = 5 * time.Second
 
 type broker struct {
@@ -45,7 +46,8 @@ type broker struct {
 	exits          exits
 }
 
-// declaration is the value of the response to create.
+// declaration is the adapter program's response to the request "create", in which it describes its
+// broker.
 type declaration struct {
 	target.Profile
 	// Fences is the adapter's promise for Resolver.
@@ -193,7 +195,8 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	return answered.Answer, nil
 }
 
-// checkAnswer refuses at once what would keep the history from being checked.
+// checkAnswer returns an error for an adapter response that would make the history uncheckable, so
+// that the problem is reported at once.
 func (b *broker) checkAnswer(o *foreign.Op) error {
 	if b.needsPositions && o.F == foreign.Append && o.Answer.Code == op.OK && o.Answer.Position == nil {
 		return errors.New("position: required, because poll-offset and purge-below name only positions that appends have returned")
@@ -201,7 +204,7 @@ func (b *broker) checkAnswer(o *foreign.Op) error {
 	return b.contract.Accepts(o)
 }
 
-// manage runs create or delete in a process of its own.
+// manage sends the request "create" or "delete" for the topic to a new process of the adapter.
 func (b *broker) manage(ctx context.Context, f string) (json.RawMessage, error) {
 	c, err := b.start(0)
 	if err != nil {

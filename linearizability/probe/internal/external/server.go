@@ -11,11 +11,12 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Placeholders are the words that launch fills in, each in braces.
+// Placeholders are the names that the probe replaces in the user's --node-command, where they
+// appear in braces, as in {port}.
 var Placeholders = []string{"node", "data", "addr", "port", "peer-addr", "peer-port", "peers"}
 
-// launch makes a node of the user's command. The shell replaces itself with the server, so
-// that the probe sees the server's own exit, and the server ends with the probe.
+// launch configures each node to run the user's --node-command. The shell execs the server, so that
+// the probe sees the server's own exit, and the server ends with the probe.
 func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err error) {
 	if config.Addrs, err = c.Addrs(len(c.Nodes)); err != nil {
 		return err

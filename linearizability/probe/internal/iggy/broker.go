@@ -15,8 +15,9 @@ import (
 // Target is one Iggy server.
 var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: open}
 
-// broker owns a stream with one topic of the same name. It records no fences, because a
-// committed purge applies later, also after a restart, and no reply shows that it has.
+// broker owns an Iggy stream with one topic of the same name. It cannot tell the checker when a
+// request of unknown outcome is decided (a fence), because a committed purge applies later, even
+// after a restart, and no reply shows that it has.
 type broker struct {
 	target.Config
 

@@ -40,8 +40,9 @@ type segments struct {
 	newest atomic.Int64
 }
 
-// segmentProfile has no bookmarks, because the lowest one would hold a deletion back, and no
-// poll by offset, because the contract does not say what one below the start returns.
+// segmentProfile restricts p to the requests that work when DeleteSegments replaces the purge. It
+// omits consumer offsets, because the lowest one would hold a deletion back, and polls by offset,
+// because the contract does not say what a poll below the log start returns.
 func segmentProfile(p *target.Profile) {
 	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.RecreateTopic}
 	p.MaxAppend, p.MaxRead, p.KeepsNewest = 1, maxSegmentRead, true
@@ -104,7 +105,8 @@ func (c *client) deleteSegments(ctx context.Context, cutoff int64) error {
 	return nil
 }
 
-// lookAtDeletion clears pending if the first message is not below the cutoff.
+// lookAtDeletion checks whether the last DeleteSegments has finished, and clears the pending flag
+// once no message below its cutoff remains.
 func (c *client) lookAtDeletion(ctx context.Context) error {
 	s := c.segments
 	if !s.pending {

@@ -54,9 +54,9 @@ func printedVersion(ctx context.Context, server string) string {
 
 var versionPattern = regexp.MustCompile(`\b(\d+)\.(\d+)\.(\d+)(?:-edge\.(\d+))?`)
 
-// systemPrefix begins the variables of the former table [system], which 0.9.0-edge.7
-// dissolved. Setting both forms would not do: a server refuses to start with a variable that
-// has moved, and a debug build with one that it does not know.
+// systemPrefix returns the prefix of the environment variables for the settings that Iggy kept
+// under [system] before 0.9.0-edge.7. The probe cannot set both forms: a server refuses to start
+// with a variable that has moved, and a debug build refuses one that it does not know.
 func systemPrefix(version string) string {
 	m := versionPattern.FindStringSubmatch(version)
 	if m == nil {

@@ -150,7 +150,7 @@ func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.An
 	return answer, err
 }
 
-// progress is the offset after the batches of a response, and its high watermark.
+// progress holds the offset after the last batch of a Fetch response, and the high watermark.
 type progress struct{ next, end int64 }
 
 func (c *client) fetchSegment(ctx context.Context, offset int64) (answer foreign.Answer, _ progress, err error) {

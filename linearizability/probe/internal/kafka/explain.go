@@ -19,8 +19,8 @@ func (b *broker) Setup() []string {
 	return []string{text + ". Each request goes once to the leader or the group's coordinator."}
 }
 
-// Explain implements target.Explaining. A bookmark is the last message read, and a committed
-// offset the next to read.
+// Explain implements target.Explaining. It converts the probe's consumer offset (the last message
+// read) to Kafka's committed offset (the next one to read).
 func (b *broker) Explain(o *foreign.Op) string {
 	switch ask := &o.Ask; o.F {
 	case foreign.Append:

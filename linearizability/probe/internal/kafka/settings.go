@@ -60,7 +60,8 @@ func check(c *target.Config) error {
 	return c.CheckRecreation()
 }
 
-// describeSettings adds the limits and the features that the settings select.
+// describeSettings adds to p the retention limits and the features that the topic's settings
+// enable.
 func (b *broker) describeSettings(p *target.Profile) {
 	s := b.Settings
 	if p.MaxAge = s.Millis("retention-ms"); s["retention-bytes"] != "" {

@@ -40,8 +40,9 @@ func (b *broker) consumerRequest(o *foreign.Op) streamRequest {
 	return streamRequest{"CONSUMER.DURABLE.CREATE." + name, request}
 }
 
-// consumerConfig describes a pull consumer. The first has no filter. Each of the others has one
-// filter or lists all subjects, which the server handles separately.
+// consumerConfig returns the configuration of a pull consumer. The workload's first consumer has no
+// subject filter. Each of the others has one filter or a list of all subjects, because the server
+// has separate code for those cases.
 func (b *broker) consumerConfig(ask *foreign.Ask) map[string]any {
 	config := map[string]any{
 		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": -1,

@@ -26,7 +26,8 @@ var settings = []target.Setting{
 // (fileStoreMsgSize, memStoreMsgSize).
 const fileOverhead, memoryOverhead = 30, 16
 
-// maxOverhead bounds that together with the subject and a payload without padding.
+// maxOverhead is an upper bound on the stored size of a message without padding: the store's
+// overhead, the subject and the payload.
 const maxOverhead = 100
 
 func check(c *target.Config) error {
@@ -42,7 +43,8 @@ func check(c *target.Config) error {
 	return c.CheckRecreation()
 }
 
-// describeSettings adds the limits and the features that the settings select.
+// describeSettings adds to p the retention limits and the features that the stream's settings
+// enable.
 func (b *broker) describeSettings(p *target.Profile) {
 	s := b.Settings
 	p.Limits = history.Limits{Messages: uint32(s.Int("max-msgs")), Bytes: uint32(s.Int("max-bytes")), PerSubject: uint32(s.Int("max-msgs-per-subject"))}
@@ -70,9 +72,9 @@ type streamRequest struct {
 	config map[string]any
 }
 
-// streamRequests returns the requests that create the stream. The server chooses the size of
-// its blocks from the limit on its bytes when it creates it, and keeps that size when the
-// limit is lifted (autoTuneFileStorageBlockSize).
+// streamRequests returns the requests that create and configure the stream. NATS derives a stream's
+// block size from its byte limit at creation, and keeps that size when the limit is lifted
+// (autoTuneFileStorageBlockSize).
 func (b *broker) streamRequests() []streamRequest {
 	config := func() map[string]any {
 		config := map[string]any{

@@ -16,7 +16,8 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// Role selects the nodes of a fault. Unlike a node's name, it keeps its meaning in a replay.
+// Role selects the nodes that a fault hits, such as the leader or a follower. Unlike a node's name,
+// a role keeps its meaning when a script is replayed.
 type Role string
 
 const (
@@ -25,8 +26,8 @@ const (
 	Follower Role = "follower"
 )
 
-// Actions lists what Begin can do to nodes. Each other fault is one of them with a choice of
-// nodes and timing.
+// Actions lists the basic faults that Begin can apply to nodes. Every other fault is one of these
+// with a particular choice of nodes and timing.
 var Actions = []string{Kill, Restart, Pause, Partition, Power, Wipe, FsyncError, Command}
 
 const (

@@ -29,7 +29,7 @@ const (
 	Command      = "command"
 )
 
-// Elect is the name of the event that moves the leader after Lag and Wipe.
+// Elect is the name of the event that makes the affected node the leader after a Lag or Wipe fault.
 const Elect = "elect"
 
 // Names lists the faults of a local cluster.
@@ -115,7 +115,8 @@ func (n *Nemesis) drawRole(fault string) Role {
 	return All
 }
 
-// aim returns while a request is in flight, or returns false if stop is done first.
+// aim times a fault: it waits until a client sends a suitable write, and returns while that write
+// is probably in flight. It returns false if stop is done first.
 func (n *Nemesis) aim(stop context.Context, e *Event) bool {
 	aim := traffic.AnyWrite
 	switch {

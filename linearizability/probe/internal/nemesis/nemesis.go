@@ -68,7 +68,8 @@ func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 	return n.restartExited()
 }
 
-// awaitPurge returns false if due is done first.
+// awaitPurge delays the next fault until another purge has been recorded, if AfterPurge is set. It
+// returns false if due is done first.
 func (n *Nemesis) awaitPurge(due context.Context) bool {
 	for n.AfterPurge && len(n.Faults) > 0 && n.Recorder.Counts().Purges <= n.purges {
 		if !traffic.Sleep(due, 5*time.Millisecond) {

@@ -17,7 +17,7 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// label marks the calls of the mounted program.
+// label tags the disk operations that the broker makes through the FUSE mount.
 const label vfs.Label = "fuse"
 
 // ErrUnavailable marks the error of a machine that cannot mount the disk.

@@ -62,7 +62,6 @@ func (n *inode) lock() func() {
 	return n.disk.mu.Unlock
 }
 
-// Statfs reports ample space, because brokers refuse writes on a full disk.
 // fsync calls sync, unless the disk's fsyncs fail. The caller holds the lock.
 func (n *inode) fsync(sync func(vfs.Label) error) error {
 	if n.disk.failing {
@@ -72,6 +71,7 @@ func (n *inode) fsync(sync func(vfs.Label) error) error {
 	return sync(label)
 }
 
+// Statfs reports ample space, because brokers refuse writes on a full disk.
 func (n *inode) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	const blocks = 1 << 26
 	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks, Bavail: blocks, Bsize: 4096, Frsize: 4096, NameLen: 255}

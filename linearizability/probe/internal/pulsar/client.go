@@ -16,8 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A poll waits for its next message for the time quiet, or for the time patient while an
-// expected message is still to come.
+// A poll ends after the duration quiet without a message, or after the duration patient if it still
+// expects a particular message.
 const quiet, patient = 50 * time.Millisecond, 3 * time.Second
 
 var errBusy = errors.New("the subscription has another consumer")

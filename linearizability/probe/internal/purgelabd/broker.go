@@ -125,9 +125,10 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, nil
 }
 
-// Resolver implements target.Fencing. An acknowledged append was applied after every earlier
-// entry of the partition's Raft log that will ever commit. A purge may wait as an intent in
-// the metadata log instead, and a later purge settles all lower intents (docs/contract.md).
+// Resolver implements target.Fencing: it says which later acknowledgement proves that a request of
+// unknown outcome is decided. An append does, because it is applied after every earlier entry of
+// the partition's Raft log that will ever commit. A purge may be waiting in the metadata log
+// instead, so only a later purge decides it (docs/contract.md).
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation := foreign.Append
 	if unknown.F == foreign.Purge {

@@ -29,7 +29,7 @@ type request struct {
 	fields       map[string]any
 }
 
-// reply is the body of a response, also of an error.
+// reply is the body of an HTTP response, whether it reports success or an error.
 type reply struct {
 	Code, Effect string
 	Leader       string // the address in a redirect
@@ -54,7 +54,7 @@ type reply struct {
 // temporary are the refusals that any request may get, whatever the state of the topic.
 var temporary = []string{op.Transient.String(), op.NotLeader.String(), op.NotReady.String(), op.StorageError.String()}
 
-// final reports whether the server decided the request.
+// final reports whether the reply gives the request's definite outcome, so that no retry is needed.
 func (r *reply) final() bool {
 	return r.Code != "" && r.Effect != "unknown" && r.Effect != effectPartial && !slices.Contains(temporary, r.Code)
 }
@@ -84,8 +84,8 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	return c.interpret(o, &r, err)
 }
 
-// interpret separates the replies that the checker judges, the errors that the server may
-// always answer, and the refusals that a valid request cannot get.
+// interpret sorts a response into one of three cases: a reply for the checker to judge, an error
+// that the server may return at any time, or a refusal that a valid request must never get.
 func (c *client) interpret(o *foreign.Op, r *reply, err error) (foreign.Answer, error) {
 	code, unknown := op.ParseCode(r.Code)
 	switch {
@@ -101,9 +101,9 @@ func (c *client) interpret(o *foreign.Op, r *reply, err error) (foreign.Answer, 
 	return foreign.Answer{}, target.NoEffect(refusal(o.F, r, err))
 }
 
-// superseded reports whether a request was refused because a later incarnation has begun, as
-// after a majority has lost writes. The next connections name that one, and the positions in
-// their replies show it to the checker.
+// superseded reports whether a request was refused because the partition has started a new
+// incarnation of its Raft log, as it does after a majority has lost writes. Later connections use
+// the new incarnation, and the checker learns of it from the positions in their replies.
 func (c *client) superseded(r *reply) bool {
 	p, err := foreign.ParsePosition(r.Position)
 	later := uint32(p.Incarnation)
@@ -126,7 +126,8 @@ func refusal(what string, r *reply, err error) error {
 	}
 }
 
-// send follows one redirect. That is no retry, because the refusal promises no effect.
+// send sends a request and follows at most one redirect. This does not count as a retry, because a
+// redirected request had no effect.
 func (c *client) send(ctx context.Context, req request) (reply, error) {
 	r, err := c.exchange(ctx, req)
 	if target.Status(err) == http.StatusTemporaryRedirect && r.Effect == "none" {
@@ -153,8 +154,8 @@ func (c *client) exchange(ctx context.Context, req request) (r reply, err error)
 	return r, err
 }
 
-// operation is a request to the partition. It names the incarnation, so that a delayed
-// request cannot apply to a later topic of the same name.
+// operation builds a request to the partition. The request names the partition's incarnation, so
+// that, if delayed, it cannot apply to a re-created topic of the same name.
 func (c *client) operation(f string, fields map[string]any) request {
 	fields["incarnation"] = c.sessions.incarnation
 	return c.bare(f, fields)

@@ -11,15 +11,16 @@ import (
 	"purgelab/model/op"
 )
 
-// leftovers are what a client could keep of a topic.
+// leftovers holds what a client may remember of a deleted topic: its incarnation, a position and
+// two sessions.
 type leftovers struct {
 	incarnation       uint32
 	position          string
 	partition, purger session
 }
 
-// Recreate implements target.Recreating. It also tries the sessions, a position and the
-// incarnation of the deleted topic on its successor, which must refuse them all.
+// Recreate implements target.Recreating. It also checks that the new topic refuses requests that
+// use the sessions, a position or the incarnation of the deleted one.
 func (b *broker) Recreate(ctx context.Context) error {
 	c := b.connect(0)
 	defer c.Close()
@@ -62,7 +63,8 @@ func (b *broker) Recreate(ctx context.Context) error {
 	return c.refusesLeftovers(ctx, old)
 }
 
-// collectLeftovers writes to the topic outside the history, which has ended for it.
+// collectLeftovers gets sessions and a position from a topic that is about to be deleted. Its
+// requests are not recorded, because that topic's history has ended.
 func (c *client) collectLeftovers(ctx context.Context) (*leftovers, error) {
 	old := &leftovers{incarnation: c.incarnation.Load(), purger: session{purger: true}}
 	if err := errors.Join(c.register(ctx, &old.partition, c.insist), c.register(ctx, &old.purger, c.insist)); err != nil {

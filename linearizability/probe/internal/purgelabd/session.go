@@ -24,8 +24,8 @@ const (
 	retryingShare = 4
 )
 
-// sessions are those of one client. They outlive its connections, so that reconnecting
-// does not fill the server's session tables.
+// sessions holds the deduplication sessions of one client. They outlive the client's connections,
+// so that reconnecting does not fill the server's session tables.
 type sessions struct {
 	incarnation       uint32 // that the client names in its requests
 	partition, purger session
@@ -33,7 +33,8 @@ type sessions struct {
 	retries bool
 }
 
-// session numbers requests. Its id is 0 until it has registered.
+// session gives requests sequence numbers, so that the server can deduplicate retries. Its id is 0
+// until it has registered.
 type session struct {
 	purger       bool // of the metadata plane, not of the partition
 	id, sequence int64

@@ -21,7 +21,8 @@ const (
 	effectPartial = "partial"
 )
 
-// partitions is the number of the topic's partitions, and probed the index of the recorded one.
+// partitions returns the number of the topic's partitions, and probed returns the index of the one
+// whose history is recorded.
 func (b *broker) partitions() int { return max(b.Settings.Int("partitions"), 1) }
 func (b *broker) probed() int     { return b.partitions() - 1 }
 
@@ -48,7 +49,8 @@ func (c *client) stirSiblings(ctx context.Context) {
 	_, _ = other.send(ctx, request{http.MethodPost, c.partitionPath(turn/siblingPurgeShare%c.probed(), f), fields})
 }
 
-// purgeTopic purges all partitions, and returns the reply as one of the recorded partition.
+// purgeTopic purges all partitions of the topic, and returns the result for the partition whose
+// history is recorded.
 func (c *client) purgeTopic(ctx context.Context) (reply, error) {
 	r, err := c.sendOnce(ctx, &c.sessions.purger, request{http.MethodPost, c.path + "/purge", map[string]any{}})
 	if err != nil {

@@ -21,8 +21,9 @@ const registration = 2 * time.Second
 
 var errNotConfirmed = errors.New("the broker did not confirm the message")
 
-// broker records no fences. The queue takes back the deliveries of a dead channel when it
-// learns of the death, and no reply shows when that has happened.
+// broker manages a RabbitMQ queue. It cannot tell the checker when a request of unknown outcome is
+// decided (a fence): the queue requeues a closed channel's deliveries when it notices the closure,
+// and no reply shows when that has happened.
 type broker struct{ target.Config }
 
 func open(config target.Config) (target.Broker, error) { return &broker{config}, nil }

@@ -101,7 +101,7 @@ func (s *Script) repaired(original *Script) *Script {
 	return s
 }
 
-// sequential returns the script without races and waits.
+// sequential returns a copy of the script in which no steps overlap and none waits.
 func (s *Script) sequential() *Script {
 	c := s.filter(func(_ int, step *Step) bool { return step.Verb != Wait })
 	for i := range c.Steps {
@@ -154,7 +154,8 @@ func (s *Script) merged() *Script {
 	return c
 }
 
-// withoutMessages removes the messages with the indexes from up to to from their appends.
+// withoutMessages returns a copy of the script whose appends omit the messages with an index in
+// [from, to).
 func (s *Script) withoutMessages(from, to int) *Script {
 	removed, c := s.messages()[from:to], s.clone()
 	for i := range c.Steps {

@@ -23,7 +23,7 @@ var (
 	reference   = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)([+-][0-9]{1,15})?$`)
 )
 
-// parser holds what the lines so far have defined.
+// parser holds the state that the script's lines have defined so far.
 type parser struct {
 	Script
 	begun    bool
@@ -145,8 +145,8 @@ func (p *parser) step(number int, words []string) (err error) {
 	return nil
 }
 
-// mayRace reports whether a step can begin while the last of some steps is in flight. Pulls
-// and acks share the connection that holds the deliveries.
+// mayRace reports whether step s may start while the last step of before is still in flight. Pulls
+// and acks cannot overlap each other, because they share one connection.
 func mayRace(before []Step, s *Step) bool {
 	if !s.IsRequest() && !s.IsFault() {
 		return false
@@ -185,7 +185,7 @@ func (p *parser) fault(s *Step, args []string) error {
 	return nil
 }
 
-// request reads the messages and the fields of a request with the reader of histories.
+// request parses the messages and the fields of a request step, using the parser of history files.
 func (p *parser) request(s *Step, args []string) (err error) {
 	value := map[string]any{}
 	var payloads []string
@@ -231,7 +231,7 @@ func (p *parser) request(s *Step, args []string) (err error) {
 	return nil
 }
 
-// requestFields are the fields of a history's request that an adapter sends.
+// requestFields lists the fields of a request, as a history names them, that an adapter sends.
 var requestFields = []string{"key", "at", "max", "strategy", "auto_commit", "which", "subject", "keep", "timestamp"}
 
 func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {

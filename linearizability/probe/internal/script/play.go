@@ -17,7 +17,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Stage is what a script is played on.
+// Stage holds the clients and the fault injector with which a script runs against a broker.
 type Stage struct {
 	Traffic *traffic.Traffic // with Script.Clients clients
 	Nemesis *nemesis.Nemesis
@@ -101,7 +101,7 @@ func (s *Script) highestNumber() int {
 	return highest
 }
 
-// note attributes the lines that f records to a step.
+// note calls f, and attributes the history lines that f records to the given step.
 func (p *play) note(step int, f func() error) error {
 	from := p.player.Lines()
 	err := f()
@@ -184,8 +184,8 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 	return err
 }
 
-// connect returns the client of each request of a race. The first client holds the
-// deliveries, so it takes the pull or the ack if there is one.
+// connect connects a client for each of a group of concurrent requests, and returns their numbers.
+// A pull or an ack always gets client 0, which holds the unacknowledged messages.
 func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 	steps := p.Steps[from:to]
 	first := max(slices.IndexFunc(steps, func(s Step) bool { return s.isPull() || s.isAck() }), 0)
@@ -207,7 +207,7 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 	return clients
 }
 
-// send sends the request of a step. An append becomes several if the broker's are smaller.
+// send sends the request of a step. It splits an append that exceeds the broker's batch limit.
 func (p *play) send(ctx context.Context, client int, s *Step, played *Played) error {
 	o, err := p.resolve(s)
 	if err != nil {
@@ -233,7 +233,8 @@ func (p *play) send(ctx context.Context, client int, s *Step, played *Played) er
 	return nil
 }
 
-// resolve replaces the references of a request with what the broker has answered.
+// resolve returns a step's request, with each reference to a message replaced by the position or
+// the timestamp that the broker gave that message.
 func (p *play) resolve(s *Step) (foreign.Op, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

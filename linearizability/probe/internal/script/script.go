@@ -56,7 +56,7 @@ type Script struct {
 	Steps    []Step
 }
 
-// Step is a request, a fault, or one of the other steps above.
+// Step is one line of a script: a request, a fault, or a control step such as heal or wait.
 type Step struct {
 	// Verb is the F of a request, one of nemesis.Actions, or a constant above.
 	Verb string
@@ -72,7 +72,7 @@ type Step struct {
 	Line int
 }
 
-// Reference is the position or the timestamp of a message, plus an offset.
+// Reference names a position or a timestamp relative to a message: that message's own, plus Offset.
 type Reference struct {
 	Message op.Payload
 	Offset  int64
@@ -103,7 +103,8 @@ func (s *Step) isRead() bool {
 	return s.Verb == foreign.Poll && !s.isPull() || s.Verb == foreign.ListOffsets || s.Verb == foreign.GetBookmark
 }
 
-// request returns the request with a stand-in for each reference.
+// request returns the step's request, with 0 in place of each position or timestamp that refers to
+// a message.
 func (s *Step) request() foreign.Op {
 	o := foreign.Op{F: s.Verb, Ask: s.Ask}
 	if s.At.Message != "" {
@@ -197,7 +198,7 @@ func (s *Script) Faults() (names []string) {
 	return names
 }
 
-// Clients is the largest number of requests that race.
+// Clients returns the largest number of the script's requests that run concurrently.
 func (s *Script) Clients() int {
 	clients, racers := 1, 0
 	for i := range s.Steps {
@@ -228,7 +229,8 @@ func (s *Script) MustPurge() bool {
 	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
 }
 
-// kind names the step without the values of its arguments. Only a purge keeps their names.
+// kind returns the step's name without its arguments. For a purge it adds the names of the
+// arguments, as in "purge keep".
 func (s *Step) kind() string {
 	switch {
 	case s.Verb == foreign.Purge:

@@ -125,7 +125,7 @@ func TestRemovingAStepDoesNotJoinTwoRaces(t *testing.T) {
 	require.Equal(t, "append m1; purge", body(s.filter(func(i int, _ *Step) bool { return i != 2 })))
 }
 
-// Whatever the shrinker does to a script, a user must be able to replay the file.
+// Every script that the shrinker's edits produce must parse again, so that a user can replay it.
 func TestEditedScriptsParse(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -167,7 +167,8 @@ func TestTranscribe(t *testing.T) {
 		body(&Script{Steps: Transcribe(ops, faults, 400_010)}))
 }
 
-// The bug of this test needs small blocks, two messages before a purge with keep, and a later kill.
+// Shrinking keeps what a bug needs. The simulated bug here needs small storage blocks, two messages
+// before a purge that keeps some, and a later kill.
 func TestShrinkKeepsWhatTheBugNeeds(t *testing.T) {
 	fails := func(_ context.Context, s *Script) bool {
 		purge := slices.IndexFunc(s.Steps, func(s Step) bool { return s.Ask.Keep != nil })

@@ -30,10 +30,10 @@ type Shrinker struct {
 	tries int
 }
 
-// Reproduce returns a part of a transcribed history that shows its violation in a replay, or
-// nil. cited holds the lines of the operations that explain the violation. The cheapest
-// replays come first: one node, no faults, and few steps. Reproduce repeats them in case the
-// violation depends on timing.
+// Reproduce looks for a part of whole, the script of a failed history, that shows the violation
+// when it is replayed. It returns nil if there is none. cited holds the history lines that explain
+// the violation. The cheapest candidates come first (one node, no faults, few steps), and each is
+// retried in case the violation depends on timing.
 func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int) *Script {
 	starts := k.starts(whole, cited)
 	for round := range maxRounds {

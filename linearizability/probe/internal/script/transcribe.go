@@ -19,15 +19,15 @@ const (
 	unknownLatency = 20 * time.Millisecond
 )
 
-// timed is a step with its interval in a history's microseconds.
+// timed is a step with its start and end times in the history, in microseconds.
 type timed struct {
 	Step
 	from, to int64
 }
 
-// Transcribe returns the steps that repeat a history up to the instant end: its requests in
-// the order of their calls, its faults and its settled periods. Requests that overlapped race,
-// and waits keep the pace. If that makes more than MaxSteps, the earliest are left out.
+// Transcribe converts a history, up to the time end, into script steps: its requests in call order,
+// its faults, and the points at which the broker had caught up. Requests that overlapped stay
+// concurrent, and wait steps preserve the timing. Beyond MaxSteps, the earliest steps are dropped.
 func Transcribe(ops []foreign.Op, faults []nemesis.Event, end int64) []Step {
 	events := slices.Concat(requests(ops), faultSteps(faults))
 	slices.SortStableFunc(events, func(a, b timed) int { return cmp.Compare(a.from, b.from) })
@@ -124,8 +124,8 @@ func requests(ops []foreign.Op) (steps []timed) {
 	return steps
 }
 
-// storedBy returns the messages of an acknowledged append. Only positions that are numbers
-// follow from that of the first message.
+// storedBy returns the messages of an acknowledged append. The reply has only the first message's
+// position; the others are derived from it if positions are numbers.
 func storedBy(o *foreign.Op) (messages []stored) {
 	if o.F != foreign.Append || o.Answer.Code != op.OK {
 		return nil
@@ -157,7 +157,8 @@ func distance(from, to *foreign.Position) (int64, bool) {
 	return offset, *moved(from, offset) == *to
 }
 
-// nearest refers to the message with the smallest offset, and of those to the newest.
+// nearest returns a reference to the message whose distance, as the function offset gives it, is
+// closest to zero. Of equally near messages it picks the newest.
 func nearest(messages []stored, offset func(stored) (int64, bool)) (best Reference) {
 	for _, m := range slices.Backward(messages) {
 		n, ok := offset(m)

@@ -42,8 +42,8 @@ type Profile struct {
 // Has reports whether the broker supports a feature.
 func (p *Profile) Has(f Feature) bool { return slices.Contains(p.Features, f) }
 
-// Select adds the features that the declared ones imply, and removes the named and the
-// omitted ones.
+// Select computes the features that the workload uses. It adds those that p.Features imply, and
+// removes those listed in without or in p.Omitted.
 func (p *Profile) Select(without []string) {
 	without = slices.Concat(without, p.Omitted)
 	var selected []Feature
@@ -55,7 +55,8 @@ func (p *Profile) Select(without []string) {
 	p.Features = slices.DeleteFunc(selected, func(f Feature) bool { return slices.Contains(without, string(f)) })
 }
 
-// DeclaredLimits returns the limits for a history in microseconds, whose payloads are padded.
+// DeclaredLimits returns the topic's limits as a history file declares them, with times in
+// microseconds. paddedTo is the size to which the clients pad each payload.
 func (p *Profile) DeclaredLimits(paddedTo int) history.Limits {
 	micros := func(d time.Duration) string {
 		if d == 0 {
@@ -125,8 +126,8 @@ const (
 	PurgeKeep    Feature = "purge-keep"
 )
 
-// Features that an adapter offers only if a setting asks for them. Those that stand for an
-// operation have its name.
+// Features that an adapter offers only if a broker setting enables them. A feature that stands for
+// an operation has the same name as that operation.
 const (
 	DeleteConsumer Feature = "delete-consumer"
 	CreateConsumer Feature = "create-consumer"
@@ -172,7 +173,8 @@ var Keys = []string{"consumer-1", "consumer-2", "consumer-3"}
 // AllSubjects are the subjects of the workload's messages. Every consumer reads the first.
 var AllSubjects = []string{"a", "b"}
 
-// CompactionKeys are further subjects, which are rare enough for their messages to outlive others.
+// CompactionKeys are additional message keys for compacted topics. They are used so rarely that
+// their messages survive compaction longer than the others.
 var CompactionKeys = []string{"c", "d", "e", "f", "g", "h"}
 
 // Filters maps a consumer that reads only one subject to that subject.

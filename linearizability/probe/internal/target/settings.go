@@ -69,7 +69,8 @@ func (s Settings) Millis(name string) time.Duration {
 	return time.Duration(s.Int(name)) * time.Millisecond
 }
 
-// RecreateSetting is that of a broker that offers RecreateTopic.
+// RecreateSetting is the setting that makes a client delete and re-create the topic under load.
+// Brokers with the feature RecreateTopic offer it.
 var RecreateSetting = Setting{
 	Name: "topic", Help: "recreated: a client deletes and creates the topic under load, once between two settles",
 	Values: []string{"fixed", "recreated"}, Rare: true,
@@ -78,7 +79,8 @@ var RecreateSetting = Setting{
 // RecreatesTopic reports whether RecreateSetting is set.
 func (c *Config) RecreatesTopic() bool { return c.Settings[RecreateSetting.Name] != "" }
 
-// CheckRecreation refuses what would let a request for the old topic reach the new one unnoticed.
+// CheckRecreation refuses to re-create the topic in a cluster under faults, where a delayed request
+// for the old topic could reach the new one unnoticed.
 func (c *Config) CheckRecreation() error {
 	if c.RecreatesTopic() && c.Faults && c.Replicas > 1 {
 		return errors.New("topic=recreated takes faults only with one node, because a peer could hold a deletion until the topic exists again")

@@ -101,7 +101,8 @@ type Electing interface {
 	Elect(ctx context.Context, node int) error
 }
 
-// Wiping is a Broker whose nodes cannot rejoin with an empty data directory.
+// Wiping is a Broker whose nodes cannot rejoin with an empty data directory, so the wipe fault
+// removes only the topic's files.
 type Wiping interface {
 	// ReplicaFiles is the pattern of the topic's files in a data directory.
 	ReplicaFiles() string
@@ -123,7 +124,8 @@ type Transferring interface {
 	Transfers(context.Context) int
 }
 
-// Fencing is a Broker for which the probe can record fences.
+// Fencing is a Broker for which the probe can record fences: points in the history by which every
+// earlier request of unknown outcome has taken effect or never will.
 type Fencing interface {
 	// Resolver is called when all nodes are down, so that a request of unknown outcome can
 	// be only on their disks. The returned function gets each write that is sent after the
@@ -139,15 +141,16 @@ type Recreating interface {
 	Recreate(context.Context) error
 }
 
-// Lagging is a Client that can tell how far the consumers are without consuming a message.
+// Lagging is a Client that can tell whether the consumers have caught up, without consuming a
+// message.
 type Lagging interface {
 	// CaughtUp reports whether every consumer has seen every acknowledged append and purge.
 	// No write is in flight during the call.
 	CaughtUp(context.Context) (bool, error)
 }
 
-// Streaming is a Client whose polls end after a silence, because the broker does not mark
-// the end of the log. A busy machine can then make a poll short.
+// Streaming is a Client whose polls end when no message has arrived for a while, because the broker
+// does not mark the end of the log. On a busy machine a poll can therefore end too early.
 type Streaming interface {
 	// Expect names the newest message. Until the next append or purge, a poll waits much
 	// longer before it ends without that message.

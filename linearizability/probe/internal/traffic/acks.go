@@ -16,14 +16,14 @@ var (
 	errUnconfirmed = errors.New("the connection closed before a later reply confirmed this")
 )
 
-// delivery is a message that the client has received and not settled.
+// delivery is a message that the client has received and has not yet answered with an ack or a nak.
 type delivery struct {
 	key     string
 	payload op.Payload
 }
 
-// acknowledge settles the oldest deliveries until keep are left. If mayReturn is set, it
-// returns one in five to the broker instead.
+// acknowledge acks the oldest received messages until only keep remain unacknowledged. If mayReturn
+// is set, it naks one in five instead.
 func (c *client) acknowledge(ctx context.Context, keep int, mayReturn bool) error {
 	for len(c.held) > keep && c.profile.Has(target.Acks) {
 		o := c.held[0].request(foreign.Settle)
@@ -42,8 +42,8 @@ func (d delivery) request(f string) foreign.Op {
 	return foreign.Op{F: f, Ask: foreign.Ask{Key: d.key, Payloads: []op.Payload{d.payload}}}
 }
 
-// sendAck sends an ack or a nak. One without a reply stays open in the history, under a
-// process of its own, while the client goes on.
+// sendAck sends an ack or a nak. If the broker does not reply to these, the operation stays open in
+// the history under its own process ID, and the client continues.
 func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
 	if !c.profile.SilentAcks {
 		return c.do(ctx, &o)

@@ -17,8 +17,9 @@ const (
 	minLookPause, maxLookPause = time.Millisecond, 500 * time.Millisecond
 )
 
-// catchUp appends live messages, waits until the broker has caught up, and begins a settled
-// period. It returns the last message. If purged is not empty, the latest purge selected it.
+// catchUp appends new messages, waits until the broker has caught up, and begins a settled period,
+// in which the checker excuses no delay. It returns the last message. purged, if not empty, is a
+// message that the latest purge should remove.
 //
 // A contract without delays needs no wait. If the broker is still behind after
 // Options.SettleTimeout, the period begins anyway, and the checker judges the reads.
@@ -40,7 +41,8 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 	return last, s.beginPeriod(ctx, w, last)
 }
 
-// beginPeriod waits until readers and consumers can get the last message, and begins a settled period.
+// beginPeriod waits until readers and consumers can get the last message. It then marks the start
+// of a settled period in the history, during which the checker excuses no delay.
 func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error {
 	if c, ok := s.conn.(target.Streaming); ok {
 		c.Expect(s.pad(last.payload))
@@ -85,9 +87,10 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 
 // awaitReads waits until readers and consumers can get the last message.
 //
-// The allowances still excuse the reads of this wait, so it must not use up the messages
-// that would show a consumer's bug. If the adapter cannot tell how far the consumers are, one
-// of them, in turn, is drained for all, and the others get as much time again.
+// The checker still tolerates stale reads during this wait, so the wait must not consume the
+// messages that would reveal a consumer's bug. If the adapter cannot report the consumers'
+// progress, only one consumer is drained, a different one each time, and the wait is then doubled
+// for the others.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has := time.Now(), s.profile.Has
 	if has(target.PollOffset) || has(target.PollFirst) {
@@ -113,7 +116,8 @@ func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (er
 	return err
 }
 
-// ask asks the adapter whether the consumers have caught up. That is no operation of the history.
+// ask asks the adapter whether the consumers have caught up. The query is not recorded in the
+// history.
 func (s *settling) ask(ctx context.Context, c target.Lagging) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
@@ -124,7 +128,7 @@ func (s *settling) ask(ctx context.Context, c target.Lagging) (bool, error) {
 	return ok, err
 }
 
-// wait bounds the waits before one settled period.
+// wait is the shared deadline of all waits for the broker to catch up before one read-back.
 type wait struct {
 	deadline time.Time
 	expired  bool // a condition did not come true

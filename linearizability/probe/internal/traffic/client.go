@@ -22,7 +22,7 @@ const (
 	eagerPause, eagerPeriod = time.Millisecond, time.Second
 )
 
-// client is one process of the history.
+// client is one sequential client of the broker. The history records it as one process.
 type client struct {
 	*Traffic
 	id          int

@@ -48,8 +48,9 @@ func (f *fencer) allDown(now int64) {
 	}
 }
 
-// completed takes the end of a write. If a fence now covers more writes of unknown outcome,
-// it returns the call time below which all of them are resolved.
+// completed records that a write has ended. If this proves that more writes of unknown outcome have
+// taken effect or never will, ok is true, and that holds for every such write called earlier than
+// the time before.
 func (f *fencer) completed(o *foreign.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
 	delete(f.inFlight, o.Process)
 	if unknown {

@@ -8,7 +8,8 @@ import (
 	"purgelab/linearizability/foreign"
 )
 
-// sameKind resolves a request by a later one of its kind.
+// sameKind is a target.Fencing under which a request of unknown outcome is decided once a later
+// request of the same kind is acknowledged.
 type sameKind struct{}
 
 func (sameKind) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {

@@ -13,7 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// mixLength is the number of requests after which the workload draws a new mix.
+// mixLength is the number of requests after which the workload chooses new proportions for the
+// kinds of request.
 const mixLength = 300
 
 // generator translates the simulator's workload into the requests that a broker supports.
@@ -118,14 +119,14 @@ func (g *generator) payload() op.Payload {
 	return op.Payload("m" + strconv.Itoa(g.payloads))
 }
 
-// appended bounds the number of messages that the clients have sent.
+// appended returns an upper bound on the number of messages that the clients have sent.
 func (g *generator) appended() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.payloads
 }
 
-// bounds returns the start and the end last seen, indexed by op.Which.
+// bounds returns the log's start and end offsets as the clients last saw them, indexed by op.Which.
 func (g *generator) bounds() [2]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -146,7 +147,8 @@ func (g *generator) chance(n int) bool {
 	return g.rand.IntN(n) == 0
 }
 
-// translate returns false if the broker does not support the request.
+// translate converts a request of the simulator's workload into one for the broker. It returns
+// false if the broker does not support the request.
 func (g *generator) translate(r *op.Request) (foreign.Op, bool) {
 	has := g.profile.Has
 	o := foreign.Op{F: r.Kind.String()}
@@ -208,7 +210,8 @@ func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (forei
 	return o, p.Has(target.PollFeatures[strategy])
 }
 
-// pollRequest builds a poll. The key applies to the strategy next, and at to offset.
+// pollRequest builds a poll. key names the consumer for the strategy op.Next, and at is the start
+// position for op.AtOffset.
 func pollRequest(p *target.Profile, strategy op.Strategy, key string, at *foreign.Position, limit int) foreign.Op {
 	ask := foreign.Ask{Strategy: strategy, Max: new(uint32(bounded(limit, p.MaxRead)))}
 	switch strategy {
@@ -268,7 +271,7 @@ func (g *generator) learn(o *foreign.Op) {
 	g.teachBounds()
 }
 
-// restart notes that the topic is a new one.
+// restart tells the generator that the topic has been deleted and created again.
 func (g *generator) restart() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -283,7 +286,7 @@ func (g *generator) forget() {
 	clear(g.stored)
 }
 
-// replaces reports whether a request to store a bookmark probably overwrites one.
+// replaces reports whether a request to store a consumer offset probably overwrites an earlier one.
 func (g *generator) replaces(store *foreign.Ask) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -23,7 +23,8 @@ const (
 	ackWaitMargin = 200 * time.Millisecond
 )
 
-// lifecycle is what the generator has asked of the consumers and the topic.
+// lifecycle tracks which consumers the generated requests have deleted, and whether they have
+// re-created the topic.
 type lifecycle struct {
 	deleted []string
 	// recreated is set from a re-creation to the next settle, and topicSince counts the requests before it.
@@ -31,7 +32,8 @@ type lifecycle struct {
 	topicSince int
 }
 
-// lifecycleRequest sometimes returns a request that creates, deletes or moves something.
+// lifecycleRequest sometimes returns a request that creates, deletes or seeks a consumer, or that
+// re-creates the topic.
 func (g *generator) lifecycleRequest() (o foreign.Op, ok bool) {
 	has := g.profile.Has
 	if has(target.RecreateTopic) && !g.recreated && g.requests-g.topicSince > recreateAfter && g.rand.IntN(recreateShare) == 0 {
@@ -69,13 +71,13 @@ func (g *generator) anyPosition() *foreign.Position {
 	return foreign.At(max(g.end-g.rand.Int64N(max(g.end-g.start, 0)+below+1), 1))
 }
 
-// wasted reports whether a request should be left out. Most pulls of a deleted consumer are,
-// because each failure costs a connection.
+// wasted reports whether to skip a request. It skips most polls by a deleted consumer, because each
+// one fails and forces a reconnect.
 func (g *generator) wasted(o *foreign.Op) bool {
 	return o.F == foreign.Poll && slices.Contains(g.deleted, o.Ask.Key) && g.rand.IntN(4) > 0
 }
 
-// label gives an append the key and the timestamp that the broker takes.
+// label sets the message key and the timestamp of an append, if the broker supports them.
 func (g *generator) label(ask *foreign.Ask) {
 	if g.profile.Has(target.MessageKeys) {
 		if ask.Subject = g.subject(); g.rand.IntN(4) == 0 {
@@ -87,15 +89,16 @@ func (g *generator) label(ask *foreign.Ask) {
 	}
 }
 
-// settled notes that every consumer exists, and that the topic has been read.
+// settled resets the tracking of deletions after a read-back, which has restored every consumer and
+// read the topic.
 func (g *generator) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.deleted, g.recreated = nil, false
 }
 
-// restore prepares a settled period. It creates the consumers that are missing, and waits
-// until the ack wait of every delivery has passed.
+// restore prepares a settled period, in which the checker excuses no delay. It creates the missing
+// consumers, and waits until every unacknowledged message is due for redelivery.
 func (s *settling) restore(ctx context.Context, w *wait) error {
 	for _, key := range target.Keys {
 		if !s.profile.Has(target.CreateConsumer) {
@@ -113,7 +116,8 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 	return nil
 }
 
-// awaitRedelivery begins another settled period, in which the parked deliveries must come again.
+// awaitRedelivery begins another settled period (one in which the checker excuses no delay), and
+// reads again. The broker must then redeliver the messages that the client left unacknowledged.
 func (s *settling) awaitRedelivery(ctx context.Context) error {
 	s.parked = nil
 	_, err := s.catchUp(ctx, "")
@@ -126,7 +130,8 @@ func (s *settling) awaitRedelivery(ctx context.Context) error {
 	return err
 }
 
-// readSurvivors reads the log after the consumers, to show what they should have got again.
+// readSurvivors reads the log after the consumers have polled, if the broker has an ack timeout.
+// The read shows the checker which messages still exist and should have been redelivered.
 func (s *settling) readSurvivors(ctx context.Context) (err error) {
 	if s.profile.AckWait > 0 {
 		_, err = s.readLog(ctx, true)

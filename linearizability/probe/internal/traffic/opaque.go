@@ -11,8 +11,8 @@ import (
 // For a broker with opaque positions, the generator's offsets are indexes into the list of
 // the positions that appends have returned. No request names any other position.
 
-// plain returns a position as a request names it: a number without its generation, or the
-// opaque position itself.
+// plain returns a position in the form that requests use: an offset without its purge generation
+// or, if the broker's positions are opaque IDs, the position unchanged.
 func plain(at *foreign.Position) *foreign.Position {
 	if at.Opaque() {
 		return at
@@ -20,7 +20,8 @@ func plain(at *foreign.Position) *foreign.Position {
 	return foreign.At(at.Offset)
 }
 
-// number returns the offset by which the generator knows the position of an append.
+// number returns the offset that the generator uses for an appended message's position. If the
+// broker's positions are opaque IDs, it numbers them in the order in which they were returned.
 func (g *generator) number(at *foreign.Position) int64 {
 	if !g.profile.Opaque() {
 		return at.Offset
@@ -29,8 +30,8 @@ func (g *generator) number(at *foreign.Position) int64 {
 	return int64(len(g.returned) - 1)
 }
 
-// name replaces the offset of a request with the nearest returned position. It returns false
-// if there is none.
+// name replaces a request's numeric offset with the nearest position that an append has returned,
+// if the broker's positions are opaque IDs. It returns false if no append has returned one yet.
 func (g *generator) name(ask *foreign.Ask) bool {
 	switch {
 	case ask.At == nil || !g.profile.Opaque():
@@ -52,8 +53,8 @@ func (g *generator) firstReturned() *foreign.Position {
 	return g.returned[0]
 }
 
-// readOpaqueLog is readLog for opaque positions. Each poll begins at the last message of the
-// one before, because no position is known to follow that.
+// readOpaqueLog reads the log of a broker whose positions are opaque IDs. Each poll begins at the
+// last message of the previous poll, because the position after that message cannot be computed.
 func (c *client) readOpaqueLog(ctx context.Context, polls int) (read []op.Payload, err error) {
 	o := pollRequest(c.profile, op.First, "", nil, readSize)
 	if first := c.generator.firstReturned(); first != nil && !c.profile.Has(target.PollFirst) {

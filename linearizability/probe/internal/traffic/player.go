@@ -23,8 +23,8 @@ type Player struct {
 	period settling
 }
 
-// Player returns a player. The messages that it appends of its own are numbered from
-// reserved+1, so that their names differ from the script's.
+// Player returns a Player for a script. Any extra messages that the player appends are numbered
+// from reserved+1, so that their names differ from the script's.
 func (t *Traffic) Player(reserved int) *Player {
 	t.generator.payloads = reserved
 	return &Player{Traffic: t, period: settling{client: t.clients[0]}}
@@ -93,7 +93,8 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 	return nil
 }
 
-// sent notes what a request means for the next settled period.
+// sent updates, after a request, the newest message that CatchUp can wait for. After a failure, the
+// broker no longer counts as caught up.
 func (p *Player) sent(o *foreign.Op, failure error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,8 +144,9 @@ func (p *Player) Recover(ctx context.Context) error {
 	})
 }
 
-// CatchUp begins a settled period. Under a contract with delays it first waits for the newest
-// message, and appends one if there is none to wait for.
+// CatchUp begins a settled period, in which the checker excuses no delay. If the broker's contract
+// allows delays, it first waits until the newest message is readable, and appends one if there is
+// none to wait for.
 func (p *Player) CatchUp(ctx context.Context) error {
 	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.LateReads()) })
 }
@@ -172,8 +174,8 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 	return s.beginPeriod(ctx, w, last)
 }
 
-// ReadBack ends a script. It reads the log as the script left it, begins a settled period with
-// at least one live message, and reads everything.
+// ReadBack ends a script. It reads the log as the script left it, lets the broker catch up with at
+// least one unpurged message in the log, and reads everything.
 func (p *Player) ReadBack(ctx context.Context) error {
 	return p.retry(ctx, func() error {
 		err := p.period.inspect(ctx, true)

@@ -30,8 +30,8 @@ func (g *generator) partialPurge(below *foreign.Position) (foreign.Op, bool) {
 	return o, o.Ask.At != nil || o.Ask.Keep != nil || o.Ask.Subject != "" || has(target.Purge) && has(target.Subjects)
 }
 
-// settlingPurge returns each kind of purge that the broker offers in turn. A partial one
-// spares the newest messages, the first of which is at cutoff if that is not nil.
+// settlingPurge returns the purge for a read-back phase, cycling through the kinds that the broker
+// offers. A partial purge spares the newest messages, which begin at cutoff if that is not nil.
 func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (foreign.Op, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -19,7 +19,8 @@ import (
 	"purgelab/model/op"
 )
 
-// nemesis is the process of the events that are no operations, as JSON.
+// nemesis is the JSON process name of the history events that are not client operations, such as
+// faults.
 const nemesis = `"nemesis"`
 
 // failureDelay bounds the time that AllDown waits for the clients.
@@ -83,7 +84,8 @@ func (r *Recorder) Declare(d *history.Declaration) {
 	r.lines++
 }
 
-// Fault records the beginning of a fault, which ends a settled period, and returns its time.
+// Fault records the beginning of a fault and returns its time. The broker then no longer counts as
+// caught up.
 func (r *Recorder) Fault(name, note string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +100,8 @@ func (r *Recorder) settled() {
 	r.line(nemesis, "info", "settled", nil, 0)
 }
 
-// Fence makes the recorder write fences. It must be called before the first request.
+// Fence makes the recorder write fences: events that say that earlier requests of unknown outcome
+// have taken effect or never will. It must be called before the first request.
 func (r *Recorder) Fence(b target.Fencing) { r.fencer = &fencer{broker: b, inFlight: map[int]int64{}} }
 
 // AllDown must be called while no node of the broker is running. It first gives the clients
@@ -117,7 +120,7 @@ func (r *Recorder) AllDown() {
 	r.fencer.allDown(r.tick())
 }
 
-// invoke must be called before the request is sent.
+// invoke records the call of an operation. It must be called before the request is sent.
 func (r *Recorder) invoke(o *foreign.Op) {
 	value, err := foreign.EncodeAsk(o)
 	r.write(o, "invoke", value, err)

@@ -40,7 +40,7 @@ type succession struct {
 	copies int
 }
 
-// flight is a request that has been sent.
+// flight is a request in flight, which may overlap a re-creation of the topic.
 type flight struct {
 	op *foreign.Op
 	// copy is that of a write in the next partition.
@@ -111,7 +111,7 @@ func (c *client) invokeCopy(o foreign.Op) *foreign.Op {
 	return &o
 }
 
-// leave records the end of a request, and returns the error that the history has for it.
+// leave records the end of a request, and returns the error that was recorded for it.
 func (c *client) leave(o *foreign.Op, answer foreign.Answer, err error) error {
 	s := &c.topics
 	s.mu.Lock()
@@ -138,8 +138,9 @@ func (c *client) leave(o *foreign.Op, answer foreign.Answer, err error) error {
 	return err
 }
 
-// connectsTo returns the partition that a connection opened now belongs to. During a
-// re-creation that is the old one, so that the client connects again afterwards.
+// connectsTo returns the history's partition number for a connection that is opened now; each
+// re-creation of the topic gets a new number. During a re-creation it returns the old number, so
+// that the client reconnects afterwards.
 func (s *succession) connectsTo() op.Partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,8 +150,8 @@ func (s *succession) connectsTo() op.Partition {
 	return s.partition
 }
 
-// sendRecreation repeats the request until it succeeds. Each attempt deletes what an earlier
-// one has created, so together they are one operation.
+// sendRecreation repeats the request to delete and re-create the topic until it succeeds. Each
+// attempt deletes what an earlier one has created, so together they are one operation.
 func (c *client) sendRecreation(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
 	defer cancel()

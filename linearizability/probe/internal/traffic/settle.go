@@ -20,7 +20,8 @@ const (
 	purgeAttempts = 3
 )
 
-// settling is one call of Settle, which a single client performs.
+// settling is the state of one call of Settle, in which a single client lets the broker catch up
+// and reads everything back.
 type settling struct {
 	*client
 	purges int // attempted so far
@@ -34,13 +35,13 @@ type message struct {
 	at      *foreign.Position
 }
 
-// Settle records two settled periods, in which the checker excuses no delay. In each, one
-// client reads the log and the bookmarks and drains the consumers. The first shows the state
-// that the workload left. The second follows a purge that meets undelivered messages, naks,
-// unacknowledged deliveries and bookmarks.
+// Settle records two settled periods, in which the checker excuses no delay. In each, one client
+// reads the log and the consumer offsets, and drains the consumers. The first shows the state that
+// the workload left. The second follows a purge that is sent while there are undelivered messages,
+// naks, unacknowledged deliveries and stored consumer offsets.
 //
-// All faults must be healed, and Run must have returned. After an error Settle starts again
-// until ctx is done, and then returns the last error.
+// All faults must be healed, and Run must have returned. After an error Settle starts again until
+// ctx is done, and then returns the last error.
 func (t *Traffic) Settle(ctx context.Context) error {
 	for _, c := range t.clients {
 		if c.acknowledge(ctx, 0, false) == nil && len(c.unconfirmed) > 0 {
@@ -108,8 +109,8 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 	return messages, nil
 }
 
-// readEverything reads the log and the bookmarks, and drains the consumers. If the broker
-// has naks, each consumer parks up to the given number of deliveries.
+// readEverything reads the log and the consumer offsets, and drains the consumers. If the broker
+// has naks, each consumer leaves up to park messages unacknowledged.
 func (s *settling) readEverything(ctx context.Context, park int) error {
 	if !s.profile.Has(target.Naks) && s.profile.AckWait == 0 {
 		park = 0
@@ -128,8 +129,8 @@ func (s *settling) readEverything(ctx context.Context, park int) error {
 	return nil
 }
 
-// redeliver naks the parked deliveries or lets their ack wait pass, and parks them again when
-// they come back.
+// redeliver makes the broker redeliver the messages that the client has left unacknowledged, with
+// naks or by letting the ack timeout pass. It leaves them unacknowledged again when they arrive.
 func (s *settling) redeliver(ctx context.Context) error {
 	if len(s.parked) == 0 {
 		return nil
@@ -149,8 +150,8 @@ func (s *settling) redeliver(ctx context.Context) error {
 	return nil
 }
 
-// nakParked naks every nth parked delivery, beginning with the first. Under a short ack wait it
-// leaves them all to that.
+// nakParked naks every nth message that the client has left unacknowledged, beginning with the
+// first. If the broker has a short ack timeout, it sends no naks and lets them all time out.
 func (s *settling) nakParked(ctx context.Context, nth int) error {
 	if s.profile.AckWait > 0 {
 		s.parked = nil
@@ -164,8 +165,9 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 	return nil
 }
 
-// purge leaves a backlog, bookmarks at a message before it and naks, and then purges. It
-// returns a message that the purge selects, or nothing if there was no purge.
+// purge appends a backlog, stores consumer offsets at the earlier message bookmark, naks some
+// deliveries, and then purges. It returns a message that the purge should remove, or the zero value
+// if no purge succeeded.
 func (s *settling) purge(ctx context.Context, bookmark message) (message, error) {
 	backlog, err := s.append(ctx, backlogMessages)
 	if err != nil {
@@ -193,7 +195,8 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 	return purged, nil
 }
 
-// readAround asks for a purged message in the ways that reading the log from its start does not.
+// readAround tries the other reads that could still return a purged message: a poll at its offset,
+// a poll of the last messages, and a look-up by timestamp.
 func (s *settling) readAround(ctx context.Context, purged *foreign.Position) error {
 	var reads []foreign.Op
 	if s.profile.Has(target.PollOffset) && purged != nil {

@@ -113,7 +113,8 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 	return t.ReadAll(ctx)
 }
 
-// Overdue is the number of settled periods that began before the broker had caught up.
+// Overdue returns how many read-backs (settled periods) began after a timeout, before the broker
+// had caught up.
 func (t *Traffic) Overdue() int { return t.overdue }
 
 // Close closes all connections.
@@ -142,7 +143,7 @@ type Call struct {
 	Latency time.Duration
 }
 
-// Aim selects the calls that a fault is aimed at.
+// Aim selects the kind of request during which a fault is injected.
 type Aim uint8
 
 const (
@@ -151,7 +152,8 @@ const (
 	AtBookmark // a request that replaces a bookmark, so that the broker has one to lose
 )
 
-// aimOf returns the narrowest Aim that selects a write.
+// aimOf classifies a write, for the timing of faults, as a purge, an overwrite of a consumer
+// offset, or any other write.
 func (t *Traffic) aimOf(o *foreign.Op) Aim {
 	switch {
 	case IsPurge(o):

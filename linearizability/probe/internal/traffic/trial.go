@@ -10,16 +10,17 @@ import (
 	"purgelab/model/op"
 )
 
-// trialMessages are appended before the other requests of a trial.
+// trialMessages is the number of messages that Try appends before it sends its other requests.
 const trialMessages = 5
 
-// Sample is a request that stands for a feature.
+// Sample is an example request that exercises one feature of a broker.
 type Sample struct {
 	Feature target.Feature
 	foreign.Op
 }
 
-// Samples returns a request for each feature of a profile, reads first. They name the given position.
+// Samples returns an example request for each feature of a profile, reads first. Those that need a
+// position use at.
 func Samples(p *target.Profile, at *foreign.Position) []Sample {
 	key, acked := target.Keys[0], []op.Payload{"m1"}
 	request := func(f string, ask foreign.Ask) foreign.Op { return foreign.Op{F: f, Ask: ask} }
@@ -47,9 +48,9 @@ func Samples(p *target.Profile, at *foreign.Position) []Sample {
 	}, func(s Sample) bool { return !p.Has(s.Feature) || p.Supports(&s.Op) != nil })
 }
 
-// Try appends a few messages, sends a request of each feature and reads the log, all with one
-// client, so that a wrong adapter program shows before the workload. It passes the requests that
-// got no reply to unanswered. It must not be called during Run.
+// Try appends a few messages, sends one request for each feature and reads the log, all with one
+// client, so that a faulty adapter program is noticed before the workload starts. It calls
+// unanswered for each request that got no reply. It must not be called during Run.
 func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Feature, err error)) error {
 	c := t.clients[0]
 	// try repeats a request while the program exits, which it may do only a few times.

@@ -13,7 +13,7 @@ import (
 // raceWait bounds how long a purge waits for the append that it is to race.
 const raceWait = 20 * time.Millisecond
 
-// variation holds the parts of the workload that a varied probe draws.
+// variation holds the workload parameters that the seed chooses under --vary.
 type variation struct {
 	// At most one in purgeShare requests is a purge. Without this bound, purges would crowd
 	// out the appends on a broker that supports few other requests. A high share lets the
@@ -42,7 +42,8 @@ func drawVariation(r *rand.Rand) variation {
 	}
 }
 
-// maxRepeatDraws bounds the search for the purge that follows another.
+// maxRepeatDraws limits how many requests the generator draws while it looks for a second purge to
+// send directly after a first.
 const maxRepeatDraws = 64
 
 // planFollowUps plans the requests that follow a purge.

@@ -19,7 +19,7 @@ const (
 func stateKey(log string) string      { return logsPrefix + log + ".state" }
 func batchesPrefix(log string) string { return logsPrefix + log + ".batches." }
 
-// object names the batches of one commit.
+// object identifies the bucket object that holds the batches of one commit.
 type object struct {
 	end, base       op.Offset
 	version, writer int64
@@ -30,7 +30,8 @@ func (o object) key(log string) string {
 	return fmt.Sprintf("%s%019d.%d.%d.%d", batchesPrefix(log), o.end, o.base, o.version, o.writer)
 }
 
-// keyAfter sorts after the keys of the objects that end at or before an offset, and before all others.
+// keyAfter returns a key from which to start a listing. It sorts after the log's objects that end
+// at or before the offset end, and before the log's other objects.
 func keyAfter(log string, end op.Offset) string {
 	return fmt.Sprintf("%s%019d_", batchesPrefix(log), max(end, 0))
 }

@@ -14,7 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// record is the content of a state object. The zero value means that there is none.
+// record is the content of the object that stores a log's state. The zero value means that the
+// object does not exist.
 type record struct {
 	store.State
 	// Terms lists, in order, the writers whose batches may still be stored.
@@ -22,7 +23,8 @@ type record struct {
 	tag   string
 }
 
-// term says that Writer made the commits First to Last, and that their batches end at End.
+// term records that Writer made a log's commits with the versions First to Last, and that their
+// batches end at the offset End.
 type term struct {
 	Writer, First, Last int64
 	End                 op.Offset
@@ -35,7 +37,7 @@ func (r record) committed(o object) bool {
 	})
 }
 
-// advance returns the record after a commit.
+// advance returns the log's state record as it will be after the commit of next.
 func (r record) advance(next store.State, hasBatches bool) record {
 	terms := slices.Clone(r.Terms)
 	if last := len(terms) - 1; last >= 0 && terms[last].Writer == next.Writer && terms[last].Last == r.Version {
@@ -65,8 +67,8 @@ func decodeRecord(key string, data []byte) (r record, err error) {
 	return r, nil
 }
 
-// record returns the last known record of a log if that is good enough, and
-// otherwise the stored one.
+// record returns a log's cached state record if goodEnough accepts it, and otherwise reads the
+// record from the bucket.
 func (s *Store) record(ctx context.Context, log string, goodEnough func(record) bool) (record, error) {
 	if err := layout.CheckName(log); err != nil {
 		return record{}, err
@@ -90,7 +92,8 @@ func (s *Store) record(ctx context.Context, log string, goodEnough func(record) 
 	return r, nil
 }
 
-// pruneTerms drops the terms below the start of which no object is left.
+// pruneTerms drops the terms (runs of commits by one writer) whose batches lie below the log's
+// start offset and have all been removed from the bucket.
 func (s *Store) pruneTerms(ctx context.Context, log string, r record) (record, error) {
 	first, err := s.list(ctx, log, "", 1)
 	r.Terms = slices.DeleteFunc(slices.Clone(r.Terms), func(t term) bool {

@@ -15,7 +15,7 @@ import (
 // every buffer and handle that it is passed, and a caller must free every
 // buffer, handle and future that it is returned.
 
-// owned counts the objects and futures that have not been freed.
+// owned counts the native library's objects and futures that have not been freed.
 var owned atomic.Int64
 
 var functions sync.Map // symbol name → Go function
@@ -185,7 +185,8 @@ var (
 	lastWaiter atomic.Uint64
 )
 
-// wake runs on a thread of the library, and must not block.
+// wake is the callback with which the native library signals a future's progress. It runs on a
+// thread of that library, and must not block.
 func wake(id uint64, poll int8) {
 	if c, ok := waiters.Load(id); ok {
 		select {

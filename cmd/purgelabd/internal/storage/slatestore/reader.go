@@ -8,12 +8,12 @@ import (
 	"purgelab/impl/engine/store"
 )
 
-// Reader reads the states of a database without fencing its writer.
+// Reader reads the state of each log in a SlateDB database without fencing the database's writer.
 type Reader struct {
 	db *slatedb.DB // nil if the database does not exist
 }
 
-// OpenReader changes nothing. A database that does not exist has no logs.
+// OpenReader opens a database read-only. A database that does not exist appears to have no logs.
 func OpenReader(ctx context.Context, at slatedb.Location) (*Reader, error) {
 	db, err := slatedb.OpenReader(ctx, at)
 	if slatedb.KindOf(err) == slatedb.Data { // it has no manifest
@@ -27,7 +27,7 @@ func OpenReader(ctx context.Context, at slatedb.Location) (*Reader, error) {
 	return &Reader{db}, nil
 }
 
-// Load is that of store.Store.
+// Load returns the state of a log, as store.Store.Load does.
 func (r *Reader) Load(ctx context.Context, log string) (state store.State, err error) {
 	if r.db == nil {
 		return state, nil
@@ -35,7 +35,7 @@ func (r *Reader) Load(ctx context.Context, log string) (state store.State, err e
 	return readState(ctx, r.db, log)
 }
 
-// Logs is that of store.Store.
+// Logs lists the logs whose names have a prefix, as store.Store.Logs does.
 func (r *Reader) Logs(ctx context.Context, prefix string) (logs []string, err error) {
 	if r.db == nil {
 		return nil, nil

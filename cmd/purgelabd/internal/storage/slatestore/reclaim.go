@@ -30,7 +30,8 @@ var settings = map[string]string{
 	"garbage_collector_options.wal_options.interval":       `"60s"`,
 }
 
-// loadGarbage restores the count. A database of an earlier release has none, and is compacted once.
+// loadGarbage restores the count of bytes deleted since the last full compaction. A database from
+// an earlier release has no such count, so all of it counts as deleted and is compacted once.
 func (s *Store) loadGarbage(ctx context.Context, db *slatedb.DB, existed bool) error {
 	value, found, err := db.Get(ctx, []byte(garbageKey))
 	bytes, _ := strconv.ParseInt(string(value), 10, 64) // a wrong count only moves a compaction
@@ -42,12 +43,14 @@ func (s *Store) loadGarbage(ctx context.Context, db *slatedb.DB, existed bool) e
 	return err
 }
 
-// addGarbage changes the count, and returns the entry that records it.
+// addGarbage adds bytes to the count of bytes deleted since the last full compaction, and returns
+// the database entry that stores the new count.
 func (s *Store) addGarbage(bytes int64) slatedb.Entry {
 	return slatedb.Entry{Key: []byte(garbageKey), Value: strconv.AppendInt(nil, s.garbage.Add(bytes), 10)}
 }
 
-// reclaimUntilClosed repeats an attempt that fails, as one does when SlateDB is compacting too.
+// reclaimUntilClosed periodically compacts the database if enough has been deleted, until the store
+// is closed. A failed attempt, as when SlateDB runs its own compaction, is repeated next time.
 func (s *Store) reclaimUntilClosed(every time.Duration) {
 	for {
 		select {

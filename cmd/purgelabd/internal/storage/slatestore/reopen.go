@@ -19,7 +19,7 @@ const (
 	recheckWindow = 10 * time.Minute
 )
 
-// session is one opening of the database.
+// session is one open handle of the database. The store replaces it if SlateDB stops working.
 type session struct {
 	*slatedb.DB
 	life context.Context // ends when the session is given up
@@ -29,7 +29,7 @@ type session struct {
 	reportedData bool // guarded by Store.mu
 }
 
-// reopening is an attempt to replace a session.
+// reopening is an attempt to open the database again after its previous handle was abandoned.
 type reopening struct {
 	done chan struct{}
 	err  error
@@ -41,8 +41,8 @@ func (s *Store) newSession(db *slatedb.DB) *session {
 	return x
 }
 
-// use runs a call on the database and classifies its error. Writes that were not flushed are
-// lost with their session, so a call must flush what it depends on.
+// use runs call on the open database and classifies its error. Unflushed writes are lost if the
+// database has to be reopened, so call must flush whatever it depends on.
 func (s *Store) use(ctx context.Context, call func(*session) error) error {
 	db, err := s.current(ctx)
 	if err != nil {
@@ -65,7 +65,8 @@ func (s *Store) use(ctx context.Context, call func(*session) error) error {
 	return fmt.Errorf("%w; reopening the database", err)
 }
 
-// current returns the session, after replacing it if it was given up.
+// current returns the open database handle. It reopens the database first if the previous handle
+// was abandoned.
 func (s *Store) current(ctx context.Context) (*session, error) {
 	for {
 		s.mu.Lock()

@@ -146,8 +146,9 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	return s.use(ctx, func(db *session) error { return s.swap(ctx, db, log, next.Version-1, nil, entries) })
 }
 
-// swap writes atomically if the log has that version, and flushes. A cancelled write could
-// still be applied, so the write outlives ctx and holds the log's lock until it ends.
+// swap applies deletes and puts atomically if the log is at the given version, and flushes them. A
+// cancelled write could still be applied, so the write continues after ctx ends, and holds the
+// log's lock until it finishes.
 func (s *Store) swap(ctx context.Context, db *session, log string, version int64, deletes [][]byte, puts []slatedb.Entry) error {
 	held, _ := s.locks.LoadOrStore(log, make(chan struct{}, 1))
 	lock := held.(chan struct{})

@@ -125,7 +125,8 @@ func BenchmarkReclaim(b *testing.B) {
 	}
 }
 
-// stop shows SlateDB an unreadable next manifest until it has given up.
+// stop makes SlateDB shut down, by planting an unreadable file as its next manifest. The returned
+// function removes that file.
 func stop(t *testing.T, s *Store, dir string) (heal func()) {
 	junk, text := "", filepath.Join(t.TempDir(), "text")
 	require.NoError(t, os.WriteFile(text, []byte("not a manifest"), 0o644))

@@ -49,7 +49,8 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, e.Code)
 }
 
-// noteWarning keeps the only sign that a COMMIT was cancelled while it waited for a standby.
+// noteWarning saves a Postgres warning on its connection. Such a warning is the only sign that a
+// COMMIT was cancelled while it waited for a standby.
 func noteWarning(conn *pgconn.PgConn, n *pgconn.Notice) {
 	if n.Code == genericWarning || n.Code == adminShutdown {
 		conn.CustomData()[warningKey] = errors.New(n.Message)

@@ -97,7 +97,8 @@ func bucketOf(t testing.TB, db Database) objectstore.Bucket {
 	return b
 }
 
-// sessionLines are the parts of a dump that concern psql, its session or the schema's name.
+// sessionLines matches the lines of a pg_dump that a backup omits: comments, psql commands, session
+// settings and the creation of the schema.
 var sessionLines = regexp.MustCompile(`(?m)^(--|\\|SET |SELECT pg_catalog|CREATE SCHEMA).*\n`)
 
 // dump returns statements that create a Postgres schema's tables in the current schema.

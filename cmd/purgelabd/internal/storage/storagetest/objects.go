@@ -65,7 +65,8 @@ func newS3(t testing.TB) Database {
 
 func (d s3Database) Interrupt(testing.TB) func() { return d.proxy.interrupt() }
 
-// memoryDatabase is one bucket, which every Open shares. Its URL opens another.
+// memoryDatabase is an in-memory bucket that all calls of its Open method share. Opening its URL
+// creates a separate, empty bucket.
 type memoryDatabase struct {
 	location
 	objects

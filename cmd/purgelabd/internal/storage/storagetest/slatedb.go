@@ -42,8 +42,8 @@ func loadSlateDB(t testing.TB) {
 
 var loadLibrary = sync.OnceValue(func() error { return slatedb.Load(os.Getenv(storage.SlateDBVariable)) })
 
-// Contents returns the values of the live keys. Deleted values remain in
-// SlateDB's objects until its own compaction.
+// Contents returns the values of the live keys. Deleted values remain in SlateDB's objects until
+// SlateDB compacts them.
 func (d slateDatabase) Contents(t testing.TB) (contents []byte) {
 	db, err := slatedb.OpenReader(t.Context(), d.at)
 	require.NoError(t, err)

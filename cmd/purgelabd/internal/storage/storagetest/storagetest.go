@@ -113,7 +113,7 @@ func (s *sharedServer) close() error {
 	return s.server.Close()
 }
 
-// location implements the methods that need only a URL.
+// location is a database's URL. It implements the methods of Database that need nothing else.
 type location string
 
 func (l location) URL() string { return string(l) }
