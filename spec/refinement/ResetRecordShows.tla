@@ -65,13 +65,14 @@ GenerationMonotone ==
 
 (* A purge is recorded as complete only when no older bookmark or message can
    return, provided that each fsync did what it reported. NoResurrectedBookmark
-   covers the other case. The reset record may be that of a later purge, whose
-   directory fsync has failed. *)
+   covers the other case. A later purge may have begun and failed in between. Its
+   reset record may then be visible, and its unlinks of newer messages not durable. *)
 CompletionLast ==
     [][ last'.a = "PurgeComplete" =>
             /\ disk'.done = mem.gen
             /\ disk'.done <= disk.reset.g
-            /\ disk.segsBack = <<>> \/ disk.segsLost
+            /\ \/ disk.segsBack = <<>> \/ disk.segsLost
+               \/ Resetting /\ \A i \in DOMAIN disk.segsBack : disk.segsBack[i].op > mem.boundary
             /\ \A k \in Keys : disk.files[k].es = <<>> /\ (disk.back[k] = <<>> \/ k \in disk.lost)
       ]_<<disk, last>>
 
