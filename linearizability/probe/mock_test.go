@@ -88,6 +88,7 @@ func probeMock(t *testing.T, profile target.Profile, quirks string, changes ...f
 	}
 	p, err := newProbe(o)
 	require.NoError(t, err)
+	p.Command = nil // as with a built-in adapter, no trial of each feature precedes the workload
 	p.target.Open = func(target.Config) (target.Broker, error) { return b, nil }
 	r, err := p.run(t.Context())
 	require.NoError(t, err)
