@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
@@ -21,7 +22,7 @@ func TestReasonsNameThePromise(t *testing.T) {
 	require.NoError(t, err)
 	shown := 0
 	for i := range list {
-		require.Empty(t, list[i].Wrong, list[i].Defect)
+		assert.Empty(t, list[i].Wrong, list[i].Defect)
 		if list[i].Verdict() == verdict.Pass {
 			shown++
 		}
