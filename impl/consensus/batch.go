@@ -143,12 +143,13 @@ func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 	return false
 }
 
-// save returns the hard states to write before and after the entries. A change of the commit
-// index alone is not written, unless it covers a membership change.
+// save returns the raft hard states to write before and after the entries es; nil means no write.
+// If only the commit index has changed, nothing is written, unless it commits a membership change.
 //
-// A power loss may keep any prefix of the unsynced writes, and a commit index without its entries
-// would look like lost data. The state before the entries therefore has a commit index below them,
-// and one that must cover them is written after them.
+// Two states are needed because a power loss may keep any prefix of the unsynced writes, and a
+// commit index beyond the end of the log would look like lost data. The first state's commit index
+// therefore stays below es. If a membership change in es is committed, the second state records
+// that.
 func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	if n.hard == n.saved || len(es) == 0 && n.hard.Term == n.saved.Term && n.hard.Vote == n.saved.Vote && len(n.changes) == 0 {
 		return nil, nil

@@ -15,7 +15,8 @@ import (
 
 // Raft's own rules. The library has no switches for them, so the defects edit its messages.
 
-// defectIgnoreCandidateLog makes the log of every candidate look up to date.
+// defectIgnoreCandidateLog makes the log of every candidate look up to date, so that this member
+// votes for candidates that lack committed entries.
 func (n *Node) defectIgnoreCandidateLog(m *raftpb.Message) {
 	if !n.defects.Has(defect.AnyoneLeads) {
 		return
@@ -25,8 +26,8 @@ func (n *Node) defectIgnoreCandidateLog(m *raftpb.Message) {
 	}
 }
 
-// defectWithholdFirstEntry removes the first entry of the leader's term from the messages
-// that end with it.
+// defectWithholdFirstEntry makes a new leader omit the first entry of its term from every message
+// in which that entry is the last. Followers then get it only together with a later entry.
 func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
 	if !n.defects.Has(defect.NoFirstEntry) {
 		return
@@ -60,14 +61,16 @@ func (c *Config) defectRunsAsSuspect() bool {
 	return c.Forgot && c.Defects.Has(defect.SuspectVotes, defect.SuspectAcks, defect.CommitClamped)
 }
 
-// defectClampCommit lowers the applied and the committed op to the end of the log.
+// defectClampCommit hides a loss of data at startup: if the log ends before the applied or the
+// committed op, it lowers them to the end of the log instead of letting the startup fail.
 func (c *Config) defectClampCommit(applied, commit *op.Number) {
 	if c.Defects.Has(defect.CommitClamped) {
 		*applied, *commit = min(*applied, c.Log.Last()), min(*commit, c.Log.Last())
 	}
 }
 
-// defectOnlyAcks reports whether the member acknowledges but takes no part in elections.
+// defectOnlyAcks reports whether a defect lets this member, which may have lost data, acknowledge
+// entries. Such a member still takes no part in elections.
 func (n *Node) defectOnlyAcks() bool { return n.forgot && n.defects.Has(defect.SuspectAcks) }
 
 // defectMute filters the outgoing messages of a member that an injected bug lets run after data

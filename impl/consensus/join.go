@@ -5,7 +5,8 @@ const (
 	joinSpread = 7
 )
 
-// JoinPause returns how many ticks a joining member waits before it repeats its request. The
-// pause varies with the attempt, so that requests do not always arrive just after the leader has
-// reset its record of active followers, when it admits nobody.
+// JoinPause returns how many ticks a joining member waits before it repeats its request. The leader
+// periodically resets its record of which followers are active, and cannot promote a member just
+// after a reset. The pause varies with the attempt, so that requests do not always arrive at that
+// moment.
 func JoinPause(asked int) int { return joinTicks + asked%joinSpread }

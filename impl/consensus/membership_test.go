@@ -59,8 +59,8 @@ func TestMembership(t *testing.T) {
 }
 
 // A member that has acted on a membership change still knows it after a power loss, whether or not
-// the change arrived together with its commit. If power fails before that, the member can restart
-// from whichever writes survived.
+// the change arrived together with its commit index. If power fails while the change is still being
+// written, the member can restart from any prefix of those writes.
 func TestChangeIsNotForgotten(t *testing.T) {
 	change, err := proto.Marshal(&raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{
 		{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: proto.Uint64(4)},

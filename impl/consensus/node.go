@@ -163,9 +163,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 	return nil
 }
 
-// mayBe reports whether to accept a message from this sender. A leader or candidate may be
-// unknown, because this member's log may end before the change that added it. Responses are
-// accepted only from known members.
+// mayBe reports whether to accept message m from its sender. A message from a leader or a candidate
+// is accepted even from an unknown member, unless that member was removed: this member's log may
+// not yet hold the change that added the sender. Responses are accepted only from known members.
 func (n *Node) mayBe(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:
@@ -185,10 +185,11 @@ func crossesNetwork(t raftpb.MessageType) bool {
 	return false
 }
 
-// acksNothing reports whether a message acknowledges op 0. A follower sends one to make a leader
-// of an older term step down. If that member has since won a newer term, raft would take the
-// message as the answer to its probe and restart from op 1, which only a snapshot could deliver.
-// The follower would then receive nothing for the rest of the term.
+// acksNothing reports whether m is an append response for op 0, which must be dropped. A follower
+// sends such a response only to tell a leader of an older term to step down. If the receiver has
+// meanwhile been elected in the newer term, raft would read it as "this follower's log is empty"
+// and try to send op 1, which exists only as a snapshot. The follower would then receive nothing
+// for the rest of the term.
 func (n *Node) acksNothing(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgAppResp && m.GetTerm() == n.term && m.GetIndex() == 0
 }

@@ -294,8 +294,8 @@ func stopped(n *Node, f func()) (err error) {
 	return nil
 }
 
-// This test checks the raft settings that no other test can observe, because this package's own
-// checks or a fixed membership mask them.
+// This test checks two settings of the raft library directly: followers do not forward proposals,
+// and a removed leader steps down. Other tests never reach these cases.
 func TestSettingsUnderneath(t *testing.T) {
 	g := newGroup(t, 3)
 	require.NotZero(t, g.nodes[1].Status().Leader)

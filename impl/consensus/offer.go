@@ -97,9 +97,10 @@ func (n *Node) ageOffers() {
 	}
 }
 
-// takeOffer handles a snapshot message. If this member already has the offered op, raft gets the
-// message and acknowledges it. Otherwise the offer is saved for the caller if it comes from the
-// current leader, and dropped if not.
+// takeOffer handles a raft snapshot message, and reports whether to pass it on to raft. It does so
+// only if this member's log already has the snapshot's last op, so that raft merely acknowledges
+// it. Otherwise it saves the offer for Offered if it comes from the current leader, and drops it if
+// not.
 func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	meta := m.GetSnapshot().GetMetadata()
 	o := Offer{From: m.GetFrom(), Op: op.Number(meta.GetIndex()), Term: meta.GetTerm()}
@@ -115,8 +116,8 @@ func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	return false, nil
 }
 
-// holds reports whether the log already contains the offered op. That op is committed, so it will
-// not be truncated.
+// holds reports whether this member's log already contains the last op of the offered snapshot. A
+// snapshot covers only committed ops, so such an entry will never be truncated.
 func (n *Node) holds(o Offer) bool {
 	if o.Op <= n.hard.Commit {
 		return true
@@ -129,8 +130,9 @@ func named(c *raftpb.ConfState, id uint64) bool {
 	return slices.Contains(c.GetVoters(), id) || slices.Contains(c.GetLearners(), id) || slices.Contains(c.GetVotersOutgoing(), id)
 }
 
-// Snapshot describes the snapshot that a lagging follower is offered: the op before the log's
-// first. It carries the current membership, which includes the receiver. raft never restores it.
+// Snapshot implements raft.Storage. It returns only metadata: the last op that was compacted out of
+// the log, and the current membership, which includes the receiver. The receiver treats that as an
+// offer and fetches the data separately, so raft never restores this snapshot.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	base := s.log.First() - 1
 	if base <= 1 {

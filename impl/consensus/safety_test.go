@@ -46,8 +46,9 @@ func TestSafetyUnderFaults(t *testing.T) {
 	}
 }
 
-// The cluster's checks must catch each defect, and a caller that skips a required step, within a
-// few runs. (A vote before the fsync is too rare here; testdata/vote-before-sync.txt covers it.)
+// The test cluster's safety checks must catch, within a few runs, each defect and each driver that
+// skips a required step. The defect that votes before the fsync shows too rarely here, so
+// testdata/vote-before-sync.txt covers it.
 func TestBrokenPromisesAreSeen(t *testing.T) {
 	for name, o := range map[string]options{
 		"acknowledge before sync": {defects: defect.AckBeforeSync},

@@ -20,19 +20,19 @@ import (
 // the expected output. The commands are:
 //
 //	group voters=N [ids=(1,2)|down] [defect=]   N fresh members, or some of them
-//	tick id= [n=]                       time passes for one member
-//	tick-until id= campaign|leader|follower    (leader: its election is delivered)
-//	deliver [from=] [to=] [type=]       until nothing that matches is on the wire
-//	drop [from=] [to=] [type=]          the same, but lost
-//	wire                                what is on it
+//	tick id= [n=]                       advances the clock of one member
+//	tick-until id= campaign|leader|follower    (leader also delivers the votes)
+//	deliver [from=] [to=] [type=]       delivers all matching messages in flight
+//	drop [from=] [to=] [type=]          drops all matching messages in flight
+//	wire                                lists the messages in flight
 //	inject from= to= type= term= [index= log= commit= reject]
 //	propose id= data=(a,b)
 //	read id= ctx=
 //	status [id=]
-//	timer id=                           ticks since it was drawn
-//	crash id= [keep=written]            it stops; what was not synced is lost
-//	crash-before-sync id=               the same in the middle of its next batch
-//	log id= term= vote= commit= terms=(1,1,2)    writes a log by hand, synced
+//	timer id=                           prints the ticks since the election timer was reset
+//	crash id= [keep=written]            stops the member; unsynced writes are lost
+//	crash-before-sync id=               crashes the member before its next fsync
+//	log id= term= vote= commit= terms=(1,1,2)    creates a log with these contents, fsynced
 //	boot id= [applied=]
 //
 // The output lists each batch as it is processed.

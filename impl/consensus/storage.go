@@ -18,12 +18,13 @@ const (
 	tailBytes   = 1 << 20
 )
 
-// entryOverhead is at least what the encoding of an entry adds to its data:
-// type, term and index of up to 11 bytes each, and the length.
+// entryOverhead is an upper bound on the bytes that encoding adds to an entry's data: up to 11 each
+// for type, term and index, plus the data's length prefix.
 const entryOverhead = 40
 
-// storage adapts a raftlog.Log to raft.Storage. Entries from Ready enter the cache (tail) before
-// they reach the log; raft does not read them until Advance.
+// storage adapts a raftlog.Log to raft.Storage, and caches the newest entries in tail. New entries
+// enter that cache before the caller has written them to the log. That is safe because raft does
+// not read them from storage until Advance.
 type storage struct {
 	log  raftlog.Log
 	hard *raftpb.HardState

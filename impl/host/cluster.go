@@ -17,9 +17,9 @@ type Replica interface {
 	View() replica.View
 }
 
-// Cluster is a set of simulated machines, each with one replica of every group. It boots
-// and crashes replicas, delivers their messages and makes them follow the metadata plane,
-// but only when a driver calls it: the schedule belongs to the driver.
+// Cluster is a set of simulated machines, each with one replica of every partition. It boots and
+// crashes replicas, delivers their messages and passes on the metadata plane's decisions. It does
+// nothing by itself: a driver, such as the simulator, decides when each of these happens.
 type Cluster[R Replica] struct {
 	Machines []*Machine // by ID, from 1
 	Groups   []*Group[R]
@@ -32,7 +32,8 @@ type Cluster[R Replica] struct {
 	isolated []bool // by machine ID
 }
 
-// Driver connects a group to the code that schedules it.
+// Driver connects the replicas of one partition to the code that schedules them, such as the
+// simulator.
 type Driver struct {
 	// Config returns the configuration of a node that is booting; see Node.Config.
 	Config func(id int) replica.Config
@@ -91,9 +92,9 @@ func (c *Cluster[R]) Heal() { clear(c.isolated) }
 // ErrLivelock means that replicas kept exchanging messages or working while no time passed.
 var ErrLivelock = errors.New("livelock: the replicas never become idle")
 
-// Drain delivers queued messages in order and lets the replicas work, without advancing time.
-// It stops when nothing is left to do or when done, which may be nil, returns true, and
-// reports whether done did. After limit steps it returns ErrLivelock.
+// Drain delivers queued messages in order and lets the replicas work, without advancing time. It
+// returns true as soon as done, which may be nil, returns true, and false when nothing is left to
+// do. After limit steps it returns ErrLivelock.
 func (c *Cluster[R]) Drain(limit int, done func() bool) (bool, error) {
 	for range limit {
 		if done != nil && done() {

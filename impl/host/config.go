@@ -1,5 +1,6 @@
-// Package host runs replicas on simulated machines. The simulator, scenarios, crash points
-// and both replay drivers share its Cluster, and the server shares its Supervisor.
+// Package host runs replicas on simulated machines. Its Cluster is used by the simulator, the
+// scripted scenarios, the crash-point tests and the drivers that replay steps of the specification.
+// Its Supervisor is also used by the real server.
 //
 //	cluster.go     machines and groups: crashes, message delivery, draining
 //	node.go        one replica: boot, step, and following the metadata plane

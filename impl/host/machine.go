@@ -13,7 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Machine is the part of a simulated computer that outlives its replicas.
+// Machine is the part of a simulated computer that survives the crash of a replica, such as its
+// disk.
 type Machine struct {
 	ID     int
 	Disk   *crashfs.Disk
@@ -115,8 +116,8 @@ type Trigger struct {
 	Fired func() // optional
 }
 
-// Arm replaces the disk's trigger. Once it fires, every call returns vfs.ErrCrashed
-// until the driver calls Crash.
+// Arm installs t on disk d, replacing any earlier trigger. Once t fires, every disk call returns
+// vfs.ErrCrashed until the driver calls Crash.
 func (t Trigger) Arm(d *crashfs.Disk) {
 	d.Arm(func(label vfs.Label, _ string) crashfs.Action {
 		if !strings.HasPrefix(string(label), t.Label) {

@@ -43,8 +43,9 @@ func (n *Node[R]) Config(settings replica.Config) replica.Config {
 	return n.Machine.Config(n.group.Partition, n.Incarnation, settings)
 }
 
-// Prepare creates the data directory of an incarnation, bypassing injected faults. It formats
-// the directory only the first time, so that a replica can detect a replaced disk.
+// Prepare creates the data directory of an incarnation, bypassing injected faults. It formats the
+// directory only the first time. If the disk is replaced later, the replica finds an unformatted
+// directory and so detects the loss.
 func (n *Node[R]) Prepare(i op.Incarnation) error {
 	label, p := n.group.cluster.label, n.group.Partition
 	if i <= n.formatted {
@@ -104,9 +105,10 @@ func (n *Node[R]) input(in replica.Input) error {
 	return n.group.driver.Step(n.ID, in)
 }
 
-// Inspect updates n.Copying and n.Shift from the replica. It reports whether the replica has
-// finished copying the log that it inherits (see HasBase). Call it after a boot, and after each
-// step while n.Copying is set.
+// Inspect refreshes n.Copying and n.Shift, the difference between op numbers and raft indexes, from
+// the running replica. It reports whether the replica has finished copying the previous
+// incarnation's log (see HasBase). Call it after a boot, and after each step while n.Copying is
+// set.
 func (n *Node[R]) Inspect() (hasBase bool) {
 	v := n.Replica.View()
 	n.Copying = v.Copying
@@ -142,7 +144,8 @@ func (n *Node[R]) FollowIntents(p *meta.Partition) error {
 // if the status has changed since the last report.
 func (n *Node[R]) Report(to *meta.Machine) { n.ReportAs(to, n.group.Partition) }
 
-// ReportAs is like Report, but takes the partition's number in the metadata plane as id.
+// ReportAs is like Report, for a partition that the metadata plane knows under a different number,
+// id.
 func (n *Node[R]) ReportAs(to *meta.Machine, id op.Partition) {
 	r, ok := any(n.Replica).(interface{ Standing() replica.Standing })
 	if !ok || !n.Up() {

@@ -57,8 +57,9 @@ func RejoinsAfterCorruption(d replica.Design, p replica.Policy, replicas int) bo
 	return d != replica.ResetRecord && (replicas > 1 || p != replica.Policy{})
 }
 
-// Lineage tracks the incarnations of a partition for a driver that records a history. All
-// machines report the same transitions, at different times, and Lineage passes on each once.
+// Lineage tracks the incarnations of a partition for a driver that records a client history. Every
+// machine reports each end and start of an incarnation, at different times; Lineage filters out the
+// repeats.
 type Lineage struct {
 	First op.Incarnation // the one in which the partition was created; 0 if not known yet
 	Ended op.Incarnation // the latest that was sealed or replaced

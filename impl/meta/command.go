@@ -17,8 +17,8 @@ const (
 	// Register opens a session and returns its number. It needs no session itself, and is not
 	// idempotent: a retry opens another.
 	Register Kind = iota + 1
-	// CreatePartition creates a partition that does not exist. One that existed
-	// before under that number gets the next incarnation.
+	// CreatePartition creates a partition that does not exist. If a deleted partition had the same
+	// number, the new one gets the next incarnation.
 	CreatePartition
 	// DeletePartition removes a partition with everything in it.
 	DeletePartition
@@ -26,7 +26,8 @@ const (
 	RecreatePartition
 	// PurgePartition commits an intent to purge a partition.
 	PurgePartition
-	// PurgeTopic commits an intent for each partition of a topic, or Request.Sessions.
+	// PurgeTopic commits an intent for each partition of a topic. In a design without intents it
+	// records Request.Sessions instead, so that partitions can recognize a retried purge.
 	PurgeTopic
 	// ReportStanding reports the condition of a machine's replica of a partition. SealPartition
 	// ends an incarnation in which a majority may have lost data. Machines send both, and they
@@ -60,8 +61,8 @@ func (k Kind) String() string {
 // Topic numbers the topics from 0.
 type Topic uint32
 
-// Placement says which topic a partition belongs to. Partitions are numbered
-// across the cluster, so each number belongs to one topic for ever.
+// Placement says which topic a partition belongs to. Partition numbers are unique across the
+// cluster, and a number never moves to another topic.
 type Placement struct {
 	Topic     Topic
 	Partition op.Partition

@@ -18,7 +18,8 @@ func (s *State) defectRepeatIntent(r *Request) bool {
 	return s.defects.Has(defect.IntentRepeated) && r.Kind == PurgePartition
 }
 
-// defectFailTogether reports the first failure of a topic purge for every partition.
+// defectFailTogether makes a topic purge that failed for one partition report that failure for all
+// partitions.
 func (s *State) defectFailTogether(results []Result) {
 	if !s.defects.Has(defect.TopicFailsTogether) {
 		return
@@ -31,8 +32,8 @@ func (s *State) defectFailTogether(results []Result) {
 	}
 }
 
-// defectIgnoreSuspect disregards the log of a replica that may have lost acknowledged writes, when
-// the log that a new incarnation continues from is chosen.
+// defectIgnoreSuspect makes the metadata plane overlook the log of a replica that may have lost
+// acknowledged writes, even if that is the best log for a new incarnation to continue from.
 func (s *State) defectIgnoreSuspect(x *Standing) bool {
 	return x.Suspect && s.defects.Has(defect.SuspectsUnheard)
 }

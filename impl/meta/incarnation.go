@@ -60,8 +60,8 @@ type Standing struct {
 	Baseless bool `cbor:"7,keyasint,omitempty"`
 }
 
-// above reports whether x has a better log than y: one of a later incarnation, or a more
-// up-to-date one of the same.
+// above reports whether report x describes a better log than report y: a log of a later
+// incarnation, or a more up-to-date log of the same incarnation.
 func (x *Standing) above(y *Standing) bool {
 	a, b := x.Evidence, y.Evidence
 	if a.Intact && b.Intact && x.Of != y.Of {
@@ -74,9 +74,10 @@ func (x *Standing) above(y *Standing) bool {
 // that it acknowledged, as opposed to a log copied from other replicas.
 func (x *Standing) vouches() bool { return x.Evidence.Intact && !x.Copied }
 
-// amendedBy reports whether report x may replace the one that the same machine made after its
-// replica was stopped (sealed). It may if the earlier report lacked an intact log of the machine's
-// own, and x has one or describes a more up-to-date log.
+// amendedBy reports whether x may replace the report that the same machine made after the
+// partition's incarnation ended. Such a report is normally final. It may be replaced only if it
+// showed no intact log that the machine wrote itself, and x shows either such a log or a more
+// up-to-date one.
 func (p *Partition) amendedBy(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if i < 0 || !x.Sealed {

@@ -150,8 +150,9 @@ func (p *plane) suspects(i op.Incarnation) {
 	p.rounds(3 * sealTicks)
 }
 
-// A new incarnation may continue from a log that a rejoining member merely copied, but such a log
-// does not count towards the required majority of intact logs.
+// A new incarnation starts only when a majority of the machines report intact logs. A log that a
+// rejoining member merely copied does not count towards that majority, although the incarnation may
+// continue from it.
 func TestCopyIsNoMemory(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)

@@ -14,23 +14,24 @@ import (
 	"purgelab/impl/vfs"
 )
 
+// memberID is the Raft ID of a metadata replica.
+//
 // A metadata replica whose disk was replaced or is corrupt may have lost votes and acknowledged
 // entries. Like a partition's replica, it gives up its Raft ID and rejoins under a new one with
 // an empty log. The member record holds the current ID. Only Format creates that record, so a
 // disk without it is known to be a replacement:
 //
-//	<dir>/member        which member this is, and where its files are
-//	<dir>/journal/      files of the first one
-//	<dir>/m<id>/        files of a later one
+//	<dir>/member        the current ID, and where its files are
+//	<dir>/journal/      the journal under the first ID
+//	<dir>/m<id>/        the files under a later ID
 //
 // Rejoining works as follows:
 //
 //	joiner                     leader
-//	  ── Join, now and then ─────►  add it as a learner, which counts for nothing
+//	  ── Join, repeatedly ───────►  adds the new ID as a learner, without a vote
 //	  ◄──────── the log ──────────
-//	                               when it has what is committed, one change: it
-//	                               becomes a voter, what this machine was before is
-//	                               removed
+//	                               when the joiner has every committed op, one change
+//	                               makes it a voter and removes the machine's old ID
 //
 // A delayed Join of an abandoned ID may displace the machine's current ID. A removed ID is never
 // added again: the leader sends its Join back, and the replica takes yet another ID.

@@ -101,8 +101,9 @@ func TestLostMemory(t *testing.T) {
 	}
 }
 
-// A delayed join request for a member ID that a replica has abandoned removes the replica's current
-// ID from the group. The replica is notified, and rejoins under yet another ID.
+// A replica rejoins under one member ID, abandons it, and rejoins under a second. A delayed join
+// request for the first ID removes the second from the group. The replica is notified, and rejoins
+// under a third ID.
 func TestLateJoin(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	c := p.caller()
@@ -189,8 +190,9 @@ func TestRefusedDisks(t *testing.T) {
 	require.ErrorAs(t, err, &foreign)
 }
 
-// Two of three replicas acknowledge a purge request; then one loses its disk and the other goes down.
-// Nothing can commit until the latter returns. With the injected bug, the purge request is lost.
+// Two of three metadata replicas acknowledge a purge request. Then one of the two loses its disk
+// and the other goes down. Nothing may commit until the one that is down returns, because only it
+// still has the request. With the defect switched on, the request is lost.
 func TestForgettingPlane(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		p := newPlane(t, 3, 4)

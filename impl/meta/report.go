@@ -6,10 +6,11 @@ import (
 	"purgelab/model/op"
 )
 
-// A machine reports on its partition replicas through its own metadata replica, which resends a
-// report to the leader until the state reflects it. The leader stops (seals) a partition if a
-// majority of its replicas may have lost writes, or if the log that it was to inherit is lost. It
-// does so only after a delay, because the report of a replica that has rejoined may be on its way.
+// These constants time the reports on partition replicas. Each machine resends its reports to the
+// metadata leader until the replicated state reflects them. The leader ends (seals) a partition's
+// incarnation if a majority of its replicas may have lost writes, or if the log that it was to
+// continue from is lost. The leader first waits sealTicks, because a report that a replica has
+// recovered may be on its way.
 const (
 	reportTicks = 10 // between two reports of the same
 	sealTicks   = 40 // that a partition cannot go on before it is sealed

@@ -13,8 +13,8 @@ import (
 // CreateTopic answers Mismatch if the name is taken, and PolicyViolation if there would be
 // more than MaxPartitions. DeleteTopic answers NotFound for an unknown name.
 
-// MaxPartitions limits the partitions that CreateTopic lets exist at a time, apart from those
-// of internal topics.
+// MaxPartitions is the most partitions that may exist at a time; CreateTopic refuses a topic that
+// would exceed it. The partitions of internal topics do not count.
 const MaxPartitions = 256
 
 // TopicSpec describes a named topic. The plane interprets only Partitions and Internal.
@@ -29,8 +29,8 @@ type TopicSpec struct {
 	Internal bool `cbor:"6,keyasint,omitempty"`
 }
 
-// predecessor records the highest incarnation and the last deletion among the deleted topics of one
-// name.
+// predecessor is what the metadata plane remembers about the deleted topics of one name: their
+// highest incarnation, and the op of the last deletion.
 type predecessor struct {
 	incarnation op.Incarnation // the highest of any partition
 	deleted     op.Number      // the op of the last deletion
@@ -40,7 +40,8 @@ type predecessor struct {
 // deleted. CreateTopic never uses such a number again, so a true result holds even if s is stale.
 func (s *State) Retired(id op.Partition) bool { return id < s.nextPartition && s.Partition(id) == nil }
 
-// NextPartition returns the number below which every partition exists or is Retired.
+// NextPartition returns a bound on the partition numbers used so far. Every lower number either
+// belongs to a partition or will never be used again (see Retired).
 func (s *State) NextPartition() op.Partition { return s.nextPartition }
 
 func (s *State) named(name string) int {

@@ -88,13 +88,15 @@ func dataBytes(entries []raftlog.Entry) (bytes int) {
 	return bytes
 }
 
-// noRequest stands for the request of an entry that has none.
+// noRequest is an empty request. It is used for log entries that carry none, such as membership
+// changes.
 var noRequest op.Request
 
 // apply applies one committed entry, or starts the purge that it asks for.
 //
-// Sessions are updated and clients answered only after the engine has taken the op. After
-// a disk error the op is retried, and must then find the same state.
+// Sessions are updated and clients answered only after the storage engine has accepted the op's
+// effect. If the engine fails with a disk error, the op is retried, and an updated session would
+// make that retry look like a duplicate request.
 func (r *Replica) apply(e *raftlog.Entry) (blocked bool, err error) {
 	n := e.Op
 	r.announceIncarnation(n)
@@ -154,8 +156,9 @@ func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) err
 	return nil
 }
 
-// applyFiltered executes a mutation that a purge has already covered (reset-record design). It runs
-// against the state from before the purge, and so has no visible effect.
+// applyFiltered executes a mutation that a purge overtook: in the reset-record design, a purge also
+// covers journaled ops that are not applied yet. The mutation runs against the state from before
+// the purge, and so has no visible effect.
 func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	reply, eff, ok := r.purger.ExecuteFiltered(&c.Request, c.Time)
 	if err := r.eng.Apply(n, eff); err != nil {
@@ -204,7 +207,8 @@ func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Act
 	return nil
 }
 
-// checkServing ends recovery once replay has caught up with everything on the disk.
+// checkServing lets a restarted replica serve clients once it has reapplied every op whose effect
+// is already on its disk, and has no purge left to finish.
 func (r *Replica) checkServing() {
 	if !r.serving && r.storeStatus().Fenced && r.purger.CanServe() && r.applied >= max(r.eng.Facts().Front, r.lineage.baseLast()) {
 		r.serving = true
@@ -212,7 +216,8 @@ func (r *Replica) checkServing() {
 	}
 }
 
-// finish completes the mutation of op n. An auto-commit poll still has to read its records.
+// finish answers the client of the mutation at op n. For a poll that has just auto-committed its
+// bookmark, it instead starts the read of the records that the answer must contain.
 func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
 	if r.cfg.Executed != nil {
 		r.cfg.Executed(n, &c.Request, reply)
@@ -224,7 +229,7 @@ func (r *Replica) finish(n op.Number, c *command, reply op.Reply) {
 	}
 }
 
-// reply answers the client of op n if it waits at this replica.
+// reply sends the reply to the client that requested op n, if that client waits at this replica.
 func (r *Replica) reply(n op.Number, c *command, reply op.Reply) {
 	if token, ok := r.proposer.takeWaiter(c); ok {
 		a := Answer{Token: token, Reply: reply, Op: n}

@@ -125,8 +125,9 @@ func TestCrashWhileTheBaseIsCompacted(t *testing.T) {
 }
 
 // A replica that may have lost writes rejoins under a new member ID. Until it has rejoined, it
-// keeps its old log and the inherited log before that, despite later checkpoints. If the metadata
-// plane stops (seals) the partition meanwhile, the replica reports the old log.
+// keeps both its old log and the log inherited from the previous incarnation, even if it writes
+// checkpoints. If the metadata plane ends the incarnation meanwhile, the replica can therefore
+// still report its old log.
 func TestKeptLogKeepsItsBase(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
@@ -160,8 +161,9 @@ func TestKeptLogKeepsItsBase(t *testing.T) {
 	require.Zero(t, now.Of, "of the incarnation that has the base")
 }
 
-// A replica that copies the previous incarnation's log cannot use a snapshot if the ops after that
-// snapshot were compacted away. It must be offered a newer one, or it would start over forever.
+// A replica copies the previous incarnation's log as a snapshot plus the ops after it. If the
+// sender compacts those ops meanwhile, it must offer a newer snapshot, or the copy would start over
+// forever.
 func TestBaseSnapshotIsRenewedAfterCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

@@ -40,9 +40,10 @@ type Past struct {
 	Dir         string
 }
 
-// BasePart is a message for copying the base, the log inherited from the previous incarnation. It
-// carries the entries from op From on; without Segments it is a request for them. If First is above
-// op 2, the sender has only a snapshot of the earlier ops.
+// BasePart is a message for copying the log that a new incarnation inherits from the previous one.
+// A BasePart without Segments requests the entries from op From on, and the response carries them.
+// First is the first op that the sender can supply. If it is above 2, the first op of any log, the
+// earlier ops are available only as a snapshot.
 type BasePart struct {
 	From     op.Number
 	First    op.Number
@@ -50,7 +51,8 @@ type BasePart struct {
 	Entries  []raftlog.Entry
 }
 
-// wireSpan is a datadir.Span in a message.
+// wireSpan is the form in which messages carry a datadir.Span, the range of ops that one earlier
+// incarnation wrote.
 type wireSpan datadir.Span
 
 const (

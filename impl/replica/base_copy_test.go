@@ -118,8 +118,8 @@ func TestNewIncarnationGoesOn(t *testing.T) {
 	}
 }
 
-// A position that a client got in an older incarnation of the partition stays valid only if its
-// message was known to be committed and no purge has happened since.
+// A position (incarnation, generation and offset) that a client got in an older incarnation stays
+// valid only if the message there was known to be committed and no purge has happened since.
 func TestPositionsOfOlderIncarnations(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = Policy{Messages: Replicated} })
 	c.elect()

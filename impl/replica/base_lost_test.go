@@ -29,9 +29,9 @@ func (c *cluster) retire(id int) {
 	require.NoError(c.t, c.disks[id-1].FS().SyncDir("test", "."))
 }
 
-// If the log chosen for a new incarnation is lost or corrupt before anyone has copied it, its
-// machine reports that, and the next incarnation starts from the next best log. The test repeats
-// this until one log is left.
+// A new incarnation continues from one machine's log. If that log is lost or corrupt before any
+// other machine has copied it, the machine reports the loss, and another incarnation starts from
+// the next most up-to-date log. The test repeats this until one log is left.
 func TestLostBase(t *testing.T) {
 	for name, lose := range map[string]func(c *cluster, id int){
 		"disk replaced": (*cluster).replace,
@@ -108,7 +108,7 @@ func TestLostBase(t *testing.T) {
 	}
 }
 
-// began counts the NewIncarnation events of incarnation i.
+// began returns the number of NewIncarnation trace events that were emitted for incarnation i.
 func (c *cluster) began(i op.Incarnation) (n int) {
 	for _, e := range c.events {
 		if e.Action == "NewIncarnation" && op.Incarnation(e.Count) == i {
@@ -118,9 +118,9 @@ func (c *cluster) began(i op.Incarnation) (n int) {
 	return n
 }
 
-// If a machine loses the log chosen for a new incarnation after another has copied it, the machine
-// fetches that copy and reports no loss. If the metadata plane stops (seals) the partition
-// meanwhile, the copy counts as the best log.
+// A new incarnation continues from one machine's log. If that machine loses the log after another
+// has copied it, the first fetches the copy and reports no loss. If the metadata plane ends the
+// incarnation meanwhile, the copy counts as the most up-to-date log.
 func TestLostBaseThatWasCopied(t *testing.T) {
 	for _, ends := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
@@ -166,8 +166,9 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 	}
 }
 
-// A machine that has not finished copying the log chosen for a new incarnation reports its own log
-// of the previous incarnation, even if it has already created the new journal.
+// When asked for its log, a machine that has not finished copying the log for a new incarnation
+// reports the log that it had before. It does so even if it has already created the new
+// incarnation's journal.
 func TestCopyIsNoReplica(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

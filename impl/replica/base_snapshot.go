@@ -18,7 +18,9 @@ import (
 // the ops up to the end of the base. That checkpoint may already include ops of the new
 // incarnation; the base log is then empty, and the journal starts after the checkpoint.
 
-// needsSnapshot reports whether the copy of the inherited log could still start from a snapshot.
+// needsSnapshot reports whether the replica would still accept a snapshot as the start of the log
+// that it is copying from the previous incarnation. That is normally so until it has copied
+// anything.
 func (c *baseCopy) needsSnapshot() bool {
 	if c.snapshotOnly {
 		return !c.haveSnapshot
@@ -26,8 +28,8 @@ func (c *baseCopy) needsSnapshot() bool {
 	return c.log.First() == journal.Bootstrap+1 && c.log.Last() == journal.Bootstrap
 }
 
-// beginLocalSnapshot begins to copy the checkpoint of the inherited log, if that log is on this
-// machine, was compacted, and has not been copied yet.
+// beginLocalSnapshot begins to copy a snapshot from the previous incarnation's directory on this
+// machine. It does so only if that incarnation's log was compacted and has not been copied yet.
 func (r *Replica) beginLocalSnapshot() error {
 	c := r.copy
 	if c.source == nil || c.source.Snapshot == nil || !c.needsSnapshot() {
@@ -42,8 +44,8 @@ func (r *Replica) beginLocalSnapshot() error {
 	return r.beginBasePull(m)
 }
 
-// adopt relabels a snapshot of an earlier incarnation as one of this incarnation, with the
-// initial membership.
+// adopt rewrites the manifest of a snapshot from an earlier incarnation, so that it names the
+// current incarnation and the group's initial membership.
 func (r *Replica) adopt(m *transfer.Manifest) error {
 	p := &m.Point
 	p.Incarnation = r.cfg.Incarnation
@@ -60,8 +62,8 @@ func (r *Replica) adopt(m *transfer.Manifest) error {
 	return nil
 }
 
-// beginBasePull begins to write the snapshot from which the inherited log starts. It writes
-// directly into the active data directory, which is not in use yet.
+// beginBasePull begins to store the snapshot that replaces the compacted start of the previous
+// incarnation's log. It needs no staging directory, because the active one is not in use yet.
 func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	if err := datadir.RemoveAll(r.dir.FS, r.dir.JournalPath()); err != nil {
 		return err
@@ -71,8 +73,8 @@ func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	return err
 }
 
-// baseSnapshotStep takes one step of copying the snapshot from which the inherited log starts: it
-// copies a local chunk, or writes bookmarks or the checkpoint. After the last step it creates the
+// baseSnapshotStep takes one step of copying the previous incarnation's snapshot: it copies a chunk
+// from the local disk, or writes bookmarks or the checkpoint. After the last step it creates the
 // logs for the ops that follow the snapshot.
 func (r *Replica) baseSnapshotStep() error {
 	c := r.copy
@@ -110,8 +112,8 @@ func (r *Replica) baseSnapshotStep() error {
 	return err
 }
 
-// requestBaseSnapshot requests the manifest, or the missing chunks, of the snapshot from which the
-// inherited log starts.
+// requestBaseSnapshot asks another machine for the manifest, or the missing chunks, of the previous
+// incarnation's snapshot.
 func (r *Replica) requestBaseSnapshot() {
 	c := r.copy
 	c.delay = baseRequestTicks
@@ -172,8 +174,8 @@ func (r *Replica) receiveBaseSnapshot(m *Message) error {
 	return nil
 }
 
-// basePullFailed handles an error in fetching the snapshot from which the inherited log starts. It
-// logs a refused snapshot or chunk, and returns a disk error, which stops the replica.
+// basePullFailed handles an error in fetching the previous incarnation's snapshot. If the snapshot
+// or a chunk was refused, it only logs that. A disk error is returned, and stops the replica.
 func (r *Replica) basePullFailed(err error) error {
 	reason, ok := transfer.Refused(err)
 	if !ok {

@@ -131,9 +131,9 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 	t.Logf("%d cases", cases)
 }
 
-// The NewIncarnation trace event is normally emitted at an incarnation's first committed op. If the
-// incarnation never committed one, a replica that starts from a snapshot taken exactly where that
-// incarnation began must emit the event.
+// A replica normally emits the NewIncarnation trace event when the incarnation commits its first
+// op. This test ends an incarnation before it commits any. The event must still be emitted, even if
+// the replicas later start from a snapshot taken exactly where that incarnation began.
 func TestIncarnationWithoutAnOpOfItsOwnIsTold(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()

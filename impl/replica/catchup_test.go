@@ -15,8 +15,8 @@ import (
 // of a tick.
 func (c *cluster) busy(ticks, rate int) { c.slowly(ticks, rate, 0, 1) }
 
-// slowly is like busy, but one machine is slow: it does only one piece of disk work in each period
-// of the given number of ticks.
+// slowly runs the cluster under constant appends, as busy does, but machine slow does only one step
+// of disk work per period. The parameter every is that period, in ticks.
 func (c *cluster) slowly(ticks, rate, slow, every int) {
 	for range ticks {
 		c.now++
@@ -126,8 +126,9 @@ func TestCatchingUpIsGivenUp(t *testing.T) {
 	}
 }
 
-// After a slow replica has installed a snapshot, the leader delays compaction as long as the
-// replica is catching up. A replica that falls further behind needs another snapshot.
+// After a slow replica has installed a snapshot, the leader delays compaction as long as that
+// replica is catching up. If the replica falls further behind instead, the leader compacts, and the
+// replica needs another snapshot.
 func TestSlowOneCatchesUp(t *testing.T) {
 	for _, x := range []struct {
 		rate, every, least, most int // of appends in a tick; ticks of a piece of work; ticks that it is waited for

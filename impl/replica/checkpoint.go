@@ -68,9 +68,9 @@ func (r *Replica) checkpointed(n op.Number) {
 	r.scheduleCompaction()
 }
 
-// checkpointNeedsSync reports whether the journal must be fsynced before a checkpoint: that is,
-// whether it is compacted and may hold unsynced acknowledged ops. A new incarnation starts from a
-// log, so it could not use a checkpoint whose last op a power loss had removed from that log.
+// checkpointNeedsSync reports whether the journal must be fsynced before a checkpoint. It must if
+// compaction is on and ops are acknowledged before their fsync. Otherwise a power loss could leave
+// a journal that ends before the checkpoint, and a new incarnation could not continue from the two.
 func (r *Replica) checkpointNeedsSync() bool {
 	return r.cfg.Compact.On() && r.cfg.Policy.acksBeforeSync()
 }
@@ -124,9 +124,10 @@ func (r *Replica) verifyStep() error {
 	return nil
 }
 
-// extra is the replica's own part of a checkpoint. It has two encodings. The short one is Sessions
-// alone, a CBOR array or null, and is used while the membership is the initial one and no log was
-// inherited from an earlier incarnation. The full one is fullExtraMark followed by this struct.
+// extra is what the replica adds to the storage engine's checkpoint: sessions, membership and the
+// history of incarnations. While the membership is the initial one and no log was inherited from an
+// earlier incarnation, only Sessions is encoded, as a CBOR array or null. Otherwise the encoding is
+// the byte fullExtraMark followed by the whole struct.
 type extra struct {
 	_        struct{} `cbor:",toarray"`
 	Sessions []*session.Entry
@@ -137,8 +138,8 @@ type extra struct {
 	full bool
 }
 
-// fullExtraMark is the first byte of the full encoding of the type extra. It is CBOR's "undefined"
-// value.
+// fullExtraMark is the first byte of an encoded extra that holds all fields, not only the sessions.
+// It is CBOR's "undefined" value.
 const fullExtraMark = 0xf7
 
 // encodeExtra encodes the replica's own part of a checkpoint: the sessions, the membership and the
@@ -160,7 +161,7 @@ func (r *Replica) restoreExtra(b []byte) error {
 	return nil
 }
 
-// encode returns the encoding of x, with the entries of sessions as Sessions.
+// encode returns the encoding of x, taking the field Sessions from the given session table.
 func (x *extra) encode(sessions *session.Table) []byte {
 	if !x.full {
 		return sessions.Append(nil)

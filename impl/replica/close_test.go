@@ -11,7 +11,7 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// handles is a disk that knows which files are open.
+// handles is a file system wrapper that tracks which files are open.
 type handles struct {
 	vfs.FS
 	open []*handle
@@ -48,8 +48,8 @@ func (f *handle) Close() error {
 	return f.File.Close()
 }
 
-// Close closes all files of a replica that has a log inherited from an earlier incarnation and is
-// sending a snapshot.
+// Replica.Close leaves no file open, even if the replica has a log inherited from an earlier
+// incarnation and is sending a snapshot.
 func TestCloseLetsAllFilesGo(t *testing.T) {
 	c := newClusterOf(t, 1, moving)
 	c.elect()

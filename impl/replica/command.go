@@ -12,9 +12,10 @@ import (
 // command is the data of a log entry: a request and what the leader added to it. It is
 // encoded as deterministic CBOR, preceded by replicatedMark if the op needs no fsync.
 //
-// Only a session registration stores the incarnation, which is part of the session number, and only
-// in incarnations after the first. Such a command is encoded as version 2. So is a batch with
-// Resume, which a version 1 replica would refuse while the others append it.
+// Two kinds of command are encoded as format version 2. One is a session registration after the
+// first incarnation, which stores the incarnation because that is part of the session ID. The other
+// is a Kafka batch with Resume set: a replica that knows only version 1 would refuse that batch
+// while the others append it.
 type command struct {
 	_ struct{} `cbor:",toarray"`
 	// Origin and Number identify the proposal, so that its proposer finds the client.
@@ -88,8 +89,8 @@ func newProposal(data []byte, c *command) proposal {
 	return proposal{data, c}
 }
 
-// commandOf returns the command that data, the entry of op n, encodes. On a leader that is usually
-// its own oldest pending proposal, which needs no decoding.
+// commandOf returns the command that is encoded in data, the log entry of op n. On a leader that
+// command is usually the oldest pending proposal, which is still in memory and needs no decoding.
 func (p *proposer) commandOf(n op.Number, data []byte) (*command, error) {
 	if len(p.pending) > 0 {
 		if next := p.pending[0]; bytes.Equal(next.data, data) {

@@ -83,8 +83,8 @@ func (r *Replica) unlinkStep() error {
 	return nil
 }
 
-// baseCovered reports whether a checkpoint covers all ops of a non-empty base log (the log
-// inherited from the previous incarnation), so that it can be removed.
+// baseCovered reports whether the log inherited from the previous incarnation can be removed: it is
+// not empty, and a checkpoint covers all its ops.
 func (r *Replica) baseCovered() bool {
 	l := r.lineage
 	return l.base != nil && r.dir.Member.Kept == "" && r.cfg.Compact.On() && r.upkeep.durable >= l.baseLast() && l.base.First() <= l.base.Last()

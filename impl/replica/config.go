@@ -122,7 +122,7 @@ func (c *Config) identity() record.Identity {
 	return record.Identity{Cluster: c.Cluster, Partition: c.Partition, Replica: uint32(c.ID), Incarnation: max(c.Incarnation, 1)}
 }
 
-// directory returns the replica's directory, not yet loaded.
+// directory returns a datadir.Dir for the replica's directory, without reading the disk.
 func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
 		FS: c.FS, Path: c.Dir, Identity: c.identity(), JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,

@@ -11,9 +11,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// If verification finds corruption in old segments, the replica stops, and the next startup scans
-// them all. The replica then rejoins as a new member, refuses to start if it is the only replica,
-// or continues if only the read was faulty.
+// If the background scan finds corruption in old segment files, the replica stops, and its next
+// startup scans all of them. If the corruption is real, the replica rejoins as a new member, or
+// refuses to start if it is the only replica. If it was only a faulty read, the replica continues.
 func TestDamageOfWhatABootTakesOnTrust(t *testing.T) {
 	const file, note = "p0/gen-0/seg-00000000000000000000.log", "p0/doubt"
 	for _, n := range []int{1, 3} {

@@ -17,7 +17,8 @@ import (
 
 // Requests.
 
-// defectIgnoreIncarnation serves a request for an earlier incarnation.
+// defectIgnoreIncarnation makes the replica serve requests that are addressed to an earlier
+// incarnation, instead of refusing them.
 func (r *Replica) defectIgnoreIncarnation() bool { return r.cfg.Defects.Has(defect.IncarnationIgnored) }
 
 // defectMishandleHeld reverses or drops the requests that were held back during a purge, before
@@ -31,9 +32,9 @@ func (r *Replica) defectMishandleHeld() {
 	}
 }
 
-// defectDecideEarly computes an offset when a command is proposed instead of when it is applied,
-// and stores it in c.Hint for two injected bugs. It is the offset of an append, or the offset after
-// the last message of an auto-commit poll.
+// defectDecideEarly supports two defects that use an offset computed when a command is proposed,
+// instead of when it is applied. It stores that offset in c.Hint: for an append, the current end
+// offset; for an auto-commit poll, the offset after the last message that the poll would return.
 func (r *Replica) defectDecideEarly(c *command) {
 	if r.cfg.Defects == 0 {
 		return
@@ -50,7 +51,8 @@ func (r *Replica) defectDecideEarly(c *command) {
 
 // Applying ops.
 
-// defectExecuteRetry executes a retry of a session's last mutation again.
+// defectExecuteRetry makes the replica execute a retried mutation again, instead of returning the
+// saved reply.
 func (r *Replica) defectExecuteRetry(s session.Status) bool {
 	return s == session.Retry && r.cfg.Defects.Has(defect.RepeatExecuted)
 }
@@ -80,9 +82,9 @@ func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, 
 	}
 }
 
-// belowInheritedBoundary reports whether op n seems to precede a purge of an earlier incarnation.
-// It serves an injected bug: it compares a raft index, which restarts in each incarnation, with the
-// op number of that purge.
+// belowInheritedBoundary makes the faulty comparison of a defect. It reports whether op n, which is
+// new, seems to precede a purge of an earlier incarnation. The mistake is to compare n's raft
+// index, which restarts in each incarnation, with the purge's op number, which does not.
 func (r *Replica) belowInheritedBoundary(n op.Number) bool {
 	b, l := r.eng.Facts().Boundary, r.lineage
 	return n > l.baseLast() && b <= l.baseLast() && l.indexOf(n) <= b
@@ -95,12 +97,14 @@ func (r *Replica) defectLoseSessions() {
 	}
 }
 
-// defectOvertakePurge applies committed ops before the purge that precedes them.
+// defectOvertakePurge makes the replica apply committed ops ahead of a purge that precedes them in
+// the log.
 func (r *Replica) defectOvertakePurge() bool {
 	return r.purger.DefectPostponed() && r.applied < r.committed
 }
 
-// defectCompactPastCheckpoint treats every applied op as checkpointed.
+// defectCompactPastCheckpoint treats every applied op as checkpointed, so that compaction drops ops
+// that a restart would need.
 func (r *Replica) defectCompactPastCheckpoint() {
 	if r.cfg.Defects.Has(defect.CompactPastCheckpoint) {
 		r.checkpointed(r.applied)
@@ -148,11 +152,12 @@ func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Of
 // defectTrustSyncRetry allows a failed fsync of a directory to be retried.
 func (c *Config) defectTrustSyncRetry() bool { return c.Defects.Has(defect.SyncRetried) }
 
-// defectKeepFloor keeps the floor (the last op that a purge covers) when op numbers restart after a
-// power loss, so that new ops count as purged.
+// defectKeepFloor makes the replica remember the last op number that a purge covered, even when op
+// numbers restart after a power loss. New ops that reuse the lower numbers then count as purged.
 func (c *Config) defectKeepFloor() bool { return c.Defects.Has(defect.FloorKeptAcrossSequences) }
 
-// defectIgnoreShortJournal starts a member whose journal lacks ops that it has applied.
+// defectIgnoreShortJournal lets a replica start although its journal has lost ops that it had
+// already applied.
 func (r *Replica) defectIgnoreShortJournal() bool { return r.cfg.Defects.Has(defect.CommitClamped) }
 
 // defectJoinOnce makes a rejoining replica send its join request only once, without retries.

@@ -12,11 +12,11 @@ import (
 type Design uint8
 
 const (
-	// Ordered makes a purge an op of the log. Its op number is the boundary, the same on
-	// every replica. Offsets restart at 0.
+	// Ordered makes a purge an op of the log, so every replica purges at the same op. Offsets
+	// restart at 0.
 	Ordered Design = iota
-	// ResetRecord makes each replica purge on its own when it learns of the intent. The
-	// boundary is the last op of its own journal. Offsets restart at 0.
+	// ResetRecord makes each replica purge on its own when it learns of the intent. The purge
+	// covers every op in that replica's journal at that moment. Offsets restart at 0.
 	ResetRecord
 	// Advance makes a purge a deletion of all records, an op like any other. Offsets
 	// continue.

@@ -40,7 +40,7 @@ func TestSessionTableEvictsTheLeastRecentlyUsed(t *testing.T) {
 	}
 }
 
-// If the engine holds the effect of an op that the journal lacks, the journal has lost
+// If the storage engine holds the effect of an op that the journal lacks, the journal has lost
 // acknowledged data, and the replica must not vote or serve.
 func TestForgottenJournalIsRefused(t *testing.T) {
 	c := newCluster(t, 1, 0)
@@ -60,8 +60,8 @@ func TestForgottenJournalIsRefused(t *testing.T) {
 	require.Greater(t, forgotten.Front, forgotten.Last)
 }
 
-// A leader that is deposed while its purge proposal is uncommitted, and later leads again without a
-// restart, proposes the purge again, because the first proposal was dropped.
+// A leader is deposed before its purge proposal commits, and the proposal is dropped. If that
+// replica later leads again, without a restart in between, it must propose the purge again.
 func TestDroppedPurgeIsProposedAgain(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

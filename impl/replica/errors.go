@@ -29,9 +29,10 @@ import (
 //
 // store.go describes the response to the errors of a store.
 
-// DiskError stops a replica after a disk error that leaves it unknown what is durable. The
-// machine must reboot before the replica is opened again. A restarted process could read
-// from the page cache what a failed fsync has lost, and acknowledge it.
+// DiskError is the error with which a replica stops when a disk failure leaves it unknown which
+// data is durable. The machine must reboot before the replica is opened again. After a mere process
+// restart, the page cache could still show data that a failed fsync lost, and the replica would
+// acknowledge that data.
 type DiskError struct{ Err error }
 
 func (e *DiskError) Error() string { return fmt.Sprintf("disk failed: %v", e.Err) }
@@ -87,8 +88,9 @@ func (r *Replica) warnRetry(msg string, err error) {
 
 func (r *Replica) retryUpkeep(err error) error { return r.retryLater(&r.sched.upkeepDelay, err) }
 
-// flagCorruption forces a full scan at the next startup if err is a corruption. If the flag
-// cannot be written, the background scan finds the corruption again.
+// flagCorruption writes a flag file that makes the next startup verify every message, if err
+// reports corruption. A failure to write the flag is harmless, because the background scan will
+// find the corruption again.
 func (r *Replica) flagCorruption(err error) {
 	if r.eng == nil || !errors.Is(err, corrupt.ErrCorrupt) {
 		return
@@ -140,8 +142,9 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// StatelessError means that the log inherited from the previous incarnation starts from a snapshot
-// that the data directory does not hold. Used says whether the member's journal was ever written.
+// StatelessError means that a snapshot is missing from the data directory: the log inherited from
+// the previous incarnation was compacted, and cannot be replayed without that snapshot. Used says
+// whether the member's journal was ever written.
 type StatelessError struct {
 	Used          bool
 	Applied, Base op.Number
@@ -152,8 +155,8 @@ func (e *StatelessError) Error() string {
 }
 
 // suspicious reports whether a startup error means that the member may have lost data and must
-// rejoin under a new ID. Another replica's disk and an unsupported format are refused instead,
-// and an I/O error is retried.
+// rejoin under a new ID. It returns false for another replica's disk and for an unsupported format,
+// which the replica refuses, and for an I/O error, after which startup is retried.
 func suspicious(err error) bool {
 	if is[*record.ForeignError](err) || is[*framed.VersionError](err) {
 		return false

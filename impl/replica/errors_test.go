@@ -209,8 +209,8 @@ func checkpointed(c *cluster) (n op.Number) {
 	return n
 }
 
-// If writing an op's effect fails, the retry must not be mistaken for a duplicate request of its
-// session.
+// If a disk error prevents an op from being applied, the replica applies it again later. The
+// session table must not mistake that second attempt for a client's duplicate request.
 func TestFailedWriteOfAnOpIsTakenAgain(t *testing.T) {
 	for _, rule := range []string{"no-space label=segment times=2", "short-write label=segment bytes=50", "fail-after op=create label=segment", "fail-before label=bookmark times=2", "short-write label=bookmark bytes=50"} {
 		c := newCluster(t, 1, 0)

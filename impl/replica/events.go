@@ -72,8 +72,9 @@ func (r *Replica) traceStartup() {
 }
 
 // traceStartsAtSnapshot emits the NewIncarnation trace event for an incarnation that began exactly
-// where the copied snapshot ends. Replay normally emits the event when it passes that point, but
-// this replica starts after it, and perhaps no other replica has emitted the event.
+// where the copied snapshot ends. A replica normally emits that event when it applies the op at
+// that point, but one that starts from the snapshot never applies that op. A duplicate is possible,
+// because the replica cannot know whether another has emitted the event.
 func (r *Replica) traceStartsAtSnapshot() {
 	l := r.lineage
 	for k := range l.starts {

@@ -126,8 +126,8 @@ func TestCatchesUpByTransfer(t *testing.T) {
 	}
 }
 
-// A leader can send a snapshot even if it needs the receiver in order to commit anything in its
-// term.
+// A new leader must send a snapshot to a lagging follower even before it has committed an op of its
+// own term, because it may need that follower for a quorum.
 func TestLeaderNeedsWhoFetches(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -193,8 +193,9 @@ func (c *cluster) pulls() {
 	}
 }
 
-// A receiver suffers a crash or power loss at every disk call of a transfer, while a purge
-// commits. It must have the old or the new state, resume the transfer, and leak no file.
+// The receiver of a snapshot suffers a crash or power loss at each disk call of the transfer in
+// turn, while a purge commits. It must restart with the state from before or after the install,
+// resume the transfer, and leak no file.
 func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 	cases, resumed, installed := 0, 0, 0
 	for _, power := range []bool{false, true} {

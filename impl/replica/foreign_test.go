@@ -33,8 +33,9 @@ func TestLostAndForeign(t *testing.T) {
 	}
 }
 
-// A replica refuses a disk on which the other storage engine (flat or tagged) has purged. It cannot
-// use that purge's records, and ignoring them would bring purged data back.
+// A replica refuses a disk on which a different storage engine (flat instead of tagged, or the
+// reverse) has recorded a purge. It cannot use that engine's purge records, and ignoring them would
+// bring purged data back.
 func TestAnotherDesign(t *testing.T) {
 	for _, d := range []struct {
 		was, is Design

@@ -18,8 +18,8 @@ func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 }
 
 // A replica refuses a snapshot whose last op is already in its log, even uncommitted, because the
-// install would discard later acknowledged entries. An entry with the same number but another term
-// does not count.
+// install would discard later acknowledged entries. If its entry at that op number has a different
+// term, it accepts the snapshot.
 func TestRefusesWhatItsLogHolds(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
@@ -43,7 +43,8 @@ func TestRefusesWhatItsLogHolds(t *testing.T) {
 	require.NotNil(t, r.fetch.pull)
 }
 
-// endOfPull records events, and calls ended when a replica has durably staged a whole snapshot.
+// endOfPull is a trace sink that records events, and calls ended when a replica has downloaded and
+// fsynced a whole snapshot.
 type endOfPull struct {
 	*cluster
 	ended func()

@@ -54,8 +54,9 @@ type behind struct {
 	suspects int // boots of a member that had lost its memory
 }
 
-// shows formats a replica's visible state for comparison. It omits what may rightly differ: a purge
-// boundary that the replica chose itself, and the membership if a rejoin changes it.
+// shows formats a replica's visible state for comparison. It omits what may rightly differ between
+// replicas: the op at which the replica purged, if it chose that op itself, and the membership, if
+// a rejoin changes it.
 func (c *cluster) shows(r *Replica) string {
 	f := r.eng.Facts()
 	records, err := r.eng.Read(f.Start, 1<<20)
@@ -118,7 +119,7 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 	return b
 }
 
-// life is one execution of the lagging member, on copies of the cluster's disks.
+// life is one test run of the member that needs a snapshot, on copies of the cluster's disks.
 type life struct {
 	*cluster
 	of    *behind
@@ -145,8 +146,8 @@ func (b *behind) life() *life {
 	return &life{cluster: c, of: b}
 }
 
-// lives starts the member and runs until it has caught up and cleaned up, or until the planned
-// crash. It reports whether the crash occurred, and at which call.
+// lives starts the lagging member and runs it until it has caught up and removed its old files, or
+// until the crash that s plans. It reports whether that crash occurred, and at which disk call.
 func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	id := l.of.id
 	disk := l.disks[id-1]
@@ -210,8 +211,8 @@ func (l *life) judge(name string) {
 }
 
 // judgeOther checks a member that lost power during a snapshot install. The member must rejoin
-// under a new ID and not serve until then. It must keep its old or its new data directory, and the
-// new one if it had reported the install as done.
+// under a new ID and not serve until then. It must keep the data directory from either before or
+// after the install, and it must be the latter if the member had reported the install as done.
 func (l *life) judgeOther(name string, r *Replica) {
 	if l.lost {
 		require.True(l.t, r.View().Joining, name)

@@ -29,8 +29,9 @@ func (c *cluster) purges() []op.Generation {
 
 func wrong() *op.Position { return &op.Position{Incarnation: 1, Generation: 9, Offset: 9} }
 
-// A conditional purge request waits for an unconditional one of a lower generation that arrives
-// later. Otherwise a failed condition would mark both as done, without any purge.
+// A conditional purge request must wait for an unconditional one with a lower generation, even if
+// that one reaches the leader later. Finishing a request also marks all lower ones as done, so a
+// failed condition would otherwise cancel the unconditional purge.
 func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	for _, plane := range []bool{true, false} {
 		c := newCluster(t, 1, 0)
@@ -57,8 +58,8 @@ func TestUnconditionalIntentBelowAConditionalOneIsNotLost(t *testing.T) {
 	}
 }
 
-// A conditional purge request waits for one of a lower generation even if the leader learns of that
-// one only from the metadata plane.
+// A leader does not propose a conditional purge request until it has learned of the preceding
+// request from the metadata plane. It then commits both, in the order of their generations.
 func TestConditionalIntentWaitsForTheOneBefore(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.elect()

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// During replay, a bookmark's file may already hold only a later value. No checkpoint may be
-// taken at the earlier op, because it would count a bookmark that the next startup cannot find.
+// A bookmark is stored twice, and the replica crashes. The bookmark's file now holds only the
+// second value. When replay has reached only the first store, the replica must not write a
+// checkpoint, because that would refer to a value which the next startup cannot find.
 func TestNoCheckpointOfAVersionThatIsGone(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Design = ResetRecord })
 	c.elect()

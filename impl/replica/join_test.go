@@ -208,9 +208,9 @@ func TestEvidence(t *testing.T) {
 	require.True(t, Evidence{Intact: true, Term: 2, Last: 5}.Above(Evidence{Intact: true, Term: 1, Last: 9}))
 }
 
-// A delayed join request for a member ID that a machine has abandoned can remove the machine's
-// current ID before that becomes a voter. A removed ID is never added again, so the machine rejoins
-// under yet another.
+// A machine rejoins under one member ID, abandons it, and rejoins under a second. A delayed join
+// request for the first ID can make the leader remove the second before it becomes a voter. A
+// removed ID is never added again, so the machine must rejoin under a third.
 func TestLateJoin(t *testing.T) {
 	for _, stale := range []bool{false, true} {
 		c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
@@ -250,8 +250,9 @@ func TestLateJoin(t *testing.T) {
 	}
 }
 
-// A member that was down while another one rejoined receives the membership change together with
-// its commit. After a process crash it knows the new membership from its own disk.
+// A member that was down while another one rejoined later receives the membership change and its
+// commit index at the same time. It must store both, so that after a process crash it knows the new
+// membership from its own disk.
 func TestMissedChangeIsNotForgotten(t *testing.T) {
 	c := newClusterOf(t, 5, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

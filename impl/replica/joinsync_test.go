@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A joining member that learns of its removal during a journal fsync does not take a new ID until
-// it is told again after the fsync. Otherwise the running fsync would be credited to the new
-// member's journal.
+// A joining member that is told of its removal normally takes a new ID and a new journal. While an
+// fsync of its journal is running, it must ignore that message and wait for a repeat. Otherwise it
+// would mistake the old journal's fsync for one of the new journal.
 func TestJoinBackDuringSync(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
 	c.elect()

@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/engine/store/memstore"
 )
 
-// renounceAndSeal restarts replica 3 with a mismatched store, so that it rejoins under a new member
-// ID, and then stops (seals) it as for a new incarnation.
+// renounceAndSeal restarts replica 3 with a message database that does not match its journal, so
+// that it rejoins under a new member ID. It then tells the replica that its incarnation has ended.
 func (c *cluster) renounceAndSeal() {
 	c.crashAndRecover(3)
 	require.ErrorIs(c.t, c.stopped[3], corrupt.ErrCorrupt)

@@ -38,7 +38,8 @@ type lineage struct {
 	announced bool               // the start of this replica's own incarnation was traced
 }
 
-// incarnationStart records that an incarnation inherited the messages below Agreed unchanged.
+// incarnationStart records how an incarnation began. The messages before position Agreed were known
+// to be committed, so the incarnation inherited them unchanged.
 type incarnationStart struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation
@@ -55,7 +56,8 @@ func (l *lineage) opOf(index op.Number) op.Number { return index + l.shift }
 // index 1.
 func (l *lineage) indexOf(n op.Number) op.Number { return max(n, l.baseLast()) - l.shift }
 
-// restore loads from a checkpoint the record of the incarnations that replay had already passed.
+// restore loads the history of incarnations from a checkpoint. starts lists those that had begun as
+// of the checkpoint's last op.
 func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 	l.starts, l.agreed = starts, agreed
 	if len(starts) > 0 {
@@ -64,8 +66,8 @@ func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 }
 
 // stillValid reports whether position p, possibly from an earlier incarnation, still names the same
-// message in the current incarnation and generation g. That requires every incarnation since p's to
-// have started in generation g and to have inherited the message.
+// message in the current incarnation, whose generation is g. It does if every incarnation after p's
+// started in generation g and inherited that message.
 func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	first := l.current
 	if len(l.spans) > 0 {
@@ -120,8 +122,8 @@ func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
 	return es, err
 }
 
-// advanceLineage moves on to the next incarnation when replay has applied the last op inherited
-// from an earlier one.
+// advanceLineage tracks which incarnation wrote the ops that are being applied. When the replica
+// has applied the last op of an earlier incarnation, it records the start of the next.
 func (r *Replica) advanceLineage() {
 	l := r.lineage
 	for k := len(l.starts); k < len(l.spans); k++ {
@@ -145,8 +147,9 @@ func (r *Replica) advanceLineage() {
 }
 
 // announceIncarnation emits the NewIncarnation trace event when op n is the first that this
-// incarnation committed itself. Only then is it certain that a majority has copied the inherited
-// log. It also emits the event for directly preceding incarnations that committed no op.
+// incarnation committed itself. It waits for that op because only a commit proves that a majority
+// has copied the previous incarnation's log. If the incarnations just before this one committed no
+// op, it emits their events too.
 func (r *Replica) announceIncarnation(n op.Number) {
 	l := r.lineage
 	if l.announced || n <= l.baseLast() {
@@ -168,8 +171,9 @@ func (r *Replica) traceStart(s *incarnationStart) {
 	r.emit(observe.Event{Action: "NewIncarnation", Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
-// inheritedEngine wraps an engine so that it reports the incarnation that wrote the last applied
-// op. The files on disk all carry the replica's own incarnation, owner.
+// inheritedEngine wraps the storage engine of a replica that replays ops of earlier incarnations.
+// The engine's files always carry the replica's own incarnation, owner. The wrapper reports instead
+// the incarnation that wrote the last applied op.
 type inheritedEngine struct {
 	engine.Engine
 	lineage *lineage

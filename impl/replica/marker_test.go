@@ -11,8 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// unmatched returns a cluster with a stopped replica whose purge marker contradicts its log: the op
-// that the marker names is not that purge. It also returns that op.
+// unmatched returns a cluster with a stopped replica whose purge marker, the file that records a
+// purge in progress, names an op of the log that is not that purge. It also returns that op.
 func unmatched(t *testing.T, n int, change func(*Config), g op.Generation) (c *cluster, id int, at op.Number) {
 	c = newClusterOf(t, n, change)
 	c.elect()
@@ -31,8 +31,9 @@ func unmatched(t *testing.T, n int, change func(*Config), g op.Generation) (c *c
 	return c, id, m.Boundary
 }
 
-// In the "ordered" design, a replica whose purge marker contradicts its log rejoins as a new member. It
-// catches up by log or by snapshot, and ends with its last purge at the same op as the others.
+// In the "ordered" design, a replica rejoins as a new member if its purge marker file names an op
+// that is not that purge in its log. It catches up by log or by snapshot, and ends with its last
+// purge at the same op as the others.
 func TestUnmatchedBoundary(t *testing.T) {
 	for _, compacted := range []bool{false, true} {
 		for _, g := range []op.Generation{3, 4} {
@@ -58,7 +59,8 @@ func TestUnmatchedBoundary(t *testing.T) {
 	}
 }
 
-// A sole replica whose purge marker contradicts its log refuses to start.
+// A sole replica refuses to start if its purge marker file names an op that is not that purge in
+// its log.
 func TestUnmatchedBoundaryAlone(t *testing.T) {
 	c, _, at := unmatched(t, 1, func(*Config) {}, 3)
 	err := c.boot(1)

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/replica/internal/datadir"
 )
 
-// movesHome maps each kind of data directory to a function that moves a member into one: "m" by a
-// rejoin, "h" by a state transfer.
+// movesHome maps the name prefix of a data directory to a function that makes a replica switch to
+// such a directory: a rejoin creates "m<id>", and a snapshot transfer creates "h<n>".
 var movesHome = map[string]func(c *cluster, id int){
 	"m": func(c *cluster, id int) {
 		c.crash(id, true)
@@ -22,7 +22,8 @@ var movesHome = map[string]func(c *cluster, id int){
 	},
 }
 
-// moved returns a cluster in which one member has the named kind of data directory; see movesHome.
+// moved returns a cluster in which one replica has switched to a new data directory, by a rejoin if
+// name is "m" or by a snapshot transfer if it is "h".
 func moved(t *testing.T, name string) (c *cluster, id int) {
 	c = newClusterOf(t, 3, func(cfg *Config) {
 		if cfg.Policy = allReplicated; name == "h" {
@@ -133,8 +134,9 @@ func TestSealedShowsWhatIsThere(t *testing.T) {
 	require.Equal(t, emptyCopy, c.replicas[0].Standing())
 }
 
-// If both messages and bookmarks are fsynced before acknowledgement, a replica that may have lost
-// such writes reports no log, whether or not it was stopped for a new incarnation (sealed).
+// Under a policy that fsyncs every write before acknowledgement, a replica that has lost such
+// writes must not offer its damaged log for a new incarnation. That holds both before and after the
+// metadata plane ends the current incarnation.
 func TestSealedShowsNoDoubtfulLog(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = Policy{} })
 	c.elect()

@@ -51,7 +51,8 @@ func (g *membership) advanceTo(n op.Number) {
 	}
 }
 
-// initialMembers returns the first member of each machine.
+// initialMembers returns the membership with which the Raft group starts: the original member ID of
+// each machine.
 func (c *Config) initialMembers() (m consensus.Membership) {
 	for _, id := range c.Members {
 		m.Voters = append(m.Voters, uint64(id))
@@ -66,7 +67,8 @@ func (r *Replica) tickMembership() {
 	}
 }
 
-// joinGroup sends a Join to every other machine, with backoff, since there may be no leader.
+// joinGroup periodically asks to be added to the Raft group. It sends the request to every other
+// machine and repeats it, because there may be no leader yet.
 func (r *Replica) joinGroup() {
 	g := &r.group
 	if g.joinDelay--; g.joinDelay > 0 {
@@ -116,7 +118,9 @@ func (r *Replica) receiveJoin(id uint64) error {
 	return nil
 }
 
-// admitMember proposes the next change for a joining member, unless one is in progress.
+// admitMember makes the leader propose the next membership change for a joining member: first to
+// add it as a learner, and then, once it has caught up, to make it a voter. It proposes nothing
+// while another change is in progress.
 func (r *Replica) admitMember(id uint64) {
 	now := r.node.Members()
 	if !r.readyToLead() {

@@ -63,20 +63,21 @@ func Open(cfg Config) (*Replica, error) {
 	return s.open()
 }
 
-// startup opens a replica. A running replica uses it too, when it switches data directories.
+// startup holds the state that is needed to open a replica. A running replica also uses one to
+// reopen itself when it switches data directories.
 type startup struct {
 	cfg   Config
 	dir   datadir.Dir
 	cause startupCause
 }
 
-// startupCause is what led to a startup, as far as the report and the trace show it.
+// startupCause records why a replica is being opened, for its startup report and its trace events.
 type startupCause struct {
 	suspect      error // why the previous member was renounced
 	baseSnapshot bool  // a base that starts from a snapshot was just copied
 }
 
-// restart returns a startup on r's directory.
+// restart returns a startup with which r can reopen itself from its own directory.
 func (r *Replica) restart() startup {
 	return startup{cfg: r.cfg, dir: r.dir, cause: startupCause{suspect: r.cause.suspect}}
 }
@@ -128,10 +129,11 @@ func (s *startup) recover() (r *Replica, err error) {
 	return s.openNewMember(err)
 }
 
-// restartOpNumbers recovers a reset-record replica from a power loss, under a policy that acknowledges
-// writes before an fsync. The broker that the reset-record design models keeps no journal under such a
-// policy. Messages and bookmarks are lost, only the records of purges remain, and op numbers restart in
-// the same incarnation. That is sound only if the whole group loses power together.
+// restartOpNumbers recovers a reset-record replica from a power loss, under a policy that
+// acknowledges writes before an fsync. It discards the journal, the messages and the bookmarks, and
+// keeps only the records of purges. Op numbers then restart within the same incarnation. This
+// imitates the broker that the design models, which keeps no journal under such a policy. It is
+// sound only if the whole group loses power together.
 func (s *startup) restartOpNumbers() error {
 	return s.dir.Wipe(design.ResetFiles, func() error {
 		if s.cfg.Variants.KeepFloor || s.cfg.defectKeepFloor() {
@@ -300,8 +302,9 @@ func (r *Replica) resumeWork() error {
 	return nil
 }
 
-// bootLog wraps the journal at startup. It raises the saved commit index to the last op that the
-// storage engine has seen, because an op is applied, or its purge begun, only after it was committed.
+// bootLog is the journal as consensus sees it at startup. The saved commit index may lag, so
+// bootLog raises it to the last op that left an effect in the storage engine. That is safe because
+// only committed ops reach the engine.
 type bootLog struct {
 	*journal.Journal
 	front op.Number

@@ -39,8 +39,8 @@ func TestReadOfALoneLeaderWaitsForItsOwnTerm(t *testing.T) {
 	require.EqualValues(t, 1, c.answers[99].Position.Offset)
 }
 
-// Read contexts differ between boots, so that an old answer cannot be taken for that of a new
-// read.
+// The context IDs of ReadIndex requests differ after each restart, so that a delayed answer from
+// before the restart cannot be mistaken for the answer to a new read.
 func TestReadContextsAreOfOneBoot(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	seen := map[uint64]bool{}

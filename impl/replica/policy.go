@@ -9,10 +9,10 @@ import (
 type Durability uint8
 
 const (
-	// Persisted counts it after an fsync. Acknowledged ops survive any power loss.
+	// Persisted counts a copy once it is fsynced. Acknowledged ops survive any power loss.
 	Persisted Durability = iota
-	// Replicated counts it when the write returns. Acknowledged ops survive process
-	// crashes, but not a power loss of a quorum.
+	// Replicated counts a copy as soon as it is written. Acknowledged ops survive process crashes,
+	// but not a power loss of a quorum.
 	Replicated
 )
 
@@ -26,8 +26,8 @@ func ParseDurability(s string) (Durability, error) {
 	return Durability(i), err
 }
 
-// Policy sets the durability of a partition's two kinds of data. They share one log, so
-// a persisted op also persists every op before it.
+// Policy sets the durability of a partition's messages and of its bookmarks. Both share one log, so
+// the fsync for an op of one kind also makes every earlier op of the other kind durable.
 type Policy struct{ Messages, Bookmarks Durability }
 
 // of returns the durability of a request. Registrations and deletions of records count
@@ -45,13 +45,13 @@ func (p Policy) of(req *op.Request) Durability {
 // acksBeforeSync reports whether a power loss can lose acknowledged ops.
 func (p Policy) acksBeforeSync() bool { return p != (Policy{}) }
 
-// replicatedMark precedes the command of an op that is acknowledged without an fsync, so
-// that the entry itself tells any replica its durability. It is CBOR's null, with which
-// no command begins.
+// replicatedMark is the first byte of a log entry whose op may be acknowledged without an fsync.
+// Followers thus learn the required durability from the entry itself. The byte is CBOR's null,
+// which cannot be the first byte of an encoded command.
 const replicatedMark = 0xf6
 
-// persisted returns the predicate for consensus.Config.Persisted. The empty entry that
-// begins a term needs no fsync.
+// persisted returns the function that tells consensus whether an entry must be fsynced before it is
+// acknowledged. The empty entry that begins a term need not be.
 func (p Policy) persisted() func(*raftlog.Entry) bool {
 	if !p.acksBeforeSync() {
 		return nil

@@ -34,8 +34,9 @@ func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.
 // ProducerBatch is one of the batches that the session table remembers of a Kafka producer.
 type ProducerBatch = session.Batch
 
-// Producers calls each for every idempotent producer as of the last applied op, with its recent
-// batches, oldest first, and the op of the last one. Sessions lists a producer as session 0.
+// Producers calls each for every idempotent Kafka producer as of the last applied op. It passes the
+// producer's recent batches, oldest first, and the op of the last batch. The method Sessions also
+// lists these producers, each with session ID 0.
 func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerBatch, used op.Number)) {
 	if r.running() {
 		r.sessions.Producers(each)

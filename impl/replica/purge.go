@@ -37,9 +37,9 @@ func (r *Replica) learnIntents(intents []Intent) {
 	}
 }
 
-// awaitPurge makes a client wait for the outcome of its purge, which the metadata plane has already
-// committed. The replica learns of the purge from q itself, unless Config.Plane says that only the
-// metadata plane may announce it.
+// awaitPurge makes a client wait for the outcome of its purge request q, which the metadata plane
+// has already committed. q normally also tells the replica to carry out the purge. If Config.Plane
+// is set and the purge is conditional, the replica waits to be told by the metadata plane instead.
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
 		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
@@ -78,9 +78,9 @@ func (r *Replica) purgeStep() error {
 	return nil
 }
 
-// UnmatchedError means that the marker of an unfinished purge names an op of the log that
-// is not that purge. The marker belongs to another log, or the log was lost. Since it is
-// unknown which, the replica neither uses nor repairs its state.
+// UnmatchedError means that the marker file of an unfinished purge names an op of the log that is
+// not that purge. Either the marker belongs to another log, or the log was lost. The replica cannot
+// tell which, so it neither uses nor repairs its state.
 type UnmatchedError struct {
 	Marker engine.Marker
 	Got    string // what was found instead of the purge
@@ -91,8 +91,8 @@ func (e *UnmatchedError) Error() string {
 		e.Marker, e.Marker.Generation, e.Marker.Boundary, e.Got)
 }
 
-// checkMarker verifies at startup that the op which the marker of an unfinished purge names is that
-// purge in the log.
+// checkMarker verifies at startup that an unfinished purge agrees with the log: the purge's marker
+// file names an op, and the log entry of that op must be the same purge.
 func (r *Replica) checkMarker(f *engine.Facts) error {
 	if f.Pending == nil || !r.design.LogsPurges {
 		return nil

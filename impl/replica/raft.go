@@ -9,7 +9,7 @@ import (
 	"purgelab/impl/replica/internal/datadir"
 )
 
-// raftState is the replica's side of consensus.
+// raftState is what the replica tracks about its raft node and the current batch of raft work.
 type raftState struct {
 	// At most one batch is between Ready and Advance.
 	batch consensus.Batch
@@ -57,9 +57,10 @@ func (r *Replica) hasConsensusWork() bool {
 	return r.raft.stage == written || r.raft.stage == idle && r.node.HasReady()
 }
 
-// consensusStage moves a batch from Ready to Advance in two stages. The first writes it
-// and sends the messages that promise nothing. The second fsyncs it and sends the votes
-// and acknowledgements. One fsync covers the whole batch (group commit).
+// consensusStage performs the next of the two stages of a batch of raft work (a Ready). The first
+// stage writes the batch to the journal and sends the messages that need no fsync. The second
+// fsyncs the journal and sends the votes and acknowledgements. One fsync covers the whole batch
+// (group commit).
 func (r *Replica) consensusStage() error {
 	if r.raft.stage == idle {
 		return r.writeBatch()
@@ -102,8 +103,8 @@ func (r *Replica) writeBatch() error {
 	return nil
 }
 
-// commitEarlier releases for applying those committed entries of the current raft batch that
-// earlier batches wrote, so that they can be applied during this batch's fsync. It stops at a
+// commitEarlier lets the replica apply some newly committed entries while the current raft batch is
+// still being fsynced: those that an earlier batch already wrote to the journal. It stops at a
 // membership change, which takes effect only after the fsync.
 func (r *Replica) commitEarlier() {
 	b := &r.raft.batch

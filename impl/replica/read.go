@@ -10,11 +10,11 @@ import (
 	"purgelab/model/op"
 )
 
-// A read waits until the leader has confirmed its leadership (raft's ReadIndex) and has
-// applied every op that was committed when the read arrived. It then passes through three
-// phases, each in a step of its own, so that a purge or a deletion can fall between any
-// two. If one removes the planned range, the read is planned again. An auto-commit poll
-// cannot be, because its range was fixed when its op was applied; it is answered Gone.
+// phase is the progress of a read. A read waits until the leader has confirmed its leadership
+// (raft's ReadIndex) and has applied every op that was committed when the read arrived. It then
+// passes through three phases, each in a step of its own, so that a purge or a deletion can fall
+// between any two. If that removes the offset range which the read has chosen, the read chooses
+// again. An auto-commit poll has already committed its range, so it is answered Gone instead.
 type phase uint8
 
 const (
@@ -63,8 +63,8 @@ const readRetryTicks = 10
 
 func (q *reads) add(rd *read) { q.active = append(q.active, rd) }
 
-// Look starts a read as if this replica had confirmed its leadership and applied every
-// committed op. It is for drivers that replay a behaviour of the specification.
+// Look starts a read at once, without confirming leadership or waiting for committed ops to be
+// applied. It is for test drivers that replay steps generated from the TLA+ specification.
 func (r *Replica) Look(q Request) {
 	r.reads.add(&read{token: q.Token, req: q.Op, phase: planning, index: r.applied})
 }
@@ -84,7 +84,8 @@ func (r *Replica) beginReadRound() {
 	}
 }
 
-// readRoundDone lets the reads proceed for which ReadIndex request ctx has confirmed leadership.
+// readRoundDone handles the answer to the ReadIndex request ctx. The reads that waited for it may
+// proceed once the op at index is applied.
 func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
 	q := &r.reads
 	for i, round := range q.rounds {
@@ -248,8 +249,9 @@ func (r *Replica) replan(rd *read) (done bool) {
 	return true
 }
 
-// readFailed ends a read after a disk error. The client of an auto-commit poll gets no
-// answer, so that it retries under the same sequence number and gets the same range.
+// readFailed ends a read after a disk error. An auto-commit poll has already moved its bookmark, so
+// its client gets no answer rather than an error. The client then retries with the same sequence
+// number, and gets the same offset range.
 func (r *Replica) readFailed(rd *read, err error) {
 	r.warnRetry("failed to read messages", err)
 	switch {

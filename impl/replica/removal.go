@@ -17,7 +17,8 @@ import (
 // With Config.PromptRemoval the checkpoint follows within removalTicks, and the journal drops
 // the ops whose messages are gone, however short it is and whatever Compaction.Keep says.
 
-// removalTicks is the time from a deletion to the checkpoint that lets its removal begin.
+// removalTicks is the longest delay from a deletion of messages to the next checkpoint. The disk
+// space can be freed only after that checkpoint.
 const removalTicks = 10
 
 // removal tracks the freeing of the disk space of deleted and purged messages.
@@ -45,8 +46,9 @@ func (r *Replica) dropsObsolete() bool { return r.cfg.PromptRemoval && r.cfg.Com
 
 func (r *Replica) journalFileBytes() int { return cmp.Or(r.cfg.JournalBytes, journal.DefaultFileBytes) }
 
-// noteApplied is called after each applied op, with the size of its entry. About once per journal
-// file it records the end offset, to tell later which ops hold only deleted messages.
+// noteApplied is called after each applied op, with the size of its log entry. About once per
+// journal file, it records the op with the partition's end offset. Once the start offset reaches
+// that end offset, the journal up to that op holds only deleted messages.
 func (r *Replica) noteApplied(bytes int) {
 	m := &r.removal
 	r.upkeep.bytesSinceCheckpoint += int64(bytes)
@@ -90,9 +92,9 @@ func (r *Replica) findObsolete() {
 	}
 }
 
-// rollDue reports whether to begin a new journal file so that the current one can be removed: it
-// holds only ops whose messages are deleted, and enough of them. That is not possible while a batch
-// is being written.
+// rollDue reports whether to begin a new journal file so that the current one can be removed. It
+// returns true if all messages in the journal are deleted, the file is large enough to be worth
+// removing, and no batch is being written.
 func (r *Replica) rollDue() bool {
 	return r.dropsObsolete() && r.raft.stage == idle && r.lineage.indexOf(r.removal.obsolete) >= r.jr.Last() &&
 		r.jr.First() <= r.jr.Last() && r.jr.LastFileBytes() > int64(r.journalFileBytes()/64)

@@ -24,7 +24,8 @@ func (p *proposer) dropOldest() {
 	p.pending[0], p.pending = proposal{}, p.pending[1:]
 }
 
-// takeWaiter returns the token of the client that waits here for c, and forgets it.
+// takeWaiter returns the token of the client that waits at this replica for command c, and removes
+// that client from the waiting list.
 func (p *proposer) takeWaiter(c *command) (token uint64, ok bool) {
 	if c.Origin != p.origin {
 		return 0, false
@@ -100,8 +101,9 @@ func (r *Replica) admit(q Request) {
 	}
 }
 
-// holdOption reports whether Config.Hold delays a mutation. Mutations would follow the
-// outstanding purge in the log anyway, but a purge can be slow and they would pile up.
+// holdOption reports whether the option Config.Hold keeps req out of the log until the outstanding
+// purge is complete. Correctness does not need that, because req would be applied after the purge
+// anyway. The option prevents unapplied ops from piling up behind a slow purge.
 func (r *Replica) holdOption(req *op.Request) bool {
 	if !r.cfg.Hold || !r.purger.Outstanding() {
 		return false

@@ -55,8 +55,8 @@ func TestResetRecordTakesItsStepsInOrder(t *testing.T) {
 	}
 }
 
-// An op that is in the journal when a purge begins executes in the previous generation, and its
-// reply says so.
+// In the reset-record design, an op that is journaled but not yet applied when a purge begins
+// executes as if before the purge. Its reply names the previous generation.
 func TestResetRecordFiltersWhatItHasJournaled(t *testing.T) {
 	c := newReset(t, 0)
 	c.append("old")
@@ -199,8 +199,9 @@ func TestResetRecordFloorsDiffer(t *testing.T) {
 	require.EqualValues(t, 1, b.End, "the purged message is back")
 }
 
-// An op that a purge covers before the op is applied is answered from the bookmarks as they were before
-// the purge, even after a power loss during or after the purge. Every replay gives the same answer.
+// In the reset-record design, an op may be journaled before a purge but applied after it. Its reply
+// must come from the bookmarks as they were before the purge, even if a power loss during or after
+// the purge makes the replica apply the op again.
 func TestResetRecordAnswersFromTheOldBookmarks(t *testing.T) {
 	for _, at := range []string{"ResetFrontier", "ResetRecord", "Filtered", "never"} {
 		c := newReset(t, 0)

@@ -44,9 +44,9 @@ func TestResetRecordFailedSync(t *testing.T) {
 	}
 }
 
-// With the variant retry-sync, a failed fsync of the bookmark directory succeeds on retry
-// although the unlinks were dropped. After a power loss, a purged bookmark makes its consumer
-// skip new messages.
+// This test shows why the variant retry-sync is unsafe. A failed fsync of the bookmark directory
+// drops the purge's unlinks, but its retry reports success. After a power loss a purged bookmark
+// returns, and makes its consumer skip new messages.
 func TestResetRecordRetriedSyncLies(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		c := newReset(t, 0)

@@ -110,8 +110,9 @@ func TestResetRecordTakesNoOlderGeneration(t *testing.T) {
 	c.alike()
 }
 
-// Installing a snapshot replaces the receiver's floor (the last op that its purge covers) with the
-// sender's. The receiver's floor may count ops that never committed, and would hide new ones.
+// In the reset-record design, each replica treats all ops up to some op number, its floor, as
+// purged. Installing a snapshot must replace the receiver's floor with the sender's. The receiver's
+// floor may include ops that never committed, and would hide new ops that reuse their numbers.
 func TestResetRecordDropsItsFloorWithAnInstall(t *testing.T) {
 	for _, d := range []defect.Set{0, defect.BoundaryNotRebased} {
 		c := newMoving(t, Policy{}, d)
@@ -180,8 +181,9 @@ func TestResetRecordBeginsAnewAfterATransfer(t *testing.T) {
 	require.EqualValues(t, 7, g)
 }
 
-// A reset-record receiver crashes or loses power during a transfer, while it learns of a purge.
-// It must have the old or the new state, each with its own purge records.
+// In the reset-record design, the receiver of a snapshot learns of a purge during the transfer, and
+// crashes or loses power. It must restart with the state from before or after the install, together
+// with that state's purge records.
 func TestResetRecordCrashesInATransfer(t *testing.T) {
 	cases, installed := 0, 0
 	for _, power := range []bool{false, true} {

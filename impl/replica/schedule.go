@@ -155,8 +155,8 @@ func (r *Replica) cleanOrApply() error {
 	return r.retryLater(&s.cleanupDelay, r.purgeStep())
 }
 
-// Job is one kind of disk work. A driver that replays a behaviour of the specification
-// names the job that comes next, instead of leaving the choice to the replica.
+// Job is one kind of disk work. Normally the replica chooses its next job. A test driver that
+// replays steps from the TLA+ specification names the job instead.
 type Job uint8
 
 const (
@@ -176,14 +176,14 @@ const (
 	ReadOn
 	// Stage takes a step of writing a fetched snapshot, without installing it.
 	Stage
-	// Install is Stage, and installs the snapshot once it is complete.
+	// Install takes a step of writing a fetched snapshot, and installs it once it is complete.
 	Install
 	// Clear removes one file of a data directory that is no longer in use.
 	Clear
 	// Give sends a requested chunk of an offered snapshot.
 	Give
-	// Trim compacts the journal as far as checkpoints and offers allow, or removes a file
-	// that compaction left behind.
+	// Trim compacts the journal as far as checkpoints and snapshot transfers allow, or removes a
+	// file that compaction left behind.
 	Trim
 )
 

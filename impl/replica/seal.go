@@ -63,8 +63,9 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// seal stops the replica for good, because its incarnation has ended. To report its log to the
-// metadata plane it reads the log back from disk, which may reveal corruption not noticed so far.
+// seal stops the replica permanently, because its incarnation has ended. The replica must then
+// report its log to the metadata plane, so seal reads the log back from disk. That may reveal
+// corruption not noticed so far.
 func (r *Replica) seal() error {
 	if r.jr != nil {
 		if err := r.jr.Sync(); err != nil {

@@ -86,8 +86,9 @@ func TestPromotedWhenCaughtUp(t *testing.T) {
 	require.True(t, now.Voter(member))
 }
 
-// If a rejoining replica must take yet another member ID before it has joined, it keeps the more
-// up-to-date of its two earlier logs, to report if a new incarnation is needed.
+// A rejoining replica keeps its old log, in case a new incarnation needs it. If it must change its
+// member ID a second time before it has joined, it has two old logs, and keeps the more up-to-date
+// one.
 func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Policy = allReplicated })
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand

@@ -61,8 +61,8 @@ func copyingAlone(t *testing.T) (c *cluster, records []string) {
 	return c, records
 }
 
-// A sole replica survives further power losses while it copies its snapshot: the half-written
-// data directory has no usable log, but the previous one still does.
+// After a power loss, a sole replica copies its snapshot into a new data directory. It must survive
+// further power losses during that copy, by falling back on the previous directory.
 func TestAloneLosesPowerAgainDuringTheCopy(t *testing.T) {
 	c, records := copyingAlone(t)
 	for range 3 {

@@ -38,7 +38,7 @@ const (
 	fetchTries = 12 // unanswered requests until the fetch is abandoned
 )
 
-// fetch is a snapshot offer that this replica is working on.
+// fetch is the state of this replica's download of a snapshot that the leader has offered.
 type fetch struct {
 	from  uint64         // the member that made the offer
 	delay int            // ticks until the next request
@@ -203,8 +203,9 @@ func (r *Replica) checkFresh(m *transfer.Manifest) error {
 	return nil
 }
 
-// heldUpTo returns the op that snapshot m must exceed to be accepted: the last op of the local log
-// if the log holds the snapshot's last op, and otherwise the last committed op.
+// heldUpTo returns the op up to which this replica has no need of snapshot m; m is accepted only if
+// it ends later. If the local log contains m's last op, the result is the end of that log.
+// Otherwise it is the last committed op.
 func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
 	n := m.Point.Applied - r.lineage.shift
 	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {

@@ -62,9 +62,10 @@ func (r *Replica) sendTransfer(to int, m *transfer.Message) {
 
 // serveSnapshot answers a member's request for a manifest or for chunks.
 //
-// Only a leader that is up to date serves, with one exception: any replica that has the log
-// inherited from the previous incarnation serves one that is copying that log. The checkpoint holds
-// only committed ops, and the copier acknowledges nothing beyond the inherited log.
+// Normally only an up-to-date leader answers. The exception is a requester that is copying the
+// previous incarnation's log: any replica that already has that log may answer it. That is safe
+// because a snapshot holds only committed ops, and the requester acknowledges nothing beyond the
+// copied log.
 func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	o, member, committed := &r.offers, from.Member, op.Number(0)
 	state, standing := r.eng, r.senderStanding()
@@ -110,12 +111,13 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	return nil
 }
 
-// senderStanding returns the facts that decide whether this replica may offer a snapshot. The
-// replica need not have committed an op of its own term: it may need the receiver for that, and the
-// checkpoint holds only ops that were committed earlier.
+// senderStanding returns the facts that decide whether this replica may offer a snapshot. They do
+// not include having committed an op of its own term, because a leader may need the receiver in its
+// quorum to do that. The snapshot is safe anyway, since it holds only committed ops.
 //
-// A joining member can win an election in the joint configuration that makes it a voter. It
-// then holds every committed op, and may need the receiver to leave that configuration.
+// A replica that is still rejoining may not offer one, unless it leads. It can be elected during
+// the joint consensus that makes it a voter. It then holds every committed op, and may need the
+// receiver in its quorum to finish the membership change.
 func (r *Replica) senderStanding() transfer.Standing {
 	suspect := r.group.joining && !r.raft.leading
 	return transfer.Standing{Suspect: suspect, Serving: r.serving || r.onlyBehindStore(), Applied: r.applied, Must: r.committed}

@@ -108,8 +108,9 @@ func (r *Replica) needsFullFollower() bool {
 	return !quorum(members.Voters) || !quorum(members.Outgoing)
 }
 
-// lacksRoom reports whether the leader refuses a request for want of disk space. An append is
-// written twice, to the journal and to a segment, and so are those that are still in flight.
+// lacksRoom reports whether the leader must refuse a request for lack of disk space, on its own
+// disk or on a follower that it needs for a quorum. The request and the pending proposals count
+// twice, because messages are written both to the journal and to a segment.
 func (r *Replica) lacksRoom(req *op.Request) bool {
 	if req.Kind != op.Append {
 		return false

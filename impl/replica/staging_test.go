@@ -48,8 +48,8 @@ func TestStagingThatWasAHome(t *testing.T) {
 	}
 }
 
-// A receiver that does not compact, and crashes in several transfers in a row, keeps only one
-// staging directory.
+// A replica with compaction turned off crashes during several snapshot downloads in a row. It must
+// reuse one download directory, instead of leaving one behind for each attempt.
 func TestHomesWithoutCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()

@@ -10,9 +10,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Input is exactly one of: a tick, a message, a request, the purge requests that the metadata plane
-// has committed, the order to stop for a new incarnation (seal), permission to do one piece of disk
-// work, or the result of an fsync or of a store call.
+// Input is the argument of Replica.Step. It holds exactly one of: a tick, a message, a request, the
+// purge requests that the metadata plane has committed, the order to stop because the incarnation
+// has ended (seal), permission to do one step of disk work, or the result of an fsync or of a call
+// to the message database.
 type Input struct {
 	Now     int64 // milliseconds; never decreases
 	Tick    bool

@@ -28,7 +28,8 @@ import (
 // writer has fenced it (engine.ErrFenced), and if a call fails that it had to wait for
 // (engine.ErrUnavailable); after the latter it may be opened again.
 
-// storeDelay is the delay of work that waits for a store call. The call's result ends it early.
+// storeDelay is the number of ticks before work that waits for the message database is retried. The
+// work is retried sooner if a database call finishes.
 const storeDelay = 1
 
 // storeState is the replica's state for working with a store, a database that holds its messages in
@@ -78,8 +79,9 @@ func (r *Replica) answerOnceStored(a unsentAnswer) {
 	}
 }
 
-// tryAnswer sends an answer if the store has caught up with it, and refuses a read that would
-// have to wait for the end of an outage.
+// tryAnswer sends a held-back answer if the message database has committed the ops that it depends
+// on, or if it answers an append and the database is keeping up. During a database outage it
+// refuses a read instead. It reports whether the client was answered.
 func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
 	switch {
 	case a.needs <= status.Stored, a.append && status.KeepingUp:
@@ -92,7 +94,7 @@ func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bo
 	return true
 }
 
-// takeCalls returns the store calls that are due.
+// takeCalls returns the calls to the message database that the replica's driver should run now.
 func (r *Replica) takeCalls() []*engine.Call {
 	r.dir.Calls.Linger = r.running() && len(r.store.unsent) == 0 && len(r.reads.active) == 0 &&
 		r.upkeep.checkpoint == nil && !r.purger.Running()
@@ -135,15 +137,17 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	return nil
 }
 
-// onlyBehindStore reports whether a recovering leader only needs to commit and apply ops that its
-// message database already holds. The database responds after consensus has started, so the leader
-// must commit those ops again, perhaps with the help of a follower that needs a snapshot first.
+// onlyBehindStore reports whether a restarted leader is ready to serve, except that its message
+// database holds ops which it has not applied again yet. Such a leader may still offer snapshots:
+// it must commit those ops again, and its quorum may depend on a follower that needs a snapshot
+// first.
 func (r *Replica) onlyBehindStore() bool {
 	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
 		r.purger.CanServe() && r.applied >= r.lineage.baseLast()
 }
 
-// wakePending retries the reads and transfers that got engine.ErrPending.
+// wakePending retries the reads and snapshot transfers that were waiting for the message database
+// (engine.ErrPending).
 func (r *Replica) wakePending() {
 	for _, rd := range r.reads.active {
 		rd.pending = false
@@ -161,7 +165,8 @@ func (r *Replica) tickStore() {
 	r.wakePending()
 }
 
-// sweepStore drops the logs of data directories that have gone out of use.
+// sweepStore removes from the message database the logs that belong to data directories which are
+// no longer in use.
 func (r *Replica) sweepStore() {
 	if r.store.remote != nil {
 		r.store.remote.Sweep()

@@ -13,7 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// twin returns a single replica on a copy of c's disk and on the same store. It is not started.
+// twin returns a second one-replica cluster, not yet started, that has a copy of c's disk and
+// shares c's message database.
 func (c *cluster) twin() *cluster {
 	twin := newCluster(c.t, 1, 0)
 	twin.replicas[0], twin.disks[0], twin.engines, twin.boots, twin.now = nil, c.disks[0].Clone(), c.engines, 100, c.now

@@ -23,7 +23,8 @@ type storeCall struct {
 	call *engine.Call
 }
 
-// runCalls runs the store calls that were handed out, and reports whether there were any.
+// runCalls runs the calls to the message database that replicas have requested, and reports whether
+// there were any.
 func (c *cluster) runCalls() bool {
 	if c.hung {
 		return false
@@ -55,8 +56,8 @@ func newStoreCluster(t *testing.T, change func(*Config), engines ...engine.Facto
 	return c
 }
 
-// quietTicks is a number of ticks without a store commit after which the answer to the next append
-// waits for the store.
+// quietTicks is an idle time, in ticks, after which the message database no longer counts as
+// keeping up. The next append is then answered only once the database has committed it.
 const quietTicks = 50
 
 // newStoreReplica is an idle single replica whose store holds the batches "a b c", "d e" and "f".

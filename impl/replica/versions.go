@@ -34,8 +34,8 @@ func CheckVersions(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// headBytes is how much of a file is read to check its format version. That includes the header's
-// checksum in every format except records, which are read whole.
+// headBytes is how many bytes of a file are read to check its format version. They cover the header
+// and its checksum. The small files of package record are an exception, and are read whole.
 const headBytes = 128
 
 // logFormats are the files that begin with a header of package framed.

@@ -31,7 +31,8 @@ func Refusal(f engine.Facts, code op.Code) op.Reply {
 	return op.Reply{Code: code, Position: Position(f, -1), Start: f.Start, End: f.End}
 }
 
-// checkPosition returns a refusal unless p is of the current incarnation and generation.
+// checkPosition returns a refusal unless position p belongs to the partition's current incarnation
+// and generation.
 func checkPosition(e State, req *op.Request, p op.Position) *op.Reply {
 	f := e.Facts()
 	if req.Bare {

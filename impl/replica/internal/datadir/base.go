@@ -19,8 +19,8 @@ import (
 // A crash leaves a partial copy, which is resumed. A corrupt partial copy is
 // discarded, since the replica has not promised anything yet.
 
-// Span is the part of the inherited log (the base) that one earlier incarnation wrote. Op numbers
-// in that log continue from one incarnation to the next.
+// Span is a range of ops that one earlier incarnation wrote. The log that an incarnation inherits
+// consists of such spans, and op numbers continue from one span to the next.
 type Span struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation
@@ -29,8 +29,9 @@ type Span struct {
 	Last, Agreed op.Number
 }
 
-// Shift returns the number to add to a raft index to get its op number, in an incarnation whose
-// inherited log consists of spans. Raft index 1, which has no entry, maps to the last inherited op.
+// Shift returns the number to add to a raft index to get its op number. Raft indexes restart in
+// each incarnation, while op numbers continue after the inherited log, which spans describes. Raft
+// index 1, which has no entry, maps to the last inherited op.
 func Shift(spans []Span) op.Number {
 	if len(spans) == 0 {
 		return 0
@@ -58,8 +59,9 @@ func (d *Dir) CompleteBase(spans []Span) error {
 // it does not exist.
 func (d *Dir) OpenBaseLog() (*journal.Journal, error) { return d.openJournal(d.baseLogPath()) }
 
-// ResetBaseLog discards a partial copy of the inherited log and returns an empty log. Recreating
-// the directory makes the removal durable.
+// ResetBaseLog discards a partial copy of the log inherited from the previous incarnation, and
+// returns an empty log. It needs no fsync of its own: creating the new log makes the removal
+// durable.
 func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 	if err := RemoveAll(d.FS, d.baseLogPath()); err != nil {
 		return nil, err
@@ -73,9 +75,10 @@ func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
 	return journal.Begin(d.FS, d.baseLogPath(), d.Identity, n, term, raftlog.State{Term: term, Commit: n})
 }
 
-// CheckBase reports whether a new member can rebuild its state from the inherited log alone. It
-// cannot if that log starts from a snapshot, which was in the previous member's data directory. A
-// corrupt inherited log is removed, so that it is copied again.
+// CheckBase reports whether a replica that rejoins with an empty data directory can rebuild its
+// state from the log inherited from the previous incarnation. It cannot if that log was compacted,
+// because the snapshot of the dropped ops was in the old data directory. CheckBase removes a
+// corrupt inherited log, so that it is copied again.
 func (d *Dir) CheckBase() (sufficient bool, err error) {
 	_, complete, err := d.ReadBase()
 	if err == nil && complete {

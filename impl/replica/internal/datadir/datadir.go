@@ -113,8 +113,8 @@ func (d *Dir) openJournal(path string) (*journal.Journal, error) {
 	return jr, err
 }
 
-// Retryable reports whether err is a disk or store error after which nothing has changed, so
-// that the failed step may be taken again.
+// Retryable reports whether err is an error of the disk or the message database after which nothing
+// has changed, so that the failed step may be retried.
 func Retryable(err error) bool {
 	if errors.Is(err, engine.ErrUnavailable) {
 		return true
@@ -122,9 +122,9 @@ func Retryable(err error) bool {
 	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// IOError returns err if the disk or the store could not be read, or has an unsupported format, so
-// that its contents are unknown. It returns nil for errors that describe the contents,
-// such as a missing or corrupt file.
+// IOError returns err if it leaves the stored data unknown: the disk or the message database could
+// not be read, or has an unsupported format. It returns nil if err says something definite about
+// the data, such as that a file is missing or corrupt.
 func IOError(err error) error {
 	if _, other := errors.AsType[*engine.StorageError](err); other || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) {
 		return err

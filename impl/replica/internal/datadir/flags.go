@@ -76,8 +76,9 @@ func (d *Dir) RecordShutdown(boot uint64) error {
 }
 
 // Wipe empties the active data directory after an unclean shutdown, except for the file "member",
-// the inherited log and the files named in keep. It then calls finish, and removes the boot record
-// last: until that is gone, CheckShutdown keeps failing and the next startup wipes again.
+// the inherited log and the files named in keep. It then calls finish. It removes the boot record,
+// which is the evidence of the unclean shutdown, last, so that the next startup repeats an
+// interrupted wipe.
 func (d *Dir) Wipe(keep []string, finish func() error) error {
 	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
 	path := d.ActivePath()
@@ -113,8 +114,8 @@ func (d *Dir) FlagCorruption() error {
 	return record.Write(d.FS, "replica.doubt", d.corruptionFlag(d.Member.DataDir), d.Identity, nil)
 }
 
-// VerifyIfFlagged verifies every message of e if the corruption flag is set. It clears
-// the flag if they are intact, which happens after a transient read error.
+// VerifyIfFlagged verifies every message in engine e if FlagCorruption was called earlier. If all
+// messages are intact, the earlier failure was a transient read error, and the flag is cleared.
 func (d *Dir) VerifyIfFlagged(e engine.Engine) error {
 	_, answer, err := record.Read(d.FS, d.corruptionFlag(d.Member.DataDir), d.Identity)
 	if answer != record.Value && answer != record.Damaged {

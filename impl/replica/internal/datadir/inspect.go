@@ -27,7 +27,7 @@ func (e Evidence) Above(o Evidence) bool {
 	return e.Term > o.Term || e.Term == o.Term && e.Last > o.Last
 }
 
-// EvidenceOf describes an open journal.
+// EvidenceOf returns the last op and term of an open journal, as an Evidence.
 func EvidenceOf(jr *journal.Journal) Evidence {
 	last := jr.Last()
 	term, err := jr.Term(last)
@@ -41,7 +41,7 @@ type Past struct {
 	Dir         string
 }
 
-// Past returns the directory of an earlier incarnation, not yet loaded.
+// Past returns a Dir for the directory of an earlier incarnation, without reading the disk.
 func (d *Dir) Past(p Past) Dir {
 	o := d.Options
 	o.Path, o.Identity.Incarnation = p.Dir, p.Incarnation
@@ -130,8 +130,9 @@ func (d *Dir) FindCorruption(name string) error {
 }
 
 // BestLog describes the log of a member that is about to give up its ID, and returns the name of
-// the data directory that holds it. If d.Member names the root directory, the file "member" may
-// have been unreadable, so every data directory is inspected.
+// the data directory that holds it. d.Member names the root directory by default when the file
+// "member" is unreadable. If it names the root, BestLog therefore inspects every data directory and
+// picks the most up-to-date log.
 func (d *Dir) BestLog() (best Evidence, name string, err error) {
 	name = d.Member.DataDir
 	candidates := []string{name}
@@ -152,7 +153,8 @@ func (d *Dir) BestLog() (best Evidence, name string, err error) {
 	return best, name, nil
 }
 
-// Holdings is the best log that a machine can contribute to a new incarnation.
+// Holdings describes the most up-to-date log on a machine, from which a new incarnation could
+// continue.
 type Holdings struct {
 	Evidence Evidence
 	// Copied is true if the log was, or may have been, received from other replicas
@@ -193,12 +195,13 @@ func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
 	return h, nil
 }
 
-// SurveyWithPast is like Survey, for an incarnation that inherits a log (its base); past lists the
-// earlier incarnations, latest first.
+// SurveyWithPast finds the most up-to-date log on the disk, like Survey. If this incarnation has
+// not finished copying the log that it inherits, it searches the directories of the earlier
+// incarnations instead, which past lists, latest first.
 //
-// A machine keeps their directories until it has copied the base. If the source of the base is lost
-// before anyone has a copy, the incarnation ends without having started, and each machine reports
-// the latest log that it did hold. The next incarnation gets directories of its own, so it never
+// A machine keeps those directories until its copy is complete. They are needed if the log to be
+// inherited is lost before any machine has copied it: each machine then reports the latest log that
+// it did hold, and another incarnation starts. That one gets directories of its own, so it never
 // mixes parts of two logs.
 func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	_, complete, err := d.ReadBase()

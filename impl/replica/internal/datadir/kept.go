@@ -5,11 +5,12 @@ import (
 	"purgelab/model/op"
 )
 
-// surveyKept describes the log that this replica kept when it gave up its previous member ID. If
-// the reason was corruption, the cause may have passed: its store may be back, for example. If the
-// kept directory now passes the startup checks, it holds all that the member acknowledged. If only
-// its log is readable, a new incarnation may continue from that log, but it does not count towards
-// the required majority of intact logs.
+// surveyKept describes the log that this replica kept when it gave up its previous member ID. If it
+// gave up the ID because of corruption, the kept directory is checked again, because the cause may
+// have passed (its message database may be back, for example). If the directory now passes the
+// startup checks, it holds everything that the member acknowledged. If only its log is readable,
+// the result is marked Copied: a new incarnation may continue from that log, but the log does not
+// count towards the majority of intact logs that a new incarnation requires.
 func (d *Dir) surveyKept() (Holdings, error) {
 	name := d.Member.Kept
 	found, err := d.inspect(name)

@@ -44,8 +44,9 @@ func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica
 
 func (d *Dir) writeMember() error { return d.writeRecord("replica.member", d.memberFile(), &d.Member) }
 
-// Format writes the file "member" with the replica's first member ID, unless the file exists. It is
-// called only when a replica is created, so a disk without that file is a replacement.
+// Format writes the file "member" with the replica's first member ID, unless the file exists. Only
+// the creation of a replica calls Format, so if the file is missing later, the disk must have been
+// replaced.
 func (d *Dir) Format() error {
 	_, answer, err := record.Read(d.FS, d.memberFile(), d.Identity)
 	if answer != record.Absent {
@@ -89,9 +90,10 @@ func (d *Dir) CheckOwner() error {
 	return IOError(err)
 }
 
-// Renounce gives up the current member ID for a new one, which must join the group and has an empty
-// data directory. It keeps the data directory named old, whose log e describes, unless a directory
-// kept from before holds at least as much.
+// Renounce replaces the current member ID with a new one, which has an empty data directory and
+// must join the Raft group. The previous data directory, named old, is kept in case a new
+// incarnation needs its log, which e describes. If an earlier Renounce kept a log that is at least
+// as up to date, that one is kept instead.
 func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	was := d.Member
 	next := Member{Joining: true, Kept: old, Evidence: e}
@@ -115,7 +117,8 @@ func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	return d.writeMember()
 }
 
-// MarkJoined records that the member is a voter and removes the files of earlier members.
+// MarkJoined records that this replica has rejoined the group as a voter, and removes the files
+// that it kept under its earlier member IDs.
 func (d *Dir) MarkJoined() error {
 	d.Member.Joining, d.Member.Kept, d.Member.Evidence = false, "", Evidence{}
 	if err := d.writeMember(); err != nil {

@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Source is a log on this machine that a new incarnation copies and continues from. It includes the
-// ops that this log itself inherited.
+// Source is an earlier incarnation's log on this machine, opened so that a new incarnation can copy
+// it. It includes the ops that the earlier incarnation had itself inherited.
 type Source struct {
 	// Spans describe the base that the copy will be.
 	Spans []Span

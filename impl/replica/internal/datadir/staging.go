@@ -20,7 +20,8 @@ import (
 //	SwitchToStaged      replace the member record: this commits the install
 //	RemoveUnused        remove the old directory, one file per call
 
-// transferNumber returns n for the name of a directory h<n>.
+// transferNumber parses the name "h<n>" of a data directory that a snapshot transfer created, and
+// returns n.
 func transferNumber(name string) (n uint64, ok bool) {
 	digits, ok := strings.CutPrefix(strings.TrimSuffix(name, "/"), "h")
 	n, err := strconv.ParseUint(digits, 10, 64)
@@ -107,8 +108,9 @@ func (d *Dir) cleanStaging() error {
 	return err
 }
 
-// BeginStagedJournal creates a journal in the staging directory that starts after op
-// n of the given term and holds the raft state.
+// BeginStagedJournal creates an empty journal in the directory of a downloaded snapshot. The
+// journal continues after the snapshot's last op, n, which has the given term, and it stores the
+// given raft state.
 func (d *Dir) BeginStagedJournal(n op.Number, term uint64, state raftlog.State) error {
 	return journal.Begin(d.FS, d.journalPath(d.Staging), d.Identity, n, term, state)
 }

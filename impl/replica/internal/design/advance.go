@@ -18,8 +18,8 @@ func Advance() Design {
 	}
 }
 
-// advance is the design in which a purge only moves the start offset. Unlike ordered, it never
-// hands a purge to the Purger.
+// advance is the design in which a purge only moves the start offset. It reuses the rules of the
+// ordered design, but applies a purge as an ordinary mutation, without Purger.Apply.
 type advance struct{ ordered }
 
 func (advance) admit(*Purger, *op.Request) Admission { return Accept }

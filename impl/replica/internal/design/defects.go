@@ -22,7 +22,7 @@ func (p *Purger) defectKeepProposal() bool { return p.defects.Has(defect.Settled
 // defectProposeAgain proposes a purge while another proposal is outstanding.
 func (p *Purger) defectProposeAgain() bool { return p.defects.Has(defect.TwoOutstanding) }
 
-// defectRepeatPurge executes a purge op again although its generation was already applied.
+// defectRepeatPurge makes a duplicate purge op purge the partition again, instead of being ignored.
 func (p *Purger) defectRepeatPurge() bool { return p.defects.Has(defect.DuplicatePurgeWipes) }
 
 // defectCommitDuringCleanup lets an auto-commit poll store its bookmark while a purge is removing

@@ -1,10 +1,10 @@
 // Package design holds everything in which the three purge designs differ
 // (docs/purge.md). Each design is one file:
 //
-//	ordered.go      A purge is an op of the log. Its op number is the boundary, the
-//	                same on every replica. Offsets restart at 0.
-//	resetrecord.go  Each replica purges on its own when it learns of the intent. Its
-//	                boundary is the end of its own journal. Offsets restart at 0.
+//	ordered.go      A purge is an op of the log, so every replica purges at the
+//	                same op. Offsets restart at 0.
+//	resetrecord.go  Each replica purges on its own when it learns of the intent, up
+//	                to the end of its own journal. Offsets restart at 0.
 //	advance.go      A purge deletes all records, like any other deletion. Offsets
 //	                continue.
 //

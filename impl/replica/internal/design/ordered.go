@@ -32,9 +32,10 @@ func (ordered) admit(_ *Purger, req *op.Request) Admission {
 // committed), one proposal at a time. If the proposal is dropped or the leader changes, the intent
 // is proposed again.
 //
-// Of consecutive unconditional intents only the highest is proposed, because its purge also completes
-// (settles) the others. A conditional intent is proposed by itself, and only after its predecessor is
-// settled. Otherwise a failed condition would settle a lower unconditional intent without a purge.
+// Finishing an intent also marks all intents of lower generations as done. Of consecutive
+// unconditional intents, therefore, only the highest is proposed. A conditional intent is proposed
+// by itself, and only after its predecessor is done. Otherwise a failed condition would mark a
+// lower unconditional intent as done without any purge.
 //
 // A new leader does not wait until it has applied its log, so it may propose a purge
 // that is already there. Apply ignores the duplicate.

@@ -114,7 +114,7 @@ type Admission uint8
 const (
 	// Accept handles the request normally.
 	Accept Admission = iota
-	// Await makes the client wait for its intent; see Purger.Await.
+	// Await makes the client wait until its purge request is done; see Purger.Await.
 	Await
 	// Hold keeps the request out of the log until no purge is outstanding.
 	Hold
@@ -134,9 +134,10 @@ func (p *Purger) Await(h Host, token uint64, intent op.Generation) {
 	p.AnswerSettled(h, 0)
 }
 
-// AnswerSettled answers every client whose purge request is done as of op n. A request that a later
-// purge superseded succeeds with its own generation. A request that ended without a purge gets
-// Mismatch, because its condition or that of a later request failed.
+// AnswerSettled answers every client whose purge request is done as of op n. If the partition has
+// been purged to the request's generation or a later one, the reply is a success that names the
+// request's generation. Otherwise the reply is Mismatch: a conditional request, this one or a later
+// one, failed its condition and so ended this request without a purge.
 func (p *Purger) AnswerSettled(h Host, n op.Number) {
 	f := p.eng.Facts()
 	kept := p.waiters[:0]
@@ -175,7 +176,8 @@ const (
 	Execute Route = iota
 	// Purge passes the op to Purger.Apply.
 	Purge
-	// Filter applies the op to the purged generation; see Purger.ExecuteFiltered.
+	// Filter applies the op to the state from before the last purge, so that it has no visible
+	// effect; see Purger.ExecuteFiltered.
 	Filter
 	// Block leaves the op, and all after it, until the purge in progress completes.
 	Block

@@ -37,8 +37,8 @@ func ResetRecord(taggedBookmarks, retrySync bool) Design {
 
 type resetRecord struct{}
 
-// admit keeps bookmark changes out of the log during a purge. Changes that have a session are held
-// back, in order. Auto-commit polls and changes without a session are refused.
+// admit keeps bookmark changes out of the log during a purge. A change that the client sent in a
+// session is held back, in order. Auto-commit polls and changes without a session are refused.
 func (resetRecord) admit(p *Purger, req *op.Request) Admission {
 	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark
 	switch {
@@ -64,8 +64,9 @@ func (resetRecord) reconcile(p *Purger, _ Host) {
 	p.running = &purge{generation: p.intents[len(p.intents)-1].Generation}
 }
 
-// route hides the effect of an op that the last purge covers (one at or below the floor). It also
-// delays a bookmark change that was already in the log when the purge began to remove bookmarks.
+// route decides how the committed op n is applied. An op that was already in the journal when the
+// last purge began counts as purged, and has no visible effect. A later bookmark change waits while
+// the purge is removing bookmarks.
 func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
 	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark ||
 		req.Kind == op.Poll && !p.defectCommitDuringCleanup()
@@ -126,16 +127,18 @@ func failureEvent(err error, g op.Generation) observe.Event {
 
 func (resetRecord) cleaning(p *Purger) bool { return p.eng.Facts().Pending != nil }
 
-// canServe reports whether every known purge request is done. A replica must wait for that before
-// it serves clients, because in this design no op of the log carries a purge out.
+// canServe reports whether the replica has carried out every purge request that it knows of. Until
+// then it must not serve clients: in this design purges are not in the log, so a replica that has
+// replayed its whole log may still hold purged messages.
 func (resetRecord) canServe(p *Purger) bool {
 	n := len(p.intents)
 	return n == 0 || p.intents[n-1].Generation <= p.eng.Facts().Settled
 }
 
-// canCheckpoint reports whether a checkpoint may begin. It may not during a purge, even one that
-// waits after a failure. Nor may it before replay has reached the last op on disk, because a
-// bookmark file written by a later op may no longer hold the earlier value.
+// canCheckpoint reports whether a checkpoint may begin. It may not during a purge, even one that is
+// waiting for a retry. Nor may it while a restarted replica is still reapplying ops whose effects
+// are on disk: a later op may have overwritten a bookmark's file, so the checkpoint would refer to
+// a value that is no longer stored.
 func (resetRecord) canCheckpoint(p *Purger) bool {
 	if p.running != nil {
 		return false
@@ -148,17 +151,19 @@ func (resetRecord) describeBoot(p *Purger, e *observe.Event, _ *engine.Report, j
 	e.Last, e.Resetting = journalEnd, p.eng.Facts().Resetting
 }
 
-// ExecuteFiltered returns the reply and the effect of a mutation that a purge has already covered
-// (one at or below the floor). ok is false if the reply depends on purged messages; the mutation
-// then has no effect and its client must retry.
+// ExecuteFiltered returns the reply and the effect of a mutation that was in the journal, but not
+// yet applied, when the last purge began. The mutation is executed as if it had come just before
+// the purge. ok is false if the reply depends on purged messages; the mutation then has no effect
+// and its client must retry.
 func (p *Purger) ExecuteFiltered(req *op.Request, stamp op.Timestamp) (reply op.Reply, eff engine.Effect, ok bool) {
 	reply, eff, err := contract.Mutate(purgedGeneration{p.eng.Facts()}, req, stamp)
 	return reply, eff, err == nil
 }
 
 // purgedGeneration is the state from before the last purge: offsets and bookmarks, but no messages.
-// Checkpoints keep it until all ops that the purge covers are applied, so that every replay gives
-// those ops the same replies. Its methods fail only with errPurged.
+// Ops that were journaled before the purge but are applied after it run against this state.
+// Checkpoints keep it until all those ops are applied, so that they get the same replies after a
+// restart. Its methods fail only with errPurged.
 type purgedGeneration struct{ facts engine.Facts }
 
 var errPurged = errors.New("cannot look up a timestamp in a purged generation")
@@ -185,7 +190,8 @@ func (g purgedGeneration) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, 
 	return 0, 0, false, nil
 }
 
-// flatStorage keeps one directory of segments and one file per bookmark.
+// flatStorage selects the flat storage engine, which keeps one directory of segments and one file
+// per bookmark.
 type flatStorage struct{ tagged, retrySync bool }
 
 func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
@@ -204,8 +210,8 @@ func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
 	return flat.Proved(flat.Options{Options: o, Tagged: s.tagged})
 }
 
-// ResetFiles are the purge records that the reset-record design keeps when a power loss discards
-// the log and op numbers restart.
+// ResetFiles names the files in which the reset-record design records its purges. They are kept
+// when a power loss discards the log and op numbers restart.
 var ResetFiles = []string{"purge.reset", "purge.gen"}
 
 // DropFloor clears the stored floor (the last op that a purge covers) when op numbers restart in

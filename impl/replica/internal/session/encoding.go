@@ -7,7 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// An entry is stored as a CBOR array. Its length distinguishes a session from a producer.
+// storedSession and storedProducer are the two encodings of an Entry. Both are CBOR arrays, and the
+// decoder tells them apart by their length.
 type (
 	storedSession struct {
 		_        struct{} `cbor:",toarray"`
@@ -58,8 +59,9 @@ func (e *Entry) UnmarshalCBOR(b []byte) error {
 	return nil
 }
 
-// Append appends the encoding of Entries to b. Every checkpoint stores the whole table,
-// so Append encodes only the entries that changed since the last call.
+// Append appends the encoding of all the table's entries to b. Because every checkpoint calls it,
+// the table caches each entry's encoding, and only entries that changed since the last call are
+// encoded again.
 func (t *Table) Append(b []byte) []byte {
 	if t.entries == nil {
 		return append(b, codec.Encode(t.entries)...)
@@ -75,7 +77,7 @@ func (t *Table) Append(b []byte) []byte {
 	return append(codec.AppendArray(b, len(t.entries)), t.encoded...)
 }
 
-// touch notes that op n changed an entry.
+// touch records that op n changed entry e, and drops the cached encoding of e.
 func (t *Table) touch(e *Entry, n op.Number) {
 	e.LastUsed = n
 	if e.encoded != nil {
@@ -84,7 +86,7 @@ func (t *Table) touch(e *Entry, n op.Number) {
 	}
 }
 
-// invalidate shortens t.encoded to the entries before index i.
+// invalidate truncates t.encoded, the cached encoding of the table, to the entries before index i.
 func (t *Table) invalidate(i int) {
 	if i < len(t.ends) {
 		end := 0

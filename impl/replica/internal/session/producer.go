@@ -38,8 +38,8 @@ func idempotent(req *op.Request) bool {
 }
 
 // checkBatch checks a Kafka producer's batch by the rules documented at op.Batch. It allows no gap
-// in sequence numbers: if a batch could overtake a refused one, the retry of the refused batch
-// could not be stored in order.
+// in sequence numbers. Otherwise, after one batch was refused, the next could be appended ahead of
+// the first one's retry, out of order.
 func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
 	b, e := req.Batch, t.byProducer[req.Batch.Producer]
 	var next int32
