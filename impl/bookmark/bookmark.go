@@ -148,8 +148,8 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 	return nil
 }
 
-// Passed must be called after op n is applied. It fails if the log file records a bookmark change
-// for an op up to n, but replaying the journal did not make that change.
+// Passed must be called after op n is applied. It fails if the log file holds a bookmark change of
+// an op up to n that journal replay did not repeat, because the file and the journal then disagree.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
 		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}
@@ -157,7 +157,7 @@ func (l *Log) Passed(n op.Number) error {
 	return nil
 }
 
-// write appends a frame, unless the disk already holds it.
+// write appends frame f to the log file, unless the file already holds it from before a restart.
 func (l *Log) write(f frame) error {
 	if l.failed != nil {
 		return l.failed

@@ -44,8 +44,9 @@ func (l *Log) Abandon() { l.rewriting, l.since = false, nil }
 // Synced reports whether the state that Capture returned as c is already fsynced.
 func (l *Log) Synced(c Capture) bool { return c.Number == l.number && !l.dirty }
 
-// Sync fsyncs the captured state; the caller must fsync the directory of a new file. An error
-// leaves the log unchanged, but after a failed fsync later calls return ErrFailed.
+// Sync fsyncs the state that Capture returned as c. If the log has a new file, the caller must also
+// fsync the directory. An error leaves the log unchanged, but after a failed fsync later calls
+// return ErrFailed.
 func (l *Log) Sync(c Capture) error {
 	if l.failed != nil {
 		return l.failed

@@ -7,10 +7,12 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defectExposeUnreplayed loads bookmarks of ops above the checkpoint before they are replayed.
+// defectExposeUnreplayed makes Open expose the bookmark changes made after the checkpoint at once,
+// instead of when journal replay reaches their ops.
 func (l *Log) defectExposeUnreplayed() bool { return l.o.Defects.Has(defect.FutureBookmarks) }
 
-// Overwrite changes a bookmark in memory only. It exists for a defect of the engine.
+// Overwrite changes a bookmark in memory without writing to the log file. Only the storage engine's
+// injected bugs use it.
 func (l *Log) Overwrite(k op.Key, p op.Position) {
 	if i, ok := l.find(k); ok {
 		l.table[i].Position = p

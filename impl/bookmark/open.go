@@ -21,7 +21,7 @@ type Report struct {
 	Cut  int64
 }
 
-// Open reads the log that the checkpoint names.
+// Open opens and reads the bookmark log file whose number the checkpoint records (o.Number).
 func Open(o Options) (*Log, Report, error) {
 	if o.Slack == 0 {
 		o.Slack = DefaultSlack

@@ -40,7 +40,8 @@ func Table(o Options) ([]Entry, error) {
 }
 
 // WriteTable creates and fsyncs log file o.Number with the bookmarks in list, which is sorted by
-// key. An empty list creates no file. The result belongs in the checkpoint record.
+// key. An empty list creates no file. The caller must store the returned file number and length in
+// its checkpoint.
 func WriteTable(o Options, list []Entry) (Capture, error) {
 	c := Capture{Number: o.Number}
 	if len(list) == 0 {

@@ -12,7 +12,8 @@ import (
 	"slices"
 )
 
-// Set is the defect that is switched on. The zero value is no defect.
+// Set identifies the defect that is switched on. Despite its name, it holds at most one; the zero
+// value means none.
 type Set uint8
 
 // Has reports whether one of the given defects is switched on.

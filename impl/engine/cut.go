@@ -2,9 +2,9 @@ package engine
 
 import "purgelab/model/op"
 
-// Cut returns the start offset after a deletion up to cutoff. A cutoff of -1 means the end, and
-// one from 0 to the start changes nothing. Any other cutoff outside the log is a *RangeError. All
-// engines validate deletions here.
+// Cut returns the new start offset after the records below cutoff are deleted. A cutoff of -1 means
+// the end offset. A cutoff from 0 to the current start offset changes nothing, and any other cutoff
+// outside the log gives a *RangeError. All engines use Cut to validate deletions.
 func Cut(f Facts, cutoff op.Offset) (op.Offset, error) {
 	if cutoff == -1 {
 		cutoff = f.End

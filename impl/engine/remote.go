@@ -22,9 +22,9 @@ var (
 	ErrFenced = errors.New("engine: fenced by another writer")
 )
 
-// Remote is an Engine whose messages are in a store. It never waits for the store, except in
-// ReadNow and Check: its methods start calls and return ErrPending. Apply buffers its effect,
-// and the engine commits the buffer in the background.
+// Remote is an Engine that keeps its messages in a database (a store). Only ReadNow and Check wait
+// for the store; other methods that need it start a background call and return ErrPending. Apply
+// buffers its change, and the engine commits the buffer in the background.
 type Remote interface {
 	// Status says how far the store has come.
 	Status() StoreStatus
@@ -67,7 +67,8 @@ type StoreOptions struct {
 	Inspect bool
 }
 
-// Call is a piece of store I/O that the driver of a replica runs.
+// Call is one I/O task on the message store. The engine creates it, and the code that drives the
+// replica (the server or the simulator) runs it.
 type Call struct {
 	do   func(context.Context) error
 	then func(error) error
@@ -84,13 +85,15 @@ func (c *Call) Err() error { return c.err }
 // Finish hands the result to the engine, on the replica's goroutine. An error stops the replica.
 func (c *Call) Finish() error { return c.then(c.err) }
 
-// Poller is background work that needs store calls.
+// Poller is background work that is polled regularly, so that it can start calls to the message
+// store.
 type Poller interface {
 	// Poll starts the calls that are due. now counts ticks.
 	Poll(now int64)
 }
 
-// Calls collects the store calls of one replica for its driver.
+// Calls queues one replica's calls to its message store, until the code that drives the replica (the
+// server or the simulator) takes and runs them.
 type Calls struct {
 	// Blocking runs a call to completion. If it is nil, the call runs without a deadline.
 	Blocking func(*Call)

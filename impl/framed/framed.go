@@ -70,8 +70,9 @@ func checksum(f []byte, sum uint32) uint32 {
 	return crc32.Update(crc32.Update(sum, Castagnoli, f[:8]), Castagnoli, f[12:])
 }
 
-// Check verifies and returns the first frame of b, which extends to the end of the file. An error
-// is a *corrupt.Error; file, what (the kind of frame) and at (its byte offset) are used only there.
+// Check verifies and returns the first frame in b; b holds the rest of the file. An error is a
+// *corrupt.Error. The arguments file, what (the kind of frame) and at (its byte offset) serve only
+// to describe the frame in that error.
 func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) ([]byte, error) {
 	if len(b) < fixed {
 		return nil, &corrupt.Error{File: file, Offset: at, What: what + " header size", Want: fixed, Got: len(b)}

@@ -9,8 +9,9 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// BytesUpTo must not count files while no op can be dropped. A replica reports those bytes as
-// waiting for removal, but it compacts the journal only when that drops an op.
+// BytesUpTo(n) must be 0 if compaction up to n would drop no op, even if an old file holds no ops. A
+// replica does not compact in that case, so it would keep reporting those bytes as about to be
+// removed.
 func TestBytesUpToWaitsForAnOpToDrop(t *testing.T) {
 	j, _, err := Open(Options{FS: crashfs.New().FS(), Dir: "journal", FileBytes: 256})
 	require.NoError(t, err)

@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// After a crash at any point of Clear, the log is either unchanged or empty above its last op.
-// Cleared files are removed without being read, and later appends survive.
+// After a crash at any point of Clear, the log is either unchanged, or empty and ready to continue
+// after its former last op. Cleared files are removed without being read, and later appends survive.
 func TestClear(t *testing.T) {
 	for point := 1; ; point++ {
 		for _, power := range []bool{false, true} {

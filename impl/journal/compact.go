@@ -37,8 +37,8 @@ import (
 // startBytes is the size of an encoded start record.
 const startBytes = 60
 
-// start describes the state of the log just before a file. The start record holds it for the
-// first file that compaction has kept.
+// start describes the state of the log just before one of its files begins. The file <dir>/start
+// (the start record) stores this state for the oldest file that compaction has kept.
 type start struct {
 	number uint32
 	seq    uint64
@@ -62,7 +62,8 @@ func (s *start) encode() []byte {
 	return b
 }
 
-// readStart reads the start record; found is false if there is none.
+// readStart reads the start record, the file that says where a compacted journal begins. found is
+// false if there is none.
 func readStart(fs vfs.FS, dir string, id record.Identity) (s start, found bool, err error) {
 	b, answer, err := record.Read(fs, startFile(dir), id)
 	if answer != record.Value {
@@ -105,7 +106,7 @@ func (j *Journal) Bytes() int64 {
 }
 
 // Below returns the op up to which the log must be compacted to fit in the given number of bytes.
-// The result never lies within the file that is being written.
+// The file that is being written cannot be dropped, so the result is never an op in that file.
 func (j *Journal) Below(bytes int64) op.Number {
 	over := j.Bytes() - bytes
 	for i := range j.files {
@@ -117,9 +118,10 @@ func (j *Journal) Below(bytes int64) op.Number {
 	return j.base
 }
 
-// BytesUpTo returns how many bytes compaction up to op n would free: the size of the files that hold no
-// later op, except the file being written, plus a full file's size for each one that waits for Reclaim.
-// Files without ops count only once an op can be dropped, because nothing removes them before that.
+// BytesUpTo returns how many bytes compaction up to op n would free. It counts the files that hold
+// no later op, except the file being written; it counts none of them if there is no op up to n to
+// drop, because no compaction would run. It adds a full file's size for each file that is already
+// dropped and waits for Reclaim.
 func (j *Journal) BytesUpTo(n op.Number) int64 {
 	bytes := int64(len(j.below)) * int64(j.o.FileBytes)
 	for i := 1; n >= j.First() && i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {
@@ -217,8 +219,8 @@ func (j *Journal) FirstFile() uint32 {
 // Reclaimable reports whether Reclaim has a file to remove.
 func (j *Journal) Reclaimable() bool { return len(j.below) > 0 }
 
-// Reclaim removes one compacted file; more reports whether to call it again. Neither a crash
-// during it nor a lost unlink has any effect.
+// Reclaim removes one file that compaction has dropped; more reports whether to call it again. It is
+// harmless if a crash interrupts the removal or a power loss undoes it.
 func (j *Journal) Reclaim() (more bool, err error) {
 	if len(j.below) == 0 {
 		return false, nil

@@ -43,8 +43,8 @@ func reclaimAll(t require.TestingT, j *Journal) {
 	}
 }
 
-// Compaction up to any op keeps all later ops and the term of the last dropped one, also after a
-// restart. It drops whole files, and keeps less than one file more than necessary.
+// Compaction up to any op keeps all later ops and the term of the last dropped op, also after a
+// restart. It drops only whole files, so it may keep some earlier ops, but less than a file of them.
 func TestCompact(t *testing.T) {
 	const last = 40
 	for to := op.Number(1); to <= last; to++ {
@@ -109,8 +109,8 @@ func TestCompactedIsBounded(t *testing.T) {
 	require.Less(t, len(j.index), 30)
 }
 
-// A file may begin after ops that a later entry has overwritten. After compaction, Open does not
-// report those ops as missing.
+// An entry can overwrite ops that are stored in the previous journal file. After compaction has
+// dropped that file, Open must not report the overwritten ops as missing.
 func TestCompactWhereOpsWereDropped(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		d := crashfs.New()
@@ -246,8 +246,8 @@ func compactRun(t *testing.T, point, second int, power bool, draw uint64) (calls
 	return calls, bootCalls
 }
 
-// Open detects corruption of any byte of the start record, or of the header of the file that it
-// names.
+// Open detects corruption of any byte of the start record, which says where a compacted journal
+// begins, or of the header of the journal's first file.
 func TestDamageToTheStart(t *testing.T) {
 	d := crashfs.New()
 	j, _ := open(t, d, 300)

@@ -7,8 +7,10 @@ import "purgelab/impl/defect"
 // defectRetrySync repeats a failed fsync and trusts the second result.
 func (j *Journal) defectRetrySync() bool { return j.o.Defects.Has(defect.SyncRetried) }
 
-// defectSkipDirSync does not make the name of a new file durable.
+// defectSkipDirSync skips the directory fsync after a journal file is created, so a power loss can
+// lose the whole file.
 func (j *Journal) defectSkipDirSync() bool { return j.o.Defects.Has(defect.JournalRollNoDirSync) }
 
-// defectTrustRecovered treats the recovered frames as durable without an fsync.
+// defectTrustRecovered makes Open treat the frames that it reads as durable without fsyncing them,
+// although they may be only in the page cache.
 func (j *Journal) defectTrustRecovered() bool { return j.o.Defects.Has(defect.RecoveredNotSynced) }

@@ -100,8 +100,8 @@ type frame struct {
 	count       int
 }
 
-// decodeFrame parses the first frame of b, which extends to the end of the file. file and at
-// locate the frame in errors.
+// decodeFrame parses the first frame in b; b holds the rest of the file. file and at (a byte offset)
+// are used only in errors.
 func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation) (frame, error) {
 	bad := func(off int64, what string, want, got any) (frame, error) {
 		return frame{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

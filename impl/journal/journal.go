@@ -70,7 +70,7 @@ var ErrCorrupt = corrupt.ErrCorrupt
 // fsync may falsely succeed.
 var ErrFailed = errors.New("journal: unusable after a failed fsync")
 
-// Bootstrap is the op that begins the log; it has no entry.
+// Bootstrap is the number of the implicit first op of every log. The journal stores no entry for it.
 const Bootstrap op.Number = 1
 
 // DefaultFileBytes is the size at which a file is full.
@@ -146,7 +146,7 @@ func (j *Journal) First() op.Number { return j.base + 1 }
 // Last implements raftlog.Log.
 func (j *Journal) Last() op.Number { return j.base + op.Number(len(j.index)) }
 
-// Synced is the highest op up to which the log, as it is now, is durable.
+// Synced returns the highest op up to which all of the log's current entries are fsynced.
 func (j *Journal) Synced() op.Number { return j.syncedOp }
 
 // State implements raftlog.Log. An empty journal reports term 1 and commit index 1, because every
@@ -300,8 +300,8 @@ func (j *Journal) Roll() error {
 	return err
 }
 
-// roll syncs the file being written and begins the next one, whose header and
-// name are durable before the first frame.
+// roll fsyncs the file being written and creates the next one. It makes the new file's header and
+// name durable before any frame is written to it.
 func (j *Journal) roll() error {
 	if j.file != nil {
 		if j.room {

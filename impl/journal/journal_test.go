@@ -112,8 +112,9 @@ func flip(t *testing.T, fs vfs.FS, file string, at int64) {
 	require.NoError(t, err)
 }
 
-// TestDamageOneByte corrupts each byte of the file in turn. Open must fail if the byte is in a frame
-// that the last frame records as fsynced, and must truncate the file if the byte is in the last frame.
+// TestDamageOneByte corrupts each byte of a journal file in turn. Each frame records which earlier
+// frames were fsynced, so Open must report corruption in those. Damage to the last frame looks like
+// a torn write, so Open must truncate that frame.
 func TestDamageOneByte(t *testing.T) {
 	_, _, starts := sample(t)
 	for at := int64(0); at < starts[4]; at++ {

@@ -108,9 +108,9 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 // scanBytes is the block size in which readFile skips the preallocated zeros at the end of a file.
 const scanBytes = 64 << 10
 
-// readFile reads a file into j.buf, which startup reuses for all files. If room is true, it omits
-// the blocks of zeros at the end, so that an empty preallocated file takes no memory. size is that
-// of the whole file.
+// readFile reads a file into j.buf, a buffer that startup reuses for all files. If room is true, it
+// omits the blocks of zeros at the end, so that unused preallocated space takes no memory. The
+// result size is the length of the whole file, including those zeros.
 func (j *Journal) readFile(name string, room bool) (f vfs.File, b []byte, size int64, err error) {
 	if f, err = j.o.FS.Open(name); err != nil {
 		return nil, nil, 0, err
@@ -143,7 +143,8 @@ func (j *Journal) readAt(f vfs.File, at, size int64) error {
 
 func zeros(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
-// padded restores the zeros that readFile has left out.
+// padded appends zeros to b up to size. That restores the end of a file, which readFile may have
+// omitted.
 func padded(b []byte, size int64) []byte { return append(b, make([]byte, size-int64(len(b)))...) }
 
 // load reads one journal file. headed means that its header is known to be durable.

@@ -10,9 +10,10 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Proved lists the byte ranges whose corruption Open must detect: the start record, and the
-// entries of frames that are known to be fsynced, because their file has a successor or a later
-// frame says so. It omits term and vote. Damage to later frames looks like a torn write.
+// Proved lists the byte ranges whose corruption Open must detect: the record of where the journal
+// starts, and the entries of every frame that is known to be fsynced. That is known if the frame's
+// file is not the last, or if a later frame records the fsync. Damage to other frames looks like a
+// torn write. Raft's term and vote are not listed.
 func Proved(fs vfs.FS, dir string, id record.Identity) ([]corrupt.Span, error) {
 	j := &Journal{o: Options{FS: fs, Dir: dir, Identity: id}, sum: identitySum(id)}
 	var out []corrupt.Span

@@ -9,9 +9,10 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// Proved lists the bytes that are known to be durable, and Open detects corruption of each of them.
-// Damage to the last frame is taken for a torn write and silently dropped (docs/recovery.md), so
-// term, vote and the newest entries rely on the disk to keep fsynced data.
+// TestDamageToWhatIsProved checks that Open detects corruption of each byte that the function Proved
+// lists as durable. Damage to the last frame is not detected: Open takes it for a torn write and
+// drops the frame (docs/recovery.md). For the term, the vote and the newest entries, the journal
+// therefore trusts the disk to keep fsynced data.
 func TestDamageToWhatIsProved(t *testing.T) {
 	d := crashfs.New()
 	o := Options{FS: d.FS(), Dir: "p0/journal", Identity: me, FileBytes: 400}

@@ -162,9 +162,10 @@ func (j *Journal) readEntry(c *chunk, n op.Number, r ref) (raftlog.Entry, error)
 	return raftlog.Entry{Op: n, Term: r.term, Type: raftlog.EntryType(b[8]), Data: b[entryHeader:]}, nil
 }
 
-// readItem returns the bytes from the start of a frame or an entry on, and its length. The item
-// begins with a header, which holds the length of the rest at lengthAt. The bytes come from the
-// chunk or from at most two reads, and are too few if the file ends early.
+// readItem reads the frame or entry that starts at byte offset at of a file. Its header has the size
+// header, and holds the length of the rest at offset lengthAt. readItem returns bytes that begin
+// with the item, and the item's total length. It uses the buffer c and reads the file at most twice;
+// b is shorter than the item if the file ends early.
 func (j *Journal) readItem(c *chunk, file, at uint32, header, lengthAt int) (b []byte, length int64, err error) {
 	for reads := 0; ; reads++ {
 		if b = c.from(file, at); len(b) >= header {

@@ -17,8 +17,8 @@ import (
 	"purgelab/model/op"
 )
 
-// compactedMessages is the larger of the two numbers of messages; the smaller one is a
-// tenth of it.
+// compactedMessages is the number of messages in the larger of the two logs that
+// BenchmarkRecoveryCompacted compares. The smaller log has a tenth as many.
 var compactedMessages = flag.Int("compacted-messages", 10_000_000, "messages of BenchmarkRecoveryCompacted")
 
 const (

@@ -32,9 +32,10 @@ func benchOptions(b *testing.B) Options {
 }
 
 // BenchmarkAppend measures 16 clients that each append one message at a time to one replica. It
-// alternates with a bare loop that makes the journal's writes and fdatasync calls. The metric
-// of-bare is the median ratio of their speeds over many short turns, which evens out other load.
-// of-bare-room is the ratio to a bare loop whose file is preallocated like the journal's.
+// alternates in short turns with a baseline, a bare loop that repeats only the journal's writes and
+// fdatasync calls, so that other load affects both alike. The metric of-bare is the median ratio of
+// the replica's speed to the baseline's. of-bare-room is the same ratio for a baseline whose file is
+// preallocated like the journal's.
 func BenchmarkAppend(b *testing.B) {
 	for _, d := range []replica.Durability{replica.Persisted, replica.Replicated} {
 		b.Run(d.String(), func(b *testing.B) {

@@ -122,8 +122,8 @@ func (t *callTable) dequeue(calls []*Call) []*Call {
 	return live
 }
 
-// failUpTo fails the calls whose tokens are at most last. They have left the inbox, or the
-// node has stopped.
+// failUpTo fails with err the calls whose tokens (sequence numbers) are at most last. Those calls
+// must no longer be queued in the inbox, unless the node has stopped.
 func (t *callTable) failUpTo(last uint64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// mergedBytes limits the merging of raft append messages: one with this many bytes of entries takes
-// no more.
+// mergedBytes limits the merging of raft append messages: once a message has this many bytes of
+// entries, no further message is merged into it.
 const mergedBytes = 1 << 20
 
 // coalescer reduces raft's traffic. Raft sends each follower one append per proposal and one
@@ -54,7 +54,8 @@ func (c *coalescer) add(m *replica.Message, send func(*replica.Message)) {
 	}
 }
 
-// flush sends what is pending. Appends without entries leave only if ticked is true.
+// flush sends the pending messages. It holds back raft appends without entries, unless ticked says
+// that a clock tick has occurred.
 func (c *coalescer) flush(ticked bool, send func(*replica.Message)) {
 	kept := c.last[:0]
 	for i := range c.last {
@@ -77,8 +78,8 @@ func (p *pendingMessage) merge(next *pendingMessage) {
 	p.bytes += next.bytes
 }
 
-// continues reports whether b is an append that begins where the append a ends. A leader's log
-// only grows during its term, so the two are then one range of it.
+// continues reports whether b is a raft append whose entries begin where those of the append a end,
+// in the same term. A leader never overwrites its log during its term, so the two can be merged.
 func continues(a, b *raftpb.Message) bool {
 	return both(raftpb.MsgApp, a, b) && b.GetIndex() == a.GetIndex()+uint64(len(a.Entries))
 }

@@ -21,10 +21,10 @@ const lockFile = "lock"
 // may hold data that the disk does not, so the directory must not be used before a reboot.
 var ErrSyncFailed = errors.New("an fsync has failed since the machine booted")
 
-// Disk is a locked directory. It enforces the rule after a failed fsync (docs/recovery.md):
-// if its user stops after one, Close leaves the empty file sync-failed-<boot ID>, and OpenDisk
-// refuses the directory while that boot lasts. The file needs no fsync, because it matters
-// only as long as the page cache does.
+// Disk is a locked directory that cannot be reused after a failed fsync until the machine reboots
+// (docs/recovery.md). After such a failure, Close creates the empty file sync-failed-<boot ID>, and
+// OpenDisk refuses the directory while the machine has that boot ID. The file needs no fsync: only a
+// reboot can lose it, and a reboot also clears the unreliable page cache.
 type Disk struct {
 	vfs.FS
 	lock       *os.File
@@ -67,9 +67,9 @@ func (d *Disk) rebootNeeded() error {
 	return fmt.Errorf("%w: reboot, or unmount and mount the file system and then remove %s", ErrSyncFailed, d.flag)
 }
 
-// Close closes the files that are still open, without writing to them, and unlocks the
-// directory. cause is the error that stopped the user of the disk, or nil. The result
-// includes it, and matches ErrSyncFailed if the directory is now refused.
+// Close closes the files that are still open, without writing to them, and unlocks the directory.
+// cause is the error that stopped the disk's user, or nil. The returned error includes cause, and
+// matches ErrSyncFailed if the directory must not be used again before a reboot.
 func (d *Disk) Close(cause error) error {
 	if cause != nil && d.syncFailed.Load() {
 		cause = errors.Join(cause, d.rebootNeeded(), os.WriteFile(d.flag, nil, 0o644))
@@ -128,9 +128,9 @@ func (f *diskFile) Close() error {
 	return f.File.Close()
 }
 
-// makeFolder creates a directory and makes its name durable. The name of an existing one is
-// synced too, since a crash may have come between the two steps. That is skipped if the parent
-// cannot be read: somebody else has then created the directory.
+// makeFolder creates the directory root and fsyncs its parent. It does the fsync even if root
+// exists, because an earlier call may have crashed between the two steps. If root exists and the
+// parent is unreadable, it skips the fsync and assumes that someone else created root.
 func makeFolder(root string) error {
 	err := os.Mkdir(root, 0o755)
 	existed := errors.Is(err, os.ErrExist)

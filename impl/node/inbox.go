@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// Limits of the messages that wait for a node. Further ones are lost, as on a network. An
-// empty inbox takes a message of any size.
+// Limits of the messages that wait in a node's inbox. Further messages are dropped, as a network
+// might drop them. An empty inbox accepts a message of any size.
 const (
 	inboxMessages = 1 << 14
 	inboxBytes    = 64 << 20

@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// Links join the replicas of a partition that run in one process. Messages are encoded and
-// decoded as on a network, so no two goroutines share one.
+// Links connect the replicas of a partition that run in one process. Messages are encoded and
+// decoded as on a network, so sender and receiver never share a message's memory.
 type Links struct {
 	mu    sync.Mutex
 	nodes map[int]*Node

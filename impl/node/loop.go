@@ -113,9 +113,9 @@ func (n *Node) sync(call func() error) {
 	}
 }
 
-// afterSync gives the replica the result of an fsync and lets it continue with consensus. If that
-// leaves nothing to sync or send, it also applies committed ops, so that clients are answered
-// without a switch of goroutines. n.mu must be held.
+// afterSync gives the replica the result of an fsync and lets it do its Raft work. If the replica
+// then has nothing to fsync or send, afterSync also lets it apply committed ops, which answers
+// clients without waiting for the node's other goroutine. n.mu must be held.
 func (n *Node) afterSync(result *replica.SyncResult) error {
 	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
 		return err
@@ -127,7 +127,8 @@ func (n *Node) afterSync(result *replica.SyncResult) error {
 	return n.step(replica.Input{Work: true})
 }
 
-// turn gives the replica every waiting input and one piece of work. n.mu is held.
+// turn gives the replica every waiting input, and then lets it do one step of its pending work. n.mu
+// must be held.
 func (n *Node) turn(ticked bool) error {
 	// A sole replica has no rival, so its election timer runs without waiting for the clock.
 	for ; n.headStart > 0 && n.machine.View().Role == consensus.Follower; n.headStart-- {

@@ -161,8 +161,9 @@ func Open(o Options) (*Node, error) {
 	return n, nil
 }
 
-// recovering is a semaphore that limits how many replicas of a process recover at once, because
-// each holds a journal file and a segment in memory. A replica gives up its slot after maxTurn.
+// recovering is a semaphore that limits how many replicas of a process recover at once, because each
+// holds a journal file and a segment in memory meanwhile. A recovery that lasts longer than maxTurn
+// releases its slot and continues.
 var recovering = make(chan struct{}, 8)
 
 const maxTurn = 2 * time.Second
@@ -253,8 +254,8 @@ func (n *Node) why() error {
 	return ErrStopped
 }
 
-// Close stops the node cleanly: what it wrote is durable when Close returns. An
-// error is that of the replica, which had stopped by itself, or of its disk.
+// Close stops the node cleanly: what it wrote is durable when Close returns. It returns an error if
+// the replica had already stopped on one, or if the disk fails.
 func (n *Node) Close() error {
 	n.stop(true)
 	return n.err
@@ -271,8 +272,8 @@ func (n *Node) stop(clean bool) {
 	<-n.done
 }
 
-// NewRand returns a generator seeded by the operating system. The election timers and IDs of
-// one run of a replica must differ from those of any other.
+// NewRand returns a random generator seeded by the operating system, so that a replica draws
+// different election timeouts and IDs each time that it starts.
 func NewRand() *mathrand.Rand {
 	var b [16]byte
 	if _, err := rand.Read(b[:]); err != nil {

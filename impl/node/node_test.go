@@ -162,8 +162,9 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// Under the replicated policy, a replica rejoins as a new member after a power loss, but keeps
-// its identity if it was stopped cleanly before.
+// Under the "replicated" durability policy, which acknowledges writes before their fsync, a replica
+// rejoins its Raft group as a new member after a power loss. It keeps its member ID if it was
+// stopped cleanly before the power loss.
 func TestPowerLoss(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		o := options(t)

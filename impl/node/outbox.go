@@ -43,8 +43,8 @@ func (n *Node) State() State {
 	return n.out.state
 }
 
-// Watch is State with a channel that is closed when the start or end offset, the generation,
-// the leader or the term changes. Done reports that the node has stopped.
+// Watch is like State, but also returns a channel that is closed when the start or end offset, the
+// generation, the leader or the term changes. To learn that the node has stopped, use Done.
 func (n *Node) Watch() (State, <-chan struct{}) {
 	o := &n.out
 	o.mu.Lock()

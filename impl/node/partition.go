@@ -90,7 +90,7 @@ func (p *Partition) Start(id int) error {
 	return nil
 }
 
-// Replica is the node of a replica, nil if it is down.
+// Replica returns the node that runs replica id, or nil if that replica is down.
 func (p *Partition) Replica(id int) *Node {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -166,7 +166,7 @@ func (p *Partition) Do(ctx context.Context, req *op.Request) (op.Reply, error) {
 	}
 }
 
-// Leader is the replica that leads with the highest term, 0 if none does.
+// Leader returns the ID of the leader with the highest term, or 0 if no replica leads.
 func (p *Partition) Leader() int {
 	return host.Leader(len(p.nodes), func(id int) (v replica.View) {
 		if n := p.Replica(id); n != nil {

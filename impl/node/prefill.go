@@ -12,10 +12,10 @@ const (
 
 var zeros [prefillBytes]byte
 
-// prefillFS speeds up small fsynced writes to a preallocated file, which is how the journal is
-// written. Such a file is sparse, and the first write to each block makes the fsync write the
-// file's metadata too. Writing zeros ahead allocates many blocks at once. It changes no content,
-// because it writes only where the file is known to read as zeros.
+// prefillFS speeds up the journal's small fsynced writes to a preallocated file. Such a file is
+// sparse, so the first write to each block allocates it, and the next fsync must write the file's
+// metadata too. prefillFS writes zeros ahead of the data, which allocates many blocks at once. That
+// changes no content, because it writes only where the file already reads as zeros.
 type prefillFS struct{ vfs.FS }
 
 // Create implements vfs.FS.

@@ -163,9 +163,10 @@ func TestNewerFormatsAreRefused(t *testing.T) {
 	require.Equal(t, map[string]bool{"PLJ1": true, "PLR1": true, "PLS3": true, "PLK1": true, "PLK2": true}, formats)
 }
 
-// Even without a prior CheckVersions, opening a replica must refuse a file of a newer format. It
-// must not take the file for torn or corrupt, and then remove it or rejoin with an empty log. A
-// changed version digit with a wrong checksum is still corruption.
+// Opening a replica must refuse a file of a newer format, even if CheckVersions was not called
+// first. It must not treat the file as torn or corrupt, which would remove the file or make the
+// replica rejoin with an empty log. A changed version digit with a wrong checksum is still
+// corruption.
 func TestReadersTellNewerFormatsFromCorruption(t *testing.T) {
 	r := releases[0]
 	for _, pattern := range []string{"member", "marker", "journal/*.log", "gen-1/seg-*", "gen-1/bookmarks-*", "gen-1/checkpoint"} {

@@ -8,8 +8,8 @@ import (
 	"purgelab/impl/engine"
 )
 
-// storeTimeout limits one task of the engine, which may make thousands of requests. The
-// store bounds each of those itself.
+// storeTimeout limits the duration of one engine.Call, which may make thousands of requests to the
+// message store. The store has its own timeout for each request.
 const storeTimeout = 10 * time.Minute
 
 // storeCalls runs the calls of an engine that keeps its messages in a store.

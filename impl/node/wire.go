@@ -32,8 +32,9 @@ const (
 	formFull    = 1
 )
 
-// fullMessage is the CBOR form of a message between replicas. It embeds the message, so that a new
-// field cannot be left out. The two parts that have their own encodings are in separate fields.
+// fullMessage is the CBOR form of a message between replicas. It embeds replica.Message, so a field
+// that is added there is encoded automatically. The two parts of the message that have their own
+// encodings are stored in separate fields.
 type fullMessage struct {
 	_        struct{} `cbor:",toarray"`
 	Message  replica.Message

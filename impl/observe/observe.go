@@ -8,8 +8,8 @@ import "purgelab/model/op"
 // and their fields.
 type Action string
 
-// Event is one step of one replica. Unused fields are zero. All integers stay
-// below 2^31, as TLC's do.
+// Event is one step of one replica. Unused fields are zero. All integers stay below 2^31, because
+// TLC's integers have 32 bits.
 type Event struct {
 	Time      int64        `json:"t"`         // simulated milliseconds
 	Replica   int          `json:"replica"`   // 1-based

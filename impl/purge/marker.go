@@ -3,10 +3,10 @@
 //
 // A purge at op P that begins generation G takes three durable steps:
 //
-//	PurgeBegin     marker := begun(G, P)      the decision; P is committed, so it
+//	PurgeBegin     marker := begun(G, P)      P is committed, so the purge
 //	                                          will be finished whatever happens
 //	PurgeSwitch    directory gen-G, empty, with its checkpoint at P
-//	PurgeComplete  marker := complete(G, P)   the switch; only now may directories of
+//	PurgeComplete  marker := complete(G, P)   G is current; only now may directories of
 //	                                          other generations be removed
 //
 // If startup finds begun, it opens the previous generation, replays up to P and repeats the
@@ -111,7 +111,7 @@ func Read(fs vfs.FS, dir string, id record.Identity) (Marker, error) {
 	return m, nil
 }
 
-// Write makes a marker durable.
+// Write durably stores m as the purge marker of the partition in dir.
 func Write(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Write(fs, label(m), File(dir), id, m.Encode())
 }

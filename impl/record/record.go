@@ -70,7 +70,7 @@ func (id Identity) String() string {
 	return fmt.Sprintf("%x/p%d/r%d/i%d", id.Cluster, id.Partition, id.Replica, id.Incarnation)
 }
 
-// Answer is what Read found.
+// Answer classifies what Read found, such as a valid value, no file or a damaged file.
 type Answer uint8
 
 const (

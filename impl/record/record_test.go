@@ -140,9 +140,9 @@ func TestReplaceMayBeLost(t *testing.T) {
 	require.Equal(t, map[string]bool{"old": true, "new": true}, seen)
 }
 
-// If any disk call fails, Write returns that error, the old value remains, and the next Write
-// succeeds. A temporary file that cannot be checked is not reused, because its fsync may have
-// failed.
+// If any disk call fails, Write returns that error and the next Write succeeds. The old value
+// remains unless the failure came after the rename. Write also fails if it cannot check for or
+// remove a leftover temporary file; it must not reuse that file, whose fsync may have failed.
 func TestEveryCallFails(t *testing.T) {
 	for nth := 1; ; nth++ {
 		d := crashfs.New()

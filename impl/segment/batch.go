@@ -11,7 +11,8 @@ import (
 // as the files, so a snapshot has one format whichever engine sends or receives it.
 type Batch struct{ b batch }
 
-// NewBatch encodes the messages of op n. seed begins the checksum and identifies the log.
+// NewBatch encodes the messages of op n. seed is the initial value of the checksum, and ties the
+// batch to one log.
 func NewBatch(seed uint32, n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) Batch {
 	size := batchHeader
 	for _, p := range payloads {
@@ -21,7 +22,8 @@ func NewBatch(seed uint32, n op.Number, base op.Offset, ts op.Timestamp, payload
 	return Batch{batch{op: n, base: base, ts: ts, count: len(payloads), size: int64(size), bytes: b, body: b[batchHeader:]}}
 }
 
-// DecodeBatch verifies and parses what Bytes returned. name is for the *corrupt.Error.
+// DecodeBatch verifies and parses the output of Batch.Bytes. name identifies the data in the
+// *corrupt.Error that is returned for invalid data.
 func DecodeBatch(name string, seed uint32, data []byte) (Batch, error) {
 	b, err := decodeBatch(name, 0, data, seed)
 	if err == nil && b.size != int64(len(data)) {

@@ -11,8 +11,8 @@ import (
 // defectIgnoreChecksums skips the background verification of messages.
 func (l *Log) defectIgnoreChecksums() bool { return l.o.Defects.Has(defect.ChecksumIgnored) }
 
-// defectRepairChecksum returns the batch at the start of b with a checksum that matches its
-// contents. Without the defect it returns b.
+// defectRepairChecksum hides corruption: it returns a copy of the first batch in b, with the
+// checksum recomputed to match the contents. With the defect off it returns b.
 func (l *Log) defectRepairChecksum(b []byte) []byte {
 	if !l.defectIgnoreChecksums() || len(b) < batchHeader || int64(leUint32(b[4:])) > int64(len(b)-batchHeader) {
 		return b

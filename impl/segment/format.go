@@ -48,7 +48,7 @@ const (
 	sizeBits   = 64 - numberBits
 )
 
-// next returns the number of the segment after the one that s describes.
+// next returns the number of the segment file that follows the one that s describes.
 func (s *summary) next() uint32 {
 	if s.size == 0 {
 		return 0

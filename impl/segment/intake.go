@@ -83,7 +83,8 @@ func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake 
 	return in
 }
 
-// Full reports whether the caller should wait before it fetches more.
+// Full reports whether the Sink is behind, so that the caller should wait before it fetches more
+// chunks of the snapshot.
 func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
 
 // Want returns the index of the snapshot piece, and the byte offset in it, that are needed next.
@@ -98,9 +99,10 @@ func (in *Intake) begin(i int) {
 	in.reset()
 }
 
-// Restart discards what was received of the current snapshot piece, because a bad earlier chunk may
-// be why later ones are rejected. If the data went to a Sink, which cannot discard it, Take returns
-// ErrAbandoned from then on.
+// Restart discards what was received of the current snapshot piece (one segment file), so that it is
+// fetched again. That helps if a bad chunk was accepted and the correct chunks after it no longer
+// fit. A Sink cannot discard data, so if one has received any, Take returns ErrAbandoned from then
+// on.
 func (in *Intake) Restart() {
 	if in.sink != nil && in.size > fileHeader {
 		in.failed = ErrAbandoned

@@ -12,9 +12,10 @@ import (
 	"purgelab/model/op"
 )
 
-// After a lost, misdirected or altered write, a read never returns a wrong message. Recovery
-// fails if a checkpoint covers the damage, and otherwise truncates it for replay to restore. All
-// batches have the same size, so that a misdirected one can land exactly on another.
+// After a lost, misdirected or altered write, a read never returns a wrong message. Recovery fails
+// if a checkpoint covers the damaged data. Otherwise it truncates that data, and journal replay
+// restores it. All batches in the test have the same size, so that a misdirected one can land
+// exactly on another.
 func TestDiskThatLies(t *testing.T) {
 	const batches = 6
 	size := int(newBatch(t))

@@ -35,8 +35,9 @@ type Mark struct {
 	last  Piece // zero if there was no file
 }
 
-// Mark returns the current end of the log, for a checkpoint. The result is flagged as unknown while
-// the disk holds batches that journal replay has not reached.
+// Mark returns the current end of the log, for a checkpoint. After a restart, the files can hold
+// batches that journal replay has not reached yet. Their end is then not that of the applied ops, so
+// the result is flagged as unknown.
 func (l *Log) Mark() Mark {
 	m := Mark{known: len(l.ahead) == 0}
 	if k := len(l.files); k > 0 {
@@ -77,9 +78,10 @@ func NewReader(o Options) *Reader {
 // ErrGone means that the requested messages have been deleted.
 var ErrGone = errors.New("segment: the messages were deleted")
 
-// Read returns whole batches of s from byte offset at, in transfer format: as many as fit in max
-// bytes, but at least one. The caller owns the result. Read returns ErrGone, without reading the
-// file, if one of the messages is below start, which may have advanced since s was made.
+// Read returns whole batches of the snapshot piece s from byte offset at, encoded for sending: as
+// many as fit in max bytes, but at least one. The caller owns the result. start is the log's current
+// start offset. If one of the messages is now below it, Read returns ErrGone without reading the
+// file.
 func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, error) {
 	gone := func(o op.Offset) error {
 		return fmt.Errorf("%w: read of piece %d from offset %d: the start offset is %d", ErrGone, s.Base, o, start)
@@ -202,8 +204,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// travelling parses the first batch of b, which is in transfer format. file and at locate it in
-// errors.
+// travelling parses the first batch in b, which is encoded as in a snapshot chunk. file and at (a
+// byte offset) are used only in errors.
 func travelling(file string, at int64, b []byte) (batch, error) {
 	bad := func(off int64, what string, want, got any) (batch, error) {
 		return batch{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

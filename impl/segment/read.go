@@ -113,8 +113,9 @@ func (f *file) before(o op.Offset) point {
 	return f.index[i-1]
 }
 
-// beforeTime returns the index point at which to start scanning for a timestamp. That is the last
-// point with an older batch, because the sparse index may skip batches of equal time.
+// beforeTime returns the index entry at which to start scanning for timestamp ts: the last entry
+// whose batch is older than ts. An entry with exactly ts would not do, because the index is sparse
+// and an earlier batch may have the same timestamp.
 func (f *file) beforeTime(ts op.Timestamp) point {
 	i := sort.Search(len(f.index), func(i int) bool { return f.index[i].ts >= ts })
 	return f.index[max(i-1, 0)]

@@ -27,7 +27,7 @@
 //	+44  size        5     of that file
 //	+49  number      3     of this file: one more than that of the file before, modulo
 //	                       2^24
-//	+52  before      20    of the file before: crc32c u32 of its batches as they travel,
+//	+52  before      20    of the file before: crc32c u32 of its batches as a snapshot sends them,
 //	                       op u64 and timestamp i64 of its last batch; all of it is zero
 //	                       if there was none
 //	+72  crc32c      u32   of bytes 0..71
@@ -95,8 +95,8 @@ type Options struct {
 	Defects    defect.Set
 }
 
-// point is an index entry: the batch with this offset begins at byte at. sum is the checksum of
-// the earlier batches in transfer format.
+// point is an entry of a segment's sparse index: it maps a batch's first offset to its byte position
+// (at) in the file. sum is the checksum of the file's earlier batches, as a snapshot encodes them.
 type point struct {
 	offset op.Offset
 	ts     op.Timestamp
@@ -243,7 +243,8 @@ func (f *file) note(offset op.Offset, ts op.Timestamp, every int) {
 	}
 }
 
-// match compares the batch in l.buf with the one that the disk holds for op n.
+// match checks, during journal replay, that the batch encoded in l.buf equals the one that the disk
+// already holds for op n.
 func (l *Log) match(n op.Number) error {
 	if len(l.ahead) == 0 {
 		return fmt.Errorf("segment: cannot append op %d: the log already holds op %d", n, l.lastOp)
@@ -259,8 +260,8 @@ func (l *Log) match(n op.Number) error {
 	return nil
 }
 
-// Passed must be called after op n is applied. It fails if the disk holds a batch for an op up to
-// n, but replaying the journal did not append that batch.
+// Passed must be called after op n is applied. It fails if the disk holds a batch of an op up to n
+// that journal replay did not append, because the segments and the journal then disagree.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].op <= n {
 		a := l.ahead[0]

@@ -42,7 +42,8 @@ func Travelling(sources []Source) (out []Piece) {
 }
 
 // Pieces returns the segment files, or parts of them, that a snapshot needs for the messages from
-// offset start up to mark m. It returns false if m is flagged as unknown.
+// offset start up to m, the end of the log at a checkpoint. It returns false if that end is unknown
+// (see Log.Mark).
 func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	if !m.known || start >= m.last.End {
 		return nil, m.known, nil
@@ -100,7 +101,7 @@ func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	return s, err
 }
 
-// from returns the batch without the messages below start, in transfer format.
+// from returns the batch without the messages below start, encoded as in a snapshot chunk.
 func (b *batch) from(start op.Offset) []byte {
 	x := appendBatch(nil, 0, b.op, start, b.ts, b.payloads(start))
 	copy(x[8:], noSum[:])
@@ -137,8 +138,8 @@ func joined(a, b uint32, n int64) uint32 { return times(power(n), a) ^ b }
 // whole.
 func suffix(before, all uint32, n int64) uint32 { return times(power(n), before) ^ all }
 
-// times multiplies two polynomials over GF(2), modulo that of CRC-32C. The highest bit
-// is the coefficient of 1.
+// times multiplies two polynomials over GF(2), modulo the CRC-32C polynomial. The highest bit of
+// each value holds the constant term.
 func times(a, b uint32) (p uint32) {
 	for bit := uint32(1) << 31; bit > 0; bit >>= 1 {
 		if a&bit != 0 {

@@ -114,8 +114,8 @@ func TestCheckLeavesNothingOpen(t *testing.T) {
 	require.NoError(t, err, "it is opened again")
 }
 
-// If the header of a file that Open skips is corrupt, reads fail for that file and for the
-// previous one, whose summary it holds.
+// If the header of a file that Open skips is corrupt, reads of that file fail. So do reads of the
+// previous file, because the header holds that file's checksum.
 func TestHeaderTakenOnTrust(t *testing.T) {
 	for at := range int64(fileHeader) {
 		o := long(t, 302)

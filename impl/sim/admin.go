@@ -68,7 +68,8 @@ func (c *Cluster) deliverAsAdmin(id int, delay int64, r *meta.Request) {
 }
 
 // greetLeader runs after each step of a metadata replica. If the replica has just become leader,
-// greetLeader sends it commands before it has applied the previous leader's entries.
+// greetLeader sends it commands at once, to test a leader that has not yet applied its predecessor's
+// entries.
 func (c *Cluster) greetLeader(m *machine) {
 	a, v := &c.admin, m.meta.plane.View()
 	if v.Role != consensus.Leader || v.Term <= a.term || c.patient {
@@ -103,8 +104,9 @@ func (c *Cluster) adminAnswered(reply *meta.Reply) {
 	}
 }
 
-// numbered returns r with the next sequence number of one of the administrator's sessions, usually
-// the latest. If there is no session, it returns a request to register one instead.
+// numbered returns r with the ID and the next sequence number of one of the administrator's
+// sessions, usually the newest session. If there is none, it returns a request to register a session
+// instead.
 func (a *admin) numbered(r meta.Request) *meta.Request {
 	if len(a.sessions) == 0 {
 		return &meta.Request{Kind: meta.Register}
@@ -170,8 +172,9 @@ func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 	return a.numbered(r)
 }
 
-// target chooses the partition for the administrator's next command, among those that no machine
-// runs. It usually picks the oldest, so that reports on one partition accumulate.
+// target chooses the partition for the administrator's next command, among those that exist only in
+// the metadata plane. It usually picks the oldest, so that one partition receives many of the
+// simulated recovery reports.
 func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
 	for _, t := range s.Topics() {
 		if !slices.Contains(spareNames, t.Name) || found && a.rand.IntN(8) > 0 {
@@ -200,8 +203,9 @@ func (a *admin) drawSpec(s *meta.State) *meta.TopicSpec {
 	return spec
 }
 
-// drawStanding returns a random recovery report for a replica of p. The reported logs differ
-// little, so that the metadata plane often needs its last tie-breaking rule to choose among them.
+// drawStanding returns a random report of the log that a replica of p holds. The metadata plane
+// compares such reports to choose the log from which a new incarnation continues. The random logs
+// differ little, so that the choice often needs the last tie-breaking rule.
 func (a *admin) drawStanding(p *meta.Partition, machines int) *meta.Standing {
 	oneIn := func(n int) bool { return a.rand.IntN(n) == 0 }
 	x := &meta.Standing{Machine: 1 + a.rand.IntN(machines), Suspect: oneIn(2), Sealed: p.Sealed != oneIn(8), Copied: oneIn(5), Baseless: oneIn(12)}

@@ -16,9 +16,10 @@ const (
 	electionPause = 20 * Millisecond // when no leader is known
 )
 
-// A client runs one operation at a time. It registers a session before its first mutation
-// of a partition, and retries under the same sequence number until it gets a reply or
-// gives up. After an unknown outcome it continues as a new process with new sessions.
+// A client runs one operation at a time. It registers a session before its first mutation of a
+// partition, and retries under the same sequence number until it gets a reply or gives up. After a
+// call with an unknown outcome, it takes a new process number in the history and registers new
+// sessions.
 type client struct {
 	id           int
 	process      int
@@ -386,8 +387,8 @@ func (c *Cluster) GiveUp(p int) {
 	}
 }
 
-// giveUp abandons a call. Its outcome is unknown, unless it is a read or every copy was
-// refused.
+// giveUp abandons a client's current call. The call is recorded as having no effect if it is a read
+// or if every attempt was refused, and otherwise as having an unknown outcome.
 func (c *Cluster) giveUp(cl *client) {
 	call := cl.current()
 	r := call.Request

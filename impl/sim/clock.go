@@ -8,8 +8,9 @@ type clock struct {
 	tick  int64 // simulated microseconds between two ticks
 }
 
-// setClock draws the clock of a machine at a boot. The wall clock therefore never goes
-// back while a process runs, but may do so across a restart or a change of leader.
+// setClock chooses a random clock offset and tick rate for a machine when it boots. Both stay fixed
+// until the next boot, so the wall clock never goes back while a process runs. It may go back across
+// a restart, or from one leader to the next.
 func (c *Cluster) setClock(m *machine) {
 	m.clock = clock{tick: Tick}
 	if c.o.ClockSkew == 0 && c.o.ClockDrift == 0 {

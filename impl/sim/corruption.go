@@ -35,8 +35,8 @@ func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	return spans
 }
 
-// A site is a byte to corrupt. rest is the number of bytes from there to the end of its
-// span.
+// A site is a byte of a file that a fault will corrupt. rest is the number of bytes from there to
+// the end of the durable byte range that contains it.
 type site struct {
 	file string
 	at   int64
@@ -44,8 +44,8 @@ type site struct {
 	of   corrupt.Kind
 }
 
-// drawSite chooses a random byte to corrupt within spans. It chooses the kind of data first, so
-// that small kinds are hit as often as large ones.
+// drawSite chooses a random byte to corrupt within spans. It first chooses the kind of data, so that
+// a kind with few bytes is hit as often as a kind with many.
 func drawSite(spans []corrupt.Span, r *rand.Rand) (site, bool) {
 	var kinds []corrupt.Kind
 	for _, k := range []corrupt.Kind{corrupt.Journal, corrupt.Messages, corrupt.Bookmarks, corrupt.Record} {
@@ -71,8 +71,8 @@ func drawSite(spans []corrupt.Span, r *rand.Rand) (site, bool) {
 	return site{s.File, at, s.To - at, kind}, true
 }
 
-// Rot flips a bit of a provably durable byte. It returns the location, or "" if the fault
-// is not allowed.
+// Rot flips a bit in the data of machine id's replica of partition h, in a byte that is known to be
+// durable. It returns the location, or "" if the fault is not allowed now.
 func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, h) {

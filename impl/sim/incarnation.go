@@ -63,7 +63,8 @@ func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 	}
 }
 
-// began handles the first NewIncarnation event of an incarnation.
+// began runs when the first replica of partition h reports a new incarnation. It counts the
+// acknowledged ops that were lost, and notifies the workload script.
 func (c *Cluster) began(h int, e *observe.Event) {
 	l := &c.lines[h]
 	c.Effects.Incarnations++
@@ -114,16 +115,17 @@ func (c *Cluster) cachedIncarnation(cl *client, p op.Partition) op.Incarnation {
 	return c.shards[p].incarnation
 }
 
-// setIncarnation binds a request to the client's incarnation, in runs that can have
-// several.
+// setIncarnation stamps request r with the incarnation that the client last saw, if the run's
+// partitions can restart as new incarnations.
 func (c *Cluster) setIncarnation(cl *client, r *op.Request) {
 	if c.mayIncarnate() && !c.volatile() {
 		r.Incarnation = c.cachedIncarnation(cl, r.Partition)
 	}
 }
 
-// learnIncarnation reports whether i is an incarnation of partition p itself, and not of a
-// recreated partition. If so, the client adopts i and drops its session.
+// learnIncarnation reports whether i is an incarnation of partition p, as opposed to one of a
+// partition that replaced p after its deletion. If so, the client switches to i and drops its
+// session.
 func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation) bool {
 	if l := &c.lines[p]; l.First == 0 || i < l.First || i > c.shards[p].incarnation {
 		return false
@@ -132,11 +134,13 @@ func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation)
 	return true
 }
 
-// Repeats is a Script that is notified of requests that are sent more than once. If an
-// incarnation loses one copy, another may take effect at a different position.
+// Repeats is a Script that is notified when a client sends a request more than once. Such a request
+// can take effect twice: if a new incarnation loses the first copy, a later copy may take effect at
+// a different position.
 type Repeats interface{ Again(call *Call) }
 
-// reopen restarts a replica that stopped on corruption, as a new member, if that is allowed.
+// reopen restarts a replica that stopped on corruption, so that it rejoins its Raft group as a new
+// member. It does nothing if the run's configuration does not allow that.
 func (c *Cluster) reopen(m *machine, h int, err error) {
 	if !host.RejoinsAfterCorruption(c.o.Design, c.o.Policy, c.o.Replicas) {
 		return

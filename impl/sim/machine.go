@@ -153,8 +153,8 @@ func (c *Cluster) boot(m *machine) {
 	c.followPlane(m)
 }
 
-// stopped handles an error of a replica: an armed crash, a disk error, expected
-// corruption, or an unexpected refusal to continue.
+// stopped handles the error on which a replica stopped. The cause is an injected crash, a disk
+// error, injected corruption, or an unexpected failure.
 func (c *Cluster) stopped(m *machine, p int, err error) {
 	if (errors.Is(err, vfs.ErrCrashed) || m.Disk.Crashed()) && m.aim != nil {
 		a := m.aim

@@ -307,8 +307,8 @@ func (c *Cluster) deliverMetaReply(id int, slot int32) {
 	}
 }
 
-// invokeSiblings starts a call for each other partition that a client's topic purge covers. The
-// history records each call as an operation of a separate process.
+// invokeSiblings runs when a client purges a whole topic. It starts an extra call for each of the
+// topic's other partitions, which the history records as an operation of a separate process.
 func (c *Cluster) invokeSiblings(cl *client) {
 	cl.siblings = []*Call{}
 	for _, p := range c.known() {
@@ -339,8 +339,8 @@ func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	c.script.Returned(c.now, call, Accepted, promise(r))
 }
 
-// promise returns the reply that a purge, which the metadata plane has accepted with result r, will
-// have when it takes effect.
+// promise returns the reply that a purge will have when it takes effect. r is the result with which
+// the metadata plane accepted the purge.
 func promise(r meta.Result) op.Reply {
 	return op.Reply{Position: op.Position{Incarnation: r.Incarnation, Generation: r.Generation}}
 }

@@ -84,8 +84,9 @@ func (c *Cluster) force(h, attempts int) {
 	})
 }
 
-// rebuild discards machine m's replica of partition h, so that it is rebuilt from the others. That
-// counts as corrupting the machine, so it happens only on a minority.
+// rebuild discards machine m's replica of partition h, so that it is rebuilt from the other
+// replicas, and reports whether it did. The simulator counts this as corruption of m, which it
+// allows only on a minority of the machines.
 func (c *Cluster) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
 	if c.o.Replicas == 1 || s.Replica == nil || !c.healthy() || !c.mayCorrupt(m, h) {

@@ -143,8 +143,8 @@ func (c *Cluster) loadTombstones(m *machine) error {
 	return nil
 }
 
-// incarnationOf returns the incarnation whose directory is dir, among those of shard h (one
-// partition from its creation to its deletion), if there is one.
+// incarnationOf returns the incarnation of shard h that is stored in the directory dir, or false if
+// there is none. A shard is one partition from its creation to its deletion.
 func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 	at := c.shards[h]
 	for first := max(1, min(c.lines[h].First, at.incarnation)); at.incarnation >= first; at.incarnation-- {
@@ -324,8 +324,8 @@ func (c *Cluster) crashed(m *machine, action observe.Action) {
 	}
 }
 
-// serve gives a request to the machine's replica of the partition, whatever its
-// incarnation. Without a replica, the reply is UnknownPartition or NotReady.
+// serve gives a client's request to machine m's replica of the partition, even if that replica runs
+// another incarnation. If m has no such replica, serve replies UnknownPartition or NotReady.
 func (c *Cluster) serve(m *machine, q requestPacket) {
 	if c.superseded(int(q.req.Partition)) {
 		return // the connection did not survive the power loss

@@ -167,9 +167,9 @@ func TestTombstonesOutliveEveryCrash(t *testing.T) {
 	}
 }
 
-// A tombstone file, which marks a directory as deleted, is matched to the right lifetime (shard) of
-// a recreated partition, even if it names an earlier incarnation. Otherwise a machine whose
-// metadata lags would reopen the deleted partition.
+// A machine marks a deleted partition with a tombstone file. It must match the tombstone to that
+// partition even if the file names one of the partition's earlier incarnations. Otherwise a machine
+// with outdated metadata would reopen the deleted partition.
 func TestTombstonesOfEveryIncarnation(t *testing.T) {
 	c := &Cluster{shards: []shard{{0, 4}, {1, 1}, {0, 2}}, lines: []lineage{{Lineage: host.Lineage{First: 3}}, {}, {Lineage: host.Lineage{First: 1}}}}
 	for dir, want := range map[string][3]op.Incarnation{

@@ -42,8 +42,8 @@ func (c *Cluster) Plane() *meta.State {
 // is rejoining may have forgotten committed decisions.
 func (s *metaSlot) trusted() bool { return s.plane != nil && !s.joining }
 
-// openedMeta runs after a metadata replica boots, and resends its machine's reports on all
-// partitions.
+// openedMeta runs after a metadata replica boots. It makes the machine report the recovery status of
+// all its partition replicas to the metadata plane again.
 func (c *Cluster) openedMeta(m *machine) {
 	s := &m.meta
 	for h := range m.members {
@@ -88,9 +88,9 @@ func (c *Cluster) mayLosePlane(m *machine) bool {
 	return c.o.Replicas > 1 && c.mayCorrupt(m, int(meta.OwnPartition))
 }
 
-// ReplacePlaneDisk powers a machine off and erases its system disk, which holds the metadata
-// replica and the markers of deleted partitions. The replica must detect that itself. It reports
-// whether the fault was allowed.
+// ReplacePlaneDisk powers a machine off and erases its system disk, which holds the metadata replica
+// and the markers of deleted partitions. The metadata replica is not told, and must detect the loss
+// itself. The result reports whether the fault was allowed.
 func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	m := &c.machines[id]
 	if !m.up || !c.mayLosePlane(m) {

@@ -55,8 +55,9 @@ const (
 	earlyChanges = 8
 )
 
-// mayProbe reports whether recovery from a power loss may be tested on a copy of m's disk. It may
-// not if the replica could rightly fail to recover, or if recovery would write to a message store.
+// mayProbe reports whether the simulator may test recovery from a power loss on a copy of m's disk.
+// It must not if even a correct replica could fail that test (on a corrupt disk, for example), or if
+// the recovery would write to the machine's message store.
 func (c *Cluster) mayProbe(m *machine) bool {
 	return c.listener != nil && !c.volatile() && !m.mayBeCorrupt() && m.foreign == nil && m.store == nil
 }
@@ -77,8 +78,9 @@ func (c *Cluster) watchCalls(m *machine) {
 	})
 }
 
-// probeCall tests recovery from the disk copy that watchCalls took during a step, if any. It runs
-// before the step's messages are sent, because they may acknowledge writes that the copy lacks.
+// probeCall tests recovery from the copy of the disk that watchCalls took in the middle of a step,
+// if any. It must run before the step's messages are sent. Those may acknowledge writes made after
+// the copy, and the test would then wrongly expect the copy to hold them.
 func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	image := c.prober.image
 	c.prober.image = nil
@@ -141,8 +143,9 @@ func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
 	report()
 }
 
-// recoverFrom opens a replica on the given disk. It is an error if the replica gives up its member ID
-// because it may have lost writes, unless mayForget is set and the only reason is the power loss.
+// recoverFrom opens a replica on the given disk. It returns an error if the replica concludes that
+// it may have lost acknowledged writes. If mayForget is set, that conclusion is allowed when its
+// only reason is the unclean shutdown.
 func (c *Cluster) recoverFrom(disk *crashfs.Disk, cfg replica.Config, mayForget bool) (Member, error) {
 	cfg.FS = disk.FS()
 	m, err := c.hosts.Open(cfg)
@@ -181,9 +184,10 @@ func (c *Cluster) workAlone(m Member) error {
 	return nil
 }
 
-// probeSeal tests a power loss on a copy of the disk, once, after a replica was stopped for a new
-// incarnation (sealed). The metadata plane relies on the replica's report, so the recovered replica
-// must still be sealed and hold the same log.
+// probeSeal runs after a replica was sealed: stopped for good because its incarnation is ending.
+// Once per seal, it simulates a power loss on a copy of the disk. The replica that recovers from the
+// copy must still be sealed and hold the same log, because the metadata plane uses the reported logs
+// to start the next incarnation.
 func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
 	live, ok := s.Replica.(*replica.Replica)
@@ -204,9 +208,9 @@ func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// probePlane runs after a metadata replica's step, and checks that what it sent is durable: a copy
-// of its disk that loses all unsynced writes must still hold it. It checks every vote, and a
-// decreasing share of acknowledgements and replies.
+// probePlane runs after a metadata replica's step. It checks that the state behind the step's
+// messages is durable, by dropping all unsynced writes from a copy of the disk and looking for that
+// state there. It checks every vote, but acknowledgements and replies less and less often.
 func (c *Cluster) probePlane(m *machine, out *meta.Output) {
 	if !c.o.PowerProbes || m.mayBeCorrupt() {
 		return

@@ -9,7 +9,8 @@ import (
 // of the history. Other clients find out from the replies to their requests.
 
 // renew makes a client start to delete and recreate a partition, unless the run has reached the
-// limit Options.Recreations. A topic is deleted by name, so only one client at a time recreates it.
+// limit Options.Recreations. Only one client at a time may recreate a whole topic: a deletion goes
+// by the topic's name, so a second client could delete the first one's new topic.
 func (c *Cluster) renew(cl *client) {
 	if c.renewals == c.o.Recreations || c.o.Topics && c.renewing() {
 		c.next(cl)
@@ -53,8 +54,9 @@ func (c *Cluster) renewed(cl *client, r meta.Result) {
 	c.next(cl)
 }
 
-// moved tells the workload script that the partition numbered from was recreated, and the number of
-// the successor that has the given incarnation, if there is one.
+// moved tells the workload script that the partition numbered "from" was deleted and recreated. It
+// passes on the number of the new partition, which is the one that has the given incarnation. It
+// does nothing if there is no such partition.
 func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	s, ok := c.script.(Mover)
 	if !ok || incarnation == 0 {
@@ -67,8 +69,9 @@ func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	}
 }
 
-// movedAway reports whether a reply says that the partition is deleted or in another
-// incarnation. A stale position in a request to the right incarnation does not count.
+// movedAway reports whether the reply to r says that the partition was deleted or now runs another
+// incarnation than r expected. It is false if r went to the right incarnation and merely carried an
+// offset from an earlier one.
 func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 	means := r.Incarnation
 	if means == 0 {
@@ -77,10 +80,10 @@ func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 	return reply.Code == op.UnknownPartition || reply.Code == op.StaleIncarnation && reply.Position.Incarnation != means
 }
 
-// abandon ends a call whose partition was deleted or is in another incarnation. The outcome is
-// unknown if another copy of the request, or a committed purge, may still take effect. Otherwise
-// the refusal is recorded as the reply if the partition only changed incarnation, and the call as
-// having no effect if the partition was recreated.
+// abandon ends a call that was refused because its partition was deleted or runs another
+// incarnation. If another copy of the request, or a committed purge, may still take effect, the
+// outcome is unknown. Otherwise, after a change of incarnation the history records the refusal as
+// the reply, and after a deletion it records that the call had no effect.
 func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.Effects.Stale++
 	o, answer := NoEffect, op.Reply{}

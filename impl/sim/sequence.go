@@ -21,11 +21,12 @@ type Sequences interface {
 	SequenceLost(at int64, from, to op.Partition, g op.Generation)
 }
 
-// volatile reports whether op numbers restart when all machines lose power.
+// volatile reports whether the run's design and durability policy lose the Raft log when all
+// machines lose power, so that op numbers restart.
 func (c *Cluster) volatile() bool { return host.Volatile(c.o.Design, c.o.Policy) }
 
-// powerOff cuts the power of a machine whose process is down, and reports whether it was
-// on.
+// powerOff cuts the power of a machine whose process has already crashed. It returns false, and does
+// nothing, if the process is running or the power is already off.
 func (c *Cluster) powerOff(m *machine) bool {
 	if m.up || m.Off {
 		return false

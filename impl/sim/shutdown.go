@@ -1,8 +1,9 @@
 package sim
 
-// shutDown stops a machine's replicas cleanly, as a server does on SIGTERM. With Options.CleanShutdowns
-// it does so before one in three planned crashes. A replica that waits for an fsync is not stopped. The
-// caller then takes the machine down, unless a fault during the shutdown already has.
+// shutDown runs before a planned crash of machine m. With Options.CleanShutdowns, one time in three
+// it stops the machine's replicas cleanly, as a server does on SIGTERM; it skips replicas that are
+// waiting for an fsync. The caller then crashes the machine, unless a fault during the shutdown has
+// already done so.
 func (c *Cluster) shutDown(m *machine) {
 	if !c.o.CleanShutdowns || c.powerRand.IntN(3) > 0 {
 		return

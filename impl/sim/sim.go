@@ -83,7 +83,7 @@ type Member interface {
 	Records(from op.Offset, max int) ([]op.Record, error)
 }
 
-// Options describe a cluster. A number beside a field is its default.
+// Options describe a cluster. A number in a field's comment is that field's default.
 type Options struct {
 	Seed       uint64
 	Replicas   int // 3

@@ -88,11 +88,12 @@ func (c *Cluster) MendDisk(id int) {
 // diskRestart is the typical duration of a reboot after a disk error.
 const diskRestart = 200 * Millisecond
 
-// restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The
-// reboot is a power loss, because the page cache may hold data that the disk does not.
+// restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The reboot is
+// simulated as a power loss, to discard cached data that never reached the disk.
 //
-// An I/O error while a corrupt replica takes a new member ID counts too, because a server would try
-// again. Runs without an auditor leave that replica down, so that their recorded digests do not change.
+// err can report both corruption and an I/O error, if a disk call failed while a corrupt replica was
+// rejoining its group. A server would try again, so the machine reboots then too, but only if
+// Options.Audit is set. Other runs leave the replica down, to keep their recorded digests valid.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false
@@ -142,8 +143,8 @@ func (m *machine) explains(p op.Partition, err error) bool {
 // mayBeCorrupt reports whether reads from the disk may differ from what was written.
 func (m *machine) mayBeCorrupt() bool { return m.rotten || m.doubts > 0 }
 
-// mayCorrupt reports whether a shard may be corrupted on a machine. Corruption is limited
-// to a minority of the machines (or the only one), and to one shard on each.
+// mayCorrupt reports whether a fault may corrupt machine m's replica of partition p. Corruption is
+// limited to a minority of the machines (or the only one), and to one partition on each.
 func (c *Cluster) mayCorrupt(m *machine, p int) bool {
 	others := 0
 	for i := range c.machines {

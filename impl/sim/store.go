@@ -14,9 +14,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Stores makes machines keep their messages in a store of their own instead of segment files.
-// A store is another computer: it survives the machine's crashes and the loss of its disk, and a
-// call that was sent before a crash can take effect after the restart.
+// Stores holds the options that make each machine keep its messages in its own simulated database (a
+// store) instead of segment files. The store acts as a separate computer: it survives the machine's
+// crashes and the loss of its disk, and a call that was sent before a crash can take effect after
+// the restart.
 type Stores struct {
 	// Every is 1 if each machine has a store, 2 if machines 1, 3 and 5 do, and 0 if none does.
 	Every int
@@ -55,9 +56,9 @@ func (c *Cluster) engineOf(m *machine) engine.Factory {
 	return nil
 }
 
-// runCall runs a replica's store call after a random delay, and delivers the result after another.
-// Faults are injected only into these calls, so that the blocking reads of checkers consume no
-// randomness.
+// runCall runs a replica's call to its message store after a random delay, and delivers the result
+// after a second delay. Only these calls get injected faults. Checkers read the store directly,
+// without faults, so that checking draws no random numbers and cannot change the run.
 func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	s, member := m.store, m.members[h].Replica
 	latency := int64(maxStoreLatency)
@@ -98,8 +99,8 @@ func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
 	return fault
 }
 
-// delayed schedules a store request to take effect after a random delay, and returns the fault that
-// defers it until then.
+// delayed returns the fault memstore.Delayed, which makes the store hold a request back. It also
+// schedules that request to take effect after a random time.
 func (c *Cluster) delayed(s *machineStore) memstore.Fault {
 	c.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
 	return memstore.Delayed

@@ -23,11 +23,13 @@ type strays struct {
 	sent uint64
 }
 
-// remembered is how many acknowledged mutations a client keeps for resending. It exceeds the
-// number of batches that a replica remembers.
+// remembered is how many acknowledged mutations a client keeps for resending. It exceeds the number
+// of a producer's batches that a replica remembers for deduplication, so that some resent batches
+// are too old to be recognized.
 const remembered = 12
 
-// sequenceGap returns how many sequence numbers a client skips.
+// sequenceGap returns how many sequence numbers a client skips on purpose before its next request:
+// usually 0, and sometimes 1 if the run sends stray requests (Options.Strays).
 func (c *Cluster) sequenceGap() op.Sequence {
 	if c.o.Strays == 0 {
 		return 0
@@ -96,8 +98,8 @@ func (c *Cluster) malformed(like *op.Request) op.Request {
 	return r
 }
 
-// misnumber alters r, a Kafka batch that was already appended, so that it can never be its
-// producer's next batch.
+// misnumber alters the numbering of r, a Kafka batch that was already appended, so that a replica
+// can never accept r as the next batch of its producer.
 func (c *Cluster) misnumber(r *op.Request) {
 	b, next := *r.Batch, max(1, sequenceAfter(r))
 	r.Batch, r.Payloads = &b, slices.Repeat([]op.Payload{c.strayPayload()}, len(r.Payloads))

@@ -28,9 +28,9 @@ type transferFaults struct {
 	late    []latePacket // at most one per kind of message and pair of replicas
 }
 
-// A latePacket is a duplicate of a snapshot transfer message, kept to be delivered late. Requests
-// and offers are delivered twice after each restart of the receiver. Offers and chunks are also
-// delivered just before those of another snapshot.
+// A latePacket is a duplicate of a snapshot transfer message, kept to be delivered late. A kept
+// request or offer is delivered twice after each restart of its receiver. A kept offer or chunk is
+// also delivered just before a message of the same kind that belongs to another snapshot.
 type latePacket struct {
 	packet
 	offer uint64 // the ID of its offer; 0 for a request
@@ -159,9 +159,10 @@ func (c *Cluster) deliverLate(p packet, d int64) {
 	c.schedule(d+1, event{kind: evMessage, slot: c.messages.put(p)})
 }
 
-// followTransfer crashes the receivers of some transfers just before an fsync, and restarts them
-// while the snapshot is still on offer. A power loss on a copy of the disk after the install shows
-// whether the resumed transfer made the earlier files durable.
+// followTransfer watches trace events to test the resumption of snapshot transfers. It crashes some
+// receivers just before they fsync a file, and restarts them while the snapshot is still on offer.
+// After each install it requests a power-loss test on a copy of the disk, which fails if the resumed
+// transfer left the files from before the crash unsynced.
 func (c *Cluster) followTransfer(e *observe.Event) {
 	s, m := &c.spoil, &c.machines[e.Replica]
 	switch {

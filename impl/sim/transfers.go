@@ -89,7 +89,8 @@ func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 	}
 }
 
-// purge counts purge number n once, if a transfer is in progress.
+// purge counts the purge with number n if it happens during a snapshot transfer. Every replica
+// reports the purge, but only the first report counts.
 func (m *Moves) purge(n op.Number, p *transfers) {
 	if n > p.purged && slices.Contains(p.on, true) {
 		m.Purged++

@@ -11,9 +11,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Unfinished describes background work that some replica has not completed, or returns "". No reply
-// depends on that work, and later requests often restart it, so call Unfinished only on a cluster
-// that has converged and receives no requests.
+// Unfinished describes background work, such as cleanup, that some replica has not completed, or
+// returns "". Replicas reply without waiting for that work, and new requests often add to it, so
+// call Unfinished only on a cluster that has converged and receives no requests.
 func (c *Cluster) Unfinished() string {
 	for id := 1; id <= c.o.Replicas; id++ {
 		dirs := slices.DeleteFunc(c.machines[id].list(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })
@@ -106,9 +106,9 @@ func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// checkReadable returns an error if a replica cannot read its messages between the steps of a
-// purge, for a reason other than an injected fault. Clients would rarely notice, because they
-// seldom poll at that moment and poll only the leader.
+// checkReadable returns an error if a replica cannot read its messages between the steps of a purge,
+// for a reason other than an injected fault. The simulator checks this directly because clients
+// would rarely notice: they seldom poll at that moment, and poll only the leader.
 func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
 	if !v.Purging || m.store != nil || m.mayBeCorrupt() {
 		return nil

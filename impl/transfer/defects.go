@@ -14,7 +14,8 @@ func (s *Sender) defectOmitSessions(m *Manifest) {
 // defectAcceptAnyOffer accepts a snapshot without comparing it with the local state.
 func (o *Own) defectAcceptAnyOffer() bool { return o.Defects.Has(defect.OlderOfferAccepted) }
 
-// defectAcceptOlderGeneration accepts a snapshot of a generation that is already purged here.
+// defectAcceptOlderGeneration makes a receiver accept a snapshot of a generation that it has already
+// purged.
 func (o *Own) defectAcceptOlderGeneration() bool {
 	return o.Defects.Has(defect.OlderGenerationInstalled)
 }

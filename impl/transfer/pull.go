@@ -107,10 +107,10 @@ func (p *Pull) Ask(again bool) *Request {
 	return &Request{Offer: p.id, Piece: piece, At: at, Chunks: p.o.Window}
 }
 
-// Take stores a chunk, and ignores one that is out of order. A chunk that is invalid or of another
-// offer gives a *Refusal; if it completes a segment file with a wrong checksum, that file is
-// requested again. Any other error is a disk error and ends the download: the caller must abandon
-// the directory or restart.
+// Take stores a chunk of the snapshot, and ignores one that is out of order. It returns a *Refusal
+// for a chunk that is invalid or belongs to another offer. If a chunk completes a segment file whose
+// checksum is wrong, the whole file is requested again. Any other error is a disk error and ends the
+// download: the caller must abandon the directory or restart.
 func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	if p.failed != nil {
 		return false, p.failed
@@ -171,8 +171,9 @@ func (p *Pull) Close() {
 	}
 }
 
-// Staged returns the manifest that was staged in a data directory. It returns nil if there is
-// none or it is unusable, because it is only a hint for resuming.
+// Staged returns the snapshot manifest that an earlier download saved in a data directory, or nil if
+// there is none. An unusable manifest also gives nil and no error, because it serves only to resume
+// that download.
 func Staged(fs vfs.FS, home string, id record.Identity) (*Manifest, error) {
 	b, answer, err := record.Read(fs, offerFile(home), id)
 	if answer != record.Value {

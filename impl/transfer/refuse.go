@@ -14,7 +14,9 @@ import (
 // Reason says why a snapshot transfer was refused. Reports count refusals by reason.
 type Reason string
 
-// The reasons for a refusal. Only a sender gives the first three, and either side the fourth.
+// The reasons for refusing a snapshot transfer. Suspect (the replica may have lost acknowledged
+// writes), Recovering and Behind come from the sender, TooLarge from either side, and the rest from
+// the receiver.
 const (
 	Suspect    Reason = "suspect"
 	Recovering Reason = "recovering"
@@ -125,8 +127,9 @@ func (o *Own) Fresh(m *Manifest) error {
 	return nil
 }
 
-// CheckOffer refuses an offer whose manifest is inconsistent or does not match its ID. The ID
-// catches changes in transit that no consistency check could.
+// CheckOffer refuses a snapshot offer whose manifest is inconsistent or does not match the offer's
+// ID. The ID is a hash of the manifest, so it also reveals corruption that leaves the manifest
+// consistent.
 func (m *Message) CheckOffer() error {
 	if err := m.Offer.Check(); err != nil {
 		return err
@@ -137,9 +140,9 @@ func (m *Message) CheckOffer() error {
 	return nil
 }
 
-// A manifest is sent as one message, so it is limited to MaxManifest bytes. Each piece (segment
-// file) counts as pieceBytes, each bookmark as bookmarkBytes, and the caller's data at its size.
-// One GiB in 16 KiB segments uses half of the limit.
+// A snapshot's manifest is sent as one message, so its estimated size is limited to MaxManifest
+// bytes. The estimate counts pieceBytes per segment file, bookmarkBytes per bookmark, and the size
+// of the caller's extra data. A partition of 1 GiB in 16 KiB segments uses half of the limit.
 const (
 	MaxManifest = 4 << 20
 

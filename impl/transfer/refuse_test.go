@@ -245,8 +245,9 @@ func TestPieceThatTurnsOutWrong(t *testing.T) {
 	})
 }
 
-// A chunk whose op number was raised, with a valid checksum, is accepted. The next chunk then fails
-// to follow it, so the segment file is downloaded again.
+// The receiver cannot tell that a chunk's op number was raised if its checksum is valid, and accepts
+// the chunk. The next, correct chunk then seems out of order, so the receiver must download the
+// segment file again.
 func TestChunkThatMakesTheRestWrong(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		_, s, p, c := pulling(t, l, 2)

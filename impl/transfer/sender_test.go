@@ -171,9 +171,9 @@ func purgeEndsTheOffer(t *testing.T, l layout) {
 	}
 }
 
-// In the reset-record design, a sender may have purged ops that it has not applied yet. Its
-// snapshot then includes the last purged op (the floor) and the state from before the purge, and
-// the receiver executes the remaining ops as the sender does.
+// In the reset-record design, a sender's purge may cover ops that the sender has not applied yet.
+// Its snapshot then includes the number of the last such op (the floor) and the state from before
+// the purge, so that the receiver executes those ops with the same results as the sender.
 func TestFloorAboveTheState(t *testing.T) {
 	l := layouts[1]
 	e := source(t, l, 0)

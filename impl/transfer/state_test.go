@@ -62,7 +62,7 @@ func on(fs vfs.FS, replica uint32, at string, defects defect.Set) engine.Options
 // history is a sequence of ops, numbered from 2. Each is an engine effect or a purge.
 type history []any
 
-// lives returns a history with two purges, bookmarks in each generation, and a start above 0.
+// lives returns a history with two purges, bookmarks in each generation, and a start offset above 0.
 func lives() history {
 	var h history
 	n := 0

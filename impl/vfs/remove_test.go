@@ -10,7 +10,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// Callers retry only I/O errors, so a failed listing must not look like another error.
+// If listing a directory fails, RemoveAll must return an error that counts as an I/O error, because
+// callers retry only those.
 func TestRemoveAllReportsAFailedListing(t *testing.T) {
 	rule := faultfs.New(faultfs.FailBefore)
 	rule.Op = "list"

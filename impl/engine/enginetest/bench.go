@@ -49,7 +49,7 @@ func newBench(t *testing.T, open Open) *bench {
 	return b
 }
 
-// options returns small file sizes, so that a few batches fill a segment.
+// options returns engine options with small file sizes, so that a few batches fill a segment.
 func (b *bench) options() engine.Options {
 	return engine.Options{
 		FS: b.disk.FS(), Dir: dir, Identity: b.id,

@@ -9,7 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Run runs all conformance tests against an engine.
+// Run runs the conformance tests against the engine that open opens. RunTransfer has those for
+// snapshots.
 func Run(t *testing.T, open Open) {
 	for _, c := range []struct {
 		name string

@@ -93,8 +93,8 @@ func purgeCrashes(b *bench) {
 	}
 }
 
-// crashes compares an engine that crashes again and again with one that never
-// does, over the same ops.
+// crashes applies the same ops to two engines, one of which crashes repeatedly, and checks that they
+// have the same state.
 func crashes(b *bench) {
 	quiet := newBench(b.T, b.open)
 	for i := range 60 {

@@ -52,7 +52,8 @@ type version struct {
 	at  op.Position
 }
 
-// mark is one bookmark: now is its value as of Applied, and disk holds the versions in its file.
+// mark is one bookmark. The field now is its value as of the last applied op, and the field disk
+// holds the versions that are stored in its file.
 type mark struct {
 	key   op.Key
 	now   version
@@ -177,7 +178,7 @@ func (m *marks) count(n op.Number) uint32 {
 	return out
 }
 
-// reclaim deletes one file that holds only a tombstone.
+// reclaim deletes the file of one bookmark that has been removed.
 func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 	for i, x := range m.list {
 		if v := x.disk[len(x.disk)-1]; v.set || v.op > applied || x.dirty {

@@ -13,11 +13,13 @@ import (
 
 // Startup.
 
-// defectIgnoreCorruptRecord treats a corrupt record as missing.
+// defectIgnoreCorruptRecord makes the engine treat a corrupt metadata file (package record) as if it
+// did not exist, instead of reporting the corruption.
 func (o *Options) defectIgnoreCorruptRecord() bool { return o.Defects.Has(defect.DamagedRecordAbsent) }
 
-// defectWrongFloor falsifies the floor, the last op that the latest purge covers. It either clears
-// the floor or takes that of a deleted partition of the same name.
+// defectWrongFloor falsifies the floor, which is the last op that the latest purge covers. Depending
+// on the defect, it sets the floor to 0 or raises it to the floor of a deleted partition of the same
+// name.
 func (e *Engine) defectWrongFloor() {
 	switch e.o.Defects {
 	case defect.FloorNotKept:
@@ -68,7 +70,8 @@ func (t *wipe) defectAdvanceEarly() {
 	}
 }
 
-// defectSkipDirSync does not make the unlinks of bookmarks durable.
+// defectSkipDirSync makes a purge skip the directory fsync after it unlinks the bookmark files, so a
+// power loss can bring them back.
 func (t *wipe) defectSkipDirSync() bool { return t.e.o.Defects.Has(defect.BookmarkNoDirSync) }
 
 func (t *wipe) defectIgnoreUnlinkError(err error) bool {

@@ -17,10 +17,10 @@ type export struct {
 	files  *segment.Reader
 }
 
-// Export implements engine.Engine. It fails while a purge is in progress. If some ops that the last
-// purge covers are not yet applied, the snapshot includes the state from before the purge, against
-// which those ops execute. It omits bookmarks of an older generation and those at or above the end
-// offset.
+// Export implements engine.Engine. It fails while a purge is in progress. A purge can cover ops that
+// are not applied yet; the snapshot then also includes the state from before the purge, which the
+// receiver needs to execute those ops. The snapshot omits the bookmarks of older generations and
+// those at or above the end offset.
 func (e *Engine) Export() (engine.Export, error) {
 	cp, f := &e.cp, &e.facts
 	pieces, known, err := e.segs.Pieces(cp.start, e.mark)

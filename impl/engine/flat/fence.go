@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// fence wraps a file system and marks the errors of failed fsyncs. After one, nothing is known to
-// be durable, so the caller must stop until the machine has rebooted.
+// fence wraps a file system so that a failed fsync returns vfs.ErrUnsure. After that error it is
+// unknown what is durable, so the caller must stop until the machine has rebooted.
 type fence struct{ vfs.FS }
 
 func (o *Options) fenced() *Options {

@@ -1,22 +1,22 @@
 // Package flat is the storage engine of the reset-record design. It keeps one directory of
-// segments and one file per bookmark, and a purge deletes them. Ops at or below the purge's
-// boundary, called the floor, are never applied again.
+// segments and one file per bookmark, and a purge deletes them. The last op that a purge covers
+// is called the floor; ops up to it are never applied again.
 //
-//	<dir>/checkpoint                facts as of an applied op
+//	<dir>/checkpoint                offsets and other state as of an applied op
 //	<dir>/segments/seg-<base>.log   messages (package segment)
 //	<dir>/bookmarks/consumer/<id>   a bookmark (bookmark.go)
 //	<dir>/bookmarks/group/<id>
-//	<dir>/purge.reset               generation whose messages are reset, its floor
+//	<dir>/purge.reset               generation and floor of the last purge of messages
 //	<dir>/purge.gen                 generation whose purge is complete
 //
 // A purge takes these durable steps, in this order:
 //
 //	ResetFrontier    the checkpoint says that the log is empty
-//	UnlinkSegments   one file a step
-//	SyncSegments     the folder
-//	ResetRecord      purge.reset := (G, floor): from here on the messages are reset
-//	UnlinkBookmarks  one file a step
-//	SyncBookmarks    one folder a step
+//	UnlinkSegments   one file per step
+//	SyncSegments     fsync the segment directory
+//	ResetRecord      purge.reset := (G, floor): commits the purge of the messages
+//	UnlinkBookmarks  one file per step
+//	SyncBookmarks    fsync one bookmark directory per step
 //	PurgeComplete    purge.gen := G
 //
 // Between ResetRecord and PurgeComplete the cleanup is pending: messages may be appended, but
@@ -207,8 +207,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// Apply implements engine.Engine. An op that the last purge covers (one at or below the floor)
-// changes only the saved state from before that purge.
+// Apply implements engine.Engine. If the last purge already covers op n, the op leaves the current
+// generation alone and changes only the saved copy of the state from before that purge.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
@@ -275,8 +275,8 @@ func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []en
 	return kept
 }
 
-// versionsNeeded returns the ops whose bookmark values a restart may need: those of the durable
-// checkpoint and of the one in progress.
+// versionsNeeded returns the last op of the durable checkpoint and that of the checkpoint in
+// progress. A restart may begin at either op, so a bookmark's file must keep its value as of both.
 func (e *Engine) versionsNeeded() [2]op.Number {
 	if e.task != nil {
 		return [2]op.Number{e.cp.applied, e.task.cp.applied}
@@ -312,8 +312,8 @@ func (e *Engine) Close() {
 	e.marks.close()
 }
 
-// resetAlready reports whether the messages were already reset for generation g, so that a
-// repeated purge must keep them.
+// resetAlready reports whether the purge that starts generation g has already removed the old
+// messages. If so, a retry of that purge must keep the messages that were appended since.
 func (e *Engine) resetAlready(g op.Generation) bool {
 	return e.facts.Generation == g && !e.defectResetAgain()
 }

@@ -78,7 +78,8 @@ func TestOrderOfSteps(t *testing.T) {
 	}, "\n"), strings.Join(did, "\n"))
 }
 
-// A bookmark file that survives a purge is loaded again, unless bookmarks are tagged.
+// If a bookmark file survives a purge, Open loads that bookmark again, unless bookmarks are tagged
+// with their generation.
 func TestLeftOverBookmark(t *testing.T) {
 	for _, tagged := range []bool{false, true} {
 		d := crashfs.New()
@@ -169,8 +170,8 @@ func TestCompletionAboveReset(t *testing.T) {
 	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 }
 
-// Proved lists the bytes that are known to be durable. Corruption of any of them is detected,
-// whichever unsynced writes a power loss drops. The list includes no bookmarks.
+// TestProved checks that the engine detects corruption of any byte that the function Proved lists as
+// durable, whichever unsynced writes a power loss drops. That list must include no bookmarks.
 func TestProved(t *testing.T) {
 	d, e := filled(t)
 	finish(t, e.Purge(9, 1, nil))

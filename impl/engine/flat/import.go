@@ -24,11 +24,11 @@ type imported struct {
 
 // Importer writes a snapshot into a data directory, in this order:
 //
-//	messages, each file synced   package segment
-//	bookmarks, one file a step   synced
-//	their directories
-//	checkpoint                   a record
-//	purge.reset, purge.gen       records, if there was a purge
+//	messages                     segment files, each fsynced
+//	bookmarks                    one file per step, each fsynced
+//	their directories            fsynced
+//	checkpoint                   written atomically
+//	purge.reset, purge.gen       written atomically, if there was a purge
 //
 // The sender's floor (the last op that its latest purge covers) replaces the receiver's, because
 // the snapshot was built from the sender's ops.

@@ -6,8 +6,9 @@ import (
 	"purgelab/impl/segment"
 )
 
-// Proved lists the byte ranges whose corruption Open or Check must detect: the records and the
-// checkpointed messages. It omits bookmarks, which have two copies.
+// Proved lists the byte ranges whose corruption Open or Check must detect: the checkpoint, the
+// purge's progress files and the checkpointed messages. It omits bookmarks, because each is stored
+// twice and survives the corruption of one copy.
 func Proved(o Options) ([]corrupt.Span, error) {
 	cp, err := readCheckpoint(&o)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The three records (package record), little endian.
+// checkpoint is the content of the checkpoint file. That file and the two that track a purge are
+// replaced atomically (package record). Their formats follow, little endian.
 //
 // checkpoint:
 //
@@ -19,21 +20,21 @@ import (
 //	+8   start      i64
 //	+16  end        i64
 //	+24  timestamp  i64   of the last message ever appended
-//	+32  marks      u32   bookmarks that are durable as of applied
-//	+36  previous   u32   generation before the floor
+//	+32  marks      u32   number of bookmarks that are durable as of applied
+//	+36  previous   u32   the generation before the last purge
 //	+40  its start  i64
 //	+48  its end    i64
 //	+56  resetting  u32   generation whose reset was begun; 0: none
-//	+60  old        u32   bookmarks of the generation before
-//	+64  floor      u64   of the generation before
+//	+60  old        u32   number of bookmarks of the previous generation
+//	+64  floor      u64   last op purged before the previous generation
 //	+72  old × { kind u32, id u32, op u64, offset i64 }
-//	     extra            the caller's
+//	     extra            the caller's data
 //
 // purge.reset:
 //
 //	+0   generation   u32
 //	+4   incarnation  u32   of the floor
-//	+8   floor        u64
+//	+8   floor        u64   last op that the purge covers
 //
 // purge.gen:
 //
@@ -64,8 +65,8 @@ func (o *Options) checkpointFile() string { return o.Dir + "/checkpoint" }
 func (o *Options) resetFile() string      { return o.Dir + "/purge.reset" }
 func (o *Options) genFile() string        { return o.Dir + "/purge.gen" }
 
-// read returns a record's value, or nil if it does not exist. A value shorter than size is an
-// error.
+// read returns the value stored in a metadata file (package record), or nil if the file does not
+// exist. A value shorter than size is an error.
 func (o *Options) read(file string, size int) ([]byte, error) {
 	b, a, err := record.Read(o.FS, file, o.Identity)
 	if a == record.Damaged && o.defectIgnoreCorruptRecord() {
@@ -194,7 +195,8 @@ func DropFloor(o Options) error {
 	return writeReset(&o, r)
 }
 
-// PurgedTo returns the generation in purge.reset, or 0 if that record does not exist.
+// PurgedTo returns the generation that the latest purge started, according to the file purge.reset,
+// or 0 if that file does not exist.
 func PurgedTo(o Options) (op.Generation, error) {
 	r, err := readReset(&o)
 	return r.generation, err

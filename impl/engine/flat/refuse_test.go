@@ -113,7 +113,8 @@ func TestFilesOfOthers(t *testing.T) {
 	require.Panics(t, func() { _ = e.Apply(9, engine.Effect{}) }, "an op left out")
 }
 
-// A checkpoint that fails names its op in the error, and the next checkpoint succeeds.
+// If a checkpoint fails, the error names the op at which it was taken, and the next checkpoint
+// succeeds.
 func TestCheckpointThatFails(t *testing.T) {
 	d, e := filled(t)
 	e.Close()

@@ -68,7 +68,7 @@ func (t *save) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names fsyncs one directory in which files were created, per call.
+// names fsyncs the next directory that has newly created files. Each call fsyncs at most one.
 func (t *save) names() (bool, error) {
 	e := t.e
 	if e.segs.NewNames() {
@@ -110,9 +110,9 @@ type wipe struct {
 	kind  op.ConsumerKind // whose folder is synced next
 }
 
-// Purge implements engine.Engine. Ops up to n, which is called the floor, have no effect in the new
-// generation g, even if they are not yet applied. Repeating the purge of a generation keeps the
-// floor of the first attempt.
+// Purge implements engine.Engine. It starts generation g and covers all ops up to n, the floor: they
+// have no effect in g, even if they are applied only later. If the purge for g is retried, the floor
+// of the first attempt stays.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()

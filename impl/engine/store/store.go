@@ -70,15 +70,16 @@ type Store interface {
 	Drop(ctx context.Context, log string, limit int) (done bool, err error)
 }
 
-// Volatile reports whether a store loses its contents when the process ends, which it says with
-// a method Volatile() bool. A replica then never compacts its journal, and replays all of it at
-// startup.
+// Volatile reports whether a store loses its contents when the process ends. A store declares that
+// with a method Volatile() bool. A replica with such a store never compacts its journal, and replays
+// all of it at startup to restore the messages.
 func Volatile(s Store) bool {
 	v, ok := s.(interface{ Volatile() bool })
 	return ok && v.Volatile()
 }
 
-// State holds the watermarks of a log. Every field fits a signed 64-bit column.
+// State holds a log's metadata, such as its start and end offsets. Every field fits a signed 64-bit
+// column.
 type State struct {
 	// Version counts the commits. It is 0 only for a log that does not exist.
 	Version int64

@@ -12,15 +12,17 @@ import (
 // failure the limit is divided by sweepShrink, in case the call was too large for the database.
 const sweepChunk, sweepShrink = 512, 8
 
-// Sweep drops one machine's logs of deleted partitions and of earlier incarnations. It calls
-// keep after it has listed the logs, so keep may test whether the replica's directory exists.
-// A later Sweep finishes one that failed.
+// Sweep drops one machine's logs of deleted partitions and of earlier incarnations: those for which
+// keep returns false. It lists the logs before it calls keep, and a replica creates its directory
+// before its logs, so keep can simply test whether that directory exists. If Sweep fails, a later
+// call finishes the work.
 func Sweep(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool) error {
 	return SweepWatched(ctx, s, cluster, machine, keep, nil)
 }
 
 // SweepWatched is like Sweep, but also calls left, if not nil, with an estimate of the bytes still
-// to be removed. Estimating costs store calls, so it begins only once a log needs a second Drop.
+// to be removed. An estimate costs extra store calls, so none is made until some log is too large
+// for one call of Drop, or that call fails.
 func SweepWatched(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool, left func(bytes int64)) error {
 	logs, err := s.Logs(ctx, fmt.Sprintf("c%x-r%d-", cluster, machine))
 	if err != nil {

@@ -169,8 +169,8 @@ func TestOnTheRealFileSystem(t *testing.T) {
 	require.Equal(t, []op.Generation{5}, gens)
 }
 
-// Proved lists the bytes that are known to be durable. Corruption of any of them is detected,
-// whichever unsynced writes a power loss drops. The list includes every kind of data.
+// TestProved checks that the engine detects corruption of any byte that the function Proved lists as
+// durable, whichever unsynced writes a power loss drops. That list must include every kind of data.
 func TestProved(t *testing.T) {
 	lost := func() *driver {
 		v := stopped(t)

@@ -170,8 +170,9 @@ func (t *Task) defectLocalBoundary() {
 // defectSkipMarkerDirSync skips the directory fsync after the purge marker is renamed into place.
 func (e *Engine) defectSkipMarkerDirSync() bool { return e.o.Defects.Has(defect.MarkerNoDirSync) }
 
-// defectStartOver recreates the new generation's directory after the write of the purge's
-// completion marker has failed, although that marker may already be on disk.
+// defectStartOver makes a purge that failed to write its completion marker go back a step and
+// recreate the new generation's directory. That is wrong, because the marker may have reached the
+// disk despite the error, and then refers to that directory.
 func (t *Task) defectStartOver() {
 	if t.e.o.Defects.Has(defect.CompletionStartedOver) {
 		t.next = (*Task).change

@@ -1,20 +1,20 @@
 // Package tagged is the storage engine that keeps each generation's messages and bookmarks in a
 // separate directory.
 //
-//	<dir>/marker                      which generation is the present one
-//	<dir>/store                       only with a store, which replaces the segments (Factory)
-//	<dir>/gen-<G>/checkpoint          facts as of an applied op
+//	<dir>/marker                      the progress of the last purge, and so the current generation
+//	<dir>/store                       only if a database replaces the segments (see Factory)
+//	<dir>/gen-<G>/checkpoint          offsets and other state as of an applied op
 //	<dir>/gen-<G>/seg-<base>.log      messages (package segment)
 //	<dir>/gen-<G>/bookmarks-<n>.log   bookmarks (package bookmark)
 //
 // It adds two invariants to those of package engine:
 //   - A checkpoint record is written only after everything that it covers is durable.
-//   - A purge shows the old generation until its last step, and the new, empty one afterwards.
-//     Ops at or below its boundary are never applied to the new generation.
+//   - Reads see the old generation until a purge's last step, and the new, empty one afterwards.
+//     Ops up to the purge's own op (its boundary) are never applied to the new generation.
 //
 // Open reads the marker, the checkpoint of the generation that it names, and then segments and
-// bookmarks. The caller replays the ops above Applied, finishes any Pending purge at its op, and
-// serves once it reaches Front.
+// bookmarks. The caller replays the ops above Facts.Applied, and finishes an interrupted purge
+// when replay reaches that purge's op. It serves once it has applied the highest op on disk.
 //
 // The checkpoint is a record (package record) of this value, little endian:
 //
@@ -105,8 +105,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.msgs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// MarkerMismatchError means that the marker of an unfinished purge names an op as that purge, but
-// the op that was committed with this number is something else.
+// MarkerMismatchError means that the marker file of an unfinished purge gives an op number for the
+// purge, but the committed op with that number is not that purge.
 type MarkerMismatchError struct {
 	Want engine.Marker
 	Got  op.Number

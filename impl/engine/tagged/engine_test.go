@@ -13,7 +13,7 @@ import (
 )
 
 // sample returns a short script with two purges, bookmarks that are set, rewound and deleted, and
-// deletions that pass whole segments.
+// deletions of records that cover whole segments.
 func sample() *script {
 	s := newScript()
 	s.append(3)
@@ -225,8 +225,8 @@ func TestRandomScripts(t *testing.T) {
 	})
 }
 
-// Files that the last durable checkpoint names are not reclaimed until the next checkpoint is
-// durable, even if they have been replaced.
+// Reclaim keeps every file that the last durable checkpoint refers to, even one that a newer file
+// has replaced, until the next checkpoint is durable.
 func TestReclaimBetweenTheStepsOfACheckpoint(t *testing.T) {
 	for stop := range 40 {
 		s := newScript()

@@ -81,7 +81,8 @@ func (e remote) Retain(all bool) { e.retained = all }
 
 func (e remote) Sweep() { e.msgs.log.Sweep() }
 
-// binding is the record <dir>/store, which ties a data directory to its logs in a store.
+// binding is the content of the file <dir>/store, which ties a data directory to its logs in a
+// message store (a database).
 type binding struct {
 	_         struct{} `cbor:",toarray"`
 	Kind      string
@@ -107,9 +108,10 @@ func (f Factory) writeBinding(o engine.Options, directory uint64) error {
 	return record.Write(o.FS, "engine.store", bindingFile(o.Dir), o.Identity, codec.Encode(&binding{Kind: f.Kind, Directory: directory}))
 }
 
-// bind checks that a data directory was created for this kind of storage, and returns the directory's
-// ID in the store. found says whether the checkpoint cp was read from disk. With a store, bind leaves a
-// checkpoint on disk whose InStore flag makes an engine with segment files refuse the directory.
+// bind checks that a data directory was created for this factory's kind of storage, and returns the
+// ID under which the store knows the directory. found says whether the checkpoint cp was read from
+// disk. For a new directory that uses a store, bind writes a checkpoint with the InStore flag, so
+// that an engine configured for segment files will refuse the directory.
 func (f Factory) bind(o engine.Options, cp *checkpoint, found bool) (directory uint64, err error) {
 	if f.Store == nil && !cp.InStore {
 		return 0, nil
@@ -148,8 +150,9 @@ func (f Factory) bind(o engine.Options, cp *checkpoint, found bool) (directory u
 	return directory, writeCheckpoint(o.FS, "engine.store.checkpoint", o.Dir, o.Identity, cp)
 }
 
-// startOver removes the engine's files if its logs were in a volatile store and are gone. The
-// replica then replays its journal from the first op. After a crash the removal is repeated.
+// startOver removes the engine's local files if its messages were in an in-memory (volatile) store
+// that has lost them. The replica then replays its journal from the first op. If a crash interrupts
+// the removal, the next startup repeats it.
 func (f Factory) startOver(o engine.Options) error {
 	if !f.Volatile() || o.Store.Inspect {
 		return nil

@@ -29,11 +29,11 @@ type imported struct {
 
 // Import writes snapshot p into the directory o.Dir, in this order:
 //
-//	messages, each file synced     package segment
-//	bookmarks                      one table, synced
-//	names of both                  the generation's directory
-//	checkpoint                     a record
-//	marker                         a record, if there was a purge: complete
+//	messages                       segment files, each fsynced
+//	bookmarks                      one file, fsynced
+//	directory entries              an fsync of the generation's directory
+//	checkpoint                     written atomically
+//	purge marker                   in the state "complete", if there was a purge
 //
 // The directory must not be opened before the last step.
 func Import(o engine.ImportOptions, p *engine.Point) engine.Import { return newImport(Factory{}, o, p) }

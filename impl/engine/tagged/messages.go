@@ -6,8 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// messageStore holds the messages of one generation. Exactly one of segs and log is set, and the
-// embedded interface is that one.
+// messageStore holds the messages of one generation, either in segment files (segs) or in a database
+// (log). Exactly one of the two fields is set, and the embedded interface refers to it.
 type messageStore struct {
 	messageLog
 	segs *segment.Log
@@ -33,7 +33,8 @@ type mark struct {
 	log  storelog.Mark
 }
 
-// openMessages opens the messages of a checkpoint. purged is true if a purge has just written it.
+// openMessages opens the messages that checkpoint cp covers. purged is true if a purge has just
+// written cp.
 func (e *Engine) openMessages(cp *checkpoint, purged bool) (messageStore, segment.Report, error) {
 	if e.factory.Store == nil {
 		segs, report, err := segment.Open(segmentOptions(e.o, cp))

@@ -99,8 +99,8 @@ func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, e
 	return defectDiscardCheckpoint(o, cp, m)
 }
 
-// openGeneration opens the messages and the bookmarks of a checkpoint. purged is true if a purge
-// has just written it.
+// openGeneration opens the messages and the bookmarks that checkpoint cp covers. purged is true if a
+// purge has just written cp.
 func (e *Engine) openGeneration(cp *checkpoint, purged bool) (messageStore, *bookmark.Log, segment.Report, bookmark.Report, error) {
 	msgs, sr, err := e.openMessages(cp, purged)
 	if err != nil {

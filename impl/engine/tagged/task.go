@@ -115,8 +115,9 @@ func (t *Task) record() (bool, observe.Action, error) {
 }
 
 // Purge begins the purge that op n requests, which starts generation g. Every earlier op must have
-// been applied. extra goes into the new generation's checkpoint and must not be modified. The
-// task's steps are PurgeBegin, PurgeSwitch and PurgeComplete; the last one applies op n.
+// been applied. extra is the caller's data for the new generation's checkpoint, and must not be
+// modified. The task's steps are PurgeBegin, PurgeSwitch and PurgeComplete; op n counts as applied
+// after the last.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	if n != f.Applied+1 && n != f.Applied {

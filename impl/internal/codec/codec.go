@@ -55,7 +55,8 @@ func Decode(b []byte, v any) error {
 	return decMode.Unmarshal(b, v)
 }
 
-// Version2 precedes a value that a reader of version 1 would misinterpret, and must refuse.
+// Version2 is the prefix that marks an encoded value as version 2. It makes a version 1 reader
+// refuse a value that it would otherwise misinterpret.
 const Version2 = versionTag + "\x02"
 
 // CutVersion2 removes the tag of version 2, and reports whether b had it.

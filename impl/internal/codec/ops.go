@@ -142,8 +142,8 @@ func AppendReply(b []byte, r *op.Reply) []byte {
 	return f.b
 }
 
-// Reader reads what the Append functions write. It does not diagnose other input: if
-// Done is false, the caller discards what it read and calls Decode.
+// Reader is a fast decoder for the output of the Append functions. It gives no error for other
+// input: if Done returns false, the caller discards the result and falls back to Decode.
 type Reader struct {
 	rest   []byte
 	failed bool

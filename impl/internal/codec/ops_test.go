@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// fill sets fields by reflection, so that a field added to op.Request is covered.
+// fill gives the fields of v random values by reflection, so that the tests also cover any field
+// that is later added to op.Request.
 func fill(r *rand.Rand, v reflect.Value) {
 	if v.Kind() != reflect.Struct && r.IntN(3) == 0 {
 		return

@@ -127,8 +127,9 @@ func (d *Disk) ProcessCrash() {
 	d.crashed = false
 }
 
-// before is called at the start of every mutating call, and consults the crash hook. If it succeeds,
-// the call must perform its change and then call the returned function after, and return its result.
+// before runs at the start of every mutating disk call, and asks the crash hook whether to crash
+// there. If it returns no error, the caller must make its change and then return the result of
+// calling after.
 func (d *Disk) before(boot uint64, c Call) (after func() error, err error) {
 	if d.crashed || boot != d.boot {
 		return nil, d.fail(c, vfs.ErrCrashed)
@@ -159,7 +160,8 @@ func ok() error { return nil }
 
 func (d *Disk) fail(c Call, err error) error { return &callError{c.Op, c.Path, c.Label, err} }
 
-// callError is formatted only on demand: most failures are probes for a missing file.
+// callError is the error of a failed disk call. It builds its message only when asked, because most
+// failures are checks for a missing file whose message nobody reads.
 type callError struct {
 	op, path string
 	label    vfs.Label

@@ -6,8 +6,8 @@ import (
 	"sort"
 )
 
-// naive is a slow but obviously correct model of Disk. Each file is its durable contents plus a
-// list of later changes. A read applies all of them, and a power loss some.
+// naive is a slow but obviously correct model of Disk. Each file is its durable contents plus a list
+// of later changes. A read sees all of those changes, and a power loss keeps only some.
 type naive struct {
 	nodes []*naiveNode // in order of creation; 0 is the root
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// PowerLoss stops the machine and randomly chooses which unsynced changes survive; see the
-// package comment. It visits files and directories in creation order. For each it draws a mode,
-// and then one decision per operation, in order. A write takes one decision per sector, and then
-// one for the length if it extended the file.
+// PowerLoss stops the machine and randomly chooses which unsynced changes survive; see the package
+// comment. The order of the random draws is fixed. It visits files and directories in creation
+// order, and for each draws a mode (see type draw) and then one decision per unsynced operation. A
+// write takes one decision per sector, and then one for the length if it extended the file.
 func (d *Disk) PowerLoss(r *rand.Rand) {
 	d.boot++
 	d.crashed = false
@@ -26,8 +26,8 @@ func (d *Disk) PowerLoss(r *rand.Rand) {
 	}
 }
 
-// draw decides which operations survive a power loss. It has five modes, because independent coin
-// flips would almost never keep all or none of a long list.
+// draw decides which unsynced operations survive a power loss. It uses one of five modes, because a
+// coin flip per operation alone would almost never keep all or none of a long list.
 type draw struct {
 	r     *rand.Rand
 	mode  int

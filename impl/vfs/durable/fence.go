@@ -6,8 +6,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Fence wraps fs so that a failed directory fsync returns vfs.ErrUnsure. After one, any name in
-// that directory may be lost although it is visible, and a later fsync does not repair that.
+// Fence wraps fs so that a failed directory fsync returns vfs.ErrUnsure. After such a failure, a
+// power loss may drop entries that the directory still lists, even if a later fsync succeeds.
 func Fence(fs vfs.FS) vfs.FS { return fence{fs} }
 
 type fence struct{ vfs.FS }

@@ -15,25 +15,25 @@
 //	        open, read or list; without it every call that the action fits
 //	label=  what the label of the call begins with; open, read and list have none
 //	path=   a pattern of path.Match; without a slash it is matched with the last
-//	        element alone. Of rename and link the target counts
-//	nth=    the first matching call that breaks; 1
-//	times=  how many in a row break; 1, and 0 means all from then on
+//	        element alone. For rename and link, the target is matched
+//	nth=    which matching call is the first to get the fault; default 1
+//	times=  how many calls in a row get it; default 1, and 0 means all from then on
 //
 // Actions, and what the caller sees:
 //
 //	fail-before  an error; the call had no effect
-//	fail-after   an error; the call had its effect all the same. Of a sync of a
-//	             file or a directory this is the failure that was none
+//	fail-after   an error; the call took effect anyway. A sync of a file or a
+//	             directory thus reports a failure although the data is durable
 //	no-space     vfs.ErrNoSpace from create, write, truncate, mkdir or link
-//	short-write  an error; the first bytes= bytes were written (half of them)
+//	short-write  an error; the first bytes= bytes were written (default: half)
 //	sync-forget  an error from sync, once; the unsynced data will never be stable,
 //	             though it can be read until the power fails, and later syncs
 //	             through any handle succeed
 //	sync-evict   the same, and the data is gone from reads at once
-//	names-forget the same of syncdir: names that were changed and not synced will
+//	names-forget the same for syncdir: names that were changed and not synced will
 //	             never be durable, though they can be seen until the power fails
 //	drop-write   success; nothing was written
-//	misdirect    success; the data was written by= bytes further on (512)
+//	misdirect    success; the data was written by= bytes further on (default 512)
 //	bit-flip     success; bit= of byte at= of what is written or read is wrong
 //	             (modulo its length). On the way to the disk for op=write, on
 //	             the way back, leaving the disk alone, for op=read

@@ -27,8 +27,8 @@ func (e *Error) Is(target error) bool {
 	return target == ErrInjected || target == vfs.ErrFailed || target == vfs.ErrNoSpace && e.Rule.Action == NoSpace
 }
 
-// Set holds fault rules and their call counts. It persists across the restarts of the file
-// systems that it wraps.
+// Set holds fault rules and counts the calls that each has matched. One Set can wrap a new file
+// system after each simulated restart, and the counts continue.
 type Set struct {
 	rules []counted
 	// Hit, if not nil, is called before each injected fault.

@@ -26,8 +26,9 @@ const (
 	confirmMillis  = 500
 )
 
-// writer tracks the log's writes to the store. It runs one at a time: a commit, or a fence that
-// locks out earlier writers. Changes that arrive meanwhile form the next commit.
+// writer tracks the log's writes to the store, of which only one runs at a time. A write either
+// commits changes or locks out (fences) earlier writers. Changes that arrive during a write are
+// collected for the next commit.
 type writer struct {
 	running bool
 	commit  *commit // begun and not known to have taken effect; it is repeated unchanged
@@ -77,9 +78,9 @@ func (l *Log) keepingUp() bool {
 		len(l.buffer) <= backlogChanges && l.bytes <= backlogBytes
 }
 
-// lingers reports whether to delay a commit that no caller waits for. Such commits are limited to
-// one per tick, because each costs a database transaction, which competes with the journal if the
-// two share a machine.
+// lingers reports whether the next commit to the store should be delayed. Commits that no caller
+// waits for are limited to one per tick, because each is a database transaction, which slows the
+// journal's writes if the database runs on the same machine.
 func (l *Log) lingers() bool {
 	return l.o.Calls.Linger && l.now == l.writer.startedAt && len(l.buffer) < backlogChanges/2 && l.bytes < backlogBytes/2
 }
@@ -129,7 +130,7 @@ func (l *Log) fence(ctx context.Context) (store.State, error) {
 	}
 }
 
-// state returns the stored state.
+// state loads this log's state from the store.
 func (l *Log) state(ctx context.Context) (store.State, error) {
 	state, err := l.o.Store.Load(ctx, l.name)
 	if errors.Is(err, store.ErrConflict) {
@@ -177,10 +178,10 @@ func (l *Log) nextCommit() *commit {
 	return c
 }
 
-// commit makes one attempt to write c to the store. After an unknown outcome the same commit is
-// attempted again, and the store's version check lets at most one attempt take effect. A version
-// conflict therefore means that an earlier attempt succeeded, that another writer took over, or
-// that the store has lost commits.
+// commit makes one attempt to write c to the store. If the outcome is unknown, the same commit is
+// attempted again later; the store's version check lets at most one attempt take effect. A version
+// conflict has three possible causes: an earlier attempt succeeded, another writer took over, or the
+// store has lost commits.
 func (l *Log) commit(ctx context.Context, c *commit) error {
 	conflict := l.o.Store.Commit(ctx, l.name, c.next, c.batches)
 	if !errors.Is(conflict, store.ErrConflict) {

@@ -22,8 +22,8 @@ func (l *Log) defectReverseRange(after, upTo op.Offset) (op.Offset, op.Offset) {
 	return after, upTo
 }
 
-// BatchAt returns the first and the end offset of the batch that holds offset o, and blocks on the
-// store. Only injected bugs use it, to derive a watermark from the stored records.
+// BatchAt returns the first and the end offset of the batch that holds offset o. It waits for the
+// store. Only injected bugs use it, to derive the log's start offset from the stored batches.
 func (l *Log) BatchAt(o op.Offset) (base, end op.Offset, ok bool) {
 	d := &l.defects
 	holds := func() bool { return d.base <= o && o < d.end }

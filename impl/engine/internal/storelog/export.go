@@ -15,10 +15,10 @@ import (
 // sizes and checksums that the snapshot needs.
 const measureTicks = 500
 
-// table divides the log into pieces: the ranges of batches in which a snapshot is sent. A
-// snapshot's manifest needs the size and checksum of each piece, and appends keep them up to date
-// in memory. For batches from before Open, and for a piece that a deletion has shortened, they are
-// measured by reading the store when a snapshot is wanted.
+// table divides the log into pieces, which are the ranges of batches in which a snapshot is sent. A
+// snapshot's manifest needs the size and checksum of each piece, and appends update both in memory.
+// They are unknown for batches written before Open and for a piece that a deletion has shortened;
+// those are read back from the store when a snapshot is requested.
 type table struct {
 	// pieces are contiguous from the start to the end. Size is 0 if a piece is not measured.
 	pieces      []segment.Piece
@@ -61,8 +61,9 @@ func (t *table) unmeasured() int {
 	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
 }
 
-// measured records p, whose size and checksum are now known, as the first part of the snapshot
-// piece "of". It returns false if a deletion has shortened that piece meanwhile.
+// measured updates the table after the first batches of the snapshot piece "of" were read from the
+// store. p describes those batches, with their size and checksum, and becomes a piece of its own.
+// measured returns false if a deletion has shortened "of" meanwhile.
 func (t *table) measured(of, p segment.Piece) bool {
 	i := slices.Index(t.pieces, of)
 	switch {

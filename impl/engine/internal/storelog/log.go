@@ -168,9 +168,9 @@ func (l *Log) Applied(n op.Number, start op.Offset) error {
 	return nil
 }
 
-// End commits to the store that op n, a purge, ends this log, and returns engine.ErrPending until
-// that is done. A writer that another has locked out therefore cannot purge, which would drop the
-// new writer's log.
+// End commits op n, a purge, to the store as the last op of this log, and returns engine.ErrPending
+// until that is done. The commit fails if another writer has taken over the log. That keeps a stale
+// writer from completing the purge and then dropping the log that the new writer uses.
 func (l *Log) End(n op.Number) error {
 	if !l.fenced() {
 		return engine.ErrPending
@@ -206,8 +206,9 @@ func (l *Log) background(do func(context.Context) error, then func(error) error)
 
 func (l *Log) wait(do func(context.Context) error) error { return l.classify(l.o.Calls.Wait(do)) }
 
-// classify makes every error engine.ErrUnavailable unless it is fatal. It does not wrap the
-// store's error, which might otherwise pass for a failure of the local disk.
+// classify converts a store's error to engine.ErrUnavailable, unless it is fatal (corruption, a
+// takeover by another writer, or an unknown format). The result keeps only the text of the store's
+// error, so that errors.Is cannot mistake it for a failure of the local disk.
 func (l *Log) classify(err error) error {
 	if err == nil || fatal(err) {
 		return err

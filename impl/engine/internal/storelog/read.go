@@ -21,12 +21,12 @@ const (
 	resultTicks = 50
 )
 
-// lookups are the reads that were started for callers. A caller gets engine.ErrPending and asks
-// again. Callers with the same query share one call.
+// lookups tracks the store reads that run in the background. A caller gets engine.ErrPending and
+// asks again later. Callers with the same query share one read.
 //
-// A failed read is reported only when a caller asks for its result. A read may find a gap because
-// deleted batches were removed meanwhile, but then the start offset has moved and no caller repeats
-// that query.
+// A failed read is reported only if a caller asks for its result. That hides a harmless failure: a
+// read can find batches missing because they were deleted while it ran. The start offset has then
+// moved past them, so no caller repeats that query.
 type lookups struct {
 	all     []*lookup
 	running int
@@ -78,9 +78,9 @@ func (l *Log) lookUp(q query, do func(context.Context, *lookup) error) (*lookup,
 	return nil, engine.ErrPending
 }
 
-// ReadBytes returns at most max records from an offset up to limit, and ends with the record
-// that brings their size to maxBytes, unless that is 0. It reads only what the store has
-// committed.
+// ReadBytes returns at most max records with offsets in [from, limit). Unless maxBytes is 0, it
+// stops after the record that brings their total size to maxBytes or more. It reads only what the
+// store has committed.
 func (l *Log) ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, error) {
 	count := int(min(op.Offset(max), limit-from))
 	switch {
@@ -152,8 +152,9 @@ func (l *Log) FirstAt(ts op.Timestamp, start, limit op.Offset) (op.Offset, op.Ti
 	return max(x.batch.Base(), start), x.batch.Timestamp(), true, nil
 }
 
-// find returns the first batch from an offset on whose timestamp is at least ts, which must
-// exist. It reads the preceding record too, because a lost batch would otherwise go unnoticed.
+// find returns the first batch, at or after offset from, whose timestamp is at least ts. Such a
+// batch must exist. find also checks that the preceding record is present and older than ts, because
+// a store that had lost the right batch would silently return a later one.
 func (l *Log) find(ctx context.Context, from op.Offset, ts op.Timestamp) (segment.Batch, error) {
 	row, found, err := l.o.Store.Find(ctx, l.name, from, ts)
 	if err != nil {
@@ -197,7 +198,7 @@ func (l *Log) Check() (more bool, err error) {
 	return false, err
 }
 
-// fill adds the stored records below an offset to a page, until it is full.
+// fill adds the stored records below the offset "to" to page, until the page is full.
 func (l *Log) fill(ctx context.Context, page *segment.Page, to op.Offset) error {
 	return l.scan(ctx, page.From, to, func(b *segment.Batch) bool {
 		page.Add(b)
@@ -205,8 +206,8 @@ func (l *Log) fill(ctx context.Context, page *segment.Page, to op.Offset) error 
 	})
 }
 
-// scan passes the batches that hold a range to visit, until that returns false. It verifies
-// that they are intact and contiguous.
+// scan calls visit for each stored batch that holds offsets in [from, to), until visit returns
+// false. It verifies that the batches are intact and contiguous.
 func (l *Log) scan(ctx context.Context, from, to op.Offset, visit func(*segment.Batch) bool) error {
 	for next := from; next < to; {
 		rows, err := l.o.Store.Read(ctx, l.name, next, to, readBytes)

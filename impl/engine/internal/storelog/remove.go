@@ -45,8 +45,9 @@ type cleaner struct {
 	status     engine.Removal
 }
 
-// Reclaim schedules the removal of the batches below start, which a durable checkpoint must
-// cover. It returns false, because nothing is removed yet.
+// Reclaim schedules the removal of the batches below the offset start, which a durable checkpoint
+// must already record. It always returns false ("nothing removed"), because the removal happens
+// later in the background.
 func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	l.cleaner.deleted = max(l.cleaner.deleted, start)
 	return false, nil
@@ -152,11 +153,13 @@ func (l *Log) dropChunk() {
 	})
 }
 
-// list finds the logs of earlier generations and of data directories that are not in use.
+// list finds the obsolete logs in the store: those of earlier generations, and those of data
+// directories that are no longer in use.
 //
-// It decides after the listing. A data directory records its ID before its log is created, and
-// IDs are never used again, so a log that is listed and not needed will never be needed. It also
-// loads its own state, because a writer that was fenced must not drop its successor's logs.
+// It lists the logs first and reads the IDs of the directories in use afterwards. A directory
+// records its ID before it creates a log, and IDs are never reused, so a listed log with an unknown
+// ID is obsolete for good. list also checks that no other writer has taken over this log, because a
+// stale writer must not drop its successor's logs.
 func (l *Log) list() {
 	c, own := &l.cleaner, l.stored
 	c.sweepAt = l.now + failurePause

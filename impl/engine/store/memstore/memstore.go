@@ -164,7 +164,8 @@ func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	})
 }
 
-// get returns a log, or an empty one that is not stored.
+// get returns the contents of the named log. For an unknown name it returns empty contents, without
+// adding them to the store.
 func (s *Store) get(log string) *contents {
 	if c := s.logs[log]; c != nil {
 		return c
@@ -172,7 +173,7 @@ func (s *Store) get(log string) *contents {
 	return &contents{}
 }
 
-// call runs effect under the fault that Inject chooses.
+// call runs effect, the body of a store method, and injects the fault that s.Inject chooses, if any.
 func call[T any](ctx context.Context, s *Store, method, log string, effect func() (T, error)) (none T, err error) {
 	if err := ctx.Err(); err != nil {
 		return none, fmt.Errorf("%w: %w", store.ErrNoEffect, err)

@@ -1,5 +1,5 @@
-// Package storetest holds the tests that every implementation of store.Store must pass.
-// They make one call at a time, so an implementation tests its concurrency itself.
+// Package storetest holds the tests that every implementation of store.Store must pass. They make
+// only one call at a time, so each implementation needs its own tests for concurrent calls.
 package storetest
 
 import (
@@ -147,8 +147,8 @@ func missing(l *log) {
 	l.checkState()
 }
 
-// conflict checks that the commits of a fenced writer leave no trace, before or after its
-// successor has written the same offsets.
+// conflict checks that once a new writer has taken over a log, the old writer's commits change
+// nothing, both before and after the new writer has written the same offsets.
 func conflict(l *log) {
 	ctx := l.t.Context()
 	l.create(0)
