@@ -2,8 +2,9 @@ package traces
 
 import "fmt"
 
-// advance describes how traces of the advance design are validated. A replica is checked against
-// Advance.tla. The group only has to agree on one log, so TraceAdvanceGroup reuses TraceOrderedGroup.
+// advance describes how traces of the advance design are validated. A single replica is checked
+// against Advance.tla. The replica group only has to agree on one log, as in the ordered design, so
+// the module TraceAdvanceGroup reuses TraceOrderedGroup.
 var advance = design{
 	name:  "advance",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},

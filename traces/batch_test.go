@@ -80,7 +80,8 @@ func FindTLC(t testing.TB) tlc.Tool {
 	return tool
 }
 
-// validate validates traces, and checks that progress grows until it covers all steps.
+// validate validates the traces, and checks that the reported progress grows until it covers all
+// their steps.
 func validate(t testing.TB, list ...*Trace) []Report {
 	t.Helper()
 	progress, total := []int{0}, 0

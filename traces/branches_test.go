@@ -18,8 +18,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// In an accepted trace, no state has two successors. The trace modules use their position in the trace
-// as TLC's VIEW, which would hide a second successor, so this test lets TLC compare whole states.
+// While TLC validates an accepted trace, no state has two successors. Normally TLC identifies a state
+// only by its position in the trace (the VIEW), so two different successors would look like one. This
+// test removes the VIEW, so that TLC compares whole states.
 func TestAcceptedTracesAreDeterministic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: counts the successors of every state of every accepted sample")

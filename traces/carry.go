@@ -15,11 +15,12 @@ import (
 // next part. They are written as TLA+, except for long sequences such as the log. Those are
 // encoded as strings like the steps, and TraceItem decodes them.
 
-// fewItems is the length of the longest sequence that is written as plain TLA+.
+// fewItems is the length of the longest sequence that is written to a generated module as plain TLA+.
+// Longer sequences are encoded as numbers.
 const fewItems = 8
 
-// An itemShape is the type of an item of a long sequence: a record of atoms, or a single atom,
-// which has one field with an empty name.
+// An itemShape is the type of an item in a long sequence of a TLC state. An item is either a record
+// of atoms (numbers or words) or a single atom, which counts as a record with one unnamed field.
 type itemShape struct {
 	fields  []string
 	numbers []bool // for each field, whether it is a number or a word
@@ -90,8 +91,8 @@ func (w *stateWriter) value(v tlc.Value) {
 
 var reNumber = regexp.MustCompile(`^(-1|[0-9]+)$`)
 
-// items encodes a long sequence. Each item is its shape followed by its fields. It returns false if
-// the sequence is short or has nested values.
+// items encodes a long sequence as numbers: for each item, the number of its itemShape and then its
+// fields. It returns false if the sequence is short or has nested values.
 func (e *encoder) items(v tlc.Value) ([][]int, bool) {
 	if len(v.Items) <= fewItems {
 		return nil, false

@@ -66,8 +66,9 @@ var untraced = map[string]string{
 	"TransferGroup!DropOffer":        "an unused offer produces no event",
 }
 
-// renamedActions maps a group module and an event to the module's action, where that has another
-// name because it combines several steps.
+// renamedActions gives, for a replica group's TLA+ module and a trace event, the module's action for
+// that event. It lists only the actions that combine several steps and therefore have another name
+// than the event.
 var renamedActions = map[string]map[observe.Action]string{
 	"ResetRecordGroup": {Materialize: "Apply", Filtered: "Apply", ResetRecord: "PurgeLocally"},
 }
@@ -161,8 +162,8 @@ func (c *cover) trace(t *Trace) {
 // transferActions are the actions that the specification's transfer modules define.
 var transferActions = []observe.Action{Compact, OfferTransfer, RefuseTransfer, StageManifest, StageState, CommitInstall, DropTransfer, CommitElsewhere}
 
-// action returns the specification's action for a step, as Module!Action. It returns false if only
-// the trace module has the step.
+// action returns the specification's action for a step, as Module!Action. It returns false if the
+// step exists only for trace validation and has no action in the specification.
 func (s *step) action(j *traceModule) (string, bool) {
 	switch {
 	case s.ended, s.Action == NewIncarnation && !s.inferred:

@@ -47,7 +47,8 @@ func TestActionsThatNoTraceShows(t *testing.T) {
 	require.Empty(t, left)
 }
 
-// Cover counts each occurrence once and names its trace. An action that does not occur is missed.
+// Cover counts each occurrence of an action once, and names a trace that contains the action. An
+// action that occurs in no trace is reported as missed.
 func TestCover(t *testing.T) {
 	actions, err := models.Actions("../spec")
 	require.NoError(t, err)

@@ -45,8 +45,8 @@ const (
 	replicated = "replicated"
 )
 
-// A constant is a Boolean of the generated module TraceData. It is TRUE for the traces of the named
-// variant of a design.
+// A constant is a Boolean TLA+ constant in TraceData, the module that is generated from traces. It is
+// TRUE if the traces were recorded with the named variant of a design.
 type constant struct{ name, variant string }
 
 // designs lists the designs that have trace modules.
@@ -101,7 +101,7 @@ func designNames() []string {
 	return names
 }
 
-// jobs returns a validation job for each piece (independently validated part) of a trace.
+// jobs splits a trace into the pieces that TLC validates independently, and returns a job for each.
 func (d *design) jobs(t *Trace) []*job {
 	var out []*job
 	logs := map[op.Partition]*partitionLog{}

@@ -1,6 +1,6 @@
-// Package traces records what replicas did and asks TLC whether the specification allows
-// it. docs/traces.md describes the file format; each design's rules are the same schema as
-// data, and the reader refuses anything outside it.
+// Package traces records what replicas did and asks TLC whether the specification allows it.
+// docs/traces.md describes the file format; each design lists the same schema as Rule values, and
+// Read refuses any event that does not fit them.
 //
 // A trace is validated on two levels, like the specification:
 //
@@ -9,14 +9,17 @@
 //	group  all replicas of a partition against the group module: one agreed log, a
 //	       purge as one step, and the replies to clients
 //
-// Split cuts a trace into these pieces, and the builder in steps.go turns the events of each
-// into steps. module.go writes them as the constant module TraceData, with the steps encoded as
-// digits in strings, because TLC parses a record more slowly than it validates one. The modules
-// in tla/ move a cursor over the steps. Validate batches many pieces per TLC process, and runs
-// the rejected ones again to find the state in which they stop. The *reason.go files put that
-// state into words; they never decide.
+// Split cuts a trace into pieces, each with the events of one replica or one group, and the builder
+// in steps.go turns the events of each into steps. module.go writes them as the constant module
+// TraceData, with the steps encoded as digits in strings, because TLC parses a record more slowly
+// than it validates one. The modules in tla/ (the trace modules) check those steps one by one
+// against the specification. Validate batches many pieces per TLC process, and runs the rejected
+// ones again to find the state in which they stop. The *reason.go files put that state into words;
+// they never affect the verdict.
 //
 // # Fields and variables
+//
+// Each event field on the left corresponds to the part of the specification's state on the right:
 //
 //	applied, start, end, gen  mem.* locally, rep[r].* in the group
 //	op of a purge step        disk.marker.p (ordered), work.floor (reset-record)
@@ -34,8 +37,9 @@
 //
 //   - A durable step, op or snapshot install that a crash kept from being reported is
 //     inferred from the next Boot and placed before the crash.
-//   - A power loss keeps everything up to the next Boot's front. Unsynced entries below it
-//     may be lost, but replay rewrites them, so they count as present.
+//   - A power loss keeps everything up to the highest op that the next Boot finds on the disk
+//     (its front). Earlier unsynced entries may be lost, but they count as present, because
+//     the replica writes them again when it replays its journal.
 //   - One event may stand for several steps: a journal write for its ops, an unlink for
 //     each file, the removal of a segment for its batches, StageState for all chunks and
 //     their fsyncs.
@@ -49,18 +53,20 @@
 //
 // # Rules of the group level
 //
-// Membership belongs to AgreedLog, so traces are held only to what a purge needs: a replica
-// that lost power under a replicated policy returns by Rejoin or in a new incarnation,
-// unless a Shutdown came first; a new member leads only after the changes that make it a voter;
-// a change leaves the same number of voters everywhere; and no replica of an ended incarnation
-// leads, commits or answers. TraceTold.tla adds the rules for terms, leaders and replies.
+// AgreedLog.tla specifies membership, but traces are checked only against the membership rules that
+// a purge needs: a replica that lost power under a replicated policy returns by Rejoin or in a new
+// incarnation, unless a Shutdown came first; a new member leads only after the changes that make it
+// a voter; a change leaves the same number of voters everywhere; and no replica of an ended
+// incarnation leads, commits or answers. TraceTold.tla adds the rules for terms, leaders and
+// replies.
 //
-// A staged snapshot may be any replica's offer for that op, because all such offers are
-// equal. The sender has applied exactly what it knows to be committed. Compaction is not
-// tracked in the group.
+// A snapshot that a replica receives may match any replica's offer, because all snapshots that end
+// at the same op are equal. The sender has applied exactly what it knows to be committed.
+// Compaction is not tracked in the group.
 //
-// Under reset-record, a snapshot also depends on the sender's generation and floor: it must
-// be the result of the ops above that floor, as reported in that generation. The journal is
-// overwritten only after a leader change. The group omits replay after a boot, and treats
-// purge intents as committed from the start, because traces omit the metadata plane.
+// Under reset-record, a snapshot also depends on the sender's generation and floor (the last op
+// that its purge removed): the snapshot must be the result of the ops above that floor, as reported
+// in that generation. The journal is overwritten only after a leader change. The group omits replay
+// after a boot, and treats purge intents as committed from the start, because traces omit the
+// metadata plane.
 package traces

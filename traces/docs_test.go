@@ -74,8 +74,8 @@ func (d *design) table() string {
 	return strings.ReplaceAll(strings.Join(rows, "\n"), "| `` |", "| |")
 }
 
-// Every rule for trace events names an action of the specification, and the trace modules for one
-// replica and for the group each handle every event that they must validate.
+// Every rule for trace events names an action of the specification. Also, each TLA+ module that
+// validates traces, of one replica or of a group, handles every event that the rules assign to it.
 func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 	for _, d := range designs {
 		for _, r := range d.rules {

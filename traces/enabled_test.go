@@ -21,9 +21,9 @@ import (
 // action of the specification.
 var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true}
 
-// In every state of an accepted trace, the list of enabled actions contains the action that was
-// taken. Each action is also missing from the list in some state, so the list is not trivially
-// complete.
+// In every state of an accepted trace, the actions that TLC lists as enabled include the one that the
+// trace takes next. To rule out a list that always names every action, the test also requires each
+// action to be absent from the list in some state.
 func TestEnabledActions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: prints the enabled actions in every state of every accepted sample")

@@ -38,8 +38,8 @@ type encoder struct {
 	largest    int // the largest number
 }
 
-// A shape is a TLA+ record type that trace steps are encoded as. count is the number of steps of
-// that type.
+// A shape is a TLA+ record type in which trace steps are encoded. Its field "count" is the number
+// of steps that have that type.
 type shape struct {
 	shapeKey
 	fields []string
@@ -109,8 +109,8 @@ func (s *step) recordName() string {
 	return string(s.Action)
 }
 
-// fields returns the fields of the step's record: those that the module reads, without an empty
-// key.
+// fields returns the field names of the TLA+ record that encodes the step. These are the fields
+// that the validating module reads, except that the field "key" is omitted if it is empty.
 func (s *step) fields() []string {
 	return slices.DeleteFunc(slices.Clone(s.reads), func(f string) bool { return f == "key" && s.Key == "" })
 }
@@ -130,7 +130,8 @@ func (e *encoder) word(text string) int {
 	return e.number(n)
 }
 
-// perText is the number of steps or ops in one string, which keeps the lines readable.
+// perText is the number of steps or ops that are encoded in one string of a generated TLA+ module.
+// The limit keeps the module's lines readable.
 const perText = 50
 
 func (e *encoder) write(b *bufio.Writer) {
@@ -162,9 +163,9 @@ func (e *encoder) write(b *bufio.Writer) {
 	b.WriteString("\n>>\n")
 }
 
-// writeNumbers defines TraceNumber, TraceWord and TraceRead. TraceNumber decodes two digits at a
-// time, because TLC searches the domain of a function linearly and a table of all numbers would be
-// slow.
+// writeNumbers writes the TLA+ operators TraceNumber, TraceWord and TraceRead, which decode the
+// encoded steps. TraceNumber looks up two digits at a time. A table of all numbers would be slow,
+// because TLC searches the domain of a function linearly.
 func (e *encoder) writeNumbers(b *bufio.Writer, width int) {
 	b.WriteString(`TraceDigit == [c \in {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"} |->
     CASE c = "0" -> 0 [] c = "1" -> 1 [] c = "2" -> 2 [] c = "3" -> 3 [] c = "4" -> 4
@@ -188,7 +189,8 @@ TracePair == [t \in {x \o y : x, y \in DOMAIN TraceDigit} |-> 10 * TraceDigit[Su
 `, perText, width)
 }
 
-// writeShapes defines TraceEvent, with the most frequent shapes first.
+// writeShapes writes the TLA+ operator TraceEvent, which decodes a step into a record. The most
+// frequent record types come first.
 func (e *encoder) writeShapes(b *bufio.Writer) {
 	order := make([]int, len(e.shapes))
 	for k := range order {
@@ -213,8 +215,8 @@ func (e *encoder) writeShapes(b *bufio.Writer) {
 	b.WriteString("\n")
 }
 
-// texts writes a TLA+ definition of name as n sequences of strings, of which the i-th encodes the
-// numbers of(i).
+// texts writes a TLA+ definition with the given name, whose value is a list of n sequences of
+// strings. Sequence i encodes the numbers that the callback returns for i.
 func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, size int), width int) {
 	b.WriteString(name + " == <<\n")
 	for i := range n {
@@ -227,7 +229,8 @@ func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, s
 	b.WriteString("\n>>\n")
 }
 
-// text writes numbers as a sequence of strings. Each string holds perText items of size numbers.
+// text writes numbers as a TLA+ sequence of strings. Each string holds up to perText items, and the
+// parameter size is the count of numbers in one item.
 func text(b *bufio.Writer, numbers []int, size, width int) {
 	b.WriteString("<<")
 	first := true

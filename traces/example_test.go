@@ -17,8 +17,8 @@ const appendAfterPurge = `{"t":5,"replica":1,"partition":0,"action":"Commit","op
 {"t":6,"replica":1,"partition":0,"action":"Materialize","op":3,"kind":"append","count":2,"gen":1,"offset":0,"applied":3,"start":0,"end":2}
 `
 
-// mistakes are typical errors in a hand-written trace, as edits of the example of docs/traces.md.
-// Each has the beginning of the rejection reason that must point to the cause.
+// mistakes lists typical errors in a hand-written trace, as edits of the example in docs/traces.md.
+// Each entry also gives the text with which the reason for the rejection must begin.
 var mistakes = []struct{ pattern, replacement, reason string }{
 	{`"op":2`, `"op":1`, "op 1 is out of order: the next op to commit is 2 (op numbers start at 1"},
 	{`"applied":1`, `"applied":0`, "the boot reports applied 0, but recovery from the disk yields 1 (op numbers start at 1"},
@@ -39,7 +39,8 @@ func manualPage(t *testing.T) string {
 	return string(page)
 }
 
-// firstAttempts are the example trace of docs/traces.md, its continuation, and its edits in mistakes.
+// firstAttempts holds the example trace of docs/traces.md, that trace with more events appended, and
+// one faulty copy for each entry of mistakes.
 var firstAttempts = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	_, example, _ := strings.Cut(manualPage(t), "```json\n")
 	example, _, _ = strings.Cut(example, "```")

@@ -9,8 +9,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Explain describes the rejection in a few lines. The state is the specification's before
-// the event, and enabled lists the actions that it allows there.
+// Explain describes the rejection in a few lines. The line "state" shows the specification's state
+// before the rejected event, and "enabled" lists the actions that the specification allows in that
+// state.
 //
 //	FILE:112: the specification (Ordered) does not allow this event
 //	  reason   the append starts at offset 4, but the end offset is 3
@@ -118,8 +119,9 @@ func (s *step) actionText(j *traceModule) string {
 // stateFields maps the fields of a replica's state to their short names.
 var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
 
-// compares reports whether the trace module checks the named field of the replica's state after the
-// step. For some actions gen is an argument, not state, and is not checked.
+// compares reports whether validation checks the named field of the replica's state after this step.
+// The field gen is not checked for the actions that use it as an argument, such as the target
+// generation of a purge.
 func (s *step) compares(name string) bool {
 	if name == "gen" {
 		switch s.Action {

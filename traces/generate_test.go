@@ -236,7 +236,7 @@ func (t *toy) step() {
 	}
 }
 
-// toyTrace is a legal trace of about n events.
+// toyTrace generates a valid trace of about n events.
 func toyTrace(t testing.TB, seed uint64, replicas, n int) *Trace {
 	var buf bytes.Buffer
 	w := newToy(seed, replicas, &buf)

@@ -8,7 +8,8 @@ import (
 // This file builds the steps of a group piece. The group modules take a purge, a boot and a
 // snapshot install as one step each, so only those are inferred from a Boot.
 
-// Propose is an inferred step: it appends the ops of a new incarnation to the log.
+// Propose is a step that validation infers and that no trace contains. It appends the ops of a new
+// incarnation to the specification's log.
 const Propose observe.Action = "Propose"
 
 // RequestPurge is an action of the metadata plane, which traces omit. In the reset-record design,
@@ -119,8 +120,9 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 	}
 }
 
-// enterIncarnation starts the incarnation of event l if it is later than the current one. If that
-// incarnation has ended or was abandoned, it handles the event itself and returns false.
+// enterIncarnation adds the steps that start the incarnation of event l, if that is later than the
+// current incarnation. If l instead belongs to an incarnation that has ended or was abandoned,
+// enterIncarnation passes l to addEnded and returns false.
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {
@@ -133,9 +135,9 @@ func (b *builder) enterIncarnation(l Line) bool {
 	return true
 }
 
-// startIncarnation infers the start of the next incarnation, in which all replicas have empty
-// disks. The specification's log already holds every op that will be committed, so a Propose
-// adds those of the new incarnation.
+// startIncarnation adds the two inferred steps that begin the next incarnation. NewIncarnation gives
+// all replicas empty disks. Propose then appends all of that incarnation's ops to the specification's
+// log at once, because validation expects an op to be in the log before the trace reports its commit.
 func (b *builder) startIncarnation(at Line) {
 	b.group.incarnation++
 	b.group.recommitted = map[op.Number]bool{}
@@ -150,12 +152,13 @@ func (b *builder) startIncarnation(at Line) {
 	b.add(start, propose)
 }
 
-// addEnded handles an event of an incarnation that has ended. A machine that has not learned of the
-// end may boot in it and replay its log, so most events are skipped. Events in which the replica
-// acts as a group member become steps that the specification rejects. An abandoned incarnation may
-// still elect a leader and commit, because its replicas replay the log that it inherited. An
-// operator who forces the end does not wait for the leader, which may then still answer a read that
-// it had confirmed before.
+// addEnded handles an event of an incarnation that has ended. Most such events are skipped, because a
+// machine that has not learned of the end may still boot and replay its log. Joining, leading,
+// committing and answering a read become steps that the specification rejects, with two exceptions.
+//
+// If the incarnation was abandoned (it ended before any replica reported its start), it may still
+// elect a leader and commit while it replays the inherited log. If an operator forced the end, the
+// old leader may still answer a read that it had already confirmed.
 func (b *builder) addEnded(l Line, abandoned, forced bool) {
 	read := !forced && l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
 	if read || l.Action == Joined || !abandoned && (l.Action == BecomeLeader || l.Action == Commit) {

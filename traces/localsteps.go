@@ -112,9 +112,9 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	b.add(steps...)
 }
 
-// update copies the replica's state from an event. It takes the generation only from events that
-// complete a purge or an install; in others, gen is unchanged or is an argument, such as the target
-// of a purge.
+// update copies the replica's applied op and offsets from an event. It copies the generation only
+// from an event that completes a purge or a snapshot install. In other events, the field gen either
+// is unchanged or holds an argument, such as the target generation of a purge.
 func (r *replicaState) update(e observe.Event) {
 	r.applied, r.start, r.end = e.Applied, e.Start, e.End
 	if e.Action == PurgeComplete || e.Action == ResetRecord || e.Action == CommitInstall {
@@ -130,7 +130,8 @@ func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) obs
 // ownLog returns the committed log of the incarnation whose events are being validated.
 func (b *builder) ownLog() *incarnationLog { return b.log.of(b.piece.Incarnation) }
 
-// inferFromBoot adds the steps that event i, a Boot, implies and that no event reported.
+// inferFromBoot adds the steps that no event reported but that must have occurred, given the state in
+// the Boot event at index i.
 func (b *builder) inferFromBoot(r *replicaState, i int, boot *Line) {
 	switch {
 	case !b.design.resets && r.bootsFromCopy(*boot, b.piece.Incarnation):
@@ -200,8 +201,8 @@ func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
 }
 
 // supplyOps adds a CommitElsewhere step for each op up to n that the replica received in a snapshot
-// instead of applying it. It stops at the end of the committed log, so the specification rejects a
-// snapshot beyond that end.
+// instead of applying it. It adds no step beyond the end of the committed log, so a snapshot that
+// claims later ops lacks their steps and is rejected.
 func (b *builder) supplyOps(n op.Number, at Line) {
 	log := b.ownLog()
 	for n = min(n, log.last()); b.local.known < n; {
@@ -233,8 +234,10 @@ func (b *builder) addManifest(l Line) {
 	b.add(s)
 }
 
-// inferInstall replaces a crash step with the snapshot install that was committed just before it. The
-// install already stops the replica, and its data directory is durable, so the crash changes nothing.
+// inferInstall handles a replica that crashed after it committed a snapshot install but before it
+// reported the install. It replaces the crash step with a CommitInstall step. The crash can be
+// omitted, because in the specification an install also stops the replica and leaves all its data
+// durable.
 func (b *builder) inferInstall(r *replicaState) {
 	staged := b.local.staged
 	if !staged.complete {

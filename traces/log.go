@@ -79,8 +79,8 @@ func logOf(t *Trace, p op.Partition) *partitionLog {
 	return a
 }
 
-// setAsideAbandoned moves the abandoned incarnations out of the sequence, because the next
-// incarnation does not inherit from them.
+// setAsideAbandoned removes the abandoned incarnations from the partition's sequence of incarnations.
+// These ended before any replica reported their start, and no later one inherits ops from them.
 func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event) {
 	for i := len(a.incarnations) - 2; i > 0; i-- {
 		if l := a.incarnations[i]; starts[l.incarnation].Count == 0 {
@@ -91,8 +91,9 @@ func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event
 	}
 }
 
-// predecessor returns the incarnation that a NewIncarnation event ends. A trace does not number its
-// first incarnation, so for that one it returns claimed, limited to the possible range.
+// predecessor returns the number of the incarnation that the NewIncarnation event e ends. A trace
+// does not record the number of its first incarnation. If e ends that one, predecessor returns the
+// argument "claimed", clamped to the numbers below that of the new incarnation.
 func (a *partitionLog) predecessor(e observe.Event, claimed op.Incarnation) op.Incarnation {
 	if i := a.index(op.Incarnation(e.Count)); i > 1 {
 		return a.incarnations[i-1].incarnation
@@ -192,8 +193,9 @@ func (l *incarnationLog) last() op.Number {
 	}
 }
 
-// records returns the log from op 1 as TLA+ records. Each op has the effect that a replica reported
-// first; TLC checks that every other replica reports the same.
+// records returns the incarnation's log, from op 1, as TLA+ records. Each record holds the op's
+// effect according to the first replica that applied it. TLC checks that all other replicas report
+// the same.
 func (l *incarnationLog) records() []string {
 	out := []string{otherOp}
 	var settled op.Generation

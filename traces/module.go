@@ -42,8 +42,8 @@ func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	return b.Flush()
 }
 
-// reachedOf returns, for each job, the step from which TLC prints its states, counted from the
-// start of the part that is being validated.
+// reachedOf returns, for each job, the first step for which TLC must print states. Steps are
+// counted from the first one that this TLC run validates.
 func reachedOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -64,7 +64,8 @@ func continued(batch []*job) []string {
 func tlaBool(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
 
 // policiesOf returns a TLA+ record of each job's settings: the durability policies, where writes are
-// buffered, and whether leaders are elected. They are not if a test driver decides what commits.
+// buffered, and whether the replicas elect leaders. They elect none if a test driver decides which
+// ops commit.
 func policiesOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {

@@ -118,7 +118,8 @@ func (x *text) field(t *testing.T, r *rand.Rand) mutant {
 	return m
 }
 
-// lost removes one event. If counted is set, it corrects the count in the header.
+// lost removes one event from the trace. If counted is set, it corrects the event count in the
+// header.
 func (x *text) lost(t *testing.T, r *rand.Rand, counted bool) mutant {
 	i := 1 + r.IntN(len(x.lines)-1)
 	lines := slices.Delete(slices.Clone(x.lines), i, i+1)
@@ -148,7 +149,7 @@ func (x *text) left(t *testing.T, of, what string, at int, lines [][]byte, count
 	return x.mutant(of, what, at, lines)
 }
 
-// order exchanges two events of a replica; times stay in order.
+// order swaps two events of one replica, but leaves the timestamps in their places.
 func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 	for {
 		i, j := 1+r.IntN(len(x.lines)-1), 1+r.IntN(len(x.lines)-1)
@@ -171,7 +172,8 @@ func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 	}
 }
 
-// A valid trace with one mutation is no longer accepted, unless the table unnoticed explains why.
+// A valid trace is no longer accepted after one random change. The table named unnoticed lists the
+// exceptions, with their reasons.
 func TestMutations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: random corruptions of traces; TestSamples covers chosen ones")

@@ -47,8 +47,8 @@ var ordered = design{
 	}, append(groupRules, transferRules...)...),
 }
 
-// materializeFailsRule applies to all designs: a disk error keeps an op from being applied, and
-// the state does not change.
+// materializeFailsRule is the schema of the MaterializeFails event in all designs. The event says
+// that a disk error kept an op from being applied, and that the replica's state did not change.
 var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
 
 // groupRules are the rules for the events of a replica group that the ordered and advance designs

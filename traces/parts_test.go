@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Accepted and rejected samples of every module get the same report whether they are validated
-// whole or in short parts.
+// A sample trace, valid or not, gets the same report whether TLC validates it in one run or in
+// several short, consecutive runs. The samples cover every trace module.
 func TestPartsGiveTheSameReports(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: starts TLC once per part of every trace module; TestInterruptedBetweenParts covers parts")

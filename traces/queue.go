@@ -8,9 +8,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// A job is the validation of one piece of a trace: the events of one replica or of one group. A
-// long piece is validated in consecutive parts, each of which begins in the states in which TLC
-// ended the previous one.
+// A job is the validation of the trace events of one replica or of one replica group. A long job is
+// split into consecutive parts, each for one TLC run. A part begins in the states in which TLC ended
+// the previous part.
 type job struct {
 	trace   int // an index into the list given to Validate
 	module  *traceModule
@@ -38,8 +38,8 @@ type job struct {
 // last reports whether the steps that are being validated include the job's final step.
 func (j *job) last() bool { return j.to == len(j.steps) }
 
-// ended records that TLC accepted the current part and ended in the given state. The state is
-// printed inside a string, because TLC is slow at wrapping other values into lines.
+// ended records that TLC accepted the job's current steps and ended in the given state. The state
+// arrives as a quoted string, because TLC is slow at formatting other values into lines.
 func (j *job) ended(state tlc.Value) error {
 	j.accepted = true
 	if j.last() {
@@ -119,8 +119,9 @@ func newQueue(jobs []*job, limit int, cut func(*job) int) *queue {
 	return q
 }
 
-// take returns jobs whose next parts total at most limit steps, unless a single part is longer. It
-// returns nil when all jobs are finished. The caller must pass each batch to finish.
+// take returns a batch of jobs for one TLC run. The batch has at most q.limit steps to validate,
+// unless a single job needs more. take returns nil when all jobs are finished. The caller must pass
+// each batch to finish.
 func (q *queue) take() []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A batch holds parts up to the limit. A part that exceeds the limit gets a batch of its own.
+// A batch for one TLC run holds jobs up to the limit on steps. A job whose next steps alone exceed
+// the limit gets a batch of its own.
 func TestBatchesAreBounded(t *testing.T) {
 	k := new(batchKind)
 	for _, n := range []int{4, 6, 1, 30, 5, 5} {

@@ -129,8 +129,8 @@ func readHeader(line []byte, h *Header) error {
 	return nil
 }
 
-// eventFields maps the JSON name of each event field to whether it is a string. requiredFields
-// lists those that every event must have.
+// eventFields records, for the JSON name of each event field, whether the field is a string.
+// requiredFields lists the fields that every event must have.
 var eventFields, requiredFields = func() (map[string]bool, []string) {
 	text := map[string]bool{}
 	var must []string

@@ -76,7 +76,7 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 	return why
 }
 
-// opNumbering is added to the errors that a wrong first op number causes.
+// opNumbering is a hint that is added to the rejections which a wrongly numbered first op can cause.
 const opNumbering = "op numbers start at 1, and op 1 creates the partition: the first Boot has applied 1 and front 1, and the first Commit has op 2"
 
 // Reasons for rejecting a step that several designs share, for one replica and for the group.
@@ -148,7 +148,8 @@ func bootReason(s step, f specState) string {
 	return recoveryReason(s, f, int64(len(bookmarks(f, "disk"))))
 }
 
-// recoveryReason compares the state that a Boot reports with the contents of the disk.
+// recoveryReason explains a rejected Boot event: it names the first reported value that differs from
+// what the specification's disk holds.
 func recoveryReason(s step, f specState, marks int64) string {
 	for _, c := range []struct {
 		name       string

@@ -119,8 +119,9 @@ var resetRecord = design{
 	}, resetTransferRules()...),
 }
 
-// resetStart returns the purge records with which a replica's disk starts. If op numbers have
-// restarted, the records of earlier purges survive, and the first Boot shows them.
+// resetStart returns, as a TLA+ record, the purge records on a replica's disk at the start of piece
+// p. Normally they are zero. If op numbers have restarted, the disk still holds the records of
+// earlier purges, and resetStart takes them from the first Boot event.
 func resetStart(p Piece, restarted bool) string {
 	var e observe.Event
 	if restarted && len(p.Lines) > 0 && p.Lines[0].Action == Boot {

@@ -10,15 +10,16 @@ import (
 // This file reconstructs the log under reset-record. Each replica purges at its own floor there,
 // so the same op can have different effects on different replicas.
 
-// A resetPoint is a replica's generation and floor (the last op that its purge removed). The ops
-// above the floor have the same effects on all replicas with the same resetPoint.
+// A resetPoint is a replica's generation and floor (the last op that its purge removed). If two
+// replicas have the same resetPoint, each op above the floor has the same effect on both.
 type resetPoint struct {
 	generation op.Generation
 	floor      op.Number
 }
 
-// effectsByReset returns, for each generation and purge floor in a partition, the first event that
-// applies each op. TLC checks that the later ones agree.
+// effectsByReset groups a partition's events by the generation and purge point (resetPoint) of their
+// replica. For each group, it returns the first event that applies each op. TLC checks that later
+// events for the same op agree.
 func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]observe.Event {
 	out := map[resetPoint]map[op.Number]observe.Event{}
 	points := make([]resetPoint, t.Header.Replicas+1)
@@ -69,10 +70,10 @@ func resetLocalLogs(p Piece, a *partitionLog) [][]string {
 	return out
 }
 
-// resetGroupLogs returns the TLA+ constant TraceLogs for validating a reset-record group: the
-// committed log from op 1, with each op as it was requested. An append that no replica executed
-// counts as a retry. An op of kind "other" that stores a consumer offset counts as an auto-commit
-// poll, for the first consumer that was reported.
+// resetGroupLogs returns the TLA+ constant TraceLogs for validating a reset-record group. This is the
+// committed log from op 1, with each op as the client requested it. Two kinds of op are inferred. An
+// append that no replica executed is taken to be a retry without effect. An op of kind "other" that
+// stored a consumer offset is taken to be an auto-commit poll by the first consumer reported for it.
 func resetGroupLogs(p Piece, a *partitionLog) [][]string {
 	executed, polls := map[op.Number]bool{}, map[op.Number]string{}
 	for _, l := range p.Lines {

@@ -135,10 +135,10 @@ func (d *localState) advanceReset(e observe.Event) {
 	}
 }
 
-// journalSteps returns one step for each op that event i, a journal write, covers. A step's Count
-// is the number of elections so far, because only a new leader may overwrite ops. The op's content
-// is taken from the later event that applies it; an op that is filtered out or never applied may
-// have any content.
+// journalSteps splits the journal write at event i into one step for each op. Each step's Count is
+// the number of elections so far, which lets TLC check that ops are overwritten only after a leader
+// change. A journal write does not say what an op contains, so that is taken from the later event
+// that applies the op. If there is no such event, the op may have any content.
 func (b *builder) journalSteps(i int, l Line) []step {
 	var steps []step
 	elections := sort.SearchInts(b.log.elections, l.Number)
@@ -152,8 +152,9 @@ func (b *builder) journalSteps(i int, l Line) []step {
 	return steps
 }
 
-// inferReset infers the unreported journal write and purge steps whose effects event i, a Boot,
-// found on the disk. It notes in the crash step which purge records survived.
+// inferReset adds the journal write and the purge steps that a reset-record replica performed but did
+// not report before a crash. It infers them from the Boot event at index i. It also records in the
+// crash step which purge records survived.
 func (b *builder) inferReset(r *replicaState, i int, boot Line) {
 	p, crash := &b.local.reset, &b.steps[r.crash]
 	crash.Last, crash.Count, crash.Kind = boot.Last, boot.Count, boot.Kind

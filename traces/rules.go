@@ -24,8 +24,8 @@ type Rule struct {
 	Code         string // where the implementation takes the step
 }
 
-// words splits a list at spaces. It never returns nil, because in a Rule nil means that the event
-// is not validated.
+// words splits a list at spaces. It returns an empty slice instead of nil, because a nil field list
+// in a Rule means that the event is not validated.
 func words(list string) []string { return append([]string{}, strings.Fields(list)...) }
 
 func (r *Rule) fields(l Level) []string {
@@ -35,8 +35,8 @@ func (r *Rule) fields(l Level) []string {
 	return r.Group
 }
 
-// The values of kind: for the effect of an op, for a committed op, and for the purge that a Boot
-// finds on the disk.
+// These are the allowed values of an event's field "kind": in an event that applies an op, in a
+// Commit, and in a Boot, where it gives the state of the purge found on the disk.
 var (
 	effectKinds = words("append store delete advance other")
 	opKinds     = words("append store delete advance purge other")
@@ -166,8 +166,8 @@ func (r *Rule) isRequest() bool {
 	return slices.Contains([]observe.Action{Commit, Hold, Release, Refuse}, r.Action)
 }
 
-// hasOpKind reports whether the kind of the event is the kind of an op, which decides its other
-// fields.
+// hasOpKind reports whether the field "kind" of the rule's events names a kind of op, such as
+// "append". That kind then decides which other fields the event has.
 func (r *Rule) hasOpKind() bool { return len(r.Kinds) > 0 && r.Kinds[0] == effectKinds[0] }
 
 // checkEffect returns an error if an event's offset, count and key do not fit its kind of op.

@@ -54,8 +54,8 @@ var judged = []run.Settings{
 	{Design: "reset-record", Replicas: 3, Faults: "process", Tune: "write-buffer=1000,clean-shutdown=1", Seed: 1, Ops: 100},
 }
 
-// runTraces are the traces of the runs in judged. Under -short they are only those of the untuned
-// three-replica runs with compaction, and of one run without.
+// runTraces holds the traces of the simulated runs listed in the variable "judged". Under -short,
+// it keeps only the first run and the runs that use compaction and no tuning.
 var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 	seen := map[string]int{}
 	for _, s := range judged {
@@ -81,7 +81,8 @@ var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 // The specification allows what the replicas do, including rejoins and new incarnations.
 func TestRunsAreAccepted(t *testing.T) { runTraces.RequireAccepted(t) }
 
-// A process crash may lose writes only if the header says that they are buffered.
+// A trace in which a process crash loses writes is accepted only if its header says that writes are
+// buffered in the process.
 func TestLostWritesNeedABuffer(t *testing.T) {
 	for _, r := range unbuffered.Reports(t) {
 		require.Equal(t, tlc.Fail, r.Verdict, r.Trace)

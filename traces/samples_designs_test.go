@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// left returns a trace edit that removes the first event of action a. The same replica's next event
-// of the action given as then must be rejected.
+// left returns a trace edit that removes the first event of action a. Validation must then reject
+// that replica's next event whose action is the second argument.
 func left(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -159,8 +159,9 @@ func beyond(t *testing.T, ev []observe.Event, n op.Number, commit int) int {
 	return commit
 }
 
-// The specification accepts replicas that purged up to different ops in one generation, because the
-// reset-record design allows that. The guarantee matrix lists the consequences.
+// The specification accepts a trace in which replicas purged up to different ops for the same
+// generation, because the reset-record design allows that. The guarantee matrix lists the
+// consequences.
 func TestFloorsThatDifferAreAccepted(t *testing.T) {
 	floors := map[op.Generation]map[op.Number]bool{}
 	for _, l := range readSample(t, "testdata/accepted/reset-record-three-replicas.ndjson").Lines {
@@ -178,7 +179,8 @@ func TestFloorsThatDifferAreAccepted(t *testing.T) {
 	require.True(t, differ, "the sample has none")
 }
 
-// A trace of a setting that no trace module covers is undecided, with the reason.
+// If no TLA+ module can validate the settings in a trace's header, the verdict is undecided and gives
+// the reason.
 func TestUncoveredSettingsAreUndecided(t *testing.T) {
 	ordered := readSample(t, "testdata/accepted/one-replica.ndjson")
 	with := func(tr *Trace, edit func(*Header)) *Trace {

@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// refusedWrite returns a trace edit that inserts a MaterializeFails event near the Commit of the first
-// append. The new event's op is the append's minus below, and its index is the Commit's plus after.
+// refusedWrite returns a trace edit that inserts a MaterializeFails event near the Commit of the
+// first append. If that Commit has index i and op n, the new event gets index i+after and op n-below.
 func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit), of("append"))
@@ -19,8 +19,8 @@ func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) 
 	}
 }
 
-// leaderCorruptions violate the rules of TraceTold.tla on terms, leaders, and which replica applies
-// an op first.
+// leaderCorruptions lists invalid traces that violate the rules of TraceTold.tla about terms,
+// leaders, and which replica applies an op first.
 var leaderCorruptions = []corruption{
 	{"told-by-another", "three-replicas", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(Commit)) // all replicas are alike

@@ -28,8 +28,8 @@ func begun(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]obser
 	}
 }
 
-// tails gives, by sample name, how many events to keep after the rejected one. It lists the invalid
-// traces in which only later events reveal the error.
+// tails lists, by sample name, the invalid traces whose error shows only in events after the rejected
+// one. The value is the number of those later events that the sample must keep.
 var tails = map[string]int{"incarnation-lacks-a-persisted-op": 50, "incarnation-agrees-too-far": 50, "reset-led-from-another-state": 40}
 
 // memberCorruptions are invalid traces of membership changes and new incarnations.
@@ -120,8 +120,8 @@ var lateBoot = NewTraceSet(func(t *testing.T) []*Trace {
 	return []*Trace{out}
 })
 
-// A new member votes in Raft's joint configuration, before its Joined event, and can already win an
-// election then.
+// A trace is accepted in which a new member wins an election before its Joined event. Raft allows
+// that, because the member already votes in the joint configuration.
 func TestElectionInAJointConfigurationIsAccepted(t *testing.T) { jointElection.RequireAccepted(t) }
 
 var jointElection = NewTraceSet(func(t *testing.T) []*Trace {

@@ -53,8 +53,9 @@ func by(replica int) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Replica == replica }
 }
 
-// dropped returns a trace edit that removes step a of the second purge, which no crash interrupts.
-// The same replica's next event of the action given as then must be rejected.
+// dropped returns a trace edit that removes the event of action a from the second purge, which no
+// crash interrupts. Validation must then reject that replica's next event whose action is the
+// second argument.
 func dropped(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, first(t, ev, 0, is(PurgeComplete))+1, is(a))
@@ -64,7 +65,7 @@ func dropped(a, then observe.Action) func(*testing.T, []observe.Event) ([]observ
 	}
 }
 
-// changed edits the first event that the conditions hold for.
+// changed returns a trace edit that applies edit to the first event that meets all conditions.
 func changed(edit func(*observe.Event), conditions ...func(observe.Event) bool) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, conditions...)

@@ -24,8 +24,8 @@ func bootsWith(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]o
 	}
 }
 
-// without returns a trace edit that removes the first event of action a. The next event of the
-// action given as then must be rejected.
+// without returns a trace edit that removes the first event of action a. Validation must then
+// reject the next event whose action is the second argument.
 func without(a, then observe.Action) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(a))
@@ -85,8 +85,8 @@ var transferCorruptions = []corruption{
 	}},
 }
 
-// A crash may fall between the commit of an install and its event. The next Boot then implies the
-// install.
+// A trace is accepted in which a replica crashes after it commits a snapshot install but before it
+// reports the install. Validation infers the install from the next Boot.
 func TestUnreportedInstallIsAccepted(t *testing.T) { unreportedInstalls.RequireAccepted(t) }
 
 var unreportedInstalls = NewTraceSet(func(t *testing.T) []*Trace {
@@ -96,8 +96,8 @@ var unreportedInstalls = NewTraceSet(func(t *testing.T) []*Trace {
 	}
 })
 
-// An unreported snapshot install is inferred in place of the crash only, so an event between the
-// crash and the next Boot is still rejected.
+// When validation infers an unreported snapshot install, the replica still counts as down from its
+// crash until its next Boot. An event between the two is rejected.
 func TestEventAfterUnreportedInstallIsRejected(t *testing.T) {
 	reports := servesWhileDown.Reports(t)
 	require.Len(t, reports, 1)

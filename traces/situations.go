@@ -80,8 +80,8 @@ var situations = func() []situation {
 	)
 }()
 
-// in reports whether the situation applies to design d. If it applies but d's traces can never
-// contain it, never gives the reason.
+// in reports whether the situation applies to design d. If it applies but cannot occur in d's traces,
+// the result named never says why.
 func (s *situation) in(d *design) (never string, ok bool) {
 	if !slices.Contains(s.designs, d) {
 		return "", false
@@ -92,8 +92,8 @@ func (s *situation) in(d *design) (never string, ok bool) {
 	return never, true
 }
 
-// situationsIn lists each occurrence of a coverage situation in a trace, except the crashes that
-// crashesIn finds.
+// situationsIn lists each occurrence in a trace of a situation that Cover counts, such as a retried
+// purge. It omits the crashes that crashesIn finds.
 func situationsIn(t *Trace) []string {
 	var w situationFinder
 	m, b := t.Header.Messages == replicated, t.Header.Bookmarks == replicated
@@ -244,8 +244,8 @@ func crashesIn(steps []step) []string {
 	return out
 }
 
-// log finds the situations in the committed log of each incarnation. If deletes is set, deleting
-// all records counts as a purge.
+// log finds the situations that Cover counts in the committed log of each incarnation. If the flag
+// "deletes" is set, deleting all records counts as a purge.
 func (w *situationFinder) log(a *partitionLog, deletes bool) {
 	for i := range a.incarnations {
 		l := &a.incarnations[i]

@@ -4,8 +4,10 @@ import "purgelab/model/op"
 
 // Split cuts a trace into pieces that TLC validates independently. For each partition it returns one
 // piece for the whole replica group, then the pieces of the single replicas. A replica starts a new
-// piece when it rejoins or enters a new incarnation, because its disk is then empty. Split omits pieces
-// in which nothing is applied, so the caller must not treat a trace without pieces as accepted.
+// piece when it rejoins or enters a new incarnation, because its disk is then empty.
+//
+// Split omits the pieces in which no op is applied, so the result may be empty. The caller must not
+// treat such a trace as accepted, because nothing in it was checked.
 func Split(t *Trace) []Piece {
 	var out []Piece
 	d := findDesign(t.Header.Design)

@@ -103,8 +103,9 @@ func (b *builder) add(steps ...step) { b.steps = append(b.steps, steps...) }
 // its event names no incarnation.
 func isCrash(a observe.Action) bool { return a == ProcessCrash || a == PowerLoss }
 
-// addCrash adds a crash or a Shutdown. A crash of a replica that is already down adds no step,
-// but a power loss turns the earlier process crash into a power loss, as the disk sees it.
+// addCrash adds the step for a crash or a Shutdown. A crash of a replica that is already down adds no
+// step. If it is a power loss, though, the earlier ProcessCrash step becomes a PowerLoss, because the
+// disk has now lost its unsynced writes.
 func (b *builder) addCrash(r *replicaState, l Line) {
 	switch {
 	case r.running || l.Action == Shutdown:
@@ -121,8 +122,8 @@ func (r *replicaState) booted(boot Line) {
 	r.dataDir, r.generation = boot.Key, boot.Generation
 }
 
-// switchedDir reports whether a Boot opens another data directory than the one in use at the
-// crash. A snapshot install was then committed and not reported.
+// switchedDir reports whether a Boot opens a different data directory than the replica used when it
+// crashed. If so, the replica committed a snapshot install but crashed before it reported it.
 func (r *replicaState) switchedDir(boot Line) bool {
 	return r.crash != noCrash && boot.Key != r.dataDir
 }

@@ -52,8 +52,9 @@ var transferRules = []Rule{
 		Code: "impl/replica: traceStartup"},
 }
 
-// resetTransferRules adapts transferRules to the reset-record design. That design has no CopyState, and
-// its snapshots also depend on the sender's generation and on the last op that its purge removed.
+// resetTransferRules returns transferRules, adapted to the reset-record design. That design has no
+// CopyState event. Its snapshots are identified not only by their last op, but also by the sender's
+// generation and by the last op that the sender's purge removed.
 func resetTransferRules() []Rule {
 	var out []Rule
 	modules := strings.NewReplacer("TransferGroup!", "TransferResetGroup!", "Transfer!", "TransferReset!")

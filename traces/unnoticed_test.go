@@ -17,9 +17,9 @@ const prefix = "end lost" + corrected
 // leastNoticed is the percentage of each kind of mutation that must be detected.
 var leastNoticed = map[string]int{"field": 95, "event lost" + corrected: 65, "order": 95}
 
-// unnoticed lists the mutations that may be accepted, with the reason. A row matches by kind of
-// mutation, action and field; * matches any. If two events are exchanged, both actions must match.
-// holds, if not nil, is a further condition.
+// unnoticed lists the trace mutations that validation may fail to detect, with the reason. A row
+// matches by kind of mutation, action and field, where * matches anything. If two events are
+// swapped, both actions must match. A row may add a further condition in its field "holds".
 var unnoticed = []struct {
 	of, actions, fields, why string
 	holds                    func(*mutant) bool
@@ -46,8 +46,8 @@ var unnoticed = []struct {
 	{"order", "Answer Reclaim ReclaimOld RefuseTransfer", "", "neither event changes the state, and both report the same state", nil},
 }
 
-// next returns a condition that holds if the replica's next action after the mutated event is in
-// some. "" stands for the end of the trace.
+// next returns a condition that holds if the replica's next action after the mutated event is one of
+// the given actions. "" stands for the end of the trace.
 func next(some ...string) func(*mutant) bool {
 	return func(m *mutant) bool {
 		for _, e := range m.in.said[m.at+1:] {
@@ -72,7 +72,7 @@ func (m *mutant) reportedTwice() bool {
 	})
 }
 
-// why returns the index of the row of unnoticed that matches a mutant, or -1.
+// why returns the index of the row in the table unnoticed that excuses this mutation, or -1.
 func (m *mutant) why() int {
 	actions, field, _ := strings.Cut(m.what, ".")
 	for i, u := range unnoticed {

@@ -36,13 +36,14 @@ type Options struct {
 	cut func(j *job) int // lets tests choose where the next part ends, in place of Part
 }
 
-// defaultBatch is about as many steps as TLC validates in half a minute and 1 GiB. Its startup,
-// which costs as much as a few thousand steps, is then negligible.
+// defaultBatch is the default number of steps for one TLC process, which validates that many in about
+// half a minute and 1 GiB. At this size TLC's startup, which costs as much as a few thousand steps,
+// is negligible.
 const defaultBatch = 100000
 
-// defaultPart is the most steps of one replica or group that a TLC run validates. The next run
-// resumes from the state that TLC printed, so a long trace cannot overflow TLC's stack, and the
-// report is the same as from a single run.
+// defaultPart is the maximum number of steps of one replica or group that one TLC run validates. The
+// limit keeps a long trace from overflowing TLC's stack. The next run resumes from the state that TLC
+// printed, so the report is the same as from a single run.
 const defaultPart = 16384
 
 // Limit is the default timeout that the commands give one TLC process.
@@ -128,9 +129,10 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	return out, nil
 }
 
-// conclude sets a trace's verdict from the results of its separately validated pieces. After silent
-// disk corruption, a boot may mistake corrupt data for a torn write and recover less than the
-// specification expects. If only Boot events are rejected, such a trace is therefore undecided.
+// conclude sets a trace's verdict from the results of its separately validated pieces. The parameter
+// silent lists the silent disk corruptions in the run. After such corruption, a correct replica may
+// mistake corrupt data for a torn write and recover less than the specification expects. If only Boot
+// events are rejected, the verdict is then undecided instead of fail.
 func (r *Report) conclude(silent []string) {
 	// For the same line, the local level gives the more precise reason.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {

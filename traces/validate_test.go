@@ -44,8 +44,8 @@ var silentlyCorrupted = NewTraceSet(func(t *testing.T) []*Trace {
 	return list
 })
 
-// After silent disk corruption, a valid trace is still accepted, a rejected boot is
-// undecided because the disk may be at fault, and any other rejection stands.
+// In a run with silent disk corruption, a valid trace is still accepted. A rejected Boot event makes
+// the verdict undecided, because the disk may be at fault. Any other rejection is still a failure.
 func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
 	out := silentlyCorrupted.Reports(t)
 	require.Equal(t, tlc.Fail, out[2].Verdict)

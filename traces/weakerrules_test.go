@@ -19,8 +19,8 @@ var under = map[observe.Action]string{
 	Materialize: "Materialize|Apply", Filtered: "Filtered|Apply", ResetRecord: "ResetRecord|PurgeLocally",
 }
 
-// For each event, a trace module takes the specification's action of the same name, unless
-// weakerRules lists the event.
+// The TLA+ modules that validate traces check each event against the specification's action of the
+// same name, unless weakerRules lists the event.
 func TestTraceModulesTakeTheActions(t *testing.T) {
 	for _, d := range designs {
 		for _, j := range d.traceModules() {

@@ -73,13 +73,14 @@ func (t *Writer) Observe(e observe.Event) {
 	}
 }
 
-// commitIdentity returns the fields of a Commit on which all replicas must agree.
+// commitIdentity returns the fields of a Commit event on which all replicas must agree.
 func commitIdentity(e observe.Event) observe.Event {
 	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count}
 }
 
-// commitGeneration returns the generation that a purge op requests. For any other op it returns 0,
-// because gen is then the reporting replica's own generation.
+// commitGeneration returns the generation that a committed purge op requests. For any other op it
+// returns 0, because the event's gen is then the reporting replica's own generation, which may differ
+// between replicas.
 func commitGeneration(e observe.Event) op.Generation {
 	if e.Kind == "purge" {
 		return e.Generation
@@ -87,7 +88,7 @@ func commitGeneration(e observe.Event) op.Generation {
 	return 0
 }
 
-// Count returns how many of the events a Writer would write.
+// Count returns how many of the events a Writer would write, given that it omits repeated Commits.
 func Count(events []observe.Event) int {
 	w := NewWriter(io.Discard, Header{})
 	for _, e := range events {

@@ -35,8 +35,8 @@ type Behaviour struct {
 	actLines []int // line of each act; nil unless read from a file
 }
 
-// LineOf returns the line number of act i. For a behaviour that was not read from
-// a file, it assumes that the acts directly follow the header.
+// LineOf returns the line number of action i in the behaviour's file. For a behaviour that was not
+// read from a file, it assumes that the actions directly follow the header.
 func (b *Behaviour) LineOf(i int) int {
 	if i < len(b.actLines) {
 		return b.actLines[i]
@@ -59,8 +59,8 @@ type Header struct {
 	Actions int `json:"actions"`
 }
 
-// Act is one step of a behaviour. Ops are numbered as in the model, without the bootstrap
-// op. Time is the index of the step.
+// Act is one step of a behaviour. Its op numbers are the specification's, which do not count the op
+// that creates the partition. Its Time is the index of the step.
 type Act struct {
 	observe.Event
 	// With holds the parameters, by their names in the variable last.
@@ -107,7 +107,7 @@ func (w *Writer) Write(b *Behaviour) error {
 	return nil
 }
 
-// Close flushes. The underlying writer stays open.
+// Close flushes the buffered output. The underlying writer stays open.
 func (w *Writer) Close() error { return w.out.Flush() }
 
 // Read calls use for each behaviour of a file, and stops at the first error. Parse errors

@@ -2,8 +2,8 @@ package behaviours
 
 import "regexp"
 
-// contractModule is the bounded model of the client contract. Its behaviours are client requests,
-// which can be replayed without one of the SIM*.tla modules.
+// contractModule is the bounded TLA+ model of the client contract. Its behaviours consist only of
+// client requests, so replaying them needs none of the SIM*.tla modules that model replicas.
 const contractModule = "MCPartition.tla"
 
 var continues = regexp.MustCompile(`(?m)^\s*Numbering = "continue"$`)

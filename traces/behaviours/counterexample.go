@@ -87,8 +87,9 @@ var incarnationAdapters = map[string]adapter{
 
 var begins = regexp.MustCompile(`(?m)^\s*Begins = TRUE$`)
 
-// replicaModule is the text of a module that wraps a single-replica SIM*.tla module. Its TLC VIEW
-// includes the model's counters, such as that of crashes, because they bound the search.
+// replicaModule is the text of a TLA+ module that wraps a single-replica SIM*.tla module. The model's
+// counters, such as the number of crashes, bound the search, so the module includes them in the VIEW
+// by which TLC tells states apart.
 const replicaModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 CountedView == <<View, %[2]sView>>
@@ -193,8 +194,8 @@ func violation(ctx context.Context, tool tlc.Tool, o tlc.Options, m models.Model
 	return b, res.Property, nil
 }
 
-// config adapts the text of a model's configuration. In a group, only the followers are
-// symmetric.
+// config rewrites a model's TLC configuration for the generated module that finds replayable
+// counterexamples. For a replica group, it lets TLC treat only the followers as symmetric.
 func (d *adapter) config(text string, group bool) (string, error) {
 	other := map[string]string{"SPECIFICATION": "CountedSpec"}
 	maps.Copy(other, d.other)
@@ -224,7 +225,8 @@ func (d *adapter) config(text string, group bool) (string, error) {
 	return text, nil
 }
 
-// actOf converts a step of a counterexample. It omits ghost variables.
+// actOf converts a step of a TLC counterexample to an Act. It omits ghost variables, which exist only
+// to state properties.
 func actOf(s tlc.Step) Act {
 	last, _ := s.Lookup("last")
 	a := parameters(last)

@@ -2,10 +2,11 @@ package behaviours
 
 import "fmt"
 
-// Cover calls use with behaviours that together take every transition, in as few steps as
-// possible. This is the Chinese postman problem, with a free return from any state to the
-// initial one. A minimum-cost flow decides which transitions to repeat so that every state
-// is balanced. The resulting Euler tour is then split at each return.
+// Cover calls use with behaviours that together take every transition of the graph, in as few steps
+// as possible. This is the Chinese postman problem, in which starting a new behaviour is a free
+// return to the initial state. A minimum-cost flow decides which transitions to repeat, so that each
+// state is entered as often as it is left. An Euler tour then exists, and Cover splits it into
+// behaviours at each return.
 func (g *Graph) Cover(use func(*Behaviour) error) error {
 	r := tour{Graph: g, times: make([]int, len(g.from)), ends: make([]int, len(g.states)), next: make([]int, len(g.states))}
 	r.count()
@@ -60,7 +61,8 @@ type tour struct {
 	next  []int // per state: the transition to try next
 }
 
-// count computes how often each transition is taken, and where behaviours end.
+// count computes how often the tour must take each transition, and how many behaviours end in each
+// state.
 func (r *tour) count() {
 	n := len(r.states)
 	f := newFlow(n + 2)
@@ -91,7 +93,7 @@ func (r *tour) count() {
 	}
 }
 
-// walk returns the tour, by Hierholzer's algorithm.
+// walk computes the Euler tour with Hierholzer's algorithm.
 func (r *tour) walk() []int {
 	type hop struct{ state, by int }
 	stack, out := []hop{{0, end}}, []int{}
@@ -114,7 +116,8 @@ func (r *tour) walk() []int {
 	return out
 }
 
-// take consumes a remaining transition out of a state, or returns end.
+// take removes and returns one of the transitions that the tour still has to take from state s. If
+// none remains, it returns the marker end.
 func (r *tour) take(s int) int {
 	for ; r.next[s] < len(r.out[s]); r.next[s]++ {
 		if t := r.out[s][r.next[s]]; r.times[t] > 0 {

@@ -73,8 +73,8 @@ func Simulable(m models.Model) error {
 	return err
 }
 
-// explore runs TLC on a model and calls line for each printed step. more is appended to
-// the configuration.
+// explore runs TLC on a model and calls line for each step that TLC prints. The text in more is
+// appended to the model's configuration.
 func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o tlc.Options, more string, line func(mark string, last, shown string)) error {
 	dir, err := os.MkdirTemp("", "purgelab-behaviours-")
 	if err != nil {
@@ -238,9 +238,9 @@ func text(v any) string { s, _ := v.(string); return s }
 
 func number(v any) int { f, _ := v.(float64); return int(f) }
 
-// plain converts a TLA+ value to the types of encoding/json: numbers to float64, strings
-// and model values to string, sequences and sorted sets to []any, and records and
-// functions to map[string]any.
+// plain converts a TLA+ value to the types of encoding/json. Numbers become float64, strings and
+// model values become string, sequences and sorted sets become []any, and records and functions
+// become map[string]any.
 func plain(v tlc.Value) any {
 	switch v.Shape {
 	case tlc.Atom:

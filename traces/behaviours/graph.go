@@ -40,8 +40,8 @@ func Explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model) (*
 	return g, err
 }
 
-// builder assembles a Graph from printed lines. TLC may print the fields of a state in any
-// order.
+// builder assembles a Graph from the lines that TLC prints. It allows for TLC printing the fields of
+// a state in any order.
 type builder struct {
 	*Graph
 	texts map[string]int // states by their printed text

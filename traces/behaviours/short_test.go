@@ -61,7 +61,7 @@ func TestCoversAreShort(t *testing.T) {
 	require.Len(t, covered, 3, "designs")
 }
 
-// thousands is n with thousands separators.
+// thousands formats n with thousands separators.
 func thousands(n int) string {
 	if n < 1000 {
 		return fmt.Sprint(n)

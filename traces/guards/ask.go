@@ -76,11 +76,11 @@ func (a *Asker) open(kept string, checks []check) (err error) {
 	return nil
 }
 
-// Close does nothing, because each result is written when it is known.
+// Close does nothing, because the Asker writes each result to its cache as soon as it is known.
 func (a *Asker) Close() error { return nil }
 
-// Guards returns the guards whose mutation some check could detect, by module. It skips
-// the modules that only set the bounds of models.
+// Guards returns, by TLA+ module, the guards (conditions in the specification) whose mutation some
+// check could detect. It skips the modules that only set the bounds of models.
 func (a *Asker) Guards() (map[string][]Guard, error) {
 	properties, err := a.properties()
 	if err != nil {
@@ -144,9 +144,9 @@ func (a *Asker) detects(ctx context.Context, w *workspace, c *check, g *Guard) (
 	return false, fmt.Errorf("%v: %s: %w", g, c.name, err)
 }
 
-// cachedRun returns the failure of a check under the mutation g, or "" if it passes. A nil g means
-// no mutation. A failure is cached only if the check passes without the mutation, because repairing
-// a broken check might not change its cache key.
+// cachedRun runs check c under mutation g, or without a mutation if g is nil. It returns the failure,
+// or "" if the check passes, and caches that result. If the check also fails without a mutation, the
+// check is broken and nothing is cached, because the stale failure could outlive the repair.
 func (a *Asker) cachedRun(ctx context.Context, w *workspace, c *check, g *Guard) (string, error) {
 	if failure, ok := a.results.Get(c.resultKey(g)); ok {
 		return failure, nil
@@ -195,7 +195,7 @@ type Answer struct {
 	Left      int    // applicable checks that were not run
 }
 
-// Answer summarizes the cached results for a guard.
+// Answer summarizes the cached results of all checks for the mutation of g.
 func (a *Asker) Answer(g *Guard) (out Answer) {
 	for i := range a.checks {
 		c := &a.checks[i]
@@ -223,5 +223,5 @@ func (a *Asker) Answer(g *Guard) (out Answer) {
 	return out
 }
 
-// Unnoticed reports whether every applicable check was run and passed.
+// Unnoticed reports whether the mutation went undetected: every applicable check ran and passed.
 func (x *Answer) Unnoticed() bool { return x.By == "" && x.Left == 0 && x.Senseless == 0 }

@@ -102,7 +102,7 @@ func (c *check) resultKey(g *Guard) string {
 	return key
 }
 
-// errMalformed indicates a bug in Find.
+// errMalformed reports that a mutated module does not parse, which indicates a bug in Find.
 var errMalformed = errors.New("the mutated module does not parse")
 
 var errTimeout = errors.New("the check timed out")
@@ -118,9 +118,9 @@ const (
 	timeoutPerSecond = 40 * time.Second // per second in the manifest
 )
 
-// allChecks returns the cross-checks (comparisons of the specification with traces or Go code) and
-// the TLC models. Smoke-tier models that must pass come first, then those that must fail, then the
-// rest; within each group, the cheapest first.
+// allChecks returns all checks in the order in which they are tried. The comparisons of the
+// specification with traces or Go code come first. The TLC models follow in three groups, each sorted
+// by running time: smoke-tier models that must pass, smoke-tier models that must fail, and the rest.
 func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 	rank := func(m *models.Model) int {
 		switch {

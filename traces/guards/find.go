@@ -89,11 +89,10 @@ func isStatePredicate(text string, next map[string]bool) bool {
 		!slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return w == "UNCHANGED" || next[w] })
 }
 
-// Find returns the guards of each module, given the modules' texts by name. A guard is a
-// conjunct that does not mention the next state, the condition of an IF, or the filter of
-// a set. Each definition in properties is one guard as a whole. Find skips initial states,
-// defect switches, bounds of models (MayCrash) and the hooks that export behaviours
-// (Taken, Shaped).
+// Find returns the guards of each TLA+ module, given the modules' texts by name. A guard is a
+// conjunct that does not mention the next state, the condition of an IF, or the filter of a set. A
+// definition that is named in properties counts as a single guard. Find skips initial states, defect
+// switches, bounds of models (MayCrash) and the hooks that export behaviours (Taken, Shaped).
 func Find(modules map[string]string, properties map[string]bool) map[string][]Guard {
 	next := nextStateNames(modules)
 	out := map[string][]Guard{}
@@ -143,7 +142,7 @@ func importsOf(modules map[string]string) map[string][]string {
 	return imports
 }
 
-// read adds a module and its transitive imports to seen.
+// read adds a module and its transitive imports to the set seen.
 func read(imports map[string][]string, name string, seen map[string]bool) {
 	if names, ok := imports[name]; ok && !seen[name] {
 		seen[name] = true

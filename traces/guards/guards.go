@@ -1,9 +1,9 @@
-// Package guards is the mutation test of the specification. It changes one guard at a time
-// in a copy of the specification, and looks for a check that then fails. A failure counts
-// only if the check passes without the mutation.
+// Package guards is the mutation test of the specification. It changes one guard (a condition, such
+// as the precondition of an action) at a time in a copy of the specification, and looks for a check
+// that then fails. A failure counts only if the check passes without the mutation.
 //
 //	find.go        finds the guards in the text of a module
-//	checks.go      the checks, and those that run TLC on a model
+//	checks.go      the list of all checks, and the checks that run TLC on a model
 //	ties.go        cross-checks against the implementation and the Go model
 //	samples.go     cross-checks against sample traces
 //	workspace.go   the copy of the specification

@@ -24,7 +24,7 @@ var (
 	keptFolder = flag.String("guards-kept", "", "directory for cached results")
 )
 
-// asker reads the specification of the project.
+// asker returns an Asker for the project's specification, and the guards that it can mutate.
 func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
@@ -38,8 +38,8 @@ func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
 	return a, of
 }
 
-// In each module some mutation is detected, and every undetected one is listed with a
-// reason. A run that times out resumes from the cache.
+// In each TLA+ module, the checks detect at least one mutation, and every undetected mutation is
+// listed with a reason. If the test times out, its next run resumes from the cached results.
 func TestGuards(t *testing.T) {
 	if *which == "few" {
 		t.Skip("TestKinds asks for few")
@@ -95,8 +95,8 @@ func TestListed(t *testing.T) {
 	}
 }
 
-// For each SIM*.tla module, some check replays its behaviours on the implementation, and the
-// mutation workspace has a directory for that check's package.
+// Each SIM*.tla module has a check that replays the module's behaviours on the implementation. That
+// check is a Go test, and the workspace in which mutations are tested has a directory to run it in.
 func TestReplays(t *testing.T) {
 	a, _ := asker(t, t.TempDir())
 	for _, c := range a.checks {

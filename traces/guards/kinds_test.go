@@ -61,7 +61,7 @@ func TestNoSuchTest(t *testing.T) {
 	require.EqualError(t, err, "traces/replay has no test ^TestGroups$/^sim-nobody$")
 }
 
-// A sample trace fails the check if its verdict differs from the recorded one.
+// The check of sample traces fails if the verdict on a sample differs from the recorded verdict.
 func TestOdd(t *testing.T) {
 	rejected := func(line int, reason string) *traces.Report {
 		return &traces.Report{Trace: "testdata/rejected/a.ndjson", Verdict: tlc.Fail, Rejections: []traces.Rejection{{Line: line, Reason: reason, Spec: "Ordered"}}}

@@ -7,7 +7,8 @@ const (
 	notDrawn = "no sampled behaviour depends on it"
 )
 
-// listed holds the mutations that no check detects, by module, definition and guard prefix.
+// listed holds the mutations that no check is expected to detect, each with the reason. An entry
+// names the module, the definition, and the beginning of the mutated condition's text.
 var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},

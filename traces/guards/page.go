@@ -54,7 +54,7 @@ cached until a check's inputs change. One detected mutation says little about th
 	return page + summary.Markdown() + "\n" + details.Markdown() + "\n## Known undetected mutations\n\n" + known.Markdown()
 }
 
-// counts is a row of the summary.
+// counts is one row of the summary table in the mutation report.
 type counts struct{ guards, mutated, byTie, byModel, unevaluable, undetected int }
 
 func (n *counts) add(x *Answer) {
@@ -81,13 +81,14 @@ func (n *counts) addRow(t *batch.Table, name string) {
 
 var detailsHeader = []string{"module", "definition", "guard", "mutation", "detected by"}
 
-// cells returns the cells that identify a guard in the table of details.
+// cells returns the Markdown cells that identify a mutated guard in the mutation report.
 func (g *Guard) cells() []string {
 	return []string{g.Module, g.Name, "`" + clip(g.Text, 90) + "`", string(g.Change)}
 }
 
-// parseHints reads an earlier mutation report, and maps each guard's Markdown cells to the check
-// that detected its mutation. Such a hint only decides which check runs first.
+// parseHints reads an earlier mutation report, and returns the check that detected each mutation,
+// keyed by the Markdown cells that identify the mutation. These hints only decide which check runs
+// first.
 func parseHints(page string) map[string]string {
 	hints := map[string]string{}
 	for _, t := range batch.ParseTables(page) {
@@ -103,7 +104,8 @@ func parseHints(page string) map[string]string {
 	return hints
 }
 
-// describe names the check that detects the mutation, or counts those that do not.
+// describe names the check that detected the mutation or, if none did, counts the checks that missed
+// it.
 func (x *Answer) describe(g *Guard) string {
 	if x.By != "" {
 		return fmt.Sprintf("%s: %s", x.By, clip(x.Says, 160))

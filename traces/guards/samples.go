@@ -16,8 +16,8 @@ import (
 // traceModules is the directory of the trace modules, relative to the project.
 var traceModules = filepath.Join("traces", "tla")
 
-// samples is the directory of the sample traces. rejections records the explanation of
-// each one that must be rejected.
+// samples is the directory of the sample traces. rejections is the file that records the expected
+// explanation for each sample that must be rejected.
 var (
 	samples    = filepath.Join("traces", "testdata")
 	rejections = filepath.Join(samples, "rejected.txt")
@@ -93,8 +93,9 @@ func (w *workspace) validateSamples(ctx context.Context, design string) (string,
 	return "", nil
 }
 
-// difference describes how a report differs from the recorded rejections, or returns "". A
-// trace that is not recorded there must be accepted.
+// difference describes how the validation report of a sample trace differs from the expected result,
+// or returns "". The text rejections holds the expected explanation of each invalid sample; every
+// other sample must be accepted.
 func difference(r *traces.Report, rejections string) (string, error) {
 	name := filepath.Base(r.Trace)
 	_, want, isRejected := strings.Cut("\n\n"+rejections, "\n\n"+name+"\n")

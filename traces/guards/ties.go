@@ -15,8 +15,9 @@ import (
 	"purgelab/traces/models"
 )
 
-// ties returns the cross-checks: sample traces, replays on the implementation, round trips
-// of counterexamples through scenarios, and the comparison with the Go model.
+// ties returns the checks that compare the specification with something else. They validate sample
+// traces, replay behaviours on the implementation, run counterexamples as scenarios, and compare the
+// specification with the Go model.
 func ties(root string, list []models.Model) ([]check, error) {
 	out, err := traceChecks(root)
 	if err != nil {
@@ -49,8 +50,9 @@ func ties(root string, list []models.Model) ([]check, error) {
 		"MCPartition.cfg", "MCPartitionContinue.cfg", "MCPartitionSessionsFew.cfg", "MCPartitionSuccession.cfg")), nil
 }
 
-// follows names the subtest that compares states. The other subtests count actions and
-// defects, so a mutation could fail them without any disagreement with the implementation.
+// follows is the name of the replay subtest that compares the implementation's states with the
+// specification's. Mutation checks run only this subtest. The others count actions and defects, so a
+// mutation could fail them even though all states agree.
 const follows = "follows"
 
 // testCheck returns a check that runs a Go test, which reads the given module and
@@ -80,7 +82,7 @@ var (
 	evaluationError = regexp.MustCompile(`TLC threw|Attempted to|attempted to|cannot be evaluated|was not able to evaluate`)
 )
 
-// test runs a Go test against the workspace.
+// test runs a Go test against the workspace's copy of the specification.
 func (w *workspace) test(ctx context.Context, pkg, run string) (string, error) {
 	program, err := w.tests.binary(ctx, pkg)
 	if err != nil {

@@ -11,16 +11,16 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// chunkSize is the number of a module's guards whose mutations are tried together. If the checks
-// against traces and Go code detect none in the first chunk, the TLC models are tried next.
+// chunkSize is the number of mutations of one module that are tried as a batch. If the checks against
+// traces and Go code detect no mutation in the first batch, the TLC models are tried next.
 const chunkSize = 4
 
 // A tryFunc reports whether a check detects a mutation.
 type tryFunc func(*check, *Guard) (bool, error)
 
-// Walk tests the mutations of each list, which holds the guards of one module. Unless all is
-// set, it stops at the first detected mutation of each list. It processes jobs lists at a
-// time, and calls done, possibly concurrently, after each check.
+// Walk tests the mutations in lists, each of which holds the guards of one module. Unless the flag
+// "all" is set, it stops at the first detected mutation of each list. The parameter jobs limits how
+// many lists are processed at once. Walk calls done, possibly concurrently, after each check.
 func (a *Asker) Walk(ctx context.Context, lists [][]Guard, all bool, jobs int, done func(*Guard, Answer)) error {
 	dir, err := os.MkdirTemp("", "purgelab-guards-")
 	if err != nil {
@@ -50,7 +50,7 @@ func (a *Asker) Walk(ctx context.Context, lists [][]Guard, all bool, jobs int, d
 	return nil
 }
 
-// tryAll runs the checks on every mutation until one of them detects it.
+// tryAll tests every mutation in the list. For each, it runs checks until one detects the mutation.
 func (a *Asker) tryAll(list []Guard, ask tryFunc) error {
 	for i := range list {
 		if _, err := a.tryChecks(list[i:i+1], "", ask); err != nil {
@@ -60,12 +60,13 @@ func (a *Asker) tryAll(list []Guard, ask tryFunc) error {
 	return nil
 }
 
-// tryUntilDetected looks for one detected mutation in a list. It tries, in order:
+// tryUntilDetected tests one module's mutations until a check detects one. It tries, in order:
 //
-//  1. the guards and checks of earlier detections;
-//  2. the cross-checks on the first chunk, or on all chunks if no model reads the module.
-//     It skips this step if cross-checks apply to less than half of the guards;
-//  3. the models, chunk by chunk, starting with the guards that the fewest models apply to.
+//  1. each mutation that was detected before, with the check that detected it;
+//  2. the checks against traces and Go code, on the first chunkSize mutations, or on all if no TLC
+//     model reads the module. It skips this step if they apply to less than half of the mutations;
+//  3. the TLC models, on chunkSize mutations at a time, starting with the mutations that the
+//     fewest models apply to.
 func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 	for _, k := range []Kind{Tie, Model} {
 		for i := range list {

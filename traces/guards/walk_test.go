@@ -112,14 +112,14 @@ func TestWhoNoticedIsAskedAgain(t *testing.T) {
 	require.Equal(t, []string{"check of three: three", "check of three: nothing"}, asked(t, a, list, false))
 }
 
-// One check runs on a whole chunk of mutations before the next check starts.
+// A check runs on a whole batch of mutations before the next check starts.
 func TestTiesInTurn(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "five"}, failure{Tie, "two"})
 	require.Equal(t, []string{"check of five: one", "check of five: two", "check of five: three", "check of five: four", "check of two: one", "check of two: two", "check of two: nothing"}, asked(t, a, list, false))
 }
 
-// TLC models run on all mutations if the checks against traces and Go code detect none in the first
-// chunk, or do not apply.
+// If the checks against traces and Go code do not apply, or detect nothing in the first batch of
+// mutations, the TLC models run on all mutations.
 func TestModelsComeLast(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Tie, "five"}, failure{Model, "two"})
 	require.Equal(t, []string{"check of five: one", "check of five: two", "check of five: three", "check of five: four", "check of two: one", "check of two: two", "check of two: nothing"}, asked(t, a, list, false))
@@ -138,7 +138,7 @@ func TestModelsComeLast(t *testing.T) {
 	require.Equal(t, "check of x': two", asked(t, a, list, false)[0], "whom the fewest can notice")
 }
 
-// A check that also fails without the mutation detects nothing.
+// A check that also fails on the unmutated specification does not count as detecting a mutation.
 func TestRedWithoutAChange(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Model, "six"})
 	err := a.Walk(context.Background(), [][]Guard{list}, false, 1, func(*Guard, Answer) {})

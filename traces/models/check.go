@@ -45,7 +45,8 @@ type Outcome struct {
 	Modified bool
 }
 
-// Got returns the result in the terms of Model.Expect.
+// Got returns the result in the format of Model.Expect: "pass", or the name of the violated
+// property. Without a verdict, it returns "undecided".
 func (o Outcome) Got() string {
 	switch {
 	case o.Result == nil || o.Result.Verdict == tlc.Undecided:
@@ -135,9 +136,9 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified}
 }
 
-// Compare compares a result with the manifest entry. The size of the state space is
-// compared if the entry records one; with several workers the depth is only an estimate
-// and is left out.
+// Compare compares TLC's result for model m with what the manifest expects. It also compares the
+// number of states and the search depth, if the manifest records them. The flag "several" says that
+// TLC ran with several workers; the depth is then only an estimate and is not compared.
 func Compare(m Model, res *tlc.Result, several bool) (tlc.Verdict, string) {
 	got := Outcome{Model: m, Result: res}.Got()
 	switch {

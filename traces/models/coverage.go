@@ -16,7 +16,8 @@ import (
 // Every action has one, so the headers are the list of all actions.
 var reActionHeader = regexp.MustCompile(`(?m)^\s*\(?\\?\*+\s*ACTION:?\s+([A-Za-z_][A-Za-z0-9_]*)`)
 
-// Actions lists the actions of the design modules in dir, by module, from their headers.
+// Actions lists, by module, the actions of the design modules in dir. It finds them by the ACTION
+// comment that precedes each one.
 func Actions(dir string) (map[string][]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.tla"))
 	if err != nil {

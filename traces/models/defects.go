@@ -16,8 +16,8 @@ import (
 // A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
 // describes. This file derives them, so that a configuration or --set needs only the switch.
 
-// overridden names the TLA+ constant that lists the defect switches for which a configuration
-// overrides operators.
+// overridden is the name of a TLA+ constant in TLC configurations. The constant lists the defects
+// whose faulty operators the configuration substitutes for the correct ones.
 const overridden = "Overridden"
 
 // rootWithDefects names the generated module that adds the defects to a model's module.
@@ -63,9 +63,10 @@ func variantsOf(dirs []string, root string) ([]variant, error) {
 	return variants, nil
 }
 
-// matchSwitches rewrites a TLC configuration so that it overrides operators for exactly the defect
-// switches that are on, and returns the modules that define the overrides. A configuration that already
-// matches is returned unchanged. Overrides that the constant Overridden does not account for are kept.
+// matchSwitches rewrites a TLC configuration so that it substitutes faulty operators for exactly the
+// defects that it switches on. It also returns the modules that define those operators. A
+// configuration that already matches is returned unchanged. A substitution for a defect that is
+// neither switched on nor listed in the constant Overridden is left in place.
 func matchSwitches(cfg string, variants []variant) (text string, modules []string) {
 	list := assignments(cfg)
 	values := map[string]string{}
@@ -102,7 +103,8 @@ func matchSwitches(cfg string, variants []variant) (text string, modules []strin
 	return text, slices.Compact(modules)
 }
 
-// runWithSwitches is tlc.Run with the overrides of the configuration's defect switches.
+// runWithSwitches is like tlc.Run, but first substitutes the faulty TLA+ operators of the defects
+// that the configuration switches on.
 func runWithSwitches(ctx context.Context, tool tlc.Tool, o tlc.Options) (*tlc.Result, error) {
 	cfg, err := os.ReadFile(tlc.Locate(o.Dir, o.Config))
 	if err != nil {

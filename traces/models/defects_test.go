@@ -63,8 +63,9 @@ func TestMatchSwitches(t *testing.T) {
 	}
 }
 
-// A configuration that sets a defect switch without overriding operators, as in earlier releases,
-// still has the bug, even with a module that does not extend the defects. Plain TLC refuses it.
+// Configurations of earlier releases switch a defect on without substituting its faulty operators.
+// Check still finds the bug in such a configuration, even if its module does not import those
+// operators. TLC run directly refuses the configuration.
 func TestSwitchAloneIsEnough(t *testing.T) {
 	tool, dir := findTLC(t), t.TempDir()
 	m := Model{Module: filepath.Join(dir, "Mine.tla"), Cfg: filepath.Join(dir, "mine.cfg"), Expect: "StartMonotone"}

@@ -71,8 +71,9 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// A module that is only mentioned, as the name of an action may do, is not part of a model. The
-// fingerprints of earlier releases, which included it, still match.
+// A model's fingerprint covers only the modules that the model imports, not a module whose name
+// merely occurs in its text. Fingerprints from earlier releases covered such modules too, and are
+// still accepted.
 func TestFingerprintFollowsImports(t *testing.T) {
 	dir, m := recordedLamp(t, 35)
 	writeFile(t, filepath.Join(dir, "Press.tla"), "---- MODULE Press ----\n====\n")

@@ -12,10 +12,13 @@ import (
 // FromFile returns the model for a TLC configuration file, to be checked against the
 // specification in dir, whose manifest is list.
 //
-// A file that the manifest lists is that model. Any other file is expected to pass, and
-// its module is the first of: the argument module, unless empty; the .tla file of the same
-// name beside it; the module of a listed configuration with the same file name; the
-// listed module with the longest name that starts the file name.
+// If the manifest lists the file, FromFile returns that entry. Any other configuration is expected
+// to pass, and its TLA+ module is the first of these that exists:
+//
+//  1. the module that the caller names;
+//  2. the .tla file of the same name beside the configuration;
+//  3. the module of a manifest entry whose configuration has the same file name;
+//  4. the manifest's module with the longest name that is a prefix of the file name.
 func FromFile(dir string, list []Model, file, module string) (Model, error) {
 	info, err := os.Stat(file)
 	if err != nil {

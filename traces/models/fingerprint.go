@@ -21,8 +21,9 @@ func (m Model) fingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), imports(text) })
 }
 
-// releasedFingerprint is the fingerprint in manifests that earlier releases exported. It also
-// covers each module whose name occurs as a word, such as that of an action.
+// releasedFingerprint computes a model's fingerprint as earlier releases did for the manifests that
+// they exported. Besides the imported modules, it covers every module whose name merely occurs in the
+// text, for example as the name of an action.
 func (m Model) releasedFingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), significant(text) })
 }
@@ -94,9 +95,9 @@ func blankComments(text string) string {
 	return string(out)
 }
 
-// Record stores the state count, depth and fingerprint of each exhaustive check that
-// passed in the manifest of dir. The outcomes must come from runs with one worker, since
-// the depth is only an estimate otherwise. It returns the number of entries that changed.
+// Record updates the manifest in dir with the state count, depth and fingerprint of each exhaustive
+// check that passed. The outcomes must come from TLC runs with one worker, because otherwise the
+// depth is only an estimate. It returns the number of entries that changed.
 func Record(dir string, outcomes []Outcome) (int, error) {
 	list, err := Load(dir)
 	if err != nil {

@@ -26,8 +26,8 @@ func HashModule(h io.Writer, dirs []string, name string) error {
 	return hashModules(h, dirs, name, verbatim)
 }
 
-// reading is a function that splits out of a module's text the part to hash, and the part that
-// names other modules.
+// A reading is a function that extracts two things from a module's text: the text to hash, and the
+// text in which to look for the names of imported modules.
 type reading func(text string) (hashed, imports string)
 
 func imports(text string) string {
@@ -70,9 +70,9 @@ func walkModules(dirs []string, root string, read reading, visit func(name, text
 	return add(root)
 }
 
-// moduleFiles maps each module on the search path of dirs to its file. It lists the
-// directories instead of probing for names, because on a case-insensitive file system
-// the variable disk would find Disk.tla.
+// moduleFiles maps each module on the search path of dirs to its file. It lists the directories
+// instead of testing whether a file name exists. On a case-insensitive file system, such a test would
+// mistake the TLA+ variable "disk" for the module in Disk.tla.
 func moduleFiles(dirs []string) (map[string]string, error) {
 	files := map[string]string{}
 	for _, dir := range tlc.SearchPath(dirs...) {
@@ -94,7 +94,7 @@ func (m Model) hashModules(h io.Writer, dir string, read reading) error {
 	return hashModules(h, []string{filepath.Dir(path), dir}, strings.TrimSuffix(filepath.Base(path), ".tla"), read)
 }
 
-// hash covers everything that TLC reads for a model, and the TLC build.
+// hash returns a hash of the TLC build and of every file that TLC reads for the model.
 func (m *Model) hash(dir, build string) (string, error) {
 	h := sha256.New()
 	cfg, err := os.ReadFile(tlc.Locate(dir, m.Cfg))

@@ -33,8 +33,8 @@ const ExpectPass = "pass"
 // Manifest is the name of the manifest file in the specification's directory.
 const Manifest = "manifest.json"
 
-// Model is one entry of the manifest. tlc.Locate finds Module and Cfg in the directory
-// of the specification.
+// Model is one entry of the manifest: a TLA+ module, a TLC configuration and the expected result. Use
+// tlc.Locate to find the files Module and Cfg in the specification's directory.
 type Model struct {
 	Name     string  `json:"name"`
 	Module   string  `json:"module"`
@@ -144,7 +144,8 @@ func (m Model) check(dir string) error {
 	return nil
 }
 
-// Within reports whether running the tier named wanted includes a model whose tier is own.
+// Within reports whether running one tier (wanted) also checks the models of another tier (own).
+// Each tier includes the smaller ones.
 func Within(own, wanted string) bool {
 	return slices.Index(Tiers, own) <= slices.Index(Tiers, wanted)
 }

@@ -160,7 +160,8 @@ func TestModulesAreDocumented(t *testing.T) {
 	}
 }
 
-// VS Code runs TLC in the directory of a module, with the search path of its settings.
+// The project's VS Code settings give TLC a search path that finds every module, although the editor
+// runs TLC in the directory of the open module.
 func TestEditorFindsEveryModule(t *testing.T) {
 	for _, root := range []string{specDir, filepath.Dir(specDir)} {
 		var settings map[string][]string
@@ -178,7 +179,7 @@ var (
 	reGoReference = regexp.MustCompile(`(impl/[a-z/]+)\.(\w+)`)
 )
 
-// The functions that the modules' comments name exist.
+// Every Go function that a comment in a TLA+ module names exists.
 func TestCommentsNameGoFunctions(t *testing.T) {
 	concatenated := func(pattern string) (text string) {
 		files, err := filepath.Glob(pattern)

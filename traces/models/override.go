@@ -129,8 +129,9 @@ func valueLength(s string) int {
 	return len(s) - len(rest) + 1
 }
 
-// checkValue returns value as a configuration spells it, if it is of the same kind as
-// old. TLC itself would accept any kind and fail much later, or check something else.
+// checkValue checks that a constant's new value is of the same kind as its old one, and returns the
+// new value in the syntax of a TLC configuration. TLC itself would accept any kind, and then fail
+// much later or check a different model than intended.
 func checkValue(operator, old, value string) (string, error) {
 	whole := valueLength(value) == len(value)
 	switch {

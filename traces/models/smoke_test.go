@@ -18,9 +18,9 @@ import (
 
 const specDir = "../../spec"
 
-// TestSmokeTier runs the models of the smoke tier and compares with the
-// manifest; and it demands that every action of every base module is taken in
-// some model that passes, so that no check passes because nothing happens.
+// TestSmokeTier checks the models of the smoke tier and compares the results with the manifest. To
+// rule out vacuous passes, it also requires every action of the design modules to be taken in some
+// passing model.
 func TestSmokeTier(t *testing.T) {
 	if testing.Short() {
 		t.Skip("exhaustive: takes minutes; TestRepresentativeModel runs one model and 'make spec' the tier")
@@ -59,8 +59,9 @@ func TestRepresentativeModel(t *testing.T) {
 	}
 }
 
-// Check does not compare the state count of a modified model, so a committed change must
-// record new counts. This covers every tier without running TLC.
+// The state counts in the manifest were recorded for the current model files. Check skips the
+// comparison of state counts for an edited model, so without this test a stale count would go
+// unnoticed. The test covers every tier and does not run TLC.
 func TestStateCountsAreCurrent(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)
@@ -119,7 +120,8 @@ func TestManifestIsComplete(t *testing.T) {
 	require.True(t, slices.Contains(tiers, "demo"))
 }
 
-// A property that no model violates could be vacuous.
+// Every property that the models check is violated by some model, which shows that the property is
+// not vacuously true.
 func TestEveryPropertyCanFail(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)

@@ -98,7 +98,7 @@ func requireTLCFails(t *testing.T, path, config string) {
 	require.Contains(t, []string{"Safety", "AlwaysForward"}, res.Property, res.Reason)
 }
 
-// The planted bugs still apply after an edit of the modules.
+// The text that each planted bug replaces still occurs in the TLA+ modules.
 func TestBugsApply(t *testing.T) {
 	for file, list := range bugs {
 		for _, b := range list {

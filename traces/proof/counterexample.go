@@ -8,8 +8,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Counterexample refutes one obligation. Its state satisfies Inv, or Init, but need not be
-// reachable: either the module has a bug, or Inv is too weak to exclude that state.
+// Counterexample refutes one proof obligation. Its state satisfies the inductive invariant Inv, or
+// Init, but may be unreachable. It therefore shows either that the module has a bug, or that Inv is
+// too weak to exclude that state.
 type Counterexample struct {
 	Constants []Binding `json:"constants"`
 	State     []Binding `json:"state"`
@@ -22,7 +23,7 @@ type Counterexample struct {
 	Formula string `json:"formula"`
 }
 
-// Binding is a name with its value, which JSON holds in TLA+ notation.
+// Binding is a name with its value. In JSON, the value is a string in TLA+ notation.
 type Binding struct {
 	Name  string    `json:"name"`
 	Value tlc.Value `json:"value"`

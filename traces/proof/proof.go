@@ -51,8 +51,9 @@ func Load(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	return &Module{Name: parsed.Name, Theorems: p.Theorems, proof: p}, nil
 }
 
-// Steps returns the names of the steps of the proof: "Init" (the initial states satisfy Inv),
-// "Inv" (it implies the theorems), each action, and "stuttering" (they preserve it).
+// Steps returns the names of the steps of the proof. "Init" shows that the initial states satisfy the
+// invariant Inv, and "Inv" shows that the invariant implies the theorems. One step for each action,
+// and the step "stuttering", show that Inv is preserved.
 func (m *Module) Steps() []string {
 	var names []string
 	for _, s := range m.proof.Steps {

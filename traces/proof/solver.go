@@ -28,9 +28,10 @@ func within(size int, small bool) attempt {
 	return attempt{[]string{"rlimit=8000000", "smt.ematching=false"}, &smt.Bounds{Size: size, Small: small}}
 }
 
-// Z3 usually proves a true obligation at once, but may never refute a false one, because it
-// cannot guess infinite sets and functions. So short attempts at a proof are followed by
-// searches, the most readable first, and only then by an attempt without limits.
+// These lists give the order of the attempts to decide an obligation. Z3 usually proves a true
+// obligation at once, but may run forever on a false one, because it cannot guess infinite sets and
+// functions. Short attempts at a proof therefore come first, then bounded searches for a
+// counterexample (the most readable first), and last an attempt without limits.
 var (
 	searches     = []attempt{within(2, true), within(3, true), within(4, true), within(5, true), within(3, false), within(6, true)}
 	goalAttempts = append(append([]attempt{shallow, deep}, searches...), unlimited)

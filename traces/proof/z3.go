@@ -146,8 +146,8 @@ func downloadZ3(ctx context.Context, tools, sum string, log io.Writer) error {
 	return os.Rename(filepath.Join(into, z3File), filepath.Join(tools, z3File))
 }
 
-// unzip returns the contents of a file in an archive, truncated at a size that the real z3 program
-// does not reach.
+// unzip returns the contents of a file in a zip archive, up to a size limit that is larger than the
+// real z3 program.
 func unzip(archive, name string) ([]byte, error) {
 	z, err := zip.OpenReader(archive)
 	if err != nil {

@@ -20,9 +20,10 @@ import (
 //	Propose n=2 append 1 c1
 //	Answer r=r2 poll k1 next 3 earliest
 
-// opWords lists the fields of each kind of op, in the order in which an action's text has them. An
-// append with a session ends with the client's name. A store of a consumer offset ends with "bare"
-// if the client sends no generation; g is then the generation in which it read the offset.
+// opWords lists the fields of each kind of op, in the order in which they appear in the text form of
+// an action. An append by a client with a session ends with the client's name. A store of a consumer
+// offset ends with the word "bare" if the client sends no generation; the field g is then the
+// generation in which the client read the offset.
 var opWords = map[string][]string{
 	"append": {"n"}, "store": {"key", "o", "g"}, "commit": {"key", "n"}, "delete": {"key"}, "advance": {"o"}, "purge": {"g"}, "other": {},
 }
@@ -35,7 +36,8 @@ var readWords = map[string][]string{
 // textFields lists the fields that are not numbers.
 var textFields = []string{"key", "strategy", "reset", "which"}
 
-// Words formats an action. It omits parameters that the driver derives from the state.
+// Words formats an action as a line of text for a scenario. It omits the parameters that replay can
+// derive from the state.
 func Words(a *behaviours.Act) string {
 	words := []string{string(a.Action)}
 	if r, ok := a.With["r"].(string); ok {

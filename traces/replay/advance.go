@@ -31,7 +31,8 @@ func takeListOffsets(d *driver, a *localAct) error {
 }
 
 // takePowerLossAdvance simulates a power loss in the advance design, and keeps on the disk what the
-// specification keeps. The action's batch count s includes removed batches.
+// specification keeps. The action's parameter s is the number of message batches that survive. It
+// also counts batches that the replica has already removed.
 func takePowerLossAdvance(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {

@@ -48,14 +48,15 @@ func (a *agreedLog) resetAcks(members int) {
 	a.acks, a.late = make([]ack, members), make([]ack, members)
 }
 
-// markLate records that a replica lost writes whose acknowledgement is still in flight.
+// markLate is called when a replica loses writes that it has acknowledged. It saves the replica's
+// last acknowledgement, which can still reach the leader later.
 func (a *agreedLog) markLate(id int) {
 	if a.acks[id].op > 0 {
 		a.late[id], a.acks[id] = a.acks[id], ack{}
 	}
 }
 
-// withAdmissions converts an op number that excludes membership ops to one that includes
+// withAdmissions converts an op number that does not count membership changes to one that counts
 // them.
 func (a *agreedLog) withAdmissions(n op.Number) op.Number {
 	if a != nil {
@@ -95,9 +96,9 @@ func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	}
 }
 
-// write does a replica's pending Raft work. When replaying AgreedLog.tla, it stops before an fsync,
-// which is a separate action there. It then also applies committed ops, because a leader that never
-// does so steps down.
+// write does a replica's pending Raft work. When replaying AgreedLog.tla, it differs in two ways. It
+// stops before an fsync, which is a separate action in that module. It also applies the committed
+// ops, because a leader that never applies them would step down.
 func (g *group) write(m *member) error {
 	for v := m.Replica.View(); v.Agreeing && !(v.Syncing && g.agreed != nil); v = m.Replica.View() {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Agree}); err != nil {
@@ -110,7 +111,7 @@ func (g *group) write(m *member) error {
 	return nil
 }
 
-// report tells the watcher about a crash of a replica that was running.
+// report tells the group's observer about a crash, if the replica was running.
 func (g *group) report(m *member, wasUp bool, crash observe.Action) {
 	if g.watch != nil && wasUp {
 		g.watch.Observe(observe.Event{Action: crash, Replica: m.ID})
@@ -159,8 +160,9 @@ func takeProposeAt(g *group, a *groupAct) error {
 	return err
 }
 
-// replicateOne sends the ops up to n to a replica, and stops when the replica has written
-// them, before any fsync. The leader sees no acknowledgement of an uncommitted op.
+// replicateOne sends the ops up to n to a follower, and stops when the follower has written them,
+// before any fsync. It withholds from the leader all acknowledgements of uncommitted ops, so that
+// nothing new commits.
 func (g *group) replicateOne(a *groupAct, to, n int) error {
 	l, err := g.leading(a)
 	if err != nil {
@@ -207,8 +209,9 @@ func takeReceiveOne(g *group, a *groupAct) error {
 	return g.replicateOne(a, a.Replica, a.N)
 }
 
-// takeSyncJournal runs a replica's pending fsync, or causes one by telling it of a later
-// term. It does nothing if an earlier action has already synced everything.
+// takeSyncJournal makes a replica fsync its journal. If no fsync is pending, it provokes one by
+// telling the replica of a later term. It does nothing if an earlier action has already synced
+// everything.
 func takeSyncJournal(g *group, a *groupAct) error {
 	m := g.of(a)
 	if m.Replica.View().Syncing {
@@ -223,8 +226,8 @@ func takeSyncJournal(g *group, a *groupAct) error {
 	return nil
 }
 
-// takeCommitBy delivers the acknowledgements that commit an op. An op of an earlier term
-// commits only with the first op of the leader's own.
+// takeCommitBy delivers to the leader the acknowledgements that commit an op. As Raft requires, an op
+// of an earlier term commits only together with the first op of the leader's own term.
 func takeCommitBy(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {

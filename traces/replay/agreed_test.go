@@ -89,7 +89,7 @@ func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 	return seen
 }
 
-// A wrong expectation about a journal is reported.
+// Replay reports a difference if a behaviour expects the wrong contents in a replica's journal.
 func TestAgreedDifferences(t *testing.T) {
 	for _, c := range []struct {
 		field  string

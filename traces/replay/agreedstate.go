@@ -92,8 +92,9 @@ type agreedEntry struct {
 	Term  int    `tla:"t"`
 }
 
-// agreedReplicaView holds what is compared of a replica: its journal since the incarnation began
-// or, if the replica may have lost acknowledged writes, only the length that it reports.
+// agreedReplicaView holds the values of a replica that are compared with AgreedLog.tla. These are its
+// journal entries since the incarnation began. If the replica may have lost acknowledged writes, only
+// the journal length that it reports is compared.
 type agreedReplicaView struct {
 	Down, Suspect bool
 	Journal       []agreedEntry

@@ -12,7 +12,8 @@ import (
 // This file converts between the JSON values of a behaviours.Act and the typed states and
 // parameters that the drivers use.
 
-// A jsonDecoder is a type that has more than one JSON form. decodeJSON reports whether v is one.
+// A jsonDecoder is a type that has more than one JSON form. Its method decodeJSON decodes v, and
+// reports whether v has one of those forms.
 type jsonDecoder interface{ decodeJSON(v any) bool }
 
 // ignored is the type of a field that may have any value and is not compared.
@@ -20,8 +21,8 @@ type ignored struct{}
 
 func (*ignored) decodeJSON(any) bool { return true }
 
-// decode stores the JSON value v in *out. The error names the first field that is missing,
-// unknown or of the wrong type, below path. All other fields are decoded even then.
+// decode stores the JSON value v in *out. The error names the first field that is missing, unknown or
+// of the wrong type, prefixed with path. All other fields are decoded even then.
 func decode(path string, v, out any) error {
 	var d decoder
 	d.value(path, v, reflect.ValueOf(out).Elem())
@@ -48,7 +49,7 @@ func (d *decoder) value(path string, v any, out reflect.Value) {
 	}
 }
 
-// store reports whether v has the type of out.
+// store decodes the JSON value v into out, and reports whether v has the right type.
 func (d *decoder) store(path string, v any, out reflect.Value) bool {
 	if custom, ok := reflect.TypeAssert[jsonDecoder](out.Addr()); ok {
 		return custom.decodeJSON(v)

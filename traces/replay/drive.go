@@ -15,14 +15,14 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Drive takes a single replica through actions as Replay does, but compares no states. The
-// caller checks the result.
+// Drive makes a single replica perform actions of the specification. Unlike Replay, it does not
+// compare the replica's states with the specification's; the caller checks the result.
 type Drive struct {
 	d     *driver
 	table *Design
 }
 
-// NewDrive starts with an empty disk. The replica's events go to sink.
+// NewDrive returns a Drive for a replica with an empty disk. The replica's events go to sink.
 func NewDrive(design replica.Design, variants replica.Variants, policy replica.Policy, defects defect.Set, sink observe.Sink) (*Drive, error) {
 	d, err := newDriver(design, defects)
 	if err != nil {
@@ -34,8 +34,8 @@ func NewDrive(design replica.Design, variants replica.Variants, policy replica.P
 	return &Drive{d, &Table[i]}, nil
 }
 
-// ShowLeader boots a real replica 2 that mirrors the leader, so that the sink also
-// receives its events and snapshot offers.
+// ShowLeader boots a second real replica, with ID 2, to stand for the leader that the Drive otherwise
+// only simulates. The sink then also receives the leader's events and snapshot offers.
 func (v *Drive) ShowLeader() (*replica.Replica, error) {
 	l, err := newDriver(v.d.design, 0)
 	if err != nil {
@@ -61,9 +61,10 @@ var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTra
 // NeedsLeader reports whether checking the action requires the leader's events.
 func NeedsLeader(a *behaviours.Act) bool { return slices.Contains(withLeader, a.Action) }
 
-// Take performs an action. For PowerLoss, With["keep"] names the unsynced changes that survive, in
-// the format that Left returns. If the error satisfies Stopped, the replica stopped by itself and
-// has been crashed. Any other error except ErrNotTaken is a failure of the driver.
+// Take makes the replica perform an action. For PowerLoss, With["keep"] names the unsynced changes
+// that survive, in the format that Left returns. If Stopped(err) is true, the replica stopped by
+// itself, and Take has simulated its crash. Any other error except ErrNotTaken is a failure of the
+// driver.
 func (v *Drive) Take(action *behaviours.Act) error {
 	a, _ := parseLocalAct(action) // a scenario may give any value to a parameter that the action does not use
 	d := v.d
@@ -130,8 +131,9 @@ func Stopped(err error) bool {
 	return errors.As(err, &end)
 }
 
-// endOf returns the kind of crash to simulate after a replica stops with err. After a failed fsync
-// the page cache cannot be trusted, so that is a power loss. Corruption persists either way.
+// endOf returns the kind of crash to simulate after a replica stops with err. For corruption, it is a
+// process crash, which leaves the damage in place. For any other error it is a power loss, because
+// the page cache cannot be trusted after a failed fsync.
 func endOf(err error) observe.Action {
 	if errors.Is(err, corrupt.ErrCorrupt) {
 		return "ProcessCrash"
@@ -145,7 +147,7 @@ type Told struct {
 	Reply   op.Reply
 }
 
-// Told returns the replies of the last action.
+// Told returns the client requests that were answered during the last action, with their replies.
 func (v *Drive) Told() []Told { return v.d.replies }
 
 // recordDeletion records the reply to a delete-records op that was just applied.
@@ -238,8 +240,8 @@ func (v *Drive) Rest() error {
 
 const patience = 15
 
-// Follow replays b and also returns its actions as self-contained text, which a Drive can perform
-// with any defect or none.
+// Follow replays b on a single replica, and also returns b's actions as lines of text. A Drive can
+// perform those lines without b's states, whichever defects are switched on.
 func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	diff, err = follow(b, defects, func(d *driver, a *behaviours.Act) {
 		if a.Action == "Init" {

@@ -141,8 +141,8 @@ func (d *driver) powerLoss(keep func(crashfs.Change) bool) {
 	}))
 }
 
-// nameOf names an unsynced change: dir+name for a creation, dir-name for a removal,
-// dir-old+new for a rename, and file:end for a write.
+// nameOf returns a name for an unsynced disk change. The name has the form "dir+name" for a creation,
+// "dir-name" for a removal, "dir-old+new" for a rename, and "file:end" for a write.
 func nameOf(c crashfs.Change) string {
 	if !c.Names() {
 		return fmt.Sprintf("%s:%d", c.Path, c.End)

@@ -44,8 +44,9 @@ type resetRecord struct {
 	Floor      int
 }
 
-// resetting reports whether a purge has begun and its reset record is not written yet. Consumer
-// offsets are then irrelevant, because the replica serves nothing until they are removed.
+// resetting reports whether a purge has begun but has not yet written its reset record. The stored
+// consumer offsets do not matter in that state, because the replica serves no request until the purge
+// has removed them.
 func (r resetRecords) resetting() bool { return r.Ckpt.Resetting > r.Reset.Generation }
 
 // cleaning reports whether a purge has written its reset record but has not yet recorded the

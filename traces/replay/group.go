@@ -58,16 +58,17 @@ type member struct {
 	apart   bool   // it has not been readmitted, so it receives no ops
 }
 
-// base is the number of the implementation's ops before the specification's first: the
-// bootstrap, the first leader's empty op, and the registration of the session.
+// base is the number of ops that the implementation commits before the specification's first op. They
+// are the op that creates the partition, the first leader's empty op, and the registration of the
+// client session.
 const base = 3
 
 const heartbeatTicks = 1
 
 const journalBytes = 1 << 16 // larger than any journal of a behaviour
 
-// newGroup returns a group of n replicas whose first is the leader. moving enables
-// snapshot transfers.
+// newGroup returns a group of n replicas, in which the first replica is the leader. The flag
+// "moving" enables snapshot transfers.
 func newGroup(n int, design replica.Design, policy replica.Policy, defects defect.Set, moving bool) (*group, error) {
 	g := &group{design: design, policy: policy, defects: defects}
 	if moving {
@@ -147,8 +148,9 @@ func (m *member) config() replica.Config {
 	return cfg
 }
 
-// electionTimer makes every election timeout a little longer than the shortest, so that
-// a follower can be ticked until it forgets its leader without starting a campaign.
+// electionTimer returns a random source that fixes every election timeout at slightly above the
+// minimum. A follower forgets its leader after the minimum timeout, so replay can tick it that far
+// without making it start an election.
 func electionTimer(id int, boot uint64) *rand.Rand {
 	return host.FixedTimer(0x155, uint64(id)<<8|boot&0xff)
 }
@@ -235,8 +237,8 @@ func (g *group) runConsensus(m *member) error {
 	return nil
 }
 
-// pass delivers the wanted queued messages from one replica to another, and drops all
-// others.
+// pass delivers those queued messages from one replica to another that the filter wanted accepts.
+// It drops all other queued messages.
 func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 	list := g.Queue
 	g.Queue = nil
@@ -255,11 +257,12 @@ func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 	return nil
 }
 
-// rounds bounds an exchange. The longest waits for a snapshot offer to time out.
+// rounds limits the rounds of messages that replay exchanges to perform one action. The longest
+// exchange is the one that waits for a snapshot offer to time out.
 const rounds = 150
 
-// replicate makes the leader send a follower exactly the ops up to n. The leader sees
-// acknowledgements only up to the op number given as heard.
+// replicate makes the leader send a follower exactly the ops up to n. The follower's
+// acknowledgements are capped, so that the leader learns of no op beyond the one numbered "heard".
 func (g *group) replicate(to, n, heard int) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
@@ -298,9 +301,9 @@ func (g *group) replicate(to, n, heard int) error {
 	return &notTaken{observe.Action(fmt.Sprintf("replication (op %d to replica %d)", n, to))}
 }
 
-// cut truncates a message to the entries up to index n, and reports whether to deliver it.
-// Even an empty append or a snapshot message is useful, because its reply tells the leader
-// where to resume.
+// cut removes the entries above index n from a Raft message, and reports whether to deliver the
+// message. Heartbeats, appends and snapshot messages are delivered even if they carry no entries,
+// because the reply tells the leader where to resume.
 func cut(m *raftpb.Message, n uint64) bool {
 	for i, e := range m.Entries {
 		if e.GetIndex() > n {

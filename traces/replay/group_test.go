@@ -44,7 +44,7 @@ func stateOf[S any](a *behaviours.Act) *S {
 	return s
 }
 
-// completed returns an action of b with the parameters that the driver needs.
+// completed returns a copy of action a with the parameters that replay derives from the state in b.
 func completed(b *behaviours.Behaviour, a *behaviours.Act) *behaviours.Act {
 	table, err := tableOf(b)
 	if err == nil {
@@ -56,8 +56,8 @@ func completed(b *behaviours.Behaviour, a *behaviours.Act) *behaviours.Act {
 	return a
 }
 
-// Three replicas follow the group specification, and depart from it with a replication
-// defect.
+// A group of three replicas matches the specification's behaviours, and deviates from them when a
+// replication defect is switched on.
 func TestGroups(t *testing.T) {
 	for _, c := range []struct {
 		model   string

@@ -11,8 +11,9 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// heldOf counts the states in which replicas hold data, because comparing empty states
-// proves nothing. The advance design has no purge ops to count.
+// heldOf counts the steps of the behaviours in which a replica purges messages or bookmarks, or has
+// bookmarks after a boot. Without such steps, replay would compare only empty states. Purges are not
+// counted for the advance design, which has no purge ops.
 func heldOf(list []*behaviours.Behaviour) map[string]int {
 	n := map[string]int{"bookmarks after a boot": 0}
 	if list[0].Design != "advance" {

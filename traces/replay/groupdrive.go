@@ -13,7 +13,7 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Watch observes a group.
+// Watch is notified of what happens in a replica group that a GroupDrive runs.
 type Watch interface {
 	observe.Sink
 	// Booted is called after a replica is opened.
@@ -55,7 +55,7 @@ func Moves(a *behaviours.Act) bool {
 	return slices.ContainsFunc(transferGroupRows, func(r GroupRow) bool { return r.Action == a.Action })
 }
 
-// NewGroupDrive starts n replicas, of which the first is the leader. moving enables
+// NewGroupDrive starts n replicas, of which the first is the leader. The flag "moving" enables
 // snapshot transfers.
 func NewGroupDrive(n int, design replica.Design, policy replica.Policy, defects defect.Set, moving bool, watch Watch) (*GroupDrive, error) {
 	v := &GroupDrive{g: &group{design: design, policy: policy, defects: defects, watch: watch}, tokens: readToken}
@@ -131,7 +131,8 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 	return v.handleError(err)
 }
 
-// handleError crashes a replica that stopped by itself. It converts any other error with outcome.
+// handleError simulates the crash of a replica if err says that the replica stopped by itself. It
+// passes any other error through the function outcome.
 func (v *GroupDrive) handleError(err error) error {
 	var end *stopped
 	if errors.As(err, &end) {
@@ -145,8 +146,8 @@ func (v *GroupDrive) handleError(err error) error {
 	return outcome(err)
 }
 
-// answer sends a read to a replica without delivering any messages, so the replica cannot
-// confirm its leadership. The watcher checks the reply.
+// answer sends a read to a replica and delivers no Raft messages, so the replica cannot confirm that
+// it is the leader. The reply is left for the group's Watch to check.
 func (v *GroupDrive) answer(a *groupAct) error {
 	q, err := a.Q.request()
 	if err != nil {

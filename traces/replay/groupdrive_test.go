@@ -25,9 +25,9 @@ func (unwatched) Forced()                                         {}
 func (unwatched) Served(int, []byte)                              {}
 func (unwatched) Promised(int, op.Number)                         {}
 
-// The text of an action has all that is needed to take it. A group that is driven by the
-// text alone follows the behaviour and then becomes quiescent, starting a new incarnation
-// if one is due.
+// The text form of an action holds everything that is needed to perform it. A replica group that is
+// driven by that text alone follows the behaviour, and afterwards converges, starting a new
+// incarnation if it needs one.
 func TestLedByWords(t *testing.T) {
 	skipIfShort(t)
 	for _, c := range []struct {

@@ -31,8 +31,8 @@ func (g *group) ask(n int, r *op.Request) error {
 	return g.write(m)
 }
 
-// Request tokens. Purges add their generation to purgeToken, and other mutations use their
-// op number.
+// These tokens match replies to the requests that replay sends. A purge uses purgeToken plus its
+// generation, and any other write uses its op number.
 const (
 	readToken     = 1 << 40
 	registerToken = 1 << 41

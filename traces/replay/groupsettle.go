@@ -39,7 +39,7 @@ func (v *GroupDrive) tick() error {
 	return nil
 }
 
-// restTicks is long enough for an election and for retries of failed disk calls.
+// restTicks is a number of ticks that suffices for an election and for retries of failed disk calls.
 const restTicks = 20 * host.ElectionTicks
 
 // Rest boots all stopped replicas, gives them the last committed purge request, and runs the group

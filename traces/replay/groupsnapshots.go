@@ -37,8 +37,9 @@ type fetch struct {
 	done    *replica.Message // its notification of the install
 }
 
-// trackCheckpoint records the last checkpoint. A purge writes one, except under
-// reset-record.
+// trackCheckpoint records the op of the member's latest checkpoint, if event e writes one. Completing
+// a purge also writes a checkpoint, except in the reset-record design, where the recorded op returns
+// to 0.
 func (m *member) trackCheckpoint(e observe.Event) {
 	switch e.Action {
 	case "Checkpoint", "CommitInstall":
@@ -53,9 +54,10 @@ func (m *member) trackCheckpoint(e observe.Event) {
 // hasTransfers reports whether a behaviour of a group models snapshot transfers.
 func hasTransfers(b *behaviours.Behaviour) bool { return declares(b, "given") }
 
-// configure puts each batch in its own chunk and each op in its own journal file, so that
-// transfers and compaction can stop anywhere. Under a replicated policy the journal stays
-// one file, so that a power loss can keep any prefix, and is not compacted.
+// configure sets up a replica so that snapshot transfers and compaction can stop at any point: each
+// message batch gets its own chunk, and each op its own journal file. The exception is a policy that
+// acknowledges writes without an fsync. The journal then stays one file and is never compacted, so
+// that a power loss can keep any prefix of it.
 func (s *transfers) configure(cfg *replica.Config) {
 	if cfg.Compact = (replica.Compaction{Bytes: 1}); cfg.Policy == (replica.Policy{}) {
 		cfg.JournalBytes = 1
@@ -94,8 +96,8 @@ func (m *member) trackFetch(e observe.Event) {
 // received remains.
 func (p *fetch) interrupted() { p.from, p.asked, p.done = 0, nil, nil }
 
-// kept reports whether a disk change belongs to the snapshot being received, which survives power
-// losses.
+// kept reports whether a disk change belongs to the snapshot being received. Replay lets all such
+// changes survive a power loss.
 func (p *fetch) kept(c crashfs.Change) bool {
 	return p.dataDir != "" && (c.Path == p.dataDir || strings.HasPrefix(c.Path, p.dataDir+"/") || c.Path+"/"+c.To == p.dataDir)
 }

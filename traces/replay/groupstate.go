@@ -14,8 +14,8 @@ import (
 
 // This file holds the parts of an action and of a state that the group modules share.
 
-// A groupAct is an action of a replica group. Its parameters are named as in the specification's
-// variable last, which records the latest action, or are added by groupState.completeParameters.
+// A groupAct is an action of a replica group. Most of its parameters come from the specification's
+// variable "last", which records the latest action. groupState.completeParameters adds the others.
 type groupAct struct {
 	sparse
 	Action  observe.Action `tla:"-"`
@@ -63,8 +63,8 @@ type groupState interface {
 	compare(g *group) *Difference
 }
 
-// selfContained returns a copy of an action that also has the parameters implied by its resulting
-// state, and that state.
+// selfContained returns a copy of action a, extended with the parameters that can be derived from the
+// state after a. It also returns that state, decoded.
 func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, error) {
 	s := t.newState()
 	if err := decode("state", a.State, s); err != nil {

@@ -133,8 +133,9 @@ func takeGroupDropTransfer(g *group, a *groupAct) error {
 	return g.until(m, replica.Clear, "ReclaimOld")
 }
 
-// dropOvertaken makes a member drop a snapshot download that its own log has overtaken. The member
-// notices that just before the install, or when its request times out.
+// dropOvertaken makes a member abandon a snapshot download because its own log has already reached
+// the snapshot's last op. It runs the member to the point where it notices that: just before the
+// install, or when its request for more data times out.
 func (g *group) dropOvertaken(m *member) error {
 	if m.pull.from != 0 && m.pull.asked == nil {
 		return g.until(m, replica.Install, "DropTransfer")
@@ -256,8 +257,8 @@ func (g *group) offer(m *member) error {
 	return g.exchange(m, func(t *transfer.Message) bool { return t.Offer != nil })
 }
 
-// exchange delivers a member's pending request to the leader, and the response back if
-// wanted accepts it.
+// exchange delivers a member's pending snapshot request to the leader. It delivers the leader's
+// response only if wanted returns true for it.
 func (g *group) exchange(m *member, wanted func(*transfer.Message) bool) error {
 	x := m.pull.asked
 	if x == nil || x.To != g.lead {

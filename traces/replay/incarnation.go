@@ -26,8 +26,9 @@ import (
 //	                base                        9 is the last op of the base
 //	                                            of the third incarnation
 
-// implOp converts the specification's op number n to the implementation's. The specification's op
-// that starts an incarnation maps to the op before it.
+// implOp converts the specification's op number n to the implementation's. The specification starts
+// an incarnation with an op that the implementation lacks; such an op gets the number of the op
+// before it.
 func (g *group) implOp(n int) op.Number {
 	at := n + base
 	for _, s := range g.begun {
@@ -38,7 +39,8 @@ func (g *group) implOp(n int) op.Number {
 	return g.agreed.withAdmissions(op.Number(max(at, base)))
 }
 
-// specOp converts op n of the implementation to the specification's number, or to 0.
+// specOp converts the implementation's op number n to the specification's. It returns 0 for the
+// setup ops that precede the specification's first op.
 func (g *group) specOp(n op.Number) int {
 	x := max(int(n), base) - base - g.agreed.admissions(n)
 	for _, s := range g.begun {
@@ -49,8 +51,9 @@ func (g *group) specOp(n op.Number) int {
 	return x
 }
 
-// reached converts the implementation's op number n to the specification's, and then advances over
-// any directly following ops that start an incarnation.
+// reached returns the last op of the specification that a replica has reached when it is at the
+// implementation's op n. The result includes any directly following ops that start an incarnation,
+// because those exist only in the specification.
 func (g *group) reached(n op.Number) int {
 	x := g.specOp(n)
 	for slices.Contains(g.begun, x+1) {
@@ -59,8 +62,8 @@ func (g *group) reached(n op.Number) int {
 	return x
 }
 
-// raftIndex converts op n of the specification to an index in the current incarnation's
-// log, or to 1 if the op is older.
+// raftIndex converts the specification's op number n to an index in the current incarnation's Raft
+// log. It returns 1 for an op from before that incarnation.
 func (g *group) raftIndex(n int) uint64 { return uint64(max(g.implOp(n), g.basis) - g.basis + 1) }
 
 // PolicyOf returns the durability policy of a behaviour. The default is persisted.
@@ -81,14 +84,15 @@ func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	return p
 }
 
-// VariantsOf returns the reset-record variants of a behaviour. Only retry-sync continues
-// after a failed fsync.
+// VariantsOf returns the variants of the reset-record design that behaviour b needs. It selects the
+// variant retry-sync if an fsync fails during a purge, because only that variant continues
+// afterwards.
 func VariantsOf(b *behaviours.Behaviour) replica.Variants {
 	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "SyncFails" && a.With["step"] != nil })}
 }
 
-// A change is one step of a membership change: op n performs, for replica id, the step that the
-// specification calls step.
+// A change is one step of admitting replica id to the group. n is the op that performs the step, and
+// step is the specification's name for it.
 type change struct {
 	n    int
 	id   int
@@ -153,8 +157,9 @@ func (m *member) openJournal(d *crashfs.Disk) (*journal.Journal, error) {
 	return jr, err
 }
 
-// losePower keeps the first n ops of the journal and no other unsynced change. It tries
-// ever shorter prefixes of the unsynced journal writes on copies of the disk.
+// losePower simulates a power loss that keeps the journal up to op n and drops every other unsynced
+// change. To find the writes to keep, it tries ever shorter prefixes of the unsynced journal writes
+// on copies of the disk.
 func (m *member) losePower(n int) error {
 	writes, dir := 0, m.journalDir()+"/"
 	prefix := func(count int) func(crashfs.Change) bool {
@@ -183,8 +188,9 @@ func (m *member) losePower(n int) error {
 	return &notTaken{"PowerLoss"}
 }
 
-// takeRejoin replaces the replica's disk, unless the replica must already rejoin because a power
-// loss may have cost it writes that it acknowledged without an fsync.
+// takeRejoin makes a replica lose its state, so that it must rejoin the group. It replaces the
+// replica's disk with an empty one. That is unnecessary, and skipped, if the replica lost power under
+// a policy that acknowledges writes without an fsync.
 func takeRejoin(g *group, a *groupAct) error {
 	m := g.of(a)
 	if !m.Off || g.policy == (replica.Policy{}) {
@@ -274,8 +280,8 @@ func (m *member) adoptBase(was replica.Config) {
 	m.apart, m.pull, m.saved = false, fetch{}, 0
 }
 
-// checkAgreement checks the position up to which a replica claims that a new incarnation
-// agrees with the previous one.
+// checkAgreement checks the position up to which a replica claims that a new incarnation has the same
+// messages as the previous one. It records a difference if that position is invalid or too high.
 func (g *group) checkAgreement(e *observe.Event) {
 	if g.agreed != nil {
 		return // AgreedLog does not model positions

@@ -21,14 +21,15 @@ type proposal struct {
 	term uint64
 }
 
-// notDiverged means that the replica's journal is a prefix of the leader's log.
+// notDiverged is the value of driver.divergedAt while the replica's journal is a prefix of the
+// leader's log.
 const notDiverged = int(^uint(0) >> 1)
 
-// propose adds an op to the log.
+// propose appends an op to the simulated leader's log.
 func (d *driver) propose(r op.Request) { d.log = append(d.log, proposal{r, d.term}) }
 
-// replaceLeader elects a leader whose log ends at op n. The replica drops its ops above n
-// when it receives different ones.
+// replaceLeader simulates the election of a new leader whose log ends at op n. The replica keeps its
+// own ops above n until the new leader sends it different ones.
 func (d *driver) replaceLeader(n int) {
 	d.log, d.divergedAt = d.log[:n], min(d.divergedAt, n)
 	d.term++
@@ -90,7 +91,8 @@ func (d *driver) deliver(n, committed int) error {
 	return d.fromLeader(m)
 }
 
-// takeCut elects a leader whose log ends at the op that the action names.
+// takeCut simulates the election of a new leader whose log ends at the op that the action names, so
+// that the replica's later ops will be overwritten.
 func takeCut(d *driver, a *localAct) error {
 	n, last := a.N, int(d.Replica.View().Last)-1
 	held := n < d.divergedAt && n < len(d.log) // the leader's log has the ops to be cut

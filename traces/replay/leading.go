@@ -28,7 +28,8 @@ func (d *driver) lead() error {
 	return &notTaken{"Hold"}
 }
 
-// acknowledgeAll answers every message that the replica sends.
+// acknowledgeAll plays the replica's peer: it grants every vote request, and acknowledges every
+// append and heartbeat, until the replica sends nothing more.
 func (d *driver) acknowledgeAll() error {
 	for {
 		if err := d.runConsensus(); err != nil {

@@ -17,8 +17,8 @@ func takeBoot(d *driver, _ *localAct) error {
 	return d.boot()
 }
 
-// take performs an action. A saved disk image (d.image) is valid only for the action after the one
-// that saved it, so take then discards it.
+// take performs an action. An action may save a disk image in d.image for use by the next action
+// only, so take discards an image that the previous action saved.
 func (d *driver) take(r *Row, a *localAct) error {
 	was := d.image
 	err := r.take(d, a)

@@ -39,9 +39,9 @@ func each(b *behaviours.Behaviour, act func(i int) (*Difference, error)) (*Diffe
 	return nil, nil
 }
 
-// caught calls act and recovers from panics. The drivers do not check that each number of a
-// behaviour is in range, so a panic in this package means a malformed file. A panic in the
-// implementation is a difference.
+// caught calls act and recovers from any panic. A panic in the replica's code is returned as a
+// Difference. A panic in this package is returned as an error about a malformed behaviour, because
+// replay does not check beforehand that every number in the file is in range.
 func caught(a *behaviours.Act, act func() (*Difference, error)) (diff *Difference, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -56,7 +56,7 @@ func caught(a *behaviours.Act, act func() (*Difference, error)) (diff *Differenc
 
 var here = reflect.TypeFor[Difference]().PkgPath() + "."
 
-// raisedHere reports, during a recovery, whether the panic was raised in this package.
+// raisedHere reports whether the panic that is being recovered was raised in this package.
 func raisedHere() bool {
 	pc := make([]uintptr, 32)
 	frames := runtime.CallersFrames(pc[:runtime.Callers(3, pc)])

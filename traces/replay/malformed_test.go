@@ -39,8 +39,8 @@ func TestMisread(t *testing.T) {
 	}
 }
 
-// A compared record must have exactly the fields of its type, so that none is skipped or read
-// as zero.
+// A TLA+ record in a behaviour must have exactly the fields of the Go struct that it is decoded into.
+// Otherwise the comparison could skip a field, or read a missing one as zero.
 func TestMalformedFields(t *testing.T) {
 	for _, c := range []struct{ was, is, want string }{
 		{`"settled":0,"start":0}}`, `"settled":0}}`, "state.mem.start is missing"},
@@ -63,7 +63,8 @@ func TestMalformedFields(t *testing.T) {
 	}
 }
 
-// An action for a replica that is down is a malformed file, not a difference.
+// If a behaviour has an action for a replica that is down, replay reports a malformed file, not a
+// deviation of the implementation.
 func TestDown(t *testing.T) {
 	b := exampleRead(t)
 	b.Acts = slices.Delete(b.Acts, 1, 3) // Boot and Serve
@@ -113,8 +114,9 @@ func TestDown(t *testing.T) {
 	}
 }
 
-// If writes are acknowledged without an fsync, the power loss of a lone replica counts as a power
-// loss of all machines, which is a separate action.
+// Single-replica replay refuses the action PowerLoss in the reset-record design if writes are
+// acknowledged without an fsync. The one machine then stands for all machines, and the specification
+// has a separate action for a power loss of all.
 func TestPowerOfAll(t *testing.T) {
 	d, err := newDriver(replica.ResetRecord, 0)
 	require.NoError(t, err)
@@ -123,7 +125,8 @@ func TestPowerOfAll(t *testing.T) {
 	require.ErrorIs(t, d.checkEnabled("PowerLoss"), errAll)
 }
 
-// A panic of the implementation is a difference, not a fault of the file.
+// Replay reports a panic in the replica as a deviation from the specification, not as a malformed
+// behaviour file.
 func TestPanicOfTheImplementation(t *testing.T) {
 	b := exampleRead(t)
 	diff, err := each(b, func(int) (*Difference, error) {
@@ -139,8 +142,8 @@ func TestPanicOfTheImplementation(t *testing.T) {
 	require.Contains(t, diff.Error(), "the implementation has panic: ")
 }
 
-// While a purge has begun but not completed, a boot opens the highest older generation's directory
-// that still exists.
+// If a purge has begun but not completed, a boot opens the directory of the newest generation that is
+// older than the purge's and still exists.
 func TestOpenedAtBoot(t *testing.T) {
 	var s orderedState
 	s.Disk.Marker = marker{State: "begun", Generation: 11}

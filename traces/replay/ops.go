@@ -34,17 +34,17 @@ type operation struct {
 	Bare       bool   // the store is sent without its generation
 }
 
-// theSession is the ID of the only client session in a group's behaviour, which is the number of
-// the op that registered it. In the specification the session is registered from the start and has
-// a single append, which the client may retry.
+// theSession is the ID of the only client session in a replica group's behaviour. A session's ID is
+// the number of the op that registered it. In the specification, the session is registered from the
+// start and has a single append, which the client may retry.
 const theSession op.Session = base
 
-// hasSession reports whether o is an append by the client that has a session. Its payloads are then
-// the client's name.
+// hasSession reports whether o is an append by the client that has a session. The messages of such an
+// append carry the client's name as their payload.
 func (o operation) hasSession() bool { return o.Kind == "append" && strings.HasPrefix(o.Client, "c") }
 
-// request converts o, which is op n of the log, to a client request. Its payloads are n, n.2, n.3
-// and so on.
+// request converts o, which is op n of the log, to a client request. The messages of an append are
+// named after the op: for op 7, their payloads are "7", "7.2", "7.3" and so on.
 func (o operation) request(n int) (op.Request, error) {
 	switch o.Kind {
 	case "append":
@@ -164,8 +164,9 @@ type replyRecord struct {
 	Payload payload `tla:"p"`
 }
 
-// compare returns the first difference between want and the reply r to the read q. log is the
-// specification's log if a client may have a session, and otherwise nil.
+// compare returns the first difference between the expected reply want and the replica's reply r to
+// the read q. The parameter log is the specification's log if a client may have a session, and
+// otherwise nil.
 func (want reply) compare(log []operation, q *op.Request, r op.Reply) *Difference {
 	for i, x := range want.Records {
 		if n, err := strconv.Atoi(string(x.Payload)); err == nil {
@@ -197,7 +198,7 @@ func replyOf(q *op.Request, r op.Reply) reply {
 	return out
 }
 
-// camel spells a code as the specification does, such as OffsetOutOfRange.
+// camel spells a reply's error code as the specification does, such as OffsetOutOfRange.
 func camel(s string) string {
 	if s == "ok" {
 		return s

@@ -52,7 +52,8 @@ type survivors struct {
 	ends    map[string]int64 // by file: the end of its last surviving entry
 }
 
-// leave keeps the first s batches and the first b bookmarks.
+// leave selects the first s message batches and the first b bookmark entries of directory f to
+// survive the power loss.
 func (k *survivors) leave(f *directory, s, b int) {
 	k.ends = map[string]int64{}
 	for i, x := range f.Segs {
@@ -73,8 +74,9 @@ func (k *survivors) leave(f *directory, s, b int) {
 	}
 }
 
-// change reports whether an unsynced disk change survives the power loss. The selected batches and
-// consumer offsets survive with the names of their files, and so do all other kinds of data.
+// change reports whether an unsynced disk change survives the power loss. Of the message batches and
+// consumer offsets, only those that k selects survive, together with the directory entries of their
+// files. All other kinds of data survive.
 func (k *survivors) change(c crashfs.Change) bool {
 	for g := range k.back { //purgelab:unordered it only tests for a match
 		if c.Path == k.dataDir+"/"+g && c.From != "" {
@@ -147,7 +149,8 @@ func (s *orderedState) openedAtBoot() int {
 	return opened
 }
 
-// front implements the operator Front: the highest op of a checkpoint and the entries after it.
+// front returns the highest op that a disk shows in its checkpoint, message batches or bookmarks, as
+// the TLA+ operator Front does.
 func front(checkpoint int, segs []batch, bms []mark) int {
 	if n := len(segs); n > 0 {
 		checkpoint = max(checkpoint, segs[n-1].Op)

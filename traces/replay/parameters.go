@@ -13,8 +13,8 @@ import (
 
 // This file validates the parameters of actions in scenarios.
 
-// parameters lists the required parameters of each action. o is an op and q a read; the
-// others are written NAME=VALUE.
+// parameters lists the required parameters of each action of a single replica. The parameter o stands
+// for an op, and q for a read. All others are written as NAME=VALUE in an action's text.
 var parameters = map[observe.Action]string{
 	"Boot": "", "Serve": "", "ProcessCrash": "", "PowerLoss": "keep", "Answer": "q", "ListOffsets": "start end", "Checkpoint": "", "Reclaim": "", "Compact": "n",
 	"Materialize": "n o", "PurgeBegin": "n g", "PurgeSwitch": "n g", "PurgeComplete": "g", "PurgeDuplicate": "n g",
@@ -70,11 +70,11 @@ func checkRequired(a *behaviours.Act, needs string) error {
 // textParameters lists the parameters that are not numbers.
 var textParameters = []string{"keep", "step", "k", "without", "s", "by", "v"}
 
-// highest exceeds any number in a behaviour.
+// highest is the largest number that an action's text may contain. No behaviour reaches it.
 const highest = 9999
 
-// parseNumber parses a parameter or a field of an op. If the minimum least permits -1, that value
-// means the end offset, or a consumer offset without a generation.
+// parseNumber parses an action's parameter, or a field of an op, as an integer from least to highest.
+// Some callers allow -1, which stands for the end offset or for a missing generation.
 func parseNumber(name, word string, least int) (float64, error) {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < least || n > highest {
@@ -83,7 +83,7 @@ func parseNumber(name, word string, least int) (float64, error) {
 	return float64(n), nil
 }
 
-// replicaOf parses r1 to rn.
+// replicaOf parses a replica's name, from "r1" up to the group size n, and returns its ID.
 func replicaOf(name, word string, n int) (int, error) {
 	if n == 0 {
 		return 0, fmt.Errorf("%s %q: a single-replica scenario must not name a replica", name, word)

@@ -89,8 +89,9 @@ func (g *group) force() error {
 	return nil
 }
 
-// reportsLate handles a member that was down when an incarnation began, which only a defective
-// metadata plane allows. The member reports its old log, then follows the plane's decision.
+// reportsLate handles a member that was down when a new incarnation began, which happens only with a
+// defect in the metadata plane. The member reports its old log to the plane, and then continues from
+// the log that the plane chose.
 func (m *member) reportsLate() error {
 	old := *m.missed
 	old.Sink, m.missed = nil, nil

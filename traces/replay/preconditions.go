@@ -26,7 +26,7 @@ var (
 	errCommitted = &invalidAction{"the action would replace a committed op"}
 )
 
-// checkOp returns an error unless op n is in the log or beyond its end by at most the number more.
+// checkOp returns an error unless the op number n is between 1 and len(d.log)+more.
 func (d *driver) checkOp(n, more int) error {
 	if n < 1 || n > len(d.log)+more {
 		return &invalidAction{fmt.Sprintf("the action refers to op %d, but the log has %d ops", n, len(d.log))}
@@ -60,7 +60,8 @@ func (d *driver) checkEnabled(action observe.Action) error {
 	return nil
 }
 
-// ofDown lists the actions that need a stopped replica, and ofAny those that allow either.
+// ofDown lists the actions that need a stopped replica. ofAny lists those for which the replica may
+// be stopped or running.
 var (
 	ofDown = []observe.Action{"Boot", "Rejoin", "Return"}
 	ofAny  = []observe.Action{"LosePower", "ReplaceDisk"}

@@ -29,7 +29,8 @@ type field struct {
 	optional bool
 }
 
-// in returns the field of a struct, or the invalid Value if it is optional and zero.
+// in returns the value of field f in the given struct. It returns the invalid Value if the field is
+// optional and zero.
 func (f field) in(record reflect.Value) reflect.Value {
 	if v := record.FieldByIndex(f.index); !f.optional || !v.IsZero() {
 		return v
@@ -37,8 +38,8 @@ func (f field) in(record reflect.Value) reflect.Value {
 	return reflect.Value{}
 }
 
-// recordTypes holds the types that every action uses, because reading their tags each time
-// would double the cost of a replay. It is never written after initialization.
+// recordTypes caches the descriptions of the struct types that every action uses, because reading
+// their tags each time would double the cost of a replay. It is never written after initialization.
 var recordTypes = func() map[reflect.Type]recordType {
 	types := map[reflect.Type]recordType{}
 	var add func(t reflect.Type)

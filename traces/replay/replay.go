@@ -3,14 +3,14 @@
 // field by field. Table and Groups say how each action is taken; docs/traces.md is the
 // user's guide.
 //
-// A single replica (type driver) is a follower. The driver plays its machine and its
-// leader. Op n of the specification is op n+1 of the implementation, whose op 1 is the
-// bootstrap.
+// A single replica (type driver) is a follower. The driver simulates the replica's machine and its
+// leader. Op n of the specification is op n+1 of the implementation, whose op 1 (the bootstrap op)
+// creates the partition.
 //
-// The replicas of a group (type group) hold real elections. The driver plays their
-// machines and the network, and delays, truncates or drops messages so that each replica
-// has exactly the log that the behaviour needs. Ops are numbered across incarnations, and
-// three ops of the implementation precede the specification's first.
+// The replicas of a group (type group) hold real elections. The driver simulates their machines and
+// the network, and delays, truncates or drops messages so that each replica has exactly the log
+// that the behaviour needs. Ops are numbered across incarnations, and three ops of the
+// implementation precede the specification's first.
 //
 // Each action and state is decoded once into a struct (decode.go). The state and the replicas
 // are then projected to the same view type, and the two views are compared.
@@ -33,12 +33,12 @@
 //   - Sessions, and everything about a replica that is down.
 //   - The leader's journal length while it is about to propose, and its commit index
 //     until an op of its own term commits.
-//   - A staged snapshot once the replica has reached that op from the log, because it may
-//     keep the files for a while. A power loss keeps all of a staged snapshot.
+//   - A staged (partly received) snapshot once the replica's log has reached its last op,
+//     because the replica may keep the files for a while. A power loss keeps all of them.
 //
 // AgreedLog:
 //   - The bootstrap and membership ops, which the module does not have.
-//   - Ops up to the incarnation's base, which are copied as state and not journaled.
+//   - The ops that an incarnation inherits, which are copied as state and not journaled.
 //   - The variable log, which equals the leader's journal.
 //   - A replica may acknowledge less than the specification allows, but never more.
 package replay

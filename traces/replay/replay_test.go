@@ -19,8 +19,8 @@ import (
 
 const specDir = "../../spec"
 
-// small are the specification's models with narrower limits, so that TLC prints all
-// transitions of each within seconds.
+// small lists models of the specification with reduced bounds, so that TLC prints all transitions of
+// each within seconds.
 var small = []struct {
 	design, name, module string
 	limits               []string // what is said instead of what
@@ -76,8 +76,8 @@ func explored(t *testing.T, module string, limits []string) *behaviours.Graph {
 	return g
 }
 
-// The implementation follows the specification through every transition of small
-// models, and with a defect that concerns one replica it does not.
+// The implementation matches the specification on every transition of small models. It deviates when
+// a defect that affects a single replica is switched on.
 func TestEveryTransition(t *testing.T) {
 	for _, d := range Table {
 		t.Run(d.Name, func(t *testing.T) {
@@ -163,7 +163,7 @@ func example(t *testing.T) string {
 	return string(b)
 }
 
-// A wrong expectation about the replica is reported with its path.
+// If a behaviour expects a wrong value in the replica's state, replay reports the path of that field.
 func TestDifferences(t *testing.T) {
 	for _, c := range []struct{ was, is, want string }{
 		{"", "", ""},

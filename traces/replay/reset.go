@@ -13,8 +13,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// A partialBoot is a boot that finishes a bookmark cleanup. The implementation does that in one
-// call, so the driver repeats the boot on copies of the disk and interrupts it at each step.
+// A partialBoot is a boot that finishes the removal of bookmarks for an interrupted purge. The
+// specification does that in several steps, but the implementation in one call. To see the disk after
+// each step, the driver repeats the boot on a copy of the disk and interrupts it at that step.
 type partialBoot struct {
 	before *crashfs.Disk // the disk before the boot
 	last   vfs.Label     // the last call to complete; empty stops before the cleanup
@@ -61,8 +62,8 @@ func takeBootReset(d *driver, a *localAct) error {
 	return nil
 }
 
-// advanceBoot continues an interrupted boot up to the disk call labelled last; times says which
-// occurrence of that call.
+// advanceBoot continues an interrupted boot until it has completed the disk call with the given
+// label. If the boot makes that call repeatedly, the parameter "times" selects the occurrence.
 func (d *driver) advanceBoot(last vfs.Label, times int, action observe.Action) error {
 	next := partialBoot{d.partialBoot.before, last, times}
 	disk, there := next.image(d)
@@ -230,9 +231,9 @@ func takeStepFails(d *driver, a *localAct) error {
 // it has one.
 var nextDirSync = map[string]string{"unlinked": syncSegments, "clean": syncBookmarks}
 
-// takeSyncFails fails a directory fsync so that its changes stay visible but are not
-// durable. The specification has one bookmark directory, which is the first of the
-// implementation's two.
+// takeSyncFails makes a directory fsync of a purge fail, so that the directory's changes stay visible
+// but are not durable. The implementation has two bookmark directories and the specification only
+// one; for bookmarks, the fsync of the first directory fails.
 func takeSyncFails(d *driver, a *localAct) error {
 	label, ok := nextDirSync[a.Step]
 	if !d.variants.RetrySync || !ok {

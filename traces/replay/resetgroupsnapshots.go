@@ -5,8 +5,8 @@ import "purgelab/impl/replica"
 // This file performs the snapshot transfers of a reset-record group. Its specification
 // stages a whole snapshot in one action.
 
-// takeResetOffer makes a snapshot offer in the reset-record design. It first lets the previous
-// offer expire, because a purge does not withdraw it.
+// takeResetOffer makes the leader offer a snapshot in the reset-record design. It first lets any
+// earlier offer expire, because in this design an offer stays open even after a purge.
 func takeResetOffer(g *group, a *groupAct) error {
 	if g.of(a).Replica.View().Offers != 0 {
 		if err := takeDropOffer(g, a); err != nil {

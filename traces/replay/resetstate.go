@@ -44,8 +44,8 @@ type resetDisk struct {
 	Files      map[string]bookmarkFile
 }
 
-// bookmarkFile is what is compared of a bookmark file: its newest version, the one at the
-// checkpoint, and the newest durable one.
+// bookmarkFile holds the versions of a bookmark that are compared with the specification: the newest
+// one (Now), the one at the checkpoint (Then), and the newest durable one (Stable).
 type bookmarkFile struct{ Now, Then, Stable *bookmark }
 
 // addFile adds a bookmark file, given all its versions and the durable ones.

@@ -12,7 +12,8 @@ import (
 // This file restarts op numbers in the reset-record design, after all machines lose power
 // under a replicated policy or the partition is recreated.
 
-// restartLabel labels a disk call. Its second occurrence in a boot completes the restart of op numbers.
+// restartLabel is the label of a directory fsync in a boot that restarts op numbers after a power
+// loss. The boot makes this call twice, and the second call completes the restart.
 const restartLabel = "replica.sequence.dirsync"
 
 // volatile reports whether a power loss restarts op numbers.

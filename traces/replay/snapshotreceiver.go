@@ -54,7 +54,8 @@ func (c *incoming) interrupted() {
 	c.sender, c.asked, c.installed, c.holding, c.withheld = nil, nil, nil, false, nil
 }
 
-// withhold holds back e if it is a snapshot install or follows one, and reports whether it did.
+// withhold holds back event e from the sink if e is a CommitInstall event or comes after one. It
+// reports whether it held e back.
 func (c *incoming) withhold(e observe.Event) bool {
 	if c.holding = c.holding || e.Action == "CommitInstall"; c.holding {
 		c.withheld = append(c.withheld, e)
@@ -72,7 +73,7 @@ func (c *incoming) release(sink observe.Sink) {
 	c.holding, c.withheld = false, nil
 }
 
-// offer offers a snapshot, which must make the replica emit the action.
+// offer offers snapshot x to the replica, and requires the replica to respond with the given action.
 func (d *driver) offer(x snapshotPoint, action observe.Action) error {
 	if err := d.checkOp(x.Op, 0); err != nil {
 		return err

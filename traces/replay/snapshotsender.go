@@ -47,8 +47,8 @@ func (w leaderSink) Observe(e observe.Event) {
 }
 
 // advanceLeader makes the leader replica that ShowLeader started apply the log up to snapshot x. In
-// the reset-record design this waits for a snapshot offer, because what the leader's purge removes
-// depends on when it purges.
+// the reset-record design, the leader is not advanced until a snapshot is offered: what its purge
+// removes depends on when it purges, and only the offer determines that point.
 func (d *driver) advanceLeader(x snapshotPoint) error {
 	l := d.incoming.leader
 	if l == nil || x.Op <= len(l.log) {
@@ -119,8 +119,8 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 	return s, m, nil
 }
 
-// purgeAt makes a reset-record replica purge when its journal ends at x's floor, the last op that
-// the purge must remove. It pads the journal with uncommitted ops if necessary.
+// purgeAt makes a reset-record replica purge at the moment when its journal ends at x.Floor, the last
+// op that the purge must remove. It pads the journal with uncommitted ops if necessary.
 func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
 	if x.Generation == 0 {
 		return nil

@@ -116,8 +116,8 @@ type stageView struct {
 	State string
 }
 
-// view returns the expected values of a snapshot being received. kept is the least number of chunks
-// that are durable.
+// view returns the values that the specification expects of a snapshot being received. The parameter
+// kept is the number of chunks that are known to be durable; after an fsync, all received chunks are.
 func (s *stageState) view(kept int) stageView {
 	if s.Synced {
 		kept = s.Got
@@ -125,8 +125,8 @@ func (s *stageState) view(kept int) stageView {
 	return stageView{s.N, s.X, s.Got, kept, s.State}
 }
 
-// readTransfers adds the staged snapshot, the last installed one and the start of the journal to
-// a view.
+// readTransfers adds three things to the view out: the snapshot being received, the last installed
+// snapshot, and the op at which the journal starts.
 func (d *driver) readTransfers(out *localView) error {
 	disk := d.crashImage()
 	fs := disk.FS()

@@ -13,7 +13,7 @@ import (
 // This file holds the parts of an action and of a state that the single-replica designs share.
 
 // A localAct is an action of a single replica. Its parameters are named as in the specification's
-// variable last, which records the latest action.
+// variable "last", which records the latest action.
 type localAct struct {
 	sparse
 	Action observe.Action `tla:"-"`
@@ -144,8 +144,9 @@ type localView struct {
 	Stage stageView
 }
 
-// viewWith returns the values that the specification expects of a replica, given those of its disk.
-// The replica serves clients once it has applied the op numbered front.
+// viewWith returns the values that the specification expects of a replica, given the expected values
+// of its disk. A recovering replica is expected to serve clients once it has applied op number front,
+// the highest op on its disk.
 func (s *commonState) viewWith(disk any, front int) localView {
 	v := localView{Disk: disk, Up: s.Up}
 	if s.Up == "replay" && s.Mem.Applied >= front {
@@ -192,7 +193,8 @@ func (d *driver) view(t *Design, transfers bool) (localView, error) {
 	return out, nil
 }
 
-// number converts a single replica's op number to the specification's, which has no bootstrap op.
+// number converts a single replica's op number to the specification's, which does not count the op
+// that creates the partition.
 func number(n op.Number) int { return max(int(n)-1, 0) }
 
 // trackPurge updates the progress of the current purge from the replica's events.

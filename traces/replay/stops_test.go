@@ -21,7 +21,8 @@ type eventLog struct {
 
 func (t eventLog) Observe(e observe.Event) { *t.events = append(*t.events, e) }
 
-// A failed boot causes a power loss, which the watcher sees, in a group and for a single replica.
+// When a boot fails, the driver simulates a power loss and reports it to its observer, both in a
+// group and for a single replica.
 func TestStopsInBoot(t *testing.T) {
 	var events []observe.Event
 	g := &group{design: replica.Ordered, watch: eventLog{events: &events}}
@@ -48,7 +49,8 @@ func TestStopsInBoot(t *testing.T) {
 	require.Equal(t, []observe.Event{{Action: "PowerLoss"}}, events)
 }
 
-// Only the error of a replica counts as a stop.
+// An action that could not be performed yields ErrNotTaken, which does not count as a replica that
+// stopped by itself. Other errors are returned unchanged.
 func TestOutcome(t *testing.T) {
 	for _, err := range []error{&notTaken{"Boot"}, errDown, &Difference{}, errRefused} {
 		require.ErrorIs(t, outcome(err), ErrNotTaken)
@@ -59,7 +61,8 @@ func TestOutcome(t *testing.T) {
 	require.NoError(t, outcome(nil))
 }
 
-// Corruption causes a process crash, because a power loss could hide it.
+// When a replica stops on corruption, the driver simulates a process crash. A power loss could
+// discard the corrupt data and so hide it.
 func TestStopsAtDamage(t *testing.T) {
 	require.EqualValues(t, "ProcessCrash", endOf(&stopped{1, &corrupt.Error{}}))
 	require.EqualValues(t, "PowerLoss", endOf(&stopped{1, &replica.DiskError{}}))

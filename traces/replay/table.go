@@ -35,7 +35,7 @@ var Table = []Design{
 	{"reset-record", resetRows, func() localState { return new(resetState) }, (*driver).readResetDisk},
 }
 
-// GroupRow is a Row for a group.
+// GroupRow describes how a replica group is made to perform an action of the specification.
 type GroupRow struct {
 	Row
 	take func(*group, *groupAct) error
@@ -53,7 +53,7 @@ type Group struct {
 	newState func() groupState
 }
 
-// Groups lists the designs for a group, and AgreedLog.
+// Groups describes the replay of a replica group for each purge design, and for AgreedLog.tla.
 var Groups = []Group{
 	{"ordered", slices.Concat(logGroupRows, transferGroupRows), newLogGroupState},
 	{"advance", slices.DeleteFunc(slices.Concat(logGroupRows, transferGroupRows), func(r GroupRow) bool { return purging[r.Action] }), newLogGroupState},
@@ -63,7 +63,8 @@ var Groups = []Group{
 
 func newLogGroupState() groupState { return new(logGroupState) }
 
-// purging lists the actions that the advance design lacks, because its purge is a deletion of records.
+// purging lists the purge actions that the advance design lacks, because it purges with an ordinary
+// delete-records op.
 var purging = map[observe.Action]bool{"RequestPurge": true, "Reconcile": true, "PurgeComplete": true, "PurgeDuplicate": true}
 
 var orderedRows = []Row{

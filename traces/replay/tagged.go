@@ -30,7 +30,7 @@ type directory struct {
 // checkpoint is the parsed checkpoint record in a generation's directory.
 type checkpoint struct{ Applied, Boundary, Settled, Start, End int }
 
-// A batch holds the N messages of an op, from offset Base.
+// A batch holds the N messages that one op appended, starting at offset Base.
 type batch struct {
 	Op, Base, N int
 	extent

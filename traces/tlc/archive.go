@@ -48,9 +48,9 @@ PROPERTIES
 CHECK_DEADLOCK FALSE
 `
 
-// archive returns the path of the class data sharing archive that speeds up TLC's start, and writes
-// the archive if necessary. It returns "" if there is none. An empty file records that this Java
-// cannot write one, so that it is not tried again.
+// archive returns the path of Java's class data sharing archive for TLC, which speeds up TLC's start.
+// It writes the archive if necessary. If this Java cannot write one, archive returns "" and leaves an
+// empty file, so that later calls do not try again.
 func archive(ctx context.Context, tool Tool, version []byte, tools string, log io.Writer) string {
 	jar, err := os.Stat(tool.path())
 	if err != nil {

@@ -52,10 +52,10 @@ func parseConfig(text string) Config {
 	return c
 }
 
-// violated returns the name of the property that a violation message refers to. TLC names an
-// invariant, but gives only a source position for a refinement, and nothing for a temporal
-// property. In those cases the name is that of the configuration's only property. If it has
-// several, the result is text that matches none of them.
+// violated returns the name of the property that a TLC violation message refers to. TLC's message
+// names an invariant, but not a refinement or a temporal property. For those, violated returns the
+// configuration's only PROPERTY. If there are several, it returns "one of" and their names, which
+// equals no expected name.
 func (c Config) violated(m Message) string {
 	switch m.Number {
 	case msgDeadlock:

@@ -18,8 +18,8 @@ func (c Change) String() string {
 	return c.Path + ": " + c.What
 }
 
-// Diff lists the innermost values that differ between two states. Variables are in the order of
-// after, and record fields are sorted by name.
+// Diff lists the innermost values that differ between two states. Variables keep the order that they
+// have in the second state, and record fields are sorted by name.
 func Diff(before, after Step) []Change {
 	var out []Change
 	for _, b := range after.State {

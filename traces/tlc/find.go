@@ -209,7 +209,7 @@ func verify(jar, extra string, allowed ...build) (name string, err error) {
 	return "", &ChecksumError{File: jar, Want: want, Have: have}
 }
 
-// This matches the colour codes in the output of Maven, which an error message quotes.
+// reColour matches the colour codes in Maven's output, which are removed before an error quotes it.
 var reColour = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 // download has Maven copy TLC into the directory tools. The jar arrives in a temporary directory

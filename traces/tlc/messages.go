@@ -87,7 +87,7 @@ func readMessages(r io.Reader, message func(Message), line func(string)) error {
 	return in.Err()
 }
 
-// frameHeader reads "@!@!@STARTMSG 2110:1 @!@!@".
+// frameHeader parses the line that starts a TLC message, such as "@!@!@STARTMSG 2110:1 @!@!@".
 func frameHeader(s string) (number, class int, ok bool) {
 	head, _, _ := strings.Cut(strings.TrimPrefix(s, frameStart), " ")
 	n, c, _ := strings.Cut(head, ":")
@@ -205,7 +205,8 @@ func (r *reader) line(s string) {
 	r.result.Output = append(r.result.Output, s)
 }
 
-// state reads "2: <Press line 18, col 5 …>" and the state below it.
+// state parses one step of a counterexample: a line such as "2: <Press line 18, col 5 …>", and the
+// state below it.
 func (r *reader) state(m Message) {
 	head, rest, _ := strings.Cut(m.Text, "\n")
 	f := reState.FindStringSubmatch(head)
@@ -230,8 +231,8 @@ func (r *reader) state(m Message) {
 	r.result.Trace = append(r.result.Trace, s)
 }
 
-// initialState takes the state out of a violation by an initial state, which
-// TLC prints within that message.
+// initialState extracts the state from TLC's message that an initial state violates a property. TLC
+// prints that state inside the message instead of as a separate step.
 func (r *reader) initialState(m Message) {
 	_, rest, ok := strings.Cut(m.Text, "initial state:")
 	if !ok {

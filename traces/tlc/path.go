@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// subdirectories of a specification that are searched after the directory itself. TLA+
-// module names are global, so files keep their names wherever they are stored.
+// subdirectories lists where modules are searched for after a specification's own directory. TLA+
+// module names are global, so a module has the same name in whichever of them it is stored.
 var subdirectories = []string{"refinement", "models", "simulation"}
 
 // SearchPath returns the directories that hold the modules of the given specification

@@ -52,7 +52,8 @@ func TestProgress(t *testing.T) {
 	require.Equal(t, []Progress{{Generated: 6000, Distinct: 4000, Queue: 1420, Depth: 5}}, got, "the final report is not progress")
 }
 
-// TLC nests the cause of an error in the frame of that error.
+// When TLC prints the cause of an error as a message inside the error's message, the result includes
+// that cause.
 func TestNestedErrorIsReported(t *testing.T) {
 	text := "@!@!@STARTMSG 2111:1 @!@!@\nEvaluating invariant I failed.\n@!@!@STARTMSG 2154:0 @!@!@\nAttempted to divide by zero.\n@!@!@ENDMSG 2154 @!@!@\n@!@!@ENDMSG 2111 @!@!@\n"
 	res := &Result{Code: 76}
@@ -112,7 +113,7 @@ func TestRecordedSimulation(t *testing.T) {
 	require.Equal(t, "Few", res.Property)
 }
 
-// A verdict needs the message and the exit code to agree.
+// The verdict is undecided if TLC's messages and its exit code disagree.
 func TestDisagreementIsUndecided(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -128,7 +129,7 @@ func TestDisagreementIsUndecided(t *testing.T) {
 	}
 }
 
-// Whatever prefix of its output a killed TLC leaves behind is not a pass.
+// No truncated output, such as a killed TLC leaves, is ever read as a pass.
 func TestCutOutputIsNeverAPass(t *testing.T) {
 	b, err := os.ReadFile("testdata/recorded/pass.txt")
 	require.NoError(t, err)

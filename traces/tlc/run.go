@@ -76,9 +76,10 @@ func Run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	return res, err
 }
 
-// errLiveness ends a run with several workers as soon as TLC announces a liveness check. With
-// several, the supported builds can miss a violation (tlaplus issue 971). A configuration does
-// not show whether a PROPERTY is a liveness property, so only TLC can tell.
+// errLiveness aborts a TLC run with several workers as soon as TLC announces a liveness check. With
+// several workers, the supported builds of TLC can miss a liveness violation (tlaplus issue 971). The
+// case cannot be detected before the run, because a configuration does not show whether a PROPERTY is
+// a liveness property.
 var errLiveness = errors.New("a liveness check needs one worker")
 
 func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
@@ -209,8 +210,9 @@ func (o Options) keepFile() (io.WriteCloser, error) {
 	return os.Create(filepath.Join(o.Keep, name+".txt"))
 }
 
-// decide derives the verdict from the messages and the exit code. A simulation is not exhaustive,
-// so TLC does not print that it found no error.
+// decide derives the verdict from TLC's messages and exit code. A pass normally requires TLC's
+// message that it found no error. A simulation passes without it, because TLC prints that message
+// only after an exhaustive check.
 func (r *reader) decide(c Config, simulated bool, stderr string) {
 	res := r.result
 	undecided := func(why string) { res.Verdict, res.Reason = Undecided, why }

@@ -55,7 +55,8 @@ type Decl struct {
 	Body   *Expr
 }
 
-// Expr applies Op to Args. A LET is replaced by its body, which refers to its definitions.
+// Expr is a TLA+ expression: the operator Op applied to Args. A LET expression is represented by its
+// body alone, in which names point directly to the LET's definitions.
 type Expr struct {
 	Op     *Decl
 	Args   []*Expr
@@ -84,8 +85,8 @@ func (e *Expr) Is(names ...string) bool {
 // ErrInvalid marks a file that cannot be read, or is not a self-contained TLA+ module.
 var ErrInvalid = errors.New("not a valid module")
 
-// Parse parses the module in a file. It may extend only the standard modules: SANY reads
-// a copy in an empty directory, so that no file beside it can redefine them.
+// Parse parses the TLA+ module in a file. The module may extend only the standard modules. SANY reads
+// a copy of the file in an empty directory, so that no neighbouring file can redefine them.
 func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	source, err := read(file)
 	if err != nil {

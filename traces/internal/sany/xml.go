@@ -173,8 +173,8 @@ func (c *converter) expr(e *element) *Expr {
 	return x
 }
 
-// source returns the text of an element on one line, for messages. SANY widens tabs, so the
-// cut can be off in a line that has any.
+// source returns the TLA+ source text of an element on one line, for error messages. SANY counts a
+// tab as several columns, so the excerpt can be misaligned in a line with tabs.
 func (c *converter) source(e *element) string {
 	first, last := e.number("location", "line", "begin"), e.number("location", "line", "end")
 	if first < 1 || last < first || last > len(c.lines) {

@@ -17,8 +17,9 @@ type action struct {
 	given     string    // that they are in their sets
 }
 
-// actions splits an action at \/ and \E. The variables of \E become arbitrary constants, so
-// they may range over sets and functions too.
+// actions splits a TLA+ action into its alternatives, at each \/ and \E. A variable that \E binds
+// becomes an arbitrary constant. It then needs no SMT quantifier, so its value may even be a set or a
+// function.
 func (t *translator) actions(a action) []action {
 	e := a.formula
 	defer locate(e)
@@ -45,11 +46,12 @@ func (t *translator) actions(a action) []action {
 	return []action{a}
 }
 
-// step returns the obligations that an action, from a state in which Inv holds, satisfies each
-// formula [F]_v of stepwise and preserves Inv.
+// step returns the proof obligations of one action: from a state in which Inv holds, the action must
+// preserve Inv and satisfy each formula [F]_v in stepwise.
 //
-// Where the action implies x' = e, e replaces x'. The solver then need not derive facts about x'
-// from an equality of functions, and an unchanged conjunct of Inv is the premise itself.
+// If the action implies x' = e, step substitutes e for x' in the obligations. This spares the solver
+// reasoning about the equality of functions. It also makes a conjunct of Inv whose variables are
+// unchanged identical to one of the premises.
 func (t *translator) step(a action, holds []string, inv *sany.Expr, stepwise []*sany.Expr) *Step {
 	unknown := t.next
 	defer func() { t.next = unknown }()
@@ -68,7 +70,8 @@ func (t *translator) step(a action, holds []string, inv *sany.Expr, stepwise []*
 	return s
 }
 
-// assignments returns values that primed variables have whenever e is true. It may omit any.
+// assignments returns the value that each primed variable must have if the formula e is true, as in
+// x' = 1. The result may be incomplete.
 func (t *translator) assignments(e *sany.Expr, s scope) map[*sany.Decl]value {
 	defer locate(e)
 	t.count()

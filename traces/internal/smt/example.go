@@ -24,9 +24,10 @@ type Example struct {
 	Constants, State, Arguments, Next []tlc.Binding
 }
 
-// Search looks for a counterexample to a proof obligation within bounds. It uses two solver
-// scripts, because a solver finds an example much faster without quantifiers, and checks a given
-// example quickly even with them.
+// Search looks for a bounded counterexample to a proof obligation. It uses two solver scripts. The
+// first (Guess) looks for a candidate, and avoids quantifiers where it can, because they slow that
+// search. The second (Check) verifies the candidate against the original formula, which is fast
+// even with quantifiers.
 type Search struct {
 	finite  *finite
 	decls   []string
@@ -107,7 +108,8 @@ func (f *finite) ask(term string) func() string {
 	return func() string { return strings.NewReplacer("(", "", ")", "", " ", "").Replace(f.output[i]) }
 }
 
-// violation requires that a conjunct of the goal is false, if there is a goal.
+// violation adds the constraint that some conjunct of goal g is false, unless g is nil. The returned
+// function reads that conjunct from the solver's output.
 func (f *finite) violation(g *Goal) func() Conjunct {
 	if g == nil {
 		return func() Conjunct { return Conjunct{} }
@@ -139,8 +141,8 @@ func (f *finite) bindings(all []binding) func() []tlc.Binding {
 	}
 }
 
-// value restricts v to the bounds whenever the formula exists holds, as it does for a function's
-// element inside the domain.
+// value constrains v to the bounds of the counterexample search. The constraint applies only where
+// the formula in exists is true; for f[x], for example, only if x is in the domain of f.
 func (f *finite) value(v value, exists string) func() tlc.Value {
 	switch v.kind {
 	case kindRecord:

@@ -6,8 +6,8 @@ import (
 	"purgelab/traces/internal/sany"
 )
 
-// maxSteps bounds the expressions that one translation evaluates. Definitions are expanded at
-// each use, so a short module can be exponentially large.
+// maxSteps limits the number of expressions that one translation evaluates. Definitions are expanded
+// at each use, so the translation of even a short module can be exponentially large.
 const maxSteps = 1_000_000
 
 // translator gives expressions their symbolic values.
@@ -109,7 +109,7 @@ func locate(e *sany.Expr) {
 	}
 }
 
-// operands are the arguments of one application of a built-in TLA+ operator.
+// operands holds the arguments of one application of a built-in TLA+ operator.
 type operands struct {
 	t *translator
 	*sany.Expr
@@ -140,7 +140,9 @@ func (o operands) binder() (value, func(value) value) {
 	return o.t.eval(b.Set, o.scope).is(kindSet), func(x value) value { return o.t.eval(o.Args[0], o.scope.with(b.Name, x)) }
 }
 
-// forall quantifies over the bound variables from the i-th on. Exists is its dual.
+// forall returns the formula that a quantifier's body holds for all values of its bound variables,
+// starting with variable i. If negate is set, the body is negated, which lets the caller express \E
+// as ~\A~.
 func (o operands) forall(i int, negate bool) string {
 	if i == len(o.Bounds) {
 		if negate {
@@ -153,7 +155,8 @@ func (o operands) forall(i int, negate bool) string {
 	})
 }
 
-// unchanged is UNCHANGED e. It takes tuples apart, because their elements differ in kind.
+// unchanged translates UNCHANGED e. It handles each element of a tuple separately, because the
+// elements may have different types.
 func (t *translator) unchanged(e *sany.Expr, s scope) string {
 	t.count()
 	switch {

@@ -66,8 +66,8 @@ func (l *logic) arbitrary(shape value, name string, args []value) value {
 	return v
 }
 
-// apply is f[x]. TLA+ does not say what it is outside the domain, so the result is then
-// arbitrary, and no proof can depend on it.
+// apply translates the function application f[x]. TLA+ leaves the result unspecified if x is outside
+// the domain, so apply then returns an arbitrary value, on which no proof can depend.
 func (l *logic) apply(f, x value) value {
 	if f.is(kindFunction, kindSequence).at == nil {
 		refuse("the empty sequence has no elements")
@@ -79,8 +79,8 @@ func (l *logic) apply(f, x value) value {
 	return ite(f.has(x), inside, l.arbitrary(inside, l.newName(), slices.Clone(l.bound)))
 }
 
-// forall returns the formula that body holds for all values of the same type as shape. A nil shape
-// has no values, so the formula is true.
+// forall returns a formula which states that body holds for all values of the same type as shape. A
+// nil shape has no values, so the formula is then true.
 func (l *logic) forall(shape *value, body func(value) string) string {
 	if shape == nil {
 		return "true"
@@ -105,7 +105,7 @@ func (l *logic) forall(shape *value, body func(value) string) string {
 	return call("forall", "("+strings.Join(binders, " ")+")", formula)
 }
 
-// all is \A x \in s : body.
+// all translates the TLA+ formula \A x \in s : body.
 func (l *logic) all(s value, body func(value) string) string {
 	return l.forall(s.is(kindSet).member, func(x value) string { return implies(s.has(x), body(x)) })
 }
@@ -133,7 +133,7 @@ func (l *logic) equal(a, b value) string {
 	return call("=", a.term, b.term)
 }
 
-// into is the formula that every element of a function or sequence is in a set.
+// into returns a formula which states that every element of the function or sequence f is in set s.
 func (l *logic) into(f, s value) string {
 	if f.at == nil {
 		return "true"

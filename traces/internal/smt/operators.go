@@ -163,7 +163,8 @@ func (t *translator) functions(o operands) (value, bool) {
 	return value{}, false
 }
 
-// except is [old EXCEPT !path = rhs]. A key outside the domain changes nothing.
+// except translates the TLA+ expression [old EXCEPT !path = rhs]. A key outside the domain changes
+// nothing.
 func (t *translator) except(old value, path []*sany.Expr, rhs *sany.Expr, s scope) value {
 	if len(path) == 0 {
 		s.old = &old

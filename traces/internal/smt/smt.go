@@ -34,7 +34,7 @@ import (
 // ErrUnsupported marks a module that is outside the supported part of TLA+.
 var ErrUnsupported = errors.New("cannot be translated")
 
-// The steps that are not actions of the module.
+// The names of the proof steps that are not actions of the TLA+ module.
 const (
 	StepInit    = "Init"
 	StepInv     = "Inv"
@@ -135,7 +135,8 @@ func recoverRefusal(err *error) {
 	}
 }
 
-// definition returns a use of a definition without parameters.
+// definition returns an expression that refers to the module's definition of name, which must have no
+// parameters.
 func (p *Proof) definition(name string) *sany.Expr {
 	d := p.module.Definitions[name]
 	if d == nil || len(d.Params) > 0 {
@@ -184,7 +185,7 @@ func specification(spec *sany.Expr) (init, next, vars *sany.Expr) {
 	return nil, nil, nil
 }
 
-// claim returns X of a theorem Spec => []X.
+// claim returns the formula X from a theorem of the form Spec => []X.
 func (p *Proof) claim(theorem *sany.Expr) *sany.Expr {
 	defer locate(theorem)
 	if !theorem.Is("=>") || theorem.Args[0].Op != p.module.Definitions["Spec"] || !expand(theorem.Args[1]).Is("[]") {
@@ -193,8 +194,9 @@ func (p *Proof) claim(theorem *sany.Expr) *sany.Expr {
 	return expand(theorem.Args[1]).Args[0]
 }
 
-// declare gives each constant and variable the shape of the first conjunct x \in S or
-// x \subseteq S of the assumptions and of TypeOK. It does not assume that TypeOK holds.
+// declare infers the type of each constant and variable x from the first conjunct x \in S or x
+// \subseteq S in the module's assumptions or in TypeOK. It takes only the type from TypeOK, and does
+// not assume that TypeOK holds.
 func (p *Proof) declare() {
 	t := p.t
 	for _, e := range append(slices.Clone(p.module.Assumptions), p.definition("TypeOK")) {

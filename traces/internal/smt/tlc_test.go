@@ -58,7 +58,7 @@ func TestSameTransitionsAsTLC(t *testing.T) {
 	}
 }
 
-// The comparison notices a transition that only one side has.
+// The comparison of the SMT translation with TLC detects a transition that only one of them allows.
 func TestComparisonCanFail(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts TLC and SANY again")
@@ -104,8 +104,9 @@ func newComparison(t *testing.T, in instance) *comparison {
 	return c
 }
 
-// explore lets TLC print each transition. The actions are those of the translation's split of
-// Next; a last one, Next itself, shows whether that split has lost a transition.
+// explore makes TLC print every transition of the instance, labelled with one of the actions into
+// which the translator split Next. TLC also prints the transitions of Next itself, which reveals any
+// that the split has lost.
 func (c *comparison) explore(tool tlc.Tool) {
 	var fields []string
 	for _, v := range c.proof.module.Variables {
@@ -238,7 +239,7 @@ func (c *comparison) literal(v tlc.Value, shape value) value {
 	return out
 }
 
-// is returns the formula that the variables have the values of a state.
+// is returns a formula which states that the variables have their values in the given state.
 func (c *comparison) is(variables map[*sany.Decl]value, state string) string {
 	var each []string
 	for _, d := range c.proof.module.Variables {
@@ -251,7 +252,8 @@ func (c *comparison) is(variables map[*sany.Decl]value, state string) string {
 // query is an SMT formula with the answer that Z3 must give if the translation agrees with TLC.
 type query struct{ formula, want, problem string }
 
-// differences compares the initial state and the successors of the states.
+// differences lists where the SMT translation and TLC disagree on the initial state or on the
+// successors of the given states.
 func (c *comparison) differences(states []string) (problems []string) {
 	t := c.proof.t
 	symbols, unknown := t.now, t.next

@@ -22,8 +22,8 @@ const (
 	kindSequence kind = "a sequence"
 )
 
-// value is the symbolic value of an expression. Nothing in it has a size: a set is a
-// predicate, and a function is a domain with a rule.
+// value is the symbolic value of a TLA+ expression. Collections are not enumerated and may have any
+// size: a set is a membership predicate, and a function is a domain with a rule for its results.
 type value struct {
 	kind   kind
 	term   string           // of an integer, Boolean or string; the length of a sequence
@@ -118,7 +118,7 @@ func (v value) mapFields(f func(name string, field value) value) value {
 	return r
 }
 
-// like refuses a value whose kind or fields differ from those of other.
+// like returns v, but aborts the translation if the kind or fields of v differ from those of other.
 func (v value) like(other value) value {
 	if !slices.Equal(v.is(other.kind).names(), other.names()) {
 		refuse("found a record with fields %v where %v are needed", v.names(), other.names())
@@ -126,8 +126,9 @@ func (v value) like(other value) value {
 	return v
 }
 
-// scalars returns the integers, Booleans and strings that make up v. Only such values can be
-// bound variables, keys, and members of a set in the state, because the logic is first-order.
+// scalars returns the integers, Booleans and strings that make up v. SMT logic is first-order, so
+// only values that consist of such scalars can be bound variables, function keys, or members of a set
+// in the state.
 func (v value) scalars() []value {
 	if v.kind != kindRecord {
 		return []value{v.is(kindInt, kindBool, kindString)}
@@ -146,7 +147,7 @@ func (v value) sort() string {
 	return "Int"
 }
 
-// either returns the first shape that is known.
+// either returns a, or b if a is nil.
 func either(a, b *value) *value {
 	if a != nil {
 		return a
@@ -154,7 +155,7 @@ func either(a, b *value) *value {
 	return b
 }
 
-// ite is IF c THEN a ELSE b.
+// ite translates the TLA+ expression IF c THEN a ELSE b.
 func ite(c string, a, b value) value {
 	switch a.like(b).kind {
 	case kindRecord:
@@ -182,7 +183,7 @@ func choose(c, a, b string) string {
 	return call("ite", c, a, b)
 }
 
-// appended is Append(s, x).
+// appended translates the TLA+ expression Append(s, x).
 func appended(s, x value) value {
 	n := call("+", s.is(kindSequence).term, "1")
 	if s.at == nil {
