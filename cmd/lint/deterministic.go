@@ -139,8 +139,8 @@ func (w *walker) use(id *ast.Ident) {
 	}
 }
 
-// call inspects a function call. To allow slices.Sorted(maps.Keys(m)), it skips the argument that a
-// sorting call sorts.
+// call inspects a function call. If the call sorts its first argument, that argument is not checked
+// for map iteration order, which allows slices.Sorted(maps.Keys(m)).
 func (w *walker) call(c *ast.CallExpr) bool {
 	if !w.sorts(c) {
 		return true
@@ -201,8 +201,8 @@ func (w *walker) mapOrder(pos token.Pos, what string) {
 	w.report(pos, "map-order", "%s in a deterministic package: sort the keys, or say why order shows nowhere in a comment %sREASON", what, unordered)
 }
 
-// collectsInto names the slice that the body of a range appends to, if that
-// is all it does, perhaps under an if.
+// collectsInto returns the name of the slice that the body of a range loop appends to, provided that
+// the body does nothing else. The append may be inside an if statement.
 func collectsInto(r *ast.RangeStmt) string {
 	if len(r.Body.List) != 1 {
 		return ""

@@ -20,8 +20,8 @@ var (
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// deadLinks describes each link or mention in one line of the file name whose file or
-// heading does not exist.
+// deadLinks checks one line of the file called name. It describes each link, and each mention of a
+// documentation page, that points to a missing file or heading.
 func deadLinks(root, name, line string) []string {
 	var out []string
 	check := func(shown, file, anchor string) {

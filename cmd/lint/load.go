@@ -44,8 +44,8 @@ type module struct {
 	importer types.Importer
 }
 
-// load lists the module at root, which compiles what is not in the build
-// cache yet, because the types of imported packages come from there.
+// load describes the module at root by running `go list -export`. That compiles any package that is
+// not in the build cache yet, because type checking reads imported types from the cache.
 func load(root string) (*module, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {

@@ -68,8 +68,9 @@ func (j *junitFlag) write(cmd *cobra.Command, cases ...junit.Case) error {
 	return nil
 }
 
-// holdsOtherData reports whether path is a file that does not begin as XML does. In
-// "check --junit *.jsonl", the flag takes the first history as its value.
+// holdsOtherData reports whether path is an existing file whose content is not XML, and so must not
+// be overwritten. This protects a user who types "check --junit *.jsonl", where the shell makes the
+// first history the value of the flag.
 func holdsOtherData(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false

@@ -21,11 +21,13 @@ const (
 	heapPerMillion = 1350 << 20
 )
 
-// slowRestartOps is the length above which replaying whole journals dominates a run.
+// slowRestartOps is the number of operations above which a run spends most of its time replaying
+// whole journals when replicas restart.
 const slowRestartOps = 200_000
 
-// runOnce makes the run of "purgelab run". A long run keeps its records in temporary files
-// in out, unless the log needs them. The caller must close the result.
+// runOnce executes the simulation for "purgelab run". To save memory, a long run keeps its records
+// in temporary files in the directory out, unless debug logging is on. The caller must close the
+// result.
 func runOnce(cmd *cobra.Command, s run.Settings, out string) (*run.Result, error) {
 	warnOfCost(cmd.ErrOrStderr(), &s, cmp.Or(out, os.TempDir()))
 	if logger(cmd).IsDebug() {

@@ -162,8 +162,9 @@ func designNames() []string {
 	return out
 }
 
-// choose restricts o to the selected designs and fault classes. The other cells come from the
-// guarantee matrix embedded in the binary, so the number of runs must match that matrix.
+// choose restricts o to the selected designs and fault classes. The remaining cells are copied from
+// the guarantee matrix embedded in the binary, so --runs, if given, must equal the number of runs
+// with which that matrix was computed.
 func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	if p.designs == nil && p.classes == nil {
 		return nil

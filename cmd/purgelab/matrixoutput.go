@@ -15,8 +15,9 @@ type matrixOutput struct {
 	manual     string // text of page if it is guarantee.Document, which keeps its prose
 }
 
-// prepareMatrixOutput checks the destination before the long computation starts. It
-// recognizes the manual by its content, so no spelling of the path can overwrite it.
+// prepareMatrixOutput checks the destination before the long computation starts. If page is the
+// hand-written docs/guarantees.md, only its generated parts will be replaced. That file is
+// recognized by its content, so it is protected whatever path leads to it.
 func prepareMatrixOutput(page string) (matrixOutput, error) {
 	if page == "" {
 		return matrixOutput{}, nil

@@ -76,8 +76,8 @@ saved as a scenario; 3 bad usage, or the input violates no property.`,
 	return cmd
 }
 
-// triedFile holds the results of the candidates so far, so that an interrupted search can
-// resume.
+// triedFile stores the results of the smaller runs that the minimizer has tried so far, so that an
+// interrupted search can resume.
 const triedFile = "minimize.tried"
 
 func (f *minimizeFlags) run(cmd *cobra.Command, dir string) error {

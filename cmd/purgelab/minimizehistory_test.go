@@ -42,7 +42,8 @@ func (c *interruptible) Err() error {
 }
 
 // malformedPurge returns a history whose only error is one purge reply that is invalid on its own.
-// The checker then cites no excerpt of the history, so the minimizer has to search.
+// For such an error the checker does not name the operations involved, so the minimizer has to find
+// them by searching.
 func malformedPurge() []byte {
 	var b bytes.Buffer
 	for i := range 12 {

@@ -83,8 +83,8 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 	return cmd
 }
 
-// printPolicyTable prints one row per sweep. The required events have long names, so
-// their columns are lettered and explained below the table.
+// printPolicyTable prints one row per sweep. Some columns count events that the runs are required to
+// exercise. Their names are long, so they are headed by letters, with a legend below the table.
 func printPolicyTable(b *bytes.Buffer, of *run.PolicyTable) error {
 	t := table{header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
 	var legend strings.Builder

@@ -34,7 +34,8 @@ type probeCommand struct {
 	timeLimit time.Duration
 }
 
-// defaultShrinkTimeout applies unless the probe is a single one of a running broker, or a replay.
+// defaultShrinkTimeout limits the shrinking of a failing workload if --shrink-timeout is not given.
+// It does not apply to a replay, or to a single probe of a broker that was already running.
 const defaultShrinkTimeout = 3 * time.Minute
 
 // newProbeCmd is "purgelab probe".

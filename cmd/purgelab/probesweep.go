@@ -17,7 +17,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// shownSeeds bounds the seeds that a group lists, and shownUndecided the undecided probes.
+// shownSeeds is the most seeds that are printed for a group of equal violations. shownUndecided is
+// the most undecided probes that are printed.
 const shownSeeds, shownUndecided = 8, 10
 
 // sweep is "purgelab probe" with --seeds or --time-limit.

@@ -234,7 +234,7 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 	}
 }
 
-// printGroups prints each group with its remaining seeds.
+// printGroups prints each group of similar runs: its shortest run, and then the other runs' seeds.
 func printGroups(b *bytes.Buffer, groups []run.Group) {
 	for _, g := range groups {
 		r := g.Cheapest

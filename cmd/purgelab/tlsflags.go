@@ -22,7 +22,7 @@ func (f *tlsFlags) add(fs *pflag.FlagSet) {
 	fs.StringVar(&f.key, "tls-key", "", "PEM file of the client certificate's key")
 }
 
-// config returns nil if no flag is set.
+// config builds the TLS configuration from the flags. It returns nil if none of them is set.
 func (f *tlsFlags) config() (*tls.Config, error) {
 	if *f == (tlsFlags{}) {
 		return nil, nil

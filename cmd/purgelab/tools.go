@@ -97,8 +97,8 @@ func toolError(cmd *cobra.Command, err error) error {
 	return &exitError{exitUsage, err}
 }
 
-// toolDir is .tools of the enclosing checkout if that holds TLC, and otherwise the
-// cache directory. A checkout's .tools also serves users who have no cache directory.
+// toolDir returns the directory for downloaded tools. Inside a checkout it is .tools, if that
+// already holds TLC or the user has no cache directory. Otherwise it is the cache directory.
 func toolDir() (string, error) {
 	cache, err := tlc.CacheDir()
 	if root, rootErr := models.Root(); rootErr == nil && (err != nil || tlc.HasJar(models.ToolFolder(root))) {

@@ -101,7 +101,7 @@ type nodeStatus struct {
 	}
 }
 
-// statusOf returns the zero value if the node does not answer.
+// statusOf fetches a node's status. It returns the zero value if the node does not answer.
 func statusOf(n *servertest.Node) (s nodeStatus) {
 	if r, err := http.Get("http://" + n.HTTP + "/v1/status"); err == nil {
 		defer r.Body.Close()
@@ -132,7 +132,8 @@ func TestPurgeFreesTheDataDirectory(t *testing.T) {
 }
 
 // A node whose free disk space has fallen to the reserved minimum refuses appends but no other
-// request. The test sets the reserve slightly above the free space, so that it needs no privileges.
+// request. Mounting a small disk to fill would need privileges, so the test instead sets the reserve
+// slightly above the free space.
 func TestReserveRefusesOnlyAppends(t *testing.T) {
 	c := servertest.Start(t, servertest.Options{})
 	n := c.Nodes[0]

@@ -93,7 +93,8 @@ func BenchmarkRestartMemory(b *testing.B) {
 	require.Less(b, peak, 200.0)
 }
 
-// BenchmarkCatchUp counts what a node reads, from sockets and files, for 450 MB that it has missed.
+// BenchmarkCatchUp measures how many bytes a restarted node reads, from sockets and files, to catch
+// up on 450 MB of messages that were appended while it was down.
 func BenchmarkCatchUp(b *testing.B) {
 	const megabytes = 450
 	program := servertest.Binary(b)

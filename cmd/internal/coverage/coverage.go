@@ -50,8 +50,8 @@ var fixedRuns = []struct {
 	{run.Settings{Design: "reset-record", Faults: "all", Ops: 100, Replicas: 5, CompactOps: 5}, []uint64{228}},
 }
 
-// leaderCutOff partitions the leader while its bookmark cleanup is stuck, so that it has to
-// refuse the requests that it held back.
+// leaderCutOff is a fault plan in which a purge cannot delete its bookmark files, which makes the
+// leader hold requests back. The leader is then cut off from the network and has to refuse them.
 var leaderCutOff = &faults.Plan{Faults: []faults.Fault{
 	{At: 300, For: 3000, Kind: faults.DiskFault, Replicas: []int{1, 2, 3}, Rule: "fail-before label=purge.bookmark.unlink times=0"},
 	{At: 700, For: 1500, Kind: faults.Partition, Replicas: []int{3}},

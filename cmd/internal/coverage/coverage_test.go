@@ -44,8 +44,9 @@ func TestCoverageGate(t *testing.T) {
 	require.Equal(t, string(want), got, "go test ./cmd/internal/coverage -update rewrites it")
 }
 
-// A situation is a combination of trace events, such as a change of leader during a purge. The
-// first trace that covers one must stop covering it when any one kind of those events is removed.
+// A situation is a combination of trace events, such as a change of leader during a purge. For each
+// situation, the test takes the first trace that contains it and removes one of the required kinds
+// of event at a time. The situation must then no longer be counted.
 func TestSituationsNeedTheirEvents(t *testing.T) {
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {
@@ -108,7 +109,8 @@ func TestSituationsNeedTheirEvents(t *testing.T) {
 	require.Empty(t, left, "situations that no trace of the fixed set shows")
 }
 
-// outline reduces the coverage page to its headings, and each row to its subject and exemption.
+// outline reduces the coverage page to its headings and, for each table row, what the row counts and
+// the reason, if any, why no trace has to contain it.
 func outline(page string) string {
 	var b strings.Builder
 	for _, line := range strings.Split(page, "\n") {

@@ -11,9 +11,10 @@ import (
 	"purgelab/traces/models"
 )
 
-// Page renders, for each design, how often the traces of the given number of runs contain
-// each action and situation, and which models take each action. It ends with the actions
-// of modules that no trace is validated against.
+// Page renders the coverage page in Markdown. For each design, it shows how often the traces contain
+// each action of the specification and each situation (a notable combination of events), and which
+// models take each action. It ends with the actions of modules that no trace is validated against.
+// runs is the number of runs that produced the traces.
 func Page(rows []traces.Shown, took []models.Took, actions map[string][]string, runs int) string {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, `# Coverage

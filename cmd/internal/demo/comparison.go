@@ -20,7 +20,8 @@ var designs = []struct{ name, purge, offsets string }{
 // compared are the properties that get their own row in the demo's comparison of the designs.
 var compared = []string{"BoundaryAgreement", "NoResurrectedMessage", "NoHiddenFresh", "OffsetUnique", "Linearizable"}
 
-// anyProperty replaces a property's name in the keys that count the verdicts of whole runs.
+// anyProperty takes the place of a property's name in a tally key, to count the overall verdicts of
+// runs.
 const anyProperty = ""
 
 // tally counts the verdicts of the replicated runs by design and property.

@@ -109,7 +109,8 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return d.finish()
 }
 
-// add records a check. Its Verdict field defaults to v.
+// add records a check in the report, and lets v count towards the demo's overall verdict. If
+// c.Verdict is empty, the report shows v.
 func (d *demo) add(c report.Check, v verdict.Verdict) {
 	if c.Verdict == "" {
 		c.Verdict = v.String()
@@ -143,7 +144,8 @@ func (d *demo) finish() (*Result, error) {
 	return r, rundir.WritePage(r.Report, d.page)
 }
 
-// exampleModel has the bug with which the report opens: a retried purge deletes a newer message.
+// exampleModel names the TLC model whose counterexample opens the demo's report. Its bug is that a
+// retried purge deletes a newer message.
 const exampleModel = "defect-duplicate-purge-wipes"
 
 // withExampleFirst reorders the report's sections so that its step-by-step example of a bug comes

@@ -26,7 +26,8 @@ import (
 	"purgelab/traces"
 )
 
-// compactOps keeps journals so short that a lagging replica needs a state transfer.
+// compactOps is a threshold for journal compaction, in ops. It is so low that a lagging replica
+// needs a state transfer to catch up.
 const compactOps = 6
 
 // configurations are the clusters that the demo runs, each under all faults. Weights
@@ -142,8 +143,8 @@ func (d *demo) checkRuns(ctx context.Context) error {
 }
 
 // searches gives, for each demo topic (purge, retry, recovery, transfer), the settings of the extra
-// runs to try if no kept run has exercised it. Retry usually needs them, because the metadata plane
-// deduplicates most retried purges.
+// runs to try if no kept run has exercised it. Retry usually needs extra runs: the metadata plane
+// deduplicates most retried purges, so they never appear in a partition's trace.
 var searches = [numTopics]struct {
 	faults     faults.Class
 	compactOps int

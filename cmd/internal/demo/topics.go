@@ -13,7 +13,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// The topics that the demo must exercise. They index the type counts.
+// The behaviours ("topics") that the demo must exercise. They are the indexes of a counts array.
 const (
 	purge = iota
 	retry

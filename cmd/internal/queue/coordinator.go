@@ -182,7 +182,8 @@ func (c *coordinator) round(ctx context.Context, l *layout) error {
 	return batch.Error()
 }
 
-// taskSize is the number of seeds in a task. A short sweep still has enough tasks for many workers.
+// taskSize returns the number of seeds to put in a task. For a short sweep the number is lower, so
+// that there are still enough tasks for many workers.
 func (c *coordinator) taskSize() int {
 	w := c.sweep
 	size := taskOps / cmp.Or(w.Settings.Ops, 300) // 0 if the seed draws it

@@ -106,7 +106,8 @@ func encodeJob(h header, s *run.Settings, traces string) ([]byte, error) {
 	return data, err
 }
 
-// settings returns the validated settings of a job. They never make a worker open a file.
+// settings returns the validated run settings of a job. A fault plan or workload that they name must
+// be contained in the job, so a job can never make a worker open a file.
 func (j *job) settings() (s run.Settings, err error) {
 	s = j.Settings
 	s.Checker = j.Checker

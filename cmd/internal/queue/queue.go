@@ -75,7 +75,8 @@ type Queue struct {
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// parseURL never repeats its argument in an error, because it may contain a password.
+// parseURL splits a queue's URL into the server's address and the queue's name. Its errors never
+// quote the URL, which may contain a password.
 func parseURL(text string) (server, name string, err error) {
 	if strings.Contains(text, "@") {
 		return "", "", refusal("the URL must not contain a login; set PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS")
@@ -163,8 +164,8 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// ThisBuild hashes the running executable. A revision would not do: it misses uncommitted
-// changes, and many builds record none.
+// ThisBuild identifies this build of purgelab by a hash of the running executable. The Git revision
+// would not be enough: it misses uncommitted changes, and many builds record none.
 func ThisBuild() (string, error) {
 	name, err := os.Executable()
 	if err != nil {

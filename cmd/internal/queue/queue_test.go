@@ -232,10 +232,10 @@ func TestForeignStreamsAreLeftAlone(t *testing.T) {
 	}
 }
 
-// BenchmarkCoordinator measures how many outcomes per second a coordinator counts and saves
-// when they cost nothing to make. The server and the senders share its process and its
-// cores. Divided by the rate of one core on real seeds, that is the number of one-core
-// workers that it can keep busy.
+// BenchmarkCoordinator measures how many run outcomes per second a coordinator can count and save.
+// Fake workers send a prepared outcome for every seed; they and the NATS server run in the same
+// process as the coordinator. The metric "workers" divides this rate by the runs per second of one
+// core, which gives the number of one-core workers that the coordinator can keep busy.
 func BenchmarkCoordinator(b *testing.B) {
 	const seeds, samples = 200_000, 100
 	w := run.Sweep{Settings: run.Settings{Faults: string(faults.All)}, Jobs: 1, From: 1, To: samples}

@@ -38,8 +38,8 @@ type Worker struct {
 	template run.Sweep
 }
 
-// Fingerprint identifies the version of TLC and the modules of the specification, which
-// need not be the executable's own.
+// Fingerprint returns a string that identifies the TLC version and the TLA+ modules with which v
+// validates traces. Equal builds of purgelab can differ in both, because both are read from disk.
 func Fingerprint(v *run.TraceJudge) (string, error) {
 	entries, err := os.ReadDir(v.Spec)
 	if err != nil {

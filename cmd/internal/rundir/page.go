@@ -121,8 +121,8 @@ func layerOf(property string) string {
 	return "replicas"
 }
 
-// faultIntervals returns the planned faults of the kinds that took effect. Crashes are
-// omitted because the trace says when they really happened.
+// faultIntervals returns the time span of each planned fault, for the report's timeline. It omits
+// the kinds of fault that never took effect, and crashes, whose actual times come from the trace.
 func (r *Run) faultIntervals() []report.Fault {
 	var out []report.Fault
 	for _, f := range r.plan.Faults {

@@ -20,7 +20,8 @@ import (
 // ReportFile is the name of the HTML report in the directory of a run or of the demo.
 const ReportFile = "report.html"
 
-// Files lists the files in dir that a run writes. Earlier versions also wrote porcupine's pages.
+// Files lists the files in dir that a run writes. It includes the HTML pages of the Porcupine
+// checker, which only earlier versions of purgelab wrote.
 func Files(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

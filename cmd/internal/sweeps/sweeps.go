@@ -83,8 +83,8 @@ type TraceCounts struct {
 }
 
 // CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if
-// traces were not validated. secondary lists the traces that were not accepted and whose runs are
-// reported under another property.
+// traces were not validated. A run whose trace was not accepted may be reported under a different
+// property; secondary lists the trace results of those runs.
 func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
 	if validator == nil {
 		return nil, nil

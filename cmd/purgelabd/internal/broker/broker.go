@@ -174,9 +174,9 @@ func (b *Broker) load() (err error) {
 	return b.openPlane()
 }
 
-// openPlane opens the metadata replica of a node that knows its cluster, after claiming the message
-// database. A data directory that replaces a lost one claims the database later, when the cluster
-// has accepted it.
+// openPlane opens the metadata replica of a node that knows its cluster. It first claims the message
+// database for this data directory (see pairing.claim). If the directory replaces a lost one, the
+// claim is postponed until the cluster has accepted the replacement.
 func (b *Broker) openPlane() error {
 	if !b.identity.get().Replacement {
 		if err := b.pairing.claim(); err != nil {

@@ -28,7 +28,7 @@ type topic struct {
 	partitions  []*partition
 }
 
-// topic returns nil for an unknown name. c may be nil.
+// topic returns the topic with the given name, or nil if there is none. c may be nil.
 func (c *catalog) topic(name string) *topic {
 	if c == nil {
 		return nil
@@ -36,7 +36,7 @@ func (c *catalog) topic(name string) *topic {
 	return c.topics[name]
 }
 
-// partition returns nil for an unknown topic or index. c may be nil.
+// partition returns a topic's partition, or nil if the topic or index is unknown. c may be nil.
 func (c *catalog) partition(name string, index int) *partition {
 	if t := c.topic(name); t != nil && index >= 0 && index < len(t.partitions) {
 		return t.partitions[index]
@@ -114,9 +114,10 @@ func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 	return nil
 }
 
-// inheritReplicas runs once on a disk that replaces a lost one, when its metadata replica has
-// become a voter. By then the metadata lists every partition that the lost disk may have held. They
-// are all recorded as already formatted, so their replicas rejoin as new Raft members.
+// inheritReplicas runs once on a disk that replaces a lost one, when the node's metadata replica has
+// become a voter. By then the metadata lists every partition that the lost disk may have held. It
+// records them all as already formatted on this node. Each replica then finds its files missing and
+// rejoins as a new Raft member, instead of starting empty under its old identity.
 func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
 	if !b.identity.get().Replacement {
 		return nil

@@ -68,9 +68,9 @@ func (b *Broker) dropLogs(ctx context.Context, drop func(op.Partition, op.Incarn
 	return store.SweepWatched(ctx, b.store(), b.identity.get().Cluster, b.cfg.ID, func(id op.Partition, i op.Incarnation) bool { return !drop(id, i) }, b.deletions.setBytes)
 }
 
-// disposable reports whether the stored logs of one incarnation (lifetime of a partition's Raft
-// log) may be dropped. Its directory must be gone, and the cluster must have deleted its topic or
-// replaced it without data loss. Stale metadata can only make the result false.
+// disposable reports whether the database's logs of one incarnation of a partition may be dropped.
+// The incarnation's directory must be gone, and the cluster must have deleted the topic or replaced
+// the incarnation without data loss. Stale metadata can delay a drop, but never cause a wrong one.
 func (b *Broker) disposable(id op.Partition, i op.Incarnation) bool {
 	c := b.catalog.Load()
 	if p := c.numbered(id); p != nil {

@@ -104,8 +104,8 @@ func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 }
 
 // refusal returns the error for a data directory and a database that do not belong together. The
-// error has a token with which an operator can override it. The token depends on the state of both,
-// so an override flag that is left in a script accepts no later mismatch.
+// error has a token that an operator can pass in a flag to start the node anyway. The token is a
+// hash of the state of both, so a flag that is left in a script does not override a later mismatch.
 func (p *pairing) refusal(cause string, found stamp) error {
 	token := crc32.ChecksumIEEE(fmt.Append(nil, cause, found, p.directory(), p.record.Load()))
 	return &MismatchError{Cause: cause, Token: fmt.Sprintf("%08x", token)}

@@ -19,9 +19,9 @@ import (
 // replica has reported its log since it was sealed.
 var ErrNotSealed = errors.New("partition is not sealed")
 
-// SealPartition stops a partition for recovery, which ends the current incarnation (lifetime) of
-// its Raft log. ending names that incarnation, or is 0. The next incarnation starts without loss
-// once every replica has reported its log, or earlier through ForceIncarnation.
+// SealPartition stops a partition for recovery, which ends its current incarnation. ending is the
+// number of the incarnation to end; 0 means the current one. The next incarnation starts without
+// data loss once every replica has reported its log. ForceIncarnation starts it without waiting.
 func (b *Broker) SealPartition(ctx context.Context, topic string, partition int, ending op.Incarnation) error {
 	p, err := b.repairable(ctx, topic, partition)
 	if err != nil {

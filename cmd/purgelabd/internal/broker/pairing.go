@@ -140,8 +140,8 @@ func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 }
 
 // claim advances the version stamp that the data directory and the database share, before any
-// replica runs. Every copy of the directory is then outdated. openStore has already checked that
-// the directory and the database belong together.
+// replica runs. Copies of the directory keep the old stamp, so they can no longer use the database.
+// openStore has already checked that the directory and the database belong together.
 func (p *pairing) claim() (err error) {
 	if !p.durable() {
 		return nil
@@ -165,7 +165,8 @@ func (p *pairing) claim() (err error) {
 }
 
 // raise increments the counter of the version stamp that the data directory and the database share.
-// Concurrent calls may share one increment, which begins after all of them were made.
+// Concurrent calls may share one increment, but a call never relies on an increment that began
+// before the call did.
 func (p *pairing) raise(ctx context.Context) error {
 	before := p.begun.Load()
 	select {

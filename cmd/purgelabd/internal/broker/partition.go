@@ -32,7 +32,8 @@ const (
 	maxRetry = 30 * time.Second
 )
 
-// target is the desired state of a partition: its metadata as of the log index applied.
+// target is the desired state of a partition: its entry in the cluster metadata, as of the metadata
+// log index in the field applied.
 type target struct {
 	meta.Partition
 	applied  op.Number
@@ -276,8 +277,9 @@ func (p *partition) retire(t *target) {
 	}
 }
 
-// remove deletes the partition's files, and reports whether they are gone. The node record is
-// written first, so that a restart cannot bring the partition back from an older state.
+// remove deletes the partition's files, and reports whether they are gone. It first records the
+// deletion in the node's identity file. After a restart the node may see metadata from before the
+// deletion, and that record keeps it from creating the partition again.
 func (p *partition) remove(applied op.Number) bool {
 	if n := p.node.Swap(nil); n != nil {
 		n.Kill()

@@ -185,7 +185,7 @@ func (p *plane) publish() error {
 	return nil
 }
 
-// abandonCalls ends the calls that the replica will not answer any more.
+// abandonCalls ends the pending requests that the metadata replica will no longer answer.
 func (p *plane) abandonCalls() {
 	for _, c := range p.waiting {
 		close(c)
@@ -193,7 +193,7 @@ func (p *plane) abandonCalls() {
 	clear(p.waiting)
 }
 
-// notify wakes those who watch the status.
+// notify wakes the goroutines that wait for a change in the metadata replica's status.
 func (p *plane) notify() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

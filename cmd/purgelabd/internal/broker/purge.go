@@ -149,9 +149,10 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 	return replies, nil
 }
 
-// planPurge commits a metadata entry that makes the purge of each partition happen only once. The
-// entry holds a purge request per partition or, in the advance design (Kafka's DeleteRecords), a
-// session per partition. That design needs no entry if the client has no session.
+// planPurge commits a metadata entry that lets a purge of a whole topic be retried without purging
+// any partition twice. The entry holds an intent for each partition. The advance design (Kafka's
+// DeleteRecords) has no intents, so there the entry holds a session for each partition, under which
+// retries are deduplicated. In that design, nothing is committed for a client without a session.
 func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, sequence op.Sequence) (meta.Reply, error) {
 	r := meta.Request{Kind: meta.PurgeTopic, Topic: t.id, Session: session, Sequence: sequence}
 	switch {

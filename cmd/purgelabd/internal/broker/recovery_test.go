@@ -67,7 +67,8 @@ func TestTraceEndsBeforeASnapshot(t *testing.T) {
 	}
 }
 
-// Two empty directories are a majority, and must not form a cluster or elect a leader.
+// Two of three nodes lose their data directories. Although they are a majority, they must not form a
+// new cluster or elect a leader.
 func TestEmptyMajorityDoesNotStartOver(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	c.create(1, TopicConfig{Name: "a"})
@@ -228,8 +229,9 @@ func TestFailedPartitionSparesItsSibling(t *testing.T) {
 	require.Equal(t, []string{"kept"}, c.read("a", 0))
 }
 
-// A node does not act on stale metadata after a power loss, when its journal may not show that
-// the last ops were committed.
+// After a power loss, a node's metadata replica may restart in an older state, because its journal
+// may not show that the last ops were committed. The node must not act on that state, for example by
+// re-creating a deleted topic.
 func TestStaleStateIsNotUsed(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	c.create(1, TopicConfig{Name: "a"})

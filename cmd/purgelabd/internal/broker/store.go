@@ -52,8 +52,9 @@ func (s checkedStore) mayChange(ctx context.Context) error {
 	return s.verify(ctx)
 }
 
-// confirm runs a read of the database. It accepts a "not found" only if the read misses again
-// between two checks that the database still matches the data directory.
+// confirm runs a read of the database, and makes sure that a "not found" does not come from a
+// database that was swapped or emptied. After a miss, it verifies that the database matches the data
+// directory, reads again, and verifies again if that read misses too.
 func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err error)) error {
 	for range 2 {
 		if miss, err := read(); err != nil || !miss {
@@ -66,8 +67,9 @@ func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err e
 	return nil
 }
 
-// Load returns a log's state. It always verifies that the database matches the data directory,
-// because loads are rare, and an outdated state is as misleading as a missing one.
+// Load returns a log's state. It verifies that the database matches the data directory even if the
+// log is found, because a database restored from a backup would return an outdated state. Loads are
+// rare, so the extra check costs little.
 func (s checkedStore) Load(ctx context.Context, log string) (state store.State, err error) {
 	err = s.confirm(ctx, func() (_ bool, err error) {
 		state, err = s.Store.Load(ctx, log)
@@ -99,9 +101,9 @@ func (s checkedStore) Find(ctx context.Context, log string, from op.Offset, ts o
 	return b, found, err
 }
 
-// Commit writes to a log. For an existing log it does not verify that the database matches the data
-// directory, because the write is conditional, and after a conflict the engine calls Load, which
-// does.
+// Commit writes to a log. Only when it creates the log does it verify that the database matches the
+// data directory. A write to an existing log is conditional on the log's version, so it conflicts in
+// a mismatched database. The engine then calls Load, which detects the mismatch.
 func (s checkedStore) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	if next.Version == 1 {
 		if err := s.mayChange(ctx); err != nil {

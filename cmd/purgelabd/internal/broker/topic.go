@@ -188,8 +188,9 @@ func (b *Broker) LookUp(ctx context.Context, name string) (Topic, error) {
 	return b.describe(t), nil
 }
 
-// findTopic is like LookUp, but also requires the topic to have a partition with the given index.
-// Stale metadata may show a deleted topic of the same name that had fewer partitions.
+// findTopic is like LookUp, but also requires the topic to have a partition with the given index. If
+// only the partition is missing, it still refreshes the metadata before it fails, because stale
+// metadata may show a deleted topic of the same name that had fewer partitions.
 func (b *Broker) findTopic(ctx context.Context, name string, index int) (*topic, error) {
 	if p := b.catalog.Load().partition(name, index); p != nil {
 		return p.topic, nil

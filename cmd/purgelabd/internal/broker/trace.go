@@ -20,10 +20,10 @@ const (
 	maxTraceAge = 24 * 24 * time.Hour
 )
 
-// tracer records the local replicas of one topic; see docs/traces.md. The specification must
-// see a replica from its creation, so that topic is the first one that the node creates. Any
-// prefix of a valid trace is valid, so the trace ends before the first step that cannot be
-// explained without the events of other nodes.
+// tracer writes the trace of this node's replicas of one topic; see docs/traces.md. A trace must
+// begin at a replica's creation, so the tracer picks the first topic that the node creates. It stops
+// before the first step that cannot be validated without the events of other nodes. Stopping early
+// is safe, because any prefix of a valid trace is valid.
 type tracer struct {
 	cfg   *Config
 	file  *TraceFile            // cfg.Trace, if it is one
@@ -44,7 +44,8 @@ func (t *tracer) check() error {
 	return t.file.checkOwner(t.cfg)
 }
 
-// continues reports whether the trace is that of a killed process.
+// continues reports whether the trace file was left by a killed process, whose trace this process
+// continues.
 func (t *tracer) continues() bool { return t.file != nil && t.file.previous != nil }
 
 // begin is called for each topic before its replicas are opened; fresh is true if they do not exist

@@ -2,7 +2,8 @@ package daemon
 
 import "os"
 
-// padding is never touched, so it takes address space and no memory.
+// padding is a large allocation that makes the heap look bigger, so that garbage is collected less
+// often. It is never accessed, so it takes address space but no physical memory.
 var padding []byte
 
 // PadHeap lets 16 MiB more garbage accumulate between two garbage collections of the process,

@@ -43,7 +43,8 @@ import (
 // Millis is a duration, or a time on a monotonic clock, in milliseconds.
 type Millis int64
 
-// The limits of times and of commit metadata are Kafka's defaults.
+// Limits of the coordinator. Those on durations and on the size of a commit's metadata are Kafka's
+// defaults.
 const (
 	minSessionTimeout Millis = 6_000
 	maxSessionTimeout Millis = 30 * 60_000

@@ -108,8 +108,10 @@ func (c *Coordinator) newMemberID(m *member) string {
 	return fmt.Sprintf("%s-%s-%d", strings.ToValidUTF8(prefix[:min(len(prefix), maxPrefixBytes)], ""), c.nonce, c.memberIDs)
 }
 
-// rejoin handles the JoinGroup of a member. If nothing has changed, the member has only missed
-// its answer. The leader of a stable group, however, rejoins to have the partitions reassigned.
+// rejoin handles a JoinGroup from an existing member. If its protocols are unchanged and no
+// rebalance is being prepared, the member has only missed the response, and gets it again. Otherwise
+// the group rebalances. So does a stable group whose leader rejoins, because that is how the leader
+// asks for the partitions to be reassigned.
 func (c *Coordinator) rejoin(g *group, old, next *member) {
 	unchanged := slices.EqualFunc(old.protocols, next.protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)

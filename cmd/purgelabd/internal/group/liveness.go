@@ -81,8 +81,9 @@ func (c *Coordinator) expire(g *group) {
 	c.account(g)
 }
 
-// removeMembers removes the members that match, and rebalances the rest. It also completes a
-// rebalance that was waiting only for a new member whose issued ID has since been dropped.
+// removeMembers removes the members that match, and rebalances the rest. Even if none matches, it
+// checks whether a rebalance in progress can now complete: the rebalance may have been waiting only
+// for a client that was given a member ID but never joined with it.
 func (c *Coordinator) removeMembers(g *group, match func(*member) bool) {
 	before := len(g.members)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool {

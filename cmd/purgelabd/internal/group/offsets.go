@@ -80,8 +80,9 @@ func (c *Coordinator) commitOffsets(req *kmsg.OffsetCommitRequest) *kmsg.OffsetC
 	return resp
 }
 
-// checkCommitter admits the members of the current generation, and anyone to a group without
-// members. Members still own their partitions while a rebalance is being prepared.
+// checkCommitter returns an error unless the sender may commit offsets. Members of the current
+// generation may, even while a rebalance is being prepared, because they still own their partitions
+// then. A client outside the group may commit only if the group has no members.
 func (c *Coordinator) checkCommitter(req *kmsg.OffsetCommitRequest) *kerr.Error {
 	g := c.groups[req.Group]
 	switch {

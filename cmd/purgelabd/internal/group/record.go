@@ -34,14 +34,15 @@ const (
 	groupDeletionRecord  = 3 // nothing; it also deletes the commits
 )
 
-// compactSlack is how far the log may exceed twice the size of the state, in bytes.
+// compactSlack sets when the offsets topic is compacted: once its size exceeds twice the size of the
+// coordinator's state plus this many bytes.
 const compactSlack = 256 << 10
 
 var errMalformed = errors.New("malformed record")
 
-// Compact reports whether the log has grown too long. It has then put a copy of the whole state
-// into the next Output, and the driver deletes the records before Output.At after appending
-// it. The driver may fail at any point. Compact must directly follow Ready.
+// Compact reports whether the offsets topic has grown too long. If so, it puts a copy of the whole
+// state into the next Output. The caller appends that copy, and then deletes the records before
+// Output.At; it is safe to fail between or during these steps. Compact must directly follow Ready.
 func (c *Coordinator) Compact() bool {
 	if c.logBytes <= 2*(c.commitBytes+c.memberBytes)+compactSlack {
 		return false

@@ -20,8 +20,8 @@ func version1(origin, offset string) op.Payload {
 
 const original = "\xff\xff\xff\xff\xff\xff\xff\xff"
 
-// The coordinator reads offset records of version 1, including those of two overlapping
-// compactions in which the first one's copy arrived last.
+// The coordinator reads offset records in format version 1. The test's log ends with the copies from
+// two overlapping compactions, with the older commit's copy last. The newer commit must still win.
 func TestVersion1IsRead(t *testing.T) {
 	log := []op.Payload{version1(original, "\x0a"), version1(original, "\x14"), version1(".......\x01", "\x14"), version1("........", "\x0a")}
 	for start := range 3 {
@@ -60,8 +60,8 @@ func TestRecordFormat(t *testing.T) {
 	}
 }
 
-// A late record of a deposed coordinator has no effect: it had not seen the generation that
-// removed the member.
+// A deposed coordinator accepts a member's offset commit, but its record reaches the log only after
+// the successor has removed that member. The record must have no effect.
 func TestLateRecordIsVoid(t *testing.T) {
 	d := newDriver(t)
 	a, b := d.pair()

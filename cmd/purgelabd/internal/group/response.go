@@ -96,7 +96,8 @@ func commitResponse(req *kmsg.OffsetCommitRequest, result func(string, kmsg.Offs
 	return resp
 }
 
-// fetchResponse repeats err in each partition, because version 1 has no other place for it.
+// fetchResponse builds an OffsetFetch response. It repeats err in each partition, because version 1
+// of the response has no top-level error code.
 func fetchResponse(topics []kmsg.OffsetFetchRequestTopic, err *kerr.Error, find func(string, int32) (commit, bool)) *kmsg.OffsetFetchResponse {
 	resp := &kmsg.OffsetFetchResponse{ErrorCode: codeOf(err)}
 	for _, t := range topics {

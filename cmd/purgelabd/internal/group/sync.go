@@ -79,9 +79,9 @@ func (c *Coordinator) assignedTopics(assignment []byte) (topics []assignedTopic)
 
 // outlived reports whether a member was assigned a topic that has since been deleted and created
 // again. Requests identify topics by name, so the member would carry its old position into the new
-// topic. Its commits to that topic are therefore refused, and its next heartbeat removes it from
-// the group. Clients forget their positions when a heartbeat fails, whereas a cooperative client
-// may keep them after a refused commit or a rebalance.
+// topic. Its commits to that topic are therefore refused, and its next heartbeat fails and removes
+// it from the group. The removal is needed because only a failed heartbeat makes every client forget
+// its positions; a cooperative client may keep them after a refused commit or a rebalance.
 func (c *Coordinator) outlived(m *member) bool { return slices.ContainsFunc(m.topics, c.replaced) }
 
 func (c *Coordinator) replaced(t assignedTopic) bool {

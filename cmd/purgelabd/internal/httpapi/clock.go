@@ -8,13 +8,15 @@ import (
 	"purgelab/model/op"
 )
 
-// clockTolerance is how far a partition's latest timestamp may lie in the future, because of a
-// Kafka producer's fast clock, before HTTP appends store the current time in each message.
+// clockTolerance is how far a Kafka producer's fast clock may push a partition's latest timestamp
+// into the future without changing how HTTP appends are stored. Up to this limit, appended messages
+// take the partition's timestamp. Beyond it, each message carries the current time in its payload.
 const clockTolerance = time.Second
 
-// append runs an append. A partition's timestamps never decrease, because they index look-ups by
-// time, and a Kafka producer may have pushed them up to an hour into the future. In that case
-// append stores the current time inside each message, as a Kafka record does.
+// append appends messages to a partition. They normally take the partition's timestamp, which never
+// decreases because it indexes look-ups by time. A Kafka producer can push that timestamp up to an
+// hour into the future. In that case append stores the current time inside each message, as a Kafka
+// record does, so that readers see the real time of the append.
 func (s *Server) append(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	now := time.Now()
 	last := s.config.Broker.LastTimestamp(topic, partition)
@@ -37,9 +39,9 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	return answer, err
 }
 
-// datedByProducer reports whether the partition's timestamp t may come from a Kafka producer.
-// Otherwise it comes from a server whose clock was ahead, and later appends must not report an
-// earlier time.
+// datedByProducer reports whether the partition's timestamp t may come from a Kafka producer. If
+// not, t comes from a server whose clock was ahead. Later appends must then keep t instead of the
+// current time, so that the timestamps which servers assign never decrease.
 func (s *Server) datedByProducer(c *call, topic string, partition int, t op.Timestamp) bool {
 	answer, err := s.do(c, topic, partition, &op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: t, Max: 1})
 	records := answer.Reply.Records

@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// live answers as long as the node runs. It needs no other node, so that a supervisor does not
-// restart the survivors of an outage.
+// live serves the liveness check, which succeeds as long as this node runs. It does not depend on
+// other nodes, so that a process supervisor does not restart healthy nodes when others are down.
 func (s *Server) live(*call) (response, error) {
 	select {
 	case <-s.config.Broker.Done():
@@ -20,7 +20,8 @@ func (s *Server) live(*call) (response, error) {
 	}
 }
 
-// ready answers while the node is part of a majority and knows all topics.
+// ready serves the readiness check, which succeeds while the node is part of a majority and knows
+// all topics.
 func (s *Server) ready(*call) (response, error) {
 	switch status := s.config.Broker.Status(); {
 	case status.Ready:
@@ -52,7 +53,8 @@ func (s *Server) finish(w http.ResponseWriter, r *http.Request, began time.Time,
 	respond(w, resp, nil)
 }
 
-// operationOf names the route of a request, without any text of the client's choice.
+// operationOf returns the metrics label for a request's route. The label never contains text that
+// the client chose.
 func operationOf(r *http.Request, status int) string {
 	kind, err := op.ParseKind(r.PathValue("operation"))
 	switch known := r.Method == "GET" || r.Method == "POST" || r.Method == "PUT" || r.Method == "DELETE"; {

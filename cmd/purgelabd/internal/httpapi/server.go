@@ -188,8 +188,9 @@ func (s *Server) admit(r *http.Request, methods map[string]endpoint) error {
 	return nil
 }
 
-// knownHost defeats DNS rebinding, in which a page's own name resolves to this server. With
-// TLS the certificate does that.
+// knownHost reports whether a Host header is an IP address, localhost or this server's configured
+// name. Refusing other names defeats DNS rebinding, in which a web page makes its own domain resolve
+// to this server. With TLS, the certificate gives that protection instead.
 func (s *Server) knownHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

@@ -21,7 +21,8 @@ type disk struct {
 	Reserve int64 `json:"reserve_bytes"`
 }
 
-// describeDisk returns the zero value if the size of the file system is unknown.
+// describeDisk converts a node's disk space to its form in the status response. It returns the zero
+// value if the size of the file system is unknown.
 func describeDisk(s replica.Space) disk {
 	if s.Reserve == 0 {
 		return disk{}

@@ -63,7 +63,8 @@ func describeAll(topics []broker.Topic) (all []topic) {
 	return all
 }
 
-// checkWritable protects the topic in which the Kafka API keeps committed offsets.
+// checkWritable returns an error for the internal topic in which the Kafka API keeps committed
+// offsets, which HTTP clients must not change.
 func checkWritable(name string) error {
 	if name == kafkaapi.OffsetsTopic {
 		return refuse(op.PolicyViolation, "only the Kafka API can change the topic %s", name)

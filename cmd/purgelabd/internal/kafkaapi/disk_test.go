@@ -9,8 +9,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// Deletions work while the disk counts as full. The test sets a reserve larger than any disk, so
-// that it needs no privileges.
+// Deletions work while the node considers its disk full. Mounting a small disk to fill would need
+// privileges, so the test instead reserves more free space than any disk has.
 func TestDeletionsWorkOnAFullDisk(t *testing.T) {
 	n := servertest.Start(t, servertest.Options{}).Nodes[0]
 	w := dial(t, n.Kafka)

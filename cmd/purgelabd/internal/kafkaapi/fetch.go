@@ -31,8 +31,9 @@ type fetchedPartition struct {
 	err          error
 }
 
-// fetch answers once it has MinBytes, a partition has an error or more records than fit,
-// or MaxWaitMillis have passed. It opens no fetch session, so every request is complete.
+// fetch handles a Fetch request. It responds as soon as it has MinBytes of records, a partition has
+// an error, a partition has more records than fit in the response, or MaxWaitMillis have passed. It
+// opens no incremental fetch session, so clients list all their partitions in every request.
 func (r *request) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	if req.Version >= 7 && req.SessionEpoch > 0 {
 		resp.ErrorCode = kerr.FetchSessionIDNotFound.Code

@@ -69,8 +69,9 @@ func (s *Server) lookUp(ctx context.Context, p target, wanted op.Timestamp) (op.
 }
 
 // searchTimestamp finds the first record whose producer timestamp is at least wanted. If there is
-// none, both results are -1. The partition indexes the running maximum of these timestamps, so the
-// scan starts at the right batch, or earlier if that maximum came from a deleted record.
+// none, both results are -1. Producer timestamps can be out of order, so the partition indexes their
+// running maximum, and the scan starts at the first batch where that maximum reaches wanted. That
+// batch holds the record, unless a deleted record set the maximum; the scan then goes further.
 func (s *Server) searchTimestamp(ctx context.Context, p target, wanted op.Timestamp) (offset op.Offset, timestamp op.Timestamp, err error) {
 	const chunk = 64 << 10
 	offset, timestamp = -1, -1

@@ -17,8 +17,9 @@ import (
 
 var errNoTransactions = refuse(kerr.InvalidRequest, "transactions are not supported")
 
-// initProducerID draws 63 random bits, which are unique enough without coordination. A
-// partition learns of a producer from its first batch.
+// initProducerID handles InitProducerId. The new ID is 63 random bits, which makes a collision
+// unlikely without any coordination. The ID is not registered anywhere: a partition learns of a
+// producer from its first batch.
 func (r *request) initProducerID(req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {
 	if req.TransactionalID != nil {
 		resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = codeOf(errNoTransactions), -1, -1
@@ -45,8 +46,9 @@ type producedBatch struct {
 	err    error
 }
 
-// readProduce decodes the request as it arrives, which kmsg cannot do. A batch that does
-// not fit the budget is therefore skipped, and its partition can still be answered.
+// readProduce decodes a Produce request while it arrives, whereas package kmsg needs the whole
+// request in memory. It can thus skip a batch that does not fit the memory budget, so that only that
+// batch's partition gets an error.
 func readProduce(f *frame, version int16) (*produceRequest, error) {
 	if version >= 3 {
 		f.string() // the transactional ID; decodeBatch refuses transactional batches

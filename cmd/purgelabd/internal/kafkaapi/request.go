@@ -37,7 +37,8 @@ type api struct {
 	handle                 func(*request, kmsg.Request) kmsg.Response
 }
 
-// apis omits transactions and the newer group protocols, so they are not advertised.
+// apis lists the supported Kafka APIs, which the server advertises to clients. It omits transactions
+// and the newer group protocols.
 var apis = map[kmsg.Key]api{
 	// librdkafka compresses only if Produce version 0 is advertised.
 	kmsg.Produce:         {0, 8, nil},

@@ -102,8 +102,9 @@ func (s *Server) awaitLeaders(ctx context.Context, topics ...string) {
 	}
 }
 
-// topicConfig translates a topic of CreateTopics. It refuses every setting that the server
-// would not honour. Each node holds each partition, which satisfies a lower replication factor.
+// topicConfig converts one topic of a CreateTopics request to the broker's configuration. It refuses
+// every setting that the server would not honour. It accepts a replication factor below the number
+// of nodes, although every node will still hold every partition.
 func topicConfig(t kmsg.CreateTopicsRequestTopic, nodes int) (broker.TopicConfig, error) {
 	c := broker.TopicConfig{Name: t.Topic, Partitions: max(int(t.NumPartitions), 1), Design: new(replica.Advance)}
 	switch {

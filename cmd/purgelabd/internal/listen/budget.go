@@ -94,8 +94,9 @@ func (l *Lease) Grow(n int) error {
 }
 
 // GrowSpare is like Grow, but for bytes that a response can do without, such as the records after
-// its first. Such bytes may use only three quarters of the budget, and one lease gets at most a
-// quarter of what the other leases leave of that. Responses therefore shrink as memory gets scarce.
+// its first. It takes three quarters of the budget, subtracts what the other leases hold, and lets
+// this lease grow to at most a quarter of the rest. Responses therefore shrink as memory gets
+// scarce.
 func (l *Lease) GrowSpare(n int) bool {
 	b := l.budget
 	b.mu.Lock()

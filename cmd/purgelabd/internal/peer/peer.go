@@ -55,7 +55,8 @@ type Config struct {
 	Logger  hclog.Logger
 }
 
-// Transport is safe for concurrent use.
+// Transport sends messages to the other nodes of the cluster and receives theirs. It is safe for
+// concurrent use.
 type Transport struct {
 	cfg       Config
 	serverTLS *tls.Config

@@ -67,8 +67,8 @@ func (x *bench) appendAll(n int) {
 	}
 }
 
-// drain waits until every append has reached the database. It sends a read, which is answered only
-// then.
+// drain waits until every append has reached the database. It does so by sending a read, which the
+// replica answers only after the earlier appends are stored there.
 func (x *bench) drain() { x.time(op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}) }
 
 // appendWhile appends sequentially while more returns true, and returns the latency of each append.
@@ -107,9 +107,9 @@ func percentile(samples []time.Duration, p int) float64 {
 	return samples[(len(samples)-1)*p/100].Seconds() * 1000
 }
 
-// BenchmarkDeleteRecords alternates deletions of 1,000 and 1,000,000 records. It
-// compares their median latencies, and the 99th percentile of appends during the
-// large removal with that of as many appends after it.
+// BenchmarkDeleteRecords alternates deletions of 1,000 and 1,000,000 records, and compares their
+// median latencies. It also compares the 99th percentile latency of appends while the million
+// records are being removed with that of the same number of appends afterwards.
 func BenchmarkDeleteRecords(b *testing.B) {
 	for _, e := range storagetest.Engines(b) {
 		b.Run(e.Name, func(b *testing.B) {
@@ -184,9 +184,10 @@ func (t *throughput) turn(write, drain func()) {
 
 func (t *throughput) rate() float64 { return float64(len(t.latencies)) / t.elapsed.Seconds() }
 
-// BenchmarkAppend alternates persisted appends with a loop on the bare driver, which stores as
-// many bytes in one transaction for each group of appends that are in flight together. A turn of
-// appends ends only when the database has committed all of them.
+// BenchmarkAppend compares the throughput of durable appends through the server with that of direct
+// writes through the database driver. The two take turns. For each group of concurrent appends, the
+// driver writes the same number of bytes in one transaction. The server's turn ends only when the
+// database has committed all its appends.
 func BenchmarkAppend(b *testing.B) {
 	daemon.PadHeap()
 	for _, e := range storagetest.Engines(b) {

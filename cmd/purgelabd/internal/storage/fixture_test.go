@@ -60,8 +60,9 @@ func (b *backend) args() []string {
 
 func (b *backend) inMemory() bool { return b.engine.Name == "memory" }
 
-// configure injects the faults. Each batch gets a segment file of its own, and a
-// checkpoint, because appends to segment files are buffered until then.
+// configure sets up a node so that the test can inject storage faults. With segment files, it also
+// gives each batch its own file and takes a checkpoint after every op. Appends are buffered until a
+// checkpoint, so the test would otherwise not find them in the files.
 func (b *backend) configure(t testing.TB, c *broker.Config) {
 	if b.db == nil {
 		c.SegmentBytes, c.CheckpointOps = 128, 1

@@ -22,9 +22,10 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestProbe checks histories of real processes under SIGKILL. A single node has no
-// peer to repair its store, and its database server is killed too. Three nodes
-// transfer state. The test is not parallel, because it kills the shared servers.
+// TestProbe probes real purgelabd processes on each storage engine while it kills them with SIGKILL.
+// With a single node, no peer can repair the store, and the database server is killed too. With
+// three nodes, the probe exercises state transfer. The test is not parallel, because it kills
+// database servers that other tests share.
 func TestProbe(t *testing.T) {
 	if !storagetest.Requested() {
 		t.Skip("needs -engines; make engines runs it")
@@ -99,7 +100,8 @@ func probeDir(t *testing.T) string {
 	return dir
 }
 
-// probeURL returns a URL for all nodes. They share a database unless it belongs to one process.
+// probeURL returns the --storage URL for all nodes of a probe. The nodes share one database, unless
+// the engine allows only one process per database.
 func probeURL(t *testing.T, e storagetest.Engine) string {
 	if e.New == nil {
 		return ""
@@ -127,8 +129,9 @@ func allTookEffect(r *probe.Result, faults []string) bool {
 	return !slices.ContainsFunc(faults, func(fault string) bool { return effects(r, fault) == 0 })
 }
 
-// killOnCommand returns shell commands that have this process kill and restart a
-// server. Each creates a file and waits until the file is gone.
+// killOnCommand returns two shell commands, which make this test process kill and restart a database
+// server. Each command creates a file as its request, and waits until the test process has acted and
+// removed the file.
 func killOnCommand(t *testing.T, server *storagetest.Server) (kill, heal string) {
 	dir := t.TempDir()
 	actions := map[string]func(){"kill": server.Kill, "heal": func() { assert.NoError(t, server.Start()) }}

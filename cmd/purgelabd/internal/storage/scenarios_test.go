@@ -176,8 +176,9 @@ func secondServer(f *fixture) {
 	f.expectAll(0, 24)
 }
 
-// olderCopy starts another node on an older copy of the data directory and the same database.
-// Segment files and the in-memory engine share nothing with a copy.
+// olderCopy starts a second node on an outdated copy of the data directory and the same database.
+// That node must refuse to start, and the first must keep working. The start is skipped for segment
+// files and the in-memory engine, where the two nodes would share no database.
 func olderCopy(f *fixture) {
 	second := f.newNode()
 	f.node.Stop()

@@ -40,8 +40,9 @@ func Redact(raw string) string {
 	return u.Scheme + "://" + u.Host + u.EscapedPath()
 }
 
-// parseServerURL parses a URL that may hold a password. An @ after the host means
-// that an unescaped password was cut short, and its rest would appear in messages.
+// parseServerURL parses a URL that may hold a password. It refuses an @ after the host. Such an @
+// means that an unescaped character in the password, such as a slash, ended the host early, so parts
+// of the password would be taken for the host and path and appear in error messages.
 func parseServerURL(raw string) (*url.URL, error) {
 	u, err := url.Parse(raw)
 	if err != nil || !strings.HasPrefix(raw, u.Scheme+"://") || strings.Contains(raw, "#") ||

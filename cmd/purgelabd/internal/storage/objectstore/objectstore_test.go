@@ -98,8 +98,9 @@ func TestOpenRefusesAServiceWithoutConditionalWrites(t *testing.T) {
 	require.ErrorContains(t, err, "cannot fence")
 }
 
-// The engine verifies the data of a batch; the store must refuse all damage to its own bytes
-// that it can see, and never panic.
+// Reading a damaged object must give a corruption error, and never panic. The test truncates and
+// extends objects, and flips the bytes that the store can check. It does not flip a batch's
+// timestamp or data; the engine above the store verifies the data.
 func TestDamagedObjects(t *testing.T) {
 	m, s := newLog(t)
 	_, err := commit(t, s, 1, 3)

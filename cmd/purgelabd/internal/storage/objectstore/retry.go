@@ -30,7 +30,8 @@ func (r retrying) Get(ctx context.Context, key string) (data []byte, tag string,
 	return data, tag, err
 }
 
-// Put does not repeat a conditional write, which would conflict with an attempt that took effect.
+// Put writes an object, and retries only if the write is unconditional. If a conditional write took
+// effect but its response was lost, a retry would fail the condition and report a false conflict.
 func (r retrying) Put(ctx context.Context, key string, data []byte, ifMatch string) (tag string, err error) {
 	if ifMatch != Any {
 		return r.Bucket.Put(ctx, key, data, ifMatch)

@@ -161,7 +161,8 @@ func (d *decoder) tableView() (id []byte, bytes int64) {
 	return id, d.int64()
 }
 
-// compactionStatus reads a tiered Compaction up to its status.
+// compactionStatus decodes SlateDB's serialized Compaction record, of the tiered variant, as far as
+// its status field, and returns that status.
 func (d *decoder) compactionStatus() int {
 	d.bytes() // ID
 	d.take(4) // the variant

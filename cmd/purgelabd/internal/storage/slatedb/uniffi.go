@@ -43,7 +43,7 @@ type buffer struct {
 	Address          uintptr
 }
 
-// lower copies b into a buffer.
+// lower copies b into a buffer that the native library allocates, so that it can be passed to Rust.
 func lower(b []byte) buffer {
 	buf := builtin[func(uint64, *status) buffer]("rustbuffer_alloc")(uint64(len(b)), new(status))
 	copy(buf.view(), b)

@@ -107,8 +107,9 @@ func (s *Store) replace(old *session, r *reopening) {
 	close(r.done)
 }
 
-// reopen checks the database before it reopens it, because opening would create one that seems to
-// be missing, and would fence a process that has taken over meanwhile.
+// reopen opens the database again, after checking read-only that it still exists and that this
+// process is still its owner. Without the check, opening would create an empty database in place of
+// a missing one, or fence another process that has taken over.
 func (s *Store) reopen() (*slatedb.DB, error) {
 	ctx, cancel := context.WithTimeout(s.life, reopenTimeout)
 	defer cancel()

@@ -121,8 +121,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Load implements store.Store. SlateDB shows a write before it is durable, so
-// Load flushes what it has read.
+// Load implements store.Store. SlateDB makes a write visible before it is durable, so Load flushes
+// the database after reading. The state that it returns therefore survives a crash.
 func (s *Store) Load(ctx context.Context, log string) (state store.State, err error) {
 	err = s.use(ctx, func(db *session) error {
 		if state, err = readState(ctx, db.DB, log); err != nil {
@@ -146,9 +146,9 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	return s.use(ctx, func(db *session) error { return s.swap(ctx, db, log, next.Version-1, nil, entries) })
 }
 
-// swap applies deletes and puts atomically if the log is at the given version, and flushes them. A
-// cancelled write could still be applied, so the write continues after ctx ends, and holds the
-// log's lock until it finishes.
+// swap applies deletes and puts atomically if the log is at the given version, and flushes them. If
+// ctx ends, swap returns, but the write goes on and holds the log's lock until it finishes. It is
+// not cancelled, because SlateDB could still apply it after the next swap has checked the version.
 func (s *Store) swap(ctx context.Context, db *session, log string, version int64, deletes [][]byte, puts []slatedb.Entry) error {
 	held, _ := s.locks.LoadOrStore(log, make(chan struct{}, 1))
 	lock := held.(chan struct{})
@@ -218,8 +218,8 @@ func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Time
 	return layout.Find(ctx, s, log, from, ts)
 }
 
-// Remove implements store.Store. SlateDB has no range deletion, so it writes one tombstone per
-// batch. Finding the keys reads their values, so it stops after removeBytes.
+// Remove implements store.Store. SlateDB has no range deletion, so Remove writes one tombstone per
+// batch. Scanning for the keys also reads their values, so one call stops after removeBytes of data.
 func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	var keys [][]byte
 	next, bytes := upTo, 0

@@ -48,8 +48,9 @@ var unsupported = []libpqParameter{
 	{"oauth_scope", "", nil},
 }
 
-// applyLibpq implements or refuses the parameters that pgx has left in c.RuntimeParams. Its errors
-// repeat no value.
+// applyLibpq handles the libpq connection parameters that pgx does not know and has left in
+// c.RuntimeParams: it implements some and refuses others. Its errors never quote a parameter's
+// value.
 func applyLibpq(c *pgconn.Config) error {
 	for _, p := range unsupported {
 		if v := take(c, p.name, p.variable); v != "" && !slices.Contains(p.harmless, v) {

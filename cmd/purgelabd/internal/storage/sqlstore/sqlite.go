@@ -52,7 +52,8 @@ func (c sqliteConnector) Close() error {
 	return nil
 }
 
-// runPragma uses a query, because libSQL's Exec refuses statements that return rows.
+// runPragma executes a PRAGMA statement. It sends it as a query, because libSQL's Exec refuses
+// statements that return rows.
 func runPragma(ctx context.Context, conn driver.Conn, pragma string) error {
 	rows, err := conn.(driver.QueryerContext).QueryContext(ctx, "PRAGMA "+pragma, nil)
 	if err != nil {

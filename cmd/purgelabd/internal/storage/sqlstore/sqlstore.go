@@ -144,8 +144,8 @@ func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Time
 	return layout.Find(ctx, s, log, from, ts)
 }
 
-// Remove implements store.Store. In a single-writer database it divides the chunk
-// further, so that waiting appends commit in between.
+// Remove implements store.Store. If the database allows only one writer at a time, Remove deletes in
+// several small transactions, so that waiting appends can commit in between.
 func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (next op.Offset, err error) {
 	if !s.singleWriter {
 		return s.remove(ctx, log, after, upTo, limit)

@@ -70,7 +70,8 @@ func (s *Store) write(ctx context.Context, begin string, body func(executor) err
 	return err
 }
 
-// commit fails if the server confirms a COMMIT with a warning.
+// commit sends COMMIT. It treats a warning from the server as a failure, because Postgres gives only
+// a warning if a COMMIT was cancelled while it waited for a standby.
 func (s *Store) commit(conn *sql.Conn, exec executor) error {
 	if s.warning == nil {
 		_, err := exec("COMMIT")
@@ -120,8 +121,8 @@ func (s *Store) describe(err error) error {
 	return fmt.Errorf("%s: %w", s.name, err)
 }
 
-// bind rewrites $N for the SQLite family, which numbers such parameters by
-// order of appearance.
+// bind rewrites the placeholders $1, $2, … into the database's own syntax. The SQLite family would
+// treat $N as a name, and number the parameters in order of appearance instead of by N.
 func (s *Store) bind(statement string) string { return strings.ReplaceAll(statement, "$", s.parameter) }
 
 // insertBatches returns the INSERT of n batches into the log $1.

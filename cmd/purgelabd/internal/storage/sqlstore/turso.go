@@ -30,8 +30,9 @@ func OpenTurso(ctx context.Context, path string) (*Store, error) {
 	})
 }
 
-// loadTurso loads the driver's native library. The driver unpacks it into a
-// cache directory without a lock, and panics if it reads a partial copy.
+// loadTurso loads the Turso driver's native library while it holds a lock on the cache directory.
+// The driver unpacks the library there without locking, and panics if it reads a copy that another
+// process has only partly written.
 var loadTurso = sync.OnceValue(func() (err error) {
 	userCache, _ := os.UserCacheDir() // empty if there is none
 	dir := cmp.Or(os.Getenv("TURSO_GO_CACHE_DIR"), userCache, os.TempDir())
