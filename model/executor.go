@@ -77,9 +77,10 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	return Differs(o.Request, &w, got)
 }
 
-// mayBeOvertaken reports whether the conditional purge o may have failed its condition and still
-// been answered ok, because a purge to a higher generation took effect before the reply. That is
-// observable only if a concurrent purge to a lower generation was rejected.
+// mayBeOvertaken reports whether the conditional purge o may have been answered ok although its
+// condition failed. That happens if a purge to a higher generation takes effect before o's reply.
+// The case matters only if a concurrent purge to a lower generation was rejected, since no other
+// reply can reveal it.
 func (e *executor) mayBeOvertaken(o *Operation) bool {
 	r := o.Request
 	if r.Kind != op.Purge || r.Expected == nil || r.Intent == 0 || o.Reply == nil || o.Reply.Code != op.OK {

@@ -6,9 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// incarnationStart records up to where an incarnation (a log restarted after possible data loss)
-// agrees with its predecessor: the generation and end offset at the last log entry known to be
-// committed in the predecessor.
+// incarnationStart records how much of the previous incarnation's log an incarnation is known to
+// have kept: the generation and end offset at the last op known to be committed in the previous one.
 type incarnationStart struct {
 	incarnation op.Incarnation
 	generation  op.Generation
@@ -57,9 +56,9 @@ func (s *State) newIncarnation(c Choice) (*State, op.Reply) {
 	return n, reply
 }
 
-// wrongIncarnation reports whether r must be rejected because it targets another incarnation. Once
-// the metadata plane has committed a purge request, it applies in any incarnation. So if purges
-// restart offsets, a purge is rejected only before that commit (Choice.Refused).
+// wrongIncarnation reports whether r must be rejected because it targets another incarnation. A
+// purge that restarts offsets is an exception, because it applies in any incarnation once the
+// metadata plane has committed it. It is rejected only if c.Refused says that it was not committed.
 func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 	if r.Incarnation == 0 || r.Incarnation == s.incarnation {
 		return false
@@ -68,7 +67,7 @@ func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 }
 
 // mayLose reports whether an operation of kind k that took effect may be missing from the next
-// incarnation (the log restarted after data loss), which is permitted the losses l.
+// incarnation. l lists the kinds of loss that this incarnation is allowed.
 func mayLose(l op.Losses, k op.Kind) bool {
 	if l&op.LosesSynced != 0 {
 		return true

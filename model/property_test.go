@@ -189,7 +189,7 @@ func TestNextContract(t *testing.T) {
 	})
 }
 
-// TestEqualStatesHaveEqualHashes builds the same state in two ways.
+// TestEqualStatesHaveEqualHashes builds the same state in two ways, and compares the hashes.
 func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var sem Semantics
@@ -208,7 +208,8 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	})
 }
 
-// TestLogIsPersistent appends random batches to branches of a log.
+// TestLogIsPersistent checks that a log keeps its messages while other logs branch off it and append
+// random batches.
 func TestLogIsPersistent(t *testing.T) {
 	f := fuzz.NewWithSeed(3).NilChance(0).NumElements(1, 90)
 	var l log

@@ -129,8 +129,8 @@ func (x transition) replay(sem Semantics) string {
 	return compareStates(next, stateOf(x.next))
 }
 
-// compareReplies compares a reply with the specification's. A cached reply may belong to an
-// earlier generation or incarnation, and the specification stores only its offsets.
+// compareReplies compares the model's reply with the specification's. For a retry it compares fewer
+// fields, because the specification caches a reply's offsets but not its generation or incarnation.
 func compareReplies(action string, req *op.Request, got *op.Reply, r, core tlc.Value) string {
 	want := replyOf(r, core)
 	if action == "Repeat" || action == "Retry" {

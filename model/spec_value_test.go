@@ -81,7 +81,7 @@ func sessionNamed(name string) op.Session {
 	return op.Session(n)
 }
 
-// stateOf converts a state of the specification.
+// stateOf converts a state of the TLA+ specification into a State.
 func stateOf(c tlc.Value) *State {
 	s := create(1)
 	s.incarnation, s.generation = op.Incarnation(number(c, "inc")), op.Generation(number(c, "gen"))

@@ -50,9 +50,8 @@ func (c *looked) Err() error {
 	return nil
 }
 
-// TestEndsInsideAStep checks that cancellation interrupts a single step with many outcomes.
-// All the work is in one reply, for which the search must try the subsets of many unknown
-// appends.
+// TestEndsInsideAStep checks that cancellation interrupts the search even within a single step. In
+// this history, one reply makes the search try the subsets of many appends of unknown outcome.
 func TestEndsInsideAStep(t *testing.T) {
 	var rec history.Recorder
 	const most = 10

@@ -125,8 +125,8 @@ func parse(t *testing.T, text string) []history.Op {
 	return ops
 }
 
-// TestPartitionsAreApart checks partitions that use the same offsets, one of which has a
-// violation.
+// TestPartitionsAreApart checks that partitions get independent verdicts. Its two partitions use the
+// same offsets, and only one has a violation.
 func TestPartitionsAreApart(t *testing.T) {
 	ops := parse(t, `
 {"process":0,"type":"invoke","f":"append","value":{"payloads":["a"]},"time":1,"partition":1}

@@ -56,7 +56,8 @@ func TestConcurrentStores(t *testing.T) {
 
 func at(o op.Offset) op.Position { return op.Position{Incarnation: 1, Offset: o} }
 
-// A program that runs porcupine itself gets the verdict and the line of a wrong reply.
+// TestPrepare checks that a program that runs porcupine itself, through model.Prepare, gets the
+// verdict and the history line of the wrong reply.
 func TestPrepare(t *testing.T) {
 	ctx := context.Background()
 	p := model.Prepare(model.Semantics{}, Operations(broken(t), 0), model.Limits{})

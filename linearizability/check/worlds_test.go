@@ -59,8 +59,9 @@ func (w *worlds) outcomes(s *model.State, i int) []*model.State {
 	return out
 }
 
-// after returns the world in which operation i has changed the state of a to s. A bookmark
-// update of unknown outcome may always be lost, regardless of its durability policy.
+// after returns the world that results when operation i changes the state of world a to s. If i
+// cannot be lost, the partition can no longer restart from an earlier state. A bookmark update of
+// unknown outcome can always be lost.
 func (w *worlds) after(a world, i int, s *model.State) world {
 	past, done := a.past, a.done()|1<<i
 	if may := w.mayLose(s.Incarnation()); s != a.state && !loses(may, w.ops[i].Request.Kind) && !(w.ops[i].Reply == nil && keyed(w.ops[i].Request)) {

@@ -49,7 +49,7 @@ func (p *probe) start(ctx context.Context, nodes *cluster.Cluster, config *targe
 	return nodes.StartAll()
 }
 
-// nodes returns nil for a broker that the probe did not start.
+// nodes returns the broker's cluster of processes, or nil if the probe did not start the broker.
 func (d *deployment) nodes() *cluster.Cluster {
 	if d == nil {
 		return nil

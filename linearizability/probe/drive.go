@@ -142,9 +142,9 @@ func (d *driver) warnIfOverdue() {
 	}
 }
 
-// runWorkload runs the clients and the fault injector until the next fault-free read-back (a
-// settle) is due, the time is up or one of them fails. If the broker failed to catch up in an
-// earlier settle, only the final one remains, because each would take the whole timeout.
+// runWorkload runs the clients and the fault injector until the next settle phase (a fault-free
+// read-back) is due, the time is up or one of them fails. If an earlier settle phase timed out, it
+// runs to the end of the probe instead, because each further one would probably time out too.
 func (d *driver) runWorkload(ctx context.Context) error {
 	begin, left, round := time.Now(), d.Duration-d.elapsed, d.SettleInterval
 	if d.clients.Overdue() > 0 || left < round+round/2 {

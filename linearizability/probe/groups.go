@@ -133,8 +133,8 @@ func (g *grouping) list() []*Group {
 	return groups
 }
 
-// bestScripts sorts scripts by how often they reproduce and then by length, and keeps the
-// first with each combination of purges.
+// bestScripts sorts scripts by how often they reproduce and then by length. Of the scripts that use
+// the same kinds of purge, it keeps only the first.
 func bestScripts(scripts []*Reproduction) []*Reproduction {
 	slices.SortStableFunc(scripts, func(a, b *Reproduction) int {
 		return cmp.Or(cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays), cmp.Compare(a.Steps, b.Steps))

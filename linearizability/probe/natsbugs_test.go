@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// natsBugs are the requests that a probe must leave out to pass on the linked NATS server.
-// TestNATSBugs shows each bug without the probe. When it fails, NATS has fixed one: remove it
-// here and in docs/brokers.md.
+// natsBugs lists the kinds of request that trigger known bugs in the built-in NATS server, which a
+// probe must leave out to pass. TestNATSBugs shows each bug without the probe. When that test fails,
+// NATS has fixed a bug: remove it here and in docs/brokers.md.
 var natsBugs = []string{"naks", "purge-below"}
 
 func nextSequence(t *testing.T, sub *nats.Subscription) uint64 {

@@ -147,7 +147,7 @@ func Defaults(name string) Options {
 	}
 }
 
-// local reports whether the probe starts the broker.
+// local reports whether the probe starts the broker itself, instead of connecting to a running one.
 func (o *Options) local() bool { return len(o.Addrs) == 0 && (!o.external() || o.NodeCommand != "") }
 
 func (o *Options) external() bool { return o.Target == external.Target.Name }

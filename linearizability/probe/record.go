@@ -110,7 +110,8 @@ func (p *probe) deleteTopic(ctx context.Context, broker target.Broker, created b
 	}
 }
 
-// dropTopic tries once to delete the topic, so that a shared broker restarts quickly.
+// dropTopic tries once to delete the topic. Replays share a broker, and their leftover topics would
+// slow its restarts.
 func (p *probe) dropTopic(ctx context.Context, broker target.Broker) {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()

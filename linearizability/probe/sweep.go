@@ -24,7 +24,8 @@ const SweepFile = "probes.json"
 const MaxJobs = 64
 
 // shrinkShare limits the time spent on shrinking probes whose violation resembles an earlier one to
-// 1/shrinkShare of the sweep's time. They are shrunk at all because their cause may differ.
+// 1/shrinkShare of the sweep's time. Such probes are worth some time, because similar violations may
+// have different causes.
 const shrinkShare = 20
 
 // Sweep is a probe for each seed of a range. Options.Seed, Log and Progress are not used.

@@ -15,8 +15,9 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestBrokersShowTheirBugs replays the scripts of the track record. The first line of each is
-// "# CLASS on VERSION". When a newer broker passes a script, docs/brokers.md needs that version.
+// TestBrokersShowTheirBugs replays the scripts of the known broker bugs that docs/brokers.md lists.
+// The first line of each is "# CLASS on VERSION". If a newer broker passes a script, record that
+// broker's version in docs/brokers.md.
 func TestBrokersShowTheirBugs(t *testing.T) {
 	files, err := filepath.Glob("../../docs/bugs/*.txt")
 	require.NoError(t, err)

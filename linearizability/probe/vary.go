@@ -11,7 +11,8 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// The streams of a seed's random generators. Package traffic uses stream 0.
+// These numbers select the independent random streams that derive from one seed. Package traffic
+// uses stream 0.
 const (
 	faultStream = 1 + iota
 	optionStream

@@ -7,8 +7,8 @@ import (
 	"purgelab/linearizability/foreign"
 )
 
-// checkConsumers applies the rules for clients that keep their own position, as in
-// Jepsen's kafka workload. These rules hold in any order of the operations.
+// checkConsumers applies the rules for clients that keep their own read position, as in Jepsen's
+// kafka workload. These rules do not depend on the linearization, so they need no search.
 func (p *Partition) checkConsumers() {
 	removals := p.Retention || p.Limits.isSet() || p.has(foreign.Purge) || p.has(foreign.DeleteRecords)
 	lastSend, lastPoll := int32(noOp), map[int]int32{}

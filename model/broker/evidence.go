@@ -70,9 +70,9 @@ func acknowledgedRemoval(o *foreign.Op) bool {
 	return o.Removes() && (granted(o) || o.Outcome == history.Accepted)
 }
 
-// effectWatch finds the purges whose effect a later reply shows. It executes the linearization from
-// the state before the latest purge, as if that purge had done nothing, until a reply contradicts
-// that or another purge takes effect.
+// effectWatch finds the purges whose effect a later reply shows. After each purge it continues the
+// linearization on a second state, in which that purge did nothing. If a reply contradicts the
+// second state before another purge takes effect, the effect was seen.
 type effectWatch struct {
 	*Partition
 	purge   int32

@@ -135,7 +135,8 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 }
 
 // Between lists the operations outside ops, such as purges, that may have changed the state while
-// ops ran, and whose absence a partial history of kind e does not allow for.
+// ops ran. If e is Sparse, which tolerates missing appends, it lists appends only if they can
+// trigger a size limit.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)

@@ -11,9 +11,9 @@ import (
 // excuseWatch walks a linearization and finds the replies that are valid only because of an
 // allowance (a waived guarantee).
 //
-// The search places a read at the first instant at which it is valid, which may be the only instant
-// at which it needs an allowance. A read therefore counts only if the strict contract rejects it in
-// every state between its call and its return.
+// A read may need an allowance at the instant at which the search placed it, and need none a little
+// later. A read therefore counts only if the strict contract rejects it in every state between its
+// call and its return.
 type excuseWatch struct {
 	*Partition
 	order      *search.Order
@@ -142,9 +142,9 @@ func (w *excuseWatch) step(step int32, before, after search.State) {
 	}
 }
 
-// latePurges counts a reply that would be wrong if an acknowledged purge had been applied.
-// A purge counts as applied once it would change nothing, because the search applies a
-// purge only where a reply needs it.
+// latePurges counts the reply of x if it is valid only because an acknowledged purge has not been
+// applied yet. The search postpones such a purge until a reply needs it, so latePurges also treats a
+// purge as applied once applying it would change nothing.
 func (w *excuseWatch) latePurges(x execution, before search.State) {
 	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= x.Return; n++ {
 		purge := execution{Op: &w.Ops[w.unapplied[n]], index: w.unapplied[n]}
@@ -165,8 +165,9 @@ func sameContents(a, b *logState) bool {
 	return a.end == b.end && a.start == b.start && (a.generation == b.generation || !a.model.tagged)
 }
 
-// stateExcuse finds an allowance (a waived guarantee) that a step relies on through the state.
-// Checking the step alone under stricter rules would not detect such an allowance.
+// stateExcuse returns the allowance (a waived guarantee) that explains a step's change of state,
+// such as retention if messages vanish without a request. Checking only the step's reply under
+// stricter rules would not detect such an allowance.
 func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allowance {
 	switch s := before.(type) {
 	case *logState:

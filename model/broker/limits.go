@@ -117,7 +117,8 @@ func (p *Partition) displacements() []int64 {
 }
 
 // addExpiries adds a search step for each time at which retention may remove more messages, up to
-// the last reply. Such a step only allows more replies, so the search can take it at once.
+// the last reply. Such a step permits the removal without forcing it. It thus invalidates no reply,
+// and the search can take it without branching.
 func (p *Partition) addExpiries() {
 	var last int64
 	for i := range p.Ops {

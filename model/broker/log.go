@@ -148,8 +148,8 @@ func newLog(p *Partition) *logModel {
 	return m
 }
 
-// initialState is a log with the given end. If it is not empty, its start and its
-// bookmarks are unknown.
+// initialState returns the state in which a history begins: a log with the given end offset. If that
+// log is not empty, its start offset and its bookmarks are unknown.
 func (m *logModel) initialState(end int64) *logState {
 	s := &logState{model: m, sessions: m.sessions.early, startBy: noOp, endBy: m.creation, purgeBy: noOp, settledBy: noOp, registerBy: noOp}
 	s.generation, s.start, s.end = atLeast(0), span{0, end}, end
@@ -278,8 +278,9 @@ func (m *logModel) add(i int32) {
 	}
 }
 
-// pushWithRetries adds the search step of a request, and those of its resent copies. A step that
-// changes a session or enables a retry does not count as a pure read.
+// pushWithRetries adds the search step of a request, and those of its resent copies. A request that
+// may be resent or uses a sequence number affects later steps even if it leaves the log unchanged,
+// so the search must not treat it as a pure read.
 func (m *logModel) pushWithRetries(s search.Step, x part) int32 {
 	if m.addRetries(&s) {
 		x.role = resent

@@ -18,7 +18,8 @@ type bookmark struct {
 	by   int32 // the operation that set it
 }
 
-// absent lies below every bookmark. A commit of next offset 0 is bookmark -1.
+// absent is the value of a bookmark that does not exist, and is lower than every real one. It is not
+// -1, because that is the bookmark of a consumer that has committed 0 as its next offset.
 const absent = -2
 
 // The cases that the search tries for a poll that resumes at a consumer's stored offset.
@@ -130,9 +131,9 @@ func (m *logModel) lowering(key string) activity {
 	return a
 }
 
-// queuedUntil returns the latest time at which a write that o queued before it returned can take
-// effect. The queue is first in, first out, so that is the earliest acknowledgement of a write that
-// was called later, or else the end of the history.
+// queuedUntil returns the latest time at which a write that operation o left in the broker's queue
+// can take effect. The queue is first in, first out, so that write is done once any write called
+// after o's return is acknowledged. If none is, the result is the end of the history.
 func (m *logModel) queuedUntil(o *foreign.Op) int64 {
 	if m.writes == nil {
 		var end int64

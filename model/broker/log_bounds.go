@@ -130,8 +130,8 @@ func (h highWater) at(time int64) int64 {
 }
 
 // findWritten computes, for each time, an upper bound on the end of the leader's log from the
-// appends called so far. An append without a position may lie above all others, and so may one
-// that failed before it was replicated.
+// appends called so far. It counts each append without a known position, even a failed one, as if it
+// were stored after all the others.
 func (m *logModel) findWritten() {
 	var appends []int32
 	for i := range int32(len(m.Ops)) {

@@ -70,9 +70,9 @@ func (s *logState) Clock() search.Clock {
 	return c
 }
 
-// between tells the search that step s can take effect only between the log states lo and hi. A
-// state may hold a range of offsets until a reply narrows it, so a lower bound is set only for
-// values that every state knows exactly.
+// between tells the search that step s can take effect only between the log states lo and hi. It
+// drops the parts of lo that the model may know only as a range, such as the start offset, because a
+// lower bound on those could exclude a valid state.
 func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 	s.Lo, s.Hi = search.Clock{}, search.Unbounded
 	if !m.monotone && !m.tagged {

@@ -116,8 +116,8 @@ func (m *logModel) addSuccessions() {
 	}
 }
 
-// earliestDivergence returns the earliest time from which the new incarnation s may lack changes:
-// the latest call of a change that s must keep.
+// earliestDivergence returns the earliest time from which the new incarnation s may have lost
+// writes. That is the call time of the latest acknowledged write that s is not allowed to lose.
 func (m *logModel) earliestDivergence(s *succession) int64 {
 	first, kept := s.Call, int64(math.MinInt64)
 	for i := range m.Ops {

@@ -47,8 +47,8 @@ func (m *logModel) findPurges() {
 	m.purges = f
 }
 
-// hasIntent reports whether a purge carries the generation that the metadata plane assigned to it
-// (its intent), which makes the purge idempotent.
+// hasIntent reports whether a purge request carries its intent: the number of the generation that it
+// is to begin. That number makes the purge idempotent.
 func (m *logModel) hasIntent(o *foreign.Op) bool {
 	return m.Protocol && m.Restarts && o.F == foreign.Purge && o.Ask.Intent != 0
 }
@@ -89,8 +89,8 @@ func (m *logModel) delay(s *search.Step) {
 	}
 }
 
-// promised reports whether a purge that was acknowledged before it was applied must succeed. If so,
-// a conditional purge to a higher generation must not be decided before it.
+// promised reports whether o is an acknowledged purge that must succeed when it is applied, which
+// may be after its reply. A conditional purge to a higher generation must then be decided after o.
 func (m *logModel) promised(o *foreign.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
@@ -106,9 +106,10 @@ func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 		!m.settledApart(o) && !slices.ContainsFunc(m.successions, repeatable) && (!m.rollsBack || granted(o) && !m.late(o))
 }
 
-// settledApart reports whether a conditional purge may have failed its condition and still been
-// answered ok later, because a purge to a higher generation had overtaken it. That is visible only
-// if a concurrent purge to a lower generation was refused.
+// settledApart reports whether the conditional purge o may have been answered ok although its
+// condition failed. That happens if a purge to a higher generation takes effect before o's reply.
+// The case matters only if a concurrent purge to a lower generation was refused, since no other
+// reply can reveal it.
 func (m *logModel) settledApart(o *foreign.Op) bool {
 	if !m.hasIntent(o) || o.Ask.Expected == nil || !granted(o) {
 		return false
@@ -151,8 +152,8 @@ func (m *logModel) addRestart(s search.Step) {
 }
 
 // addIntent adds a search step for each incarnation in which purge i may take effect without a
-// reply. Such a step applies only until the purge's target generation is decided, so the search
-// need not count repeats.
+// reply. The search may repeat such a step freely, because it is valid only until the generation
+// that the purge requests has been decided.
 func (m *logModel) addIntent(i int32) {
 	o := &m.Ops[i]
 	if answered(o) && o.Answer.Code == op.StaleIncarnation {
@@ -175,9 +176,9 @@ func (m *logModel) addIntent(i int32) {
 	}
 }
 
-// generationsAbove lists the generations above settled+1 that a purge may begin if its outcome is
-// unknown and its request carries no target generation. It applies to histories whose replies have
-// all their fields.
+// generationsAbove lists the generations that a purge may skip to if its outcome is unknown and its
+// request names no generation. They lie above settled+1, where settled is the last generation
+// decided. It is used only if the history's replies have all their fields.
 func (m *logModel) generationsAbove(settled int64) []int64 {
 	first, _ := slices.BinarySearch(m.purges.generations, settled+2)
 	return m.purges.generations[first:]
@@ -242,8 +243,9 @@ func (x *logStep) refusedIntent() bool {
 	return true
 }
 
-// LateErasures counts the acknowledged appends that a purge erases in the given linearization,
-// although every purge called by then had been acknowledged before the append was called.
+// LateErasures counts the acknowledged appends that a late purge erases in the given linearization.
+// An append counts if it was called after the acknowledgement of every purge that could have erased
+// it.
 func (p *Partition) LateErasures(order *search.Order) (count int) {
 	// latest[n] is the latest time at which step n of the order can take effect.
 	latest := make([]int64, len(order.Taken)+1)

@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// misdirected reports whether a request targets an incarnation other than the current one. Once the
-// metadata plane has committed a purge, it applies in any incarnation, so such a purge counts as
-// misdirected only if its reply says so.
+// misdirected reports whether a request targets an incarnation other than the current one. A purge
+// that the metadata plane has committed applies in any incarnation. Only the reply shows whether it
+// was committed, so a purge counts as misdirected only if it was answered op.StaleIncarnation.
 func (x *logStep) misdirected() bool {
 	if x.Ask.Incarnation == 0 || x.Ask.Incarnation == x.incarnation() {
 		return false
@@ -143,7 +143,8 @@ func (m *logModel) wellFormed(o *foreign.Op) bool {
 	return true
 }
 
-// mayBeRepeated reports whether a new incarnation has lost purge o, which is then executed again.
+// mayBeRepeated reports whether purge o may be executed a second time, because a new incarnation
+// began without its effect.
 func (p *Partition) mayBeRepeated(o *foreign.Op) bool {
 	return p.rollsBack && o.F == foreign.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
 		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation

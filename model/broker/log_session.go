@@ -9,9 +9,10 @@ import (
 	"purgelab/model/search"
 )
 
-// sessionUse records which sessions can affect a history's replies. The search omits the others
-// from its state: with an unbounded table, a session does not matter if it sends one request at a
-// time, with rising numbers and none after an unknown outcome.
+// sessionUse records which client sessions can affect a history's replies; the search omits the
+// others from its state. A session cannot affect a reply if the session table never evicts, and the
+// client sends one request at a time, with rising sequence numbers, and stops after an unknown
+// outcome.
 type sessionUse struct {
 	// kept are the sessions that the state holds. The sequence numbers of the sequenced ones
 	// matter; of the others, only that they exist.

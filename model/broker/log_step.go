@@ -215,8 +215,9 @@ func (x *logStep) startFits(shown span) bool {
 	return true
 }
 
-// undoable returns the highest start offset that a reply may show and a leader change may later
-// undo. Each replica enforces retention by itself, so a new leader may be behind in that too.
+// undoable returns the highest start offset that a reply may show although a later leader reports a
+// lower one. That includes a start that retention has advanced, because each replica enforces
+// retention independently.
 func (x *logStep) undoable() int64 {
 	if x.model.UndoneCuts && x.model.Limits.isSet() && !x.Settled() {
 		return max(x.unsure, min(x.expirable, x.end))
@@ -300,8 +301,9 @@ func (x *logStep) append() bool {
 	return true
 }
 
-// follows checks that a message without a recorded position is stored next to the neighbours that
-// polls show for it. Those polls would reject any other order too, but much later in the search.
+// follows checks that m, a message without a recorded position, is being appended directly after the
+// message that precedes it in the polls. This only prunes the search: a wrong order would also be
+// rejected at those polls, but much later.
 func (x *logStep) follows(m *message) bool {
 	var last *message
 	if n := len(x.entries); n > 0 && (x.model.Holes || x.entries[n-1].offset == x.end-1) {

@@ -110,9 +110,9 @@ func (m *logModel) batchTime(x *execution) int64 {
 	return unknown
 }
 
-// timestampsOf lists the timestamps worth trying for an append of unknown outcome: the lowest
-// possible one, and those that an operation mentions. It returns none if the offsets belong to an
-// acknowledged append, or if no operation needs a longer log.
+// timestampsOf lists the timestamps that the search tries for an append of unknown outcome: the
+// lowest possible one, and those that some operation mentions. The list is empty if the append would
+// take the offsets of an acknowledged append, or if no operation depends on it.
 func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
 	f, g, batch := &m.times, s.generation.lo, m.of[x.index]
 	latest := int64(infinite)
@@ -173,7 +173,8 @@ func (x *logStep) firstAtTime(offset int64) bool {
 	return true
 }
 
-// offsetAtTime is the range in which a read by time begins, if the start is not higher.
+// offsetAtTime returns the range of offsets at which a poll by timestamp may begin, ignoring the
+// log's start offset.
 func (x *logStep) offsetAtTime() span {
 	if !x.model.Complete || x.model.Holes {
 		return atLeast(0)

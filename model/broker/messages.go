@@ -344,9 +344,10 @@ func (p *Partition) base(i int32) int64 {
 	return unknown
 }
 
-// appendStep returns the search step of an append to a log or a stream, and whether it is needed.
-// Appends of unknown outcome that no poll read are interchangeable. If offsets may have gaps, they
-// need no step, unless a purge counts them.
+// appendStep returns the search step of an append to a log or a stream, and whether the search needs
+// that step. An append of unknown outcome that no poll read only takes up offsets, so equal ones are
+// interchangeable. If offsets may have gaps anyway, such an append needs no step, unless a purge's
+// count may include it (Rules.Opaque).
 func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {

@@ -59,8 +59,8 @@ func (p *Partition) opaquePosition(offset int64) foreign.Position {
 	}
 }
 
-// prepareOpaque lists the message IDs that requests name and no known message has. It also reports
-// a refused request as a violation, because no opaque ID is out of range.
+// prepareOpaque lists the message IDs that requests name and no known message has. It also reports a
+// refused purge or poll as a violation, because a broker with opaque IDs must accept any ID.
 func (m *streamModel) prepareOpaque() {
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]

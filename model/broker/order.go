@@ -136,8 +136,8 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	return &c, omits, nil
 }
 
-// mayOmit reports whether a certificate (a stored linearization) may leave out operation o, as the
-// certificates of earlier releases do.
+// mayOmit reports whether a certificate (a stored linearization) may leave out operation o. Earlier
+// releases of purgelab did not check some replies, and their certificates omit those.
 func (p *Partition) mayOmit(o *foreign.Op, key search.Key) bool {
 	_, hasBlindPoll := p.model.(*logModel).tracksPeak[key]
 	partial := o.Partial() && !(len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil)

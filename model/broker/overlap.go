@@ -8,7 +8,8 @@ import (
 // activity holds the periods in which at least one operation of a set may take effect.
 type activity highWater
 
-// activityOf returns the periods in which an operation that selects accepts may take effect.
+// activityOf returns the periods in which some operation that passes the filter selects may take
+// effect.
 func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 	var until int64
 	for _, i := range p.effectiveByCall(func(o *foreign.Op) bool { return !refused(o) && selects(o) }) {

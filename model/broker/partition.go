@@ -210,9 +210,9 @@ func (p *Partition) Counts() (checked, unknown, replies int) {
 	return checked, unknown, replies
 }
 
-// timeClock is the dimension of a clock that holds the earliest time at which a state can
-// exist. Removing a message raises it to the call of the last read of that message, so the
-// fast search does not try a purge too early.
+// timeClock is the index in a search.Clock of the earliest time at which a state can exist. A
+// message cannot be removed before its last read was called, so removing it raises this time to that
+// call. That keeps the fast search from trying a purge too early.
 const timeClock = 2
 
 // step returns a search step for operation i that may take effect from its call to its deadline.
@@ -224,7 +224,8 @@ func (p *Partition) step(i int32) search.Step {
 	return s
 }
 
-// push adds a search step. It returns the value that another step sets in After to follow this one.
+// push adds a search step. It returns the step's index plus 1, which a step that must follow this
+// one stores in its After field.
 func (p *Partition) push(s search.Step, x part) int32 {
 	if !p.ordersIntents {
 		s.Hi[timeClock] = s.Return

@@ -79,8 +79,9 @@ func newQueue(p *Partition) *queueModel {
 	return m
 }
 
-// checkPurges reports a message that was published before a purge and first delivered after it. The
-// search alone would stop earlier, at the first message that overtakes the purged one.
+// checkPurges reports a message that was published before a purge and first delivered after it.
+// Without this check, the search would blame an earlier reply: the first delivery of a newer
+// message, which would seem to overtake the purged one.
 func (m *queueModel) checkPurges() {
 	purges, firstBlind := m.grantedPurges(), int64(search.Forever)
 	for i := range m.Ops {
@@ -133,8 +134,8 @@ func (m *queueModel) add(i int32) {
 }
 
 // enqueuedBy returns the time by which a publish or a nack has enqueued its messages, if it ever
-// does. A fence (a deadline for requests of unknown outcome) does not bound a nack, because the
-// broker also requeues when a channel closes.
+// does. A fence (a deadline for requests of unknown outcome) bounds only a publish. Even if a nack
+// is lost, the broker requeues its message when the channel closes, which may be after the fence.
 func enqueuedBy(o *foreign.Op) int64 {
 	if o.F == foreign.Append {
 		return min(o.Return, o.Under().Fence)
@@ -165,9 +166,9 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 	return false
 }
 
-// contested reports whether the order of a message's delivery, ack or nack may matter to another
-// operation. If not, the search can take that step at once, because it only moves the message out
-// of the others' way.
+// contested reports whether it can matter when operation i, a delivery, ack or nack of the message
+// named, takes effect, as when a concurrent operation concerns the same message. If not, the search
+// takes the step as early as possible, without branching.
 func (m *queueModel) contested(i int32, named *message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
 	if m.releasedBlindly(named) {
@@ -203,15 +204,15 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether the search can postpone a delivery by a poll with unrecorded results
-// until after the step required. Such a delivery only unblocks the queue, so it need not precede a
-// step that is already valid. The exception is a purge, which the delivered message would escape.
+// canWait reports whether the search can postpone the step optional until after the step required.
+// It can if optional is a delivery that the history does not record, and required is valid without
+// it. required must not be a purge, because only a message that is delivered first survives a purge.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
 	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
 }
 
-// earliestDelivery returns the earliest time at which poll can have received the message got: the
-// call of its publish, or the end of an earlier poll, whose client had to nack it first.
+// earliestDelivery returns the earliest time at which poll can have received the message got. That
+// is after the call of its publish, and after the return of every earlier poll that received it.
 func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest int64) {
 	if got.append != noOp {
 		earliest = m.Ops[got.append].Call

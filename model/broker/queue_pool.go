@@ -70,8 +70,9 @@ func (p *pool) send(it item) {
 	p.flying, p.hash = slices.Insert(slices.Clip(p.flying), i, it), p.hash+it.hash()
 }
 
-// land enqueues the items of an operation that are still in flight. Which items are
-// enqueued follows from the steps taken, so the hash does not change.
+// land enqueues the items of operation op that are still in flight. It need not update the hash,
+// because the steps taken so far, which the search also compares, determine which items are
+// enqueued.
 func (p *pool) land(op int32) {
 	var flying []item
 	for _, it := range p.flying {

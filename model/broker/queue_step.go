@@ -76,8 +76,9 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// classified adjusts a queue item if no later operation mentions it. Retention may have removed
-// such an item, so it stays in flight (not yet enqueued), where it can only add to a purge's count.
+// classified returns the item, marked to stay in flight (never enqueued) if no later operation
+// mentions it and it may be missing from the queue, for example through retention. Such an item
+// blocks no delivery, but a purge may still count it.
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
@@ -236,9 +237,9 @@ func (x *queueStep) namedLater(it item) bool {
 	})
 }
 
-// removable lists the messages in flight (not yet enqueued) that a purge may remove. No later
-// operation mentions them, so they differ only in when they would be enqueued and block the queue.
-// A purge that removes n of them therefore removes the first n.
+// removable lists the messages in flight (not yet enqueued) that a purge may remove, which are those
+// that no later operation mentions. If a purge removes n of them, the search tries only the first n,
+// because those would block the queue soonest.
 func (x *queueStep) removable(p pool) []item {
 	var out []item
 	for _, it := range p.flying {

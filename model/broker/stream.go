@@ -282,8 +282,9 @@ func (m *streamModel) addPoll(s search.Step) {
 	}
 }
 
-// readAtOnce is the number of records that the first step of a read by position covers. A
-// Pulsar reader stays open, so each message that is appended meanwhile has a step of its own.
+// readAtOnce returns how many records of poll i its first search step covers. That is all of them,
+// except for a Pulsar reader: it stays open during the poll, so each message that is appended
+// meanwhile gets a later step of its own.
 func (m *streamModel) readAtOnce(i int32) int {
 	o, records := &m.Ops[i], m.of[i]
 	if m.Cursors && !consumes(o) && o.Ask.Strategy != op.Last {

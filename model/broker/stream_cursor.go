@@ -132,8 +132,8 @@ func (x *streamStep) deliver() bool {
 	return true
 }
 
-// comesUpAgain reports whether the consumer naks a message or gets it in another poll. The
-// state omits all other unacknowledged messages.
+// comesUpAgain reports whether the consumer naks message m or gets it in another poll. The state
+// tracks an unacknowledged message only in that case.
 func (x *streamStep) comesUpAgain(m *message) bool {
 	if x.model.AlwaysAdvances {
 		return false
@@ -210,8 +210,9 @@ func (x *streamStep) acknowledgeThrough() {
 	}
 }
 
-// skipAll clears the backlog of a subscription. A truncation may also miss a subscription
-// that the history has not used yet, because it may be created later.
+// skipAll clears the backlog of a Pulsar subscription. If the request is a truncation of the whole
+// topic and the history has not used the subscription yet, the search also tries leaving it
+// unchanged, since it may not exist yet.
 func (x *streamStep) skipAll() {
 	end := x.sampledEnd(x.live)
 	if x.Ask.Key == "" && x.cursor.next == unknown {

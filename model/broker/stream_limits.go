@@ -20,8 +20,8 @@ func (m *streamModel) addAppend(s search.Step) {
 	}
 }
 
-// excess returns the position below which messages must be removed to satisfy the stream's
-// retention limits, or 0. Superseded messages do not count.
+// excess returns the position below which messages must be removed to satisfy the stream's retention
+// limits, or 0. It ignores the entries in superseded, which the limit per subject removes.
 func (x *streamStep) excess(superseded []entry) int64 {
 	var newer volume
 	for _, e := range slices.Backward(x.live) {

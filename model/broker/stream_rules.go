@@ -42,8 +42,9 @@ func (p *Partition) lastReader(m *message) int32 {
 	return m.readers[slices.IndexFunc(m.readers, func(i int32) bool { return p.Ops[i].Call == m.needed })]
 }
 
-// checkSurvivors reports a message that a get found missing while an older message of its
-// subject remained. Every purge removes the oldest messages of a subject first.
+// checkSurvivors reports a message that a read found missing while an older message of the same
+// subject remained. No purge can explain that, because a purge removes a subject's oldest messages
+// first.
 func (m *streamModel) checkSurvivors() {
 	missed := map[int64]int32{} // position → the first get that found nothing there
 	for i := range int32(len(m.Ops)) {

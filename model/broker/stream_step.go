@@ -345,8 +345,9 @@ func keep(o *foreign.Op) int {
 	return int(*o.Ask.Keep)
 }
 
-// sampledEnd returns the end of the stream that a purge saw between its call and its effect. That
-// end lies above every message stored before the call. x.variant selects among the possible ends.
+// sampledEnd returns the position up to which a purge removes messages: the stream's end at some
+// instant between the purge's call and its effect. Messages that were appended after the call may
+// thus survive. x.variant selects one of the possible ends.
 func (x *streamStep) sampledEnd(candidates []entry) int64 {
 	first := len(x.live)
 	for first > 0 && x.model.storedBy(x.live[first-1].message) >= x.Call {

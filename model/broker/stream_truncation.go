@@ -17,8 +17,8 @@ import (
 // the two ends. So B may as well wait for A. The exception is a subscription that may not exist
 // yet, which a truncation can miss.
 
-// purgeOrder chains the search steps of concurrent Pulsar purges. For each subscription it holds
-// the steps that no other step must follow yet.
+// purgeOrder fixes one order among the search steps of concurrent Pulsar purges, whose orders are
+// equivalent. For each subscription, last holds the steps that have no successor yet.
 type purgeOrder struct {
 	last map[search.Key][]int32
 	// exists is an instant by which a reply has shown the subscription.
@@ -39,8 +39,10 @@ func (m *streamModel) findSubscriptions() {
 	}
 }
 
-// pushPurge adds a search step of a purge. To spare the search equivalent orders, the step must
-// follow the concurrent purge step that returns last before it.
+// pushPurge adds s, a search step of a Pulsar purge. If an overlapping step for the same
+// subscription is called no later and returns no later than s, both orders give the same states.
+// pushPurge then makes s follow that step (of several, the last to return), so that the search tries
+// only one order.
 func (m *streamModel) pushPurge(s search.Step, x part) {
 	if by, ok := m.purgeOrder.exists[s.Key]; !ok || s.Call <= by || s.Is(search.Optional) {
 		m.push(s, x)

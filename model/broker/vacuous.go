@@ -84,7 +84,8 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 }
 
 // readAcrossPurges reports whether at least two acknowledged purges were each followed by a poll
-// that returned a message from before the purge. After only one, a healthy replica may be lagging.
+// that returned a message from before the purge. One such purge is not enough, because a correct
+// replica that lags could explain it.
 func (p *Partition) readAcrossPurges(polls []int32) bool {
 	count := 0
 	return p.any(func(purge *foreign.Op) bool {

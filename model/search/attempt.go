@@ -2,11 +2,11 @@ package search
 
 import "slices"
 
-// attempt is a depth-first search for an order that gets past one step, the goal. Consumers are
-// independent of each other, so a plain search would retry every combination of their orders
-// before correcting the wrong one. An attempt therefore also checks each node in projections,
-// which hold only the shared steps and those of a few consumers. A node whose projection cannot
-// pass the goal cannot pass it either. Projections are small, and many nodes share one.
+// attempt is a depth-first search for an order that gets past one step, the goal. To avoid trying
+// every combination of the orders of independent consumers, it also searches projections: smaller
+// problems with only the shared steps and those of a few consumers. If a node cannot pass the goal
+// in a projection, it cannot in the whole problem either, and is pruned. That is cheap, because many
+// nodes have the same projection.
 type attempt struct {
 	*graph
 	supply *supply

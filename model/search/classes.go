@@ -8,9 +8,8 @@ import (
 
 // classes groups the Optional steps (those of unknown outcome) that are interchangeable.
 //
-// Steps of one class differ only in their call time, and none has a deadline. Any order therefore
-// stays valid when they are exchanged so that the earliest call goes first, and a search needs to
-// know only how many of each class it has used.
+// Steps of one class differ only in their call time, so a valid order stays valid if it uses them in
+// call order. A search therefore needs to know only how many of each class it has used.
 type classes struct {
 	steps   []Step
 	byCall  []int32         // all Optional steps

@@ -63,8 +63,8 @@ const (
 	takenBytes = 24
 )
 
-// Sized is a State that reports the size of its lists, because it might not share their memory with
-// the previous state.
+// Sized is a State that reports the size of its lists, so that they count towards the memory limit.
+// A State needs it if it may copy the lists of the previous state instead of sharing them.
 type Sized interface {
 	// Bytes estimates the size of those lists.
 	Bytes() int

@@ -24,9 +24,9 @@ const locateLevels = 3
 // Locate finds the first reply that no order explains, in a problem that a checker has found not
 // linearizable. Only explanations use it: the verdict does not depend on it.
 //
-// The fast search often stops before that reply, at a correct step that would advance the Clock
-// past the wrong step's upper bound. Locate therefore searches again without the upper bounds of
-// the steps that were still to come.
+// The fast search prunes a step that would advance the Clock past the upper bound of a later step.
+// If that bound comes from the wrong reply, the search stops too early, at a correct step. Locate
+// therefore searches again without the upper bounds of the remaining steps.
 func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) DeadEnd {
 	relaxed := &Problem{p.Model, slices.Clone(p.Steps)}
 	for i := range relaxed.Steps {

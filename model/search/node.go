@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// node is a model state together with the set of steps that led to it. That set is byCall[:called]
-// without the steps in open, which have been called but have not taken effect.
+// node is a model state together with the set of steps that led to it. To save memory, the set is
+// stored as a count, called, of the steps that have been called, and a list, open, of those among
+// them that have not taken effect.
 type node struct {
 	move
 	clock  Clock
@@ -122,12 +123,12 @@ func (g *graph) settle(n *node, v view) {
 	}
 }
 
-// takeAtOnce applies a step without branching, if it is a read that the model accepts or a step
-// that commutes with the others.
+// takeAtOnce applies a step without branching, if it is a read that the model accepts or a step that
+// commutes with the others.
 //
-// This loses no solution. Take any valid order from n and move the step to its front. Real time
-// allows that, because the step may come next. The model accepts the step there and, as its flag
-// (Observes or Commutes) guarantees, still accepts all other steps.
+// This loses no solution, because any valid order from n stays valid if the step is moved to its
+// front. The step has been called, the model accepts it at n, and its flag (Observes or Commutes)
+// guarantees that the model still accepts all other steps.
 func (g *graph) takeAtOnce(n *node, step int32) bool {
 	x := &g.Steps[step]
 	if !x.Is(Observes|g.eager) || !x.Lo.atMost(&n.clock) || g.waits(n, x) {

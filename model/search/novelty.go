@@ -1,9 +1,10 @@
 package search
 
-// novelty prunes a heuristic (narrow) search attempt. With n concurrent writes, up to 2^n nodes
-// share one state and one first deadline. After some of them have failed, another is explored only
-// if it has taken a step that none of them took, or left out one that all of them took. That leaves
-// at most 2n nodes. Pruning can miss an order, so it is never used to prove a violation.
+// novelty prunes search nodes that resemble failed ones. With n concurrent writes, up to 2^n nodes
+// have the same state and next deadline, and differ only in the steps that they have taken. After
+// some of them have failed, another is explored only if it has taken a step that none of them took,
+// or left out one that all of them took. Each step can be new in those two ways only once, which
+// leaves about 2n nodes. Pruning can miss an order, so it is never used to prove a violation.
 type novelty map[uint64]openSets
 
 // openSets hold the steps that were still pending in any, and in all, of the failed search nodes.

@@ -92,8 +92,8 @@ func (s *supply) chains(at *site, x int32) []move {
 }
 
 // candidates selects the classes of Optional steps (those of unknown outcome) that may have to
-// precede step x. Those of another consumer can be postponed, unless x is flagged Barrier, or they
-// are flagged Timed and the state that all consumers share is about to change.
+// precede step x. It leaves out the steps of other consumers than x's, which can wait, except in two
+// cases: x is flagged Barrier, or the consumer has a Timed step and the shared state may change.
 func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	clock := at.state.Clock()
 	var out []int32
@@ -212,8 +212,9 @@ func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash u
 	return false
 }
 
-// frontier records, for each state, the sets of steps of unknown outcome that were used to reach
-// it. Reaching a state with a subset leaves every option that the superset leaves.
+// frontier records, for each state, the sets of steps of unknown outcome that were used to reach it.
+// A path that reaches the state with a superset of a recorded set can be pruned, because it has
+// fewer steps left to use.
 type frontier map[uint64][]multiset
 
 // comparisonsPerStep is the number of subset tests that count as one step towards the search limits.

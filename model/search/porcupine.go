@@ -31,8 +31,9 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 }
 
 // Adapter presents a problem to porcupine. The input of an operation is the index of its step, as an
-// int32. A step of unknown outcome becomes an instantaneous operation at its call, after which it may
-// be applied before other steps. As an operation without a return it would double the search.
+// int32. Each operation that never returns would double porcupine's search. A step of unknown
+// outcome is therefore presented as an instantaneous operation at its call, which only permits the
+// model to apply the step before any later one.
 type Adapter struct {
 	supply    supply
 	followers map[int32][]int32 // the steps whose After names a step
@@ -74,8 +75,8 @@ func (a *Adapter) Operations() []porcupine.Operation {
 	return out
 }
 
-// stateSet is porcupine's state: everything that the model's state may be after the
-// operations so far. The fields now and unlocked follow from the set of those operations.
+// stateSet is porcupine's state: all states that the model may be in after the operations so far.
+// The fields now and unlocked depend only on which operations those are, not on their order.
 type stateSet struct {
 	moves    []move
 	hash     uint64

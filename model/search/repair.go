@@ -19,10 +19,10 @@ type effort struct {
 	unlimited bool
 }
 
-// efforts lists the attempts to get past a dead end at one level of effort. A step of unknown
-// outcome that is used needlessly may be missing much later, so a longer search without such steps
-// comes before a shorter one with them. Recent steps are tried first, because a timed-out request
-// rarely takes effect late.
+// efforts lists the attempts to get past a dead end at one level of effort, in the order in which to
+// try them. Attempts that use no steps of unknown outcome come early, because such a step can be
+// used only once and a later reply may need it. Attempts with recent steps precede those with old
+// ones, because a timed-out request rarely takes effect late.
 func efforts(level int) []effort {
 	d := 8 << (2 * level)
 	if level == 0 {

@@ -54,9 +54,9 @@ func newSchedule(steps []Step, key Key) *schedule {
 	return s
 }
 
-// tighten moves deadlines earlier. A clock never decreases, so if x needs a lower value
-// than y does, x precedes y and must take effect by the deadline of y. This is how
-// positions order the appends.
+// tighten moves the deadlines of steps earlier, using one dimension of the Clock. A clock never
+// decreases, so if step x needs a lower value than step y, x precedes y and must take effect by y's
+// deadline. For example, an append must take effect before one with a higher offset returns.
 func (s *schedule) tighten(steps []Step, dimension int) {
 	type bound struct{ lo, deadline int64 }
 	var bounds []bound

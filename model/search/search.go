@@ -45,8 +45,8 @@ type State interface {
 
 // Key names a part of the state, such as the bookmark of one consumer. Keys count from 1.
 //
-// The model claims that a step with a key enables only steps with the same key: removing
-// all steps of a key from a valid order leaves a valid order.
+// A model that gives a step a key guarantees that only steps with the same key depend on that step.
+// Removing all steps of one key from a valid order must leave a valid order.
 type Key int32
 
 const (

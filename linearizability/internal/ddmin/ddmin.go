@@ -14,7 +14,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// Candidate is a pointer to an immutable input. A change that does not apply returns nil.
+// Candidate is an input that the search tries to shrink. It must be a pointer to an immutable value,
+// so that a function that changes a candidate can return nil if the change does not apply.
 type Candidate interface {
 	comparable
 	Key() string // equal for equal inputs

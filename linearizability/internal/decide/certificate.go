@@ -14,9 +14,9 @@ import (
 // supplies only what an order does not state: the log's initial end offset, the second phases of
 // operations, and unknown outcomes.
 //
-// Certificates of earlier releases omit replies that those did not check, and their order
-// need not have a place for them. Such a history is also checked without the order, and so
-// is one whose pass may be vacuous.
+// Replay also runs a full check, without the order, in two cases. One is an order that omits
+// replies, as the certificates of earlier releases do. The other is a pass that may prove nothing,
+// for example because guarantees are waived.
 func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allowances []broker.Allowance) error {
 	switch {
 	case len(p.Violations) > 0:

@@ -16,9 +16,9 @@ import (
 // maxRounds limits how often a history is searched for violations.
 const maxRounds = 6
 
-// furtherLimits returns the limits for finding violations after the first. They apply to all those
-// searches together, and to each search that locates a violation. They are low, because the verdict
-// already has an explanation.
+// furtherLimits returns the limits for finding more violations after the first. All those searches
+// share one such budget, and each search that locates a violation gets another. The limits are low,
+// because the first violation already explains the verdict.
 func furtherLimits(p *search.Problem) search.Limits {
 	return search.Limits{Steps: 100_000 + 2*int64(len(p.Steps)), Bytes: DefaultBytes}
 }
@@ -174,9 +174,9 @@ func isKnown(ops []foreign.Op, list []Violation, v *broker.Violation) bool {
 	})
 }
 
-// withoutRepliesLike returns the operations without the results of replies that resemble the
-// wrong one, so that the search can look for other violations. It returns false if the wrong
-// operation changes the shared state, which is unknown from there on.
+// withoutRepliesLike returns the operations with the wrong reply, and all replies like it, erased,
+// so that the search can look for other violations. It returns false if the wrong operation changes
+// the state that all consumers share, because that state would be unknown afterwards.
 func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, bool) {
 	keyed := p.Kind != broker.Queue && wrong.Ask.Key != ""
 	counted := wrong.F == foreign.Purge && wrong.Answer.Count != nil

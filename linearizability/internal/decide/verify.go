@@ -59,7 +59,8 @@ func newVerifier(p *broker.Partition, found broker.Violation) *verifier {
 }
 
 // asCited verifies a violation by checking that the operations it cites are not linearizable by
-// themselves. If strict is set, they must also fail when the requests between them are included.
+// themselves. If strict is set, they must remain so when the requests that ran between them are
+// added.
 func (v *verifier) asCited(strict bool) (Violation, bool) {
 	if v.found.Class == broker.MalformedReply { // the reply is wrong by itself
 		return Violation{Violation: v.found}, true
@@ -74,8 +75,9 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 }
 
 // withMore tries to verify the violation by citing more operations, called up to the time horizon.
-// Failing that, it accepts the original ones even if a request between them could explain them,
-// because the whole history is known not to be linearizable.
+// Failing that, it accepts the operations first cited if they fail by themselves, even if a request
+// between them could explain them. The verdict does not depend on this, because the whole history
+// has already failed.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
 		v.steps = 0
@@ -140,9 +142,9 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	return verdict.Fail, found
 }
 
-// shows reports whether the cited operations alone are not linearizable, because of the same reply
-// as the violation being verified. A subset of kind Contiguous can also fail because of what it
-// omits, so there the class of violation must match too.
+// shows reports whether the cited operations alone are not linearizable, and fail at the same reply
+// as the violation being verified. Unless kind is Sparse, the class of violation must match too,
+// because the omitted operations could otherwise be the cause of the failure.
 func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, bool) {
 	_, found := v.check(v.Support(cited, kind), kind, nil)
 	for _, f := range found {

@@ -52,7 +52,8 @@ func Truth(v *form.Value, to *bool) (err error) {
 	return nil
 }
 
-// Integral removes the ".0" that data frames add to the integers of a column with gaps.
+// Integral removes a trailing ".0" from a number. Data-frame libraries write integers that way if
+// their column has missing values.
 func Integral(s string) string { return strings.TrimSuffix(s, ".0") }
 
 // Unsigned reads a whole number that is not negative.

@@ -154,8 +154,9 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	return out, err
 }
 
-// support returns the operations that prove the first verified violation as the shrunk history, or
-// nil if no violation has such a proof.
+// support builds the shrunk history from the operations that the checker cited as proof of a
+// violation, which needs no search. It uses the first violation that has such a proof, and returns
+// nil if none has.
 func (w *wrong) support(ctx context.Context, whole check.Result) (*HistoryResult, error) {
 	first := slices.IndexFunc(whole.Violations, func(v check.Violation) bool { return v.Support != nil })
 	if w.judgeExcerpt == nil || first < 0 {

@@ -54,8 +54,9 @@ type declaration struct {
 	Fences bool `json:"fences"`
 }
 
-// Resolver implements target.Fencing. Only the adapter's author knows whether an append
-// that is acknowledged after a restart shows that all earlier requests are decided.
+// Resolver implements target.Fencing. An append that is acknowledged after a restart proves that all
+// earlier requests are decided, but only if the adapter program declares that this holds for its
+// broker.
 func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return b.fences && o.F == foreign.Append }
 }

@@ -24,11 +24,12 @@ const (
 	lookPause = 5 * time.Millisecond
 )
 
-// segments turns delete-records into DeleteSegments, for a server without a purge.
+// segments implements delete-records with Iggy's DeleteSegments, for a server without a purge.
 //
-// DeleteSegments names a number of segments and not an offset. Each message is therefore
-// padded to fill one segment, so that a cutoff is a count from the start. The server removes
-// them one by one after its reply, which no contract describes, so polls wait meanwhile.
+// DeleteSegments takes a number of segments, not an offset. Each message is therefore padded to fill
+// one segment, so that the number is the cutoff offset minus the start offset. The server removes
+// the segments one by one after its reply. No contract allows a partial deletion, so polls wait
+// meanwhile.
 type segments struct {
 	// A re-creation holds both locks, and a deletion holds mu. An append holds topic for
 	// reading, and a poll mu.
@@ -75,8 +76,8 @@ func (c *client) recreate(ctx context.Context) error {
 	return c.createSegmented(ctx)
 }
 
-// deleteSegments deletes the messages below a cutoff. It waits for the effect during half of
-// the time that is left, and then leaves the deletion to the checker.
+// deleteSegments deletes the messages below a cutoff. It then waits for them to disappear, for at
+// most half of ctx's remaining time, and reports success even if they have not.
 func (c *client) deleteSegments(ctx context.Context, cutoff int64) error {
 	s := c.segments
 	s.mu.Lock()

@@ -90,14 +90,15 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
-// Resolver implements target.Fencing. A single server recovers its logs and its start offset
-// before it leads, and loads the committed offsets before it answers for a group.
+// Resolver implements target.Fencing: it says which acknowledgement after a restart proves that a
+// request of unknown outcome has taken effect or never will. On a single server any append does,
+// because the server recovers its logs, start offset and committed offsets before it serves them.
 //
-// In a cluster, an append with acks=all moves the high watermark past everything that the
-// leader had, and the followers have dropped the rest. A commit does the same for the log of
-// its group. A deletion is in no log: a former leader may keep a higher start, and show it
-// when it leads again. That start is at most the position of the first new append, so it no
-// longer matters once a later deletion reports a low watermark at or above that position.
+// In a cluster, an append with acks=all decides earlier appends, because it moves the high watermark
+// past everything that the leader had. A commit likewise decides its group's earlier commits. A
+// deletion is not in any log, so a former leader may keep a higher start offset and show it when it
+// leads again. That start cannot exceed the offset of the first new append, so the deletion is
+// decided once a later one reports a low watermark at or above that offset.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	switch key := unknown.Ask.Key; {
 	case b.Replicas == 1 || unknown.F == foreign.Append:

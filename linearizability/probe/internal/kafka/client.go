@@ -132,9 +132,10 @@ func encodeBatch(key string, payloads []op.Payload, timestamp int64) []byte {
 
 var errChanged = errors.New("the log changed between the fetches of one poll")
 
-// fetch reads up to the high watermark of its first response. A response holds one segment at
-// most, so that may take several requests. The poll takes effect at the first: the records below
-// that high watermark never change, unless they are deleted or a later append supersedes them.
+// fetch polls up to limit messages. A Fetch response holds one segment at most, so it may send
+// several requests, but it reads only up to the high watermark of the first response. The poll thus
+// counts as one read at the time of that response: later requests return the same records as it
+// would have, unless a deletion or compaction intervenes, in which case fetch fails.
 func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.Answer, error) {
 	answer, first, err := c.fetchSegment(ctx, offset)
 	for last := first; err == nil && len(answer.Records) < limit && offset < last.next && last.next < first.end; {

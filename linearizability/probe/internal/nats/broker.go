@@ -107,11 +107,11 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, err
 }
 
-// Resolver implements target.Fencing. A single server has no log of requests, and recovers
-// the stream and its consumers before it answers. In a cluster, appends and purges pass
-// through the Raft log of the stream, and deliveries and acks through that of their consumer.
-// A server confirms an append or an ack after it has applied the entry, and by then every
-// earlier entry of that log is applied or overwritten.
+// Resolver implements target.Fencing: it says which acknowledgement after a restart proves that a
+// request of unknown outcome has taken effect or never will. On a single server any append does,
+// because the server recovers the stream and its consumers before it answers. In a cluster it must
+// come from the same Raft log, whose earlier entries are by then applied or overwritten: an append
+// for appends and purges, and an ack by the same consumer for deliveries and acks.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation, key := foreign.Append, unknown.Ask.Key
 	if b.Replicas > 1 && key != "" {
@@ -138,7 +138,8 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
-// Elect implements target.Electing. A server older than 2.11 ignores the preference.
+// Elect implements target.Electing. It asks the stream's leader to step down in favour of node. A
+// server older than 2.11 ignores the choice of node.
 func (b *broker) Elect(ctx context.Context, node int) error {
 	return b.with(ctx, func(c *client) error {
 		request := map[string]any{"placement": map[string]string{"preferred": cluster.NodeName(node)}}

@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// maxReplies exceeds the largest batch of a pull.
+// maxReplies bounds the buffered replies of a client. It exceeds the largest batch of a pull.
 const maxReplies = 4096
 
 // Error codes of the JetStream API.
@@ -241,7 +241,8 @@ func (c *client) api(ctx context.Context, path string, request map[string]any) (
 	return c.call(ctx, "$JS.API."+path, body)
 }
 
-// call decodes a JSON response. The API does not promise that an error means no effect.
+// call sends a request and decodes its JSON response. An error response leaves the outcome unknown,
+// because the API does not promise that the request had no effect.
 func (c *client) call(ctx context.Context, subject string, body []byte) (r response, err error) {
 	m, err := c.request(ctx, subject, body)
 	if err == nil {

@@ -86,8 +86,9 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 	return nil
 }
 
-// clusterBlock configures the routes of one node. With a network, each pair of nodes has a
-// proxy, and the address that the nodes gossip leads nowhere.
+// clusterBlock returns the cluster section of one node's configuration. If network is not nil, the
+// node reaches each peer through a proxy. It then advertises an address that closes every
+// connection, so that peers cannot bypass the proxies.
 func clusterBlock(network *cluster.Network, node int, routes []string) (string, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster {\n  name: purgelab\n  listen: %q\n", routes[node])

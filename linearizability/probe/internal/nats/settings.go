@@ -72,9 +72,9 @@ type streamRequest struct {
 	config map[string]any
 }
 
-// streamRequests returns the requests that create and configure the stream. NATS derives a stream's
-// block size from its byte limit at creation, and keeps that size when the limit is lifted
-// (autoTuneFileStorageBlockSize).
+// streamRequests returns the requests that create and configure the stream. To get small storage
+// blocks, it creates the stream with a low byte limit and then lifts the limit: NATS derives the
+// block size from the limit at creation (autoTuneFileStorageBlockSize), and keeps it.
 func (b *broker) streamRequests() []streamRequest {
 	config := func() map[string]any {
 		config := map[string]any{

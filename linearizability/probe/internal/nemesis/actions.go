@@ -44,7 +44,8 @@ type active struct {
 	heal  func(context.Context) error
 }
 
-// Choose returns the nodes that have a role now. During an election any node will do.
+// Choose returns the nodes that have the given role now. If no leader is known, it treats a random
+// node as the leader.
 func (n *Nemesis) Choose(ctx context.Context, role Role) (nodes []int) {
 	if n.Cluster == nil {
 		return nil
@@ -77,9 +78,9 @@ func (n *Nemesis) leader(ctx context.Context) (node int, ok bool) {
 	return node, err == nil && node >= 0 && node < len(n.Cluster.Nodes)
 }
 
-// Begin applies one of Actions to nodes until Heal. The event gives the fault's name and role,
-// and is recorded when the fault is healed. No other fault may be active. When ctx is done,
-// Begin does not wait for a node to shut down.
+// Begin applies action, one of Actions, to the given nodes until Heal is called. e gives the fault's
+// name and role, and is recorded when the fault is healed. No other fault may be active. When ctx is
+// done, Begin does not wait for a node to shut down.
 func (n *Nemesis) Begin(ctx context.Context, action string, nodes []int, e Event) error {
 	a := &active{Event: e, nodes: nodes}
 	for _, i := range nodes {

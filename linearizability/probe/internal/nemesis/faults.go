@@ -44,7 +44,7 @@ func NeedsDisk(fault string) bool { return fault == Power || fault == PowerOne |
 // NeedsCluster reports whether a fault needs more than one node.
 func NeedsCluster(fault string) bool { return fault == Partition || fault == Lag || fault == Wipe }
 
-// ActionOf returns the one of Actions that a fault applies.
+// ActionOf returns the basic fault, an element of Actions, that the named fault applies.
 func ActionOf(fault string) string {
 	switch fault {
 	case KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Lag:

@@ -53,9 +53,9 @@ type Nemesis struct {
 	calm time.Duration
 }
 
-// Run injects faults until due or stop is done. A fault in progress runs its course after
-// due, but is healed at once after stop. When ctx is done, Run does not wait for a node to
-// shut down. The next call continues the sequence of faults.
+// Run injects faults until one of the contexts due and stop is done. If due ends, a fault in
+// progress runs its course; if stop ends, it is healed at once. When ctx is done, Run does not wait
+// for a node to shut down. The next call continues the sequence of faults.
 func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 	for ; n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
 		if len(n.Faults) == 0 {

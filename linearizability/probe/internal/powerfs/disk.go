@@ -36,8 +36,9 @@ type Disk struct {
 	failed  int
 }
 
-// mounting is held during a mount. The FUSE library then opens a file on the disk without
-// O_CLOEXEC, and a child process that inherited it would keep the disk busy.
+// mounting is locked during a mount, to keep child processes from starting meanwhile. The FUSE
+// library briefly opens a file on the disk without O_CLOEXEC, and a child that inherited the file
+// would prevent the unmount.
 var mounting sync.RWMutex
 
 // BetweenMounts calls f, which starts a process, while no disk is being mounted.
@@ -77,9 +78,9 @@ func (d *Disk) Unmount() error {
 	return nil
 }
 
-// LosePower drops unsynced changes and returns their number. A change is one name, one
-// length or one sector. Half of the losses drop all changes, and the others drop each with
-// probability one half. The disk is mounted again, which empties the kernel's cache.
+// LosePower drops unsynced changes and returns their number. A change is one directory entry, one
+// file length or one sector. Half of the calls drop all changes, and the others drop each with
+// probability one half. The disk is then mounted again, which empties the kernel's cache.
 func (d *Disk) LosePower(r *rand.Rand) (dropped int, err error) {
 	if err := d.Unmount(); err != nil {
 		return 0, err

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// zeros makes LosePower drop every unsynced change.
+// zeros is a source of random numbers that makes LosePower drop every unsynced change.
 type zeros struct{}
 
 func (zeros) Uint64() uint64 { return 0 }

@@ -90,7 +90,8 @@ func errno(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-// attributes are those of every inode. A current time keeps retention by age from firing.
+// attributes fills in the attributes of a file or directory. It reports the current time as the
+// modification time, so that a broker's retention by age never finds an old file.
 func attributes(out *fuse.Attr, mode uint32, size int64) {
 	now := time.Now()
 	out.Mode, out.Size, out.Nlink = mode, uint64(size), 1

@@ -32,8 +32,8 @@ var distribution = maven.Server{
 	Heap:      "768m",
 }
 
-// settings are read by the broker and by its bookie. Ledgers are short, so that a
-// truncation has some to remove, and unlimited retention keeps all else.
+// settings configure the Pulsar broker and its bookie. Ledgers are short, so that a truncation has
+// some to remove. Retention is unlimited, so that nothing else removes messages.
 const settings = `clusterName=standalone
 bindAddress=127.0.0.1
 advertisedAddress=127.0.0.1
@@ -155,8 +155,9 @@ func (b *broker) Connect(ctx context.Context, _ int) (_ target.Client, err error
 	return c, nil
 }
 
-// Resolver implements target.Fencing. The broker keeps no log of requests. Before it accepts
-// a message it loads the topic, which closes the last ledger and recovers every cursor.
+// Resolver implements target.Fencing. An append that is acknowledged after a restart proves that all
+// earlier requests are decided. Pulsar has no log of requests to replay, and it closes the topic's
+// last ledger and recovers every cursor before it accepts a message.
 func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return o.F == foreign.Append }
 }

@@ -100,7 +100,7 @@ func (c *client) refusesLeftovers(ctx context.Context, old *leftovers) error {
 	return nil
 }
 
-// refuses requires the next node to refuse a request with a code.
+// refuses sends a request, and returns a violation unless the server refuses it with the code want.
 func (c *client) refuses(ctx context.Context, what string, req request, want op.Code) error {
 	r, err := c.insist(ctx, req)
 	switch {

@@ -27,7 +27,8 @@ var settings = []target.Setting{
 	{Name: "partitions", Help: "partitions of the topic; the history is that of the last", Values: []string{"0", "2", "4"}, Min: 2, Max: 16},
 }
 
-// compaction is so eager that a node which misses a moment of traffic needs a state transfer.
+// compaction holds flags that make purgelabd compact its journal so often that a node which misses a
+// moment of traffic needs a state transfer.
 var compaction = []string{"--compact-ops", "16", "--file-kib", "2"}
 
 func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err error) {

@@ -123,8 +123,9 @@ type issuedSession struct {
 	id     int64
 }
 
-// repeat sends an earlier request again, after other clients have changed the log. The
-// history omits it, so the checker finds any effect that it has.
+// repeat resends an earlier request after other clients have changed the log, and requires the same
+// reply as before. The retry is not recorded in the history, so if it wrongly has an effect, the
+// checker reports a violation.
 func (c *client) repeat(ctx context.Context, s *session) error {
 	req := s.repeat
 	if req == nil {

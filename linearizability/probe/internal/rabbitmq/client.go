@@ -139,8 +139,8 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 	return answer, c.acknowledge(o.Ask.Payloads[0], o.F == foreign.Settle)
 }
 
-// publish waits for the publisher confirm. A nack does not prove that the queue lacks the
-// message, but a return does.
+// publish sends a message and waits for the publisher confirm. A negative confirm leaves the outcome
+// unknown. If the broker returns the message as unroutable, the publish had no effect.
 func (c *client) publish(ctx context.Context, payload op.Payload) error {
 	message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: []byte(payload)}
 	confirm, err := c.channel.PublishWithDeferredConfirmWithContext(ctx, "", c.queue, true, false, message)

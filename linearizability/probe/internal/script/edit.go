@@ -46,9 +46,10 @@ func (s *Script) messages() (names []op.Payload) {
 	return names
 }
 
-// repaired makes a script valid after steps or messages of the original were removed. A
-// reference to a removed message moves to the next one that remains, or past the last, so a
-// purge below it still removes the same messages. Steps that lost their meaning go too.
+// repaired makes a script valid after steps or messages of the original were removed. A reference to
+// a removed message moves to the next message that remains, or past the last, so that a purge up to
+// that reference still removes the same remaining messages. Steps that no longer apply, such as an
+// ack of a removed message, are dropped.
 func (s *Script) repaired(original *Script) *Script {
 	order := map[op.Payload]int{}
 	for i, name := range original.messages() {

@@ -223,8 +223,8 @@ func (s *Script) Purges() (kinds []string) {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
-// MustPurge reports whether a replay has to show a purge taking effect. It need not if the
-// script has none, or if a fault may interrupt one.
+// MustPurge reports whether a replay can pass only if it shows a purge taking effect. That is so if
+// the script has a purge, and none of its faults is concurrent with a request.
 func (s *Script) MustPurge() bool {
 	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
 }

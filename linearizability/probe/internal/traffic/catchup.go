@@ -60,8 +60,10 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 	return ctx.Err()
 }
 
-// awaitPurges waits until the acknowledged purges have been applied. A purge of an empty log
-// leaves no sign, so the wait ends with a margin: the stated delay, or twice the longest seen.
+// awaitPurges waits until the acknowledged purges have been applied, which shows when the message
+// purged disappears. A purge of an empty log cannot be observed, so it also waits for a fixed time
+// after the last acknowledgement: Options.MaxPurgeDelay if set, or else twice the longest delay
+// seen.
 func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
@@ -87,10 +89,9 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 
 // awaitReads waits until readers and consumers can get the last message.
 //
-// The checker still tolerates stale reads during this wait, so the wait must not consume the
-// messages that would reveal a consumer's bug. If the adapter cannot report the consumers'
-// progress, only one consumer is drained, a different one each time, and the wait is then doubled
-// for the others.
+// It avoids consuming messages, because the checker excuses stale reads during this wait and would
+// miss a consumer's bug. If the adapter cannot report the consumers' progress, it drains only one
+// consumer, a different one each time. Finally it waits as long again, for the other consumers.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has := time.Now(), s.profile.Has
 	if has(target.PollOffset) || has(target.PollFirst) {

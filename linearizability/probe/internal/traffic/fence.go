@@ -48,9 +48,9 @@ func (f *fencer) allDown(now int64) {
 	}
 }
 
-// completed records that a write has ended. If this proves that more writes of unknown outcome have
-// taken effect or never will, ok is true, and that holds for every such write called earlier than
-// the time before.
+// completed records that the write o has ended. It returns ok if this proves, for more writes of
+// unknown outcome, that they have taken effect or never will. The proof then covers every such write
+// that was called before the returned time.
 func (f *fencer) completed(o *foreign.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
 	delete(f.inFlight, o.Process)
 	if unknown {

@@ -104,8 +104,9 @@ func (r *Recorder) settled() {
 // have taken effect or never will. It must be called before the first request.
 func (r *Recorder) Fence(b target.Fencing) { r.fencer = &fencer{broker: b, inFlight: map[int]int64{}} }
 
-// AllDown must be called while no node of the broker is running. It first gives the clients
-// a moment to see their writes fail, because one that is still in flight could reach a new process.
+// AllDown records that no node of the broker is running, and must be called while that is so. It
+// first waits briefly for the writes in flight to fail. A write that is still in flight could reach
+// a restarted node, so this outage would prove nothing about it.
 func (r *Recorder) AllDown() {
 	if r.fencer == nil {
 		return

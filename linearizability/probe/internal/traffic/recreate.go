@@ -20,11 +20,13 @@ var (
 	errOldTopic = errors.New("the message was delivered from a deleted topic")
 )
 
-// succession assigns requests to the partitions of the history, one for each creation of the topic.
+// succession assigns requests to the partitions of the history, which has one partition for each
+// creation of the topic.
 //
-// No reply tells which topic a request reached if it overlapped a re-creation. Such a request
-// is recorded with an unknown outcome, in the new partition and, if it was called before, in
-// the old one. Each client sends at most one during a re-creation, and then waits until all have ended.
+// If a request overlaps a re-creation, its reply does not tell which topic it reached. It is
+// therefore recorded with an unknown outcome in the new partition, and also in the old one if it was
+// called before the re-creation. To keep such requests few, each client sends at most one, and then
+// waits until the re-creation and all requests that overlap it have ended.
 type succession struct {
 	mu        sync.Mutex
 	partition op.Partition

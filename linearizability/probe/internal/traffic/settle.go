@@ -165,7 +165,7 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 	return nil
 }
 
-// purge appends a backlog, stores consumer offsets at the earlier message bookmark, naks some
+// purge appends a backlog, stores each consumer's offset at the message given as bookmark, naks some
 // deliveries, and then purges. It returns a message that the purge should remove, or the zero value
 // if no purge succeeded.
 func (s *settling) purge(ctx context.Context, bookmark message) (message, error) {

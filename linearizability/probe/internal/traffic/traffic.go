@@ -1,8 +1,9 @@
 // Package traffic runs concurrent clients against a broker and records their history.
 //
-// After an error a client reconnects, and reads the broker's state before it writes again.
-// The reads show what the fault did before the next purge removes the evidence, and they
-// keep the number of unknown outcomes near one per client and fault.
+// After an error a client reconnects, and reads the broker's state before it writes again. These
+// reads show what the fault did before the next purge removes the evidence. They also keep the
+// client from sending more writes to a broker that is down, so a fault leaves only about one unknown
+// outcome per client.
 package traffic
 
 import (
