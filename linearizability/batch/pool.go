@@ -1,6 +1,6 @@
-// Package batch is the runner of long computations: the self-checks and the minimizer. It
-// has a worker pool (Run), a file of results from which an interrupted computation resumes
-// (Store), and a table of results for terminals and Markdown pages (Table).
+// Package batch runs the long computations of the self-checks and the minimizer. It has a worker
+// pool (Run), a file of results from which an interrupted computation resumes (Store), and a table
+// of results for terminals and Markdown pages (Table).
 //
 // It is not an internal package only because packages under traces/ and cmd/ also use it.
 package batch
@@ -23,9 +23,9 @@ func Jobs(n int) int {
 // Run calls work for each task, at most Jobs(jobs) at a time, and passes the results to
 // collect in the order in which they finish.
 //
-// Only work runs concurrently. The iterator and collect run on the caller's goroutine, so
-// they can share state without a lock, and the iterator can stop because of a result. Run
-// takes the next task only when a worker is free.
+// Only work runs concurrently. The tasks iterator and collect both run on the caller's goroutine,
+// so they can share state without a lock; for example, the iterator can stop once collect has seen
+// a certain result. Run takes the next task only when a worker is free.
 //
 // The first error from work cancels the running tasks and is returned. When ctx ends, Run
 // starts no more tasks and returns the error of ctx. In both cases it waits for the running

@@ -21,7 +21,7 @@ import (
 //	{"owner":"500 runs by revision 30ce5cb"}
 //	{"key":"ordered, power-all","value":{...}}
 //
-// The file is not fsynced, because a lost result is only computed again.
+// The file is not fsynced, because a result that a crash loses can be computed again.
 type Store[V any] struct {
 	file string
 

@@ -73,8 +73,8 @@ func MarkdownRow(cells []string) string {
 	return line
 }
 
-// ParseTables returns the tables of a Markdown page, so that a partial run can keep the
-// rows that it did not compute. It skips rows whose length differs from the header's.
+// ParseTables returns the tables of a Markdown page. It skips rows whose length differs from the
+// header's. A caller that recomputes only some rows of a page uses it to keep the others.
 func ParseTables(page string) []Table {
 	var tables []Table
 	inTable := false

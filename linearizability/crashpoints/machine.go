@@ -197,8 +197,9 @@ func (m *machine) tick() bool {
 	return m.Up() && m.settle()
 }
 
-// do sends a request until it gets a reply that is not retriable. A session registration has no
-// sequence number, so after a lost reply do records an unknown outcome and registers anew.
+// do sends a request until it gets a reply that is not retriable. A session registration cannot be
+// retried, because it has no sequence number. If its reply is lost, do records an unknown outcome
+// and sends a new registration.
 func (m *machine) do(req *op.Request) op.Reply {
 	if m.broken != nil {
 		return op.Reply{}
@@ -240,8 +241,9 @@ func (m *machine) do(req *op.Request) op.Reply {
 	return op.Reply{}
 }
 
-// rest runs the replica until it is idle. The first call after the first fault also saves the disk
-// calls of the recovery, where a second fault can be injected.
+// rest runs the replica until it is idle. The first time that it does so after the first fault, it
+// also saves the disk calls that the replica made to recover. Later test cases inject a second
+// fault at each of those calls.
 func (m *machine) rest() {
 	for m.broken == nil {
 		m.boot()

@@ -128,8 +128,9 @@ func (r *Report) tryFirst(o *Options, first *Point) {
 	}
 }
 
-// recovery returns the disk calls of the recovery from the first fault, at which a second fault can
-// be injected. If the first is a FailAfter, it omits the failed call, which the disk also logged.
+// recovery returns the disk calls that the replica made to recover from the first fault; a second
+// fault can be injected at each. A FailAfter fault lets the failing call reach the disk, so that
+// call heads the disk's log of calls, and recovery omits it.
 func (m *machine) recovery(first Kind) []crashfs.Call {
 	if m.struck == 0 || len(m.calls[1]) == 0 {
 		return nil

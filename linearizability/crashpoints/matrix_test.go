@@ -42,8 +42,8 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// The crash-point tests catch defects that need a crash. For these three, the power loss that ends
-// every test case is enough.
+// The crash-point tests catch three defects that show only after a crash. These need no injected
+// fault: the power loss that ends every test case exposes them.
 func TestTeeth(t *testing.T) {
 	for name, property := range map[string]string{
 		"marker-no-dirsync":           "GenerationMonotone",
@@ -103,8 +103,9 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 	}
 }
 
-// The design variant retry-sync brings purged consumer offsets back: a directory fsync fails and
-// drops the unlinks, its retry succeeds, and the power fails after the purge completes.
+// The design variant retry-sync brings purged consumer offsets back. A failed directory fsync loses
+// the deletion of their files, but the retried fsync succeeds, so the purge completes. The files
+// then reappear after a power loss.
 func TestTriedSyncOfAFolder(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}

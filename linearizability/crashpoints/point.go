@@ -77,7 +77,7 @@ func target(c crashfs.Call) string {
 	return c.Path
 }
 
-// rule returns the fault as a faultfs rule, unless it is a crash.
+// rule returns the fault as a faultfs rule. It returns false for a crash, which has no rule.
 func (p *Point) rule() (faultfs.Rule, bool) {
 	if p.Kind > NamesForget {
 		return faultfs.Rule{}, false

@@ -2,9 +2,9 @@ package faults
 
 import "purgelab/impl/sim"
 
-// The fault classes of the guarantee matrix. Each generates only the faults that it names,
-// one at a time, and often enough to affect a run of a hundred operations. A targeted
-// crash waits for a step of a purge, and falls back to any disk call after a timeout.
+// These are the fault classes of the guarantee matrix. Each generates only the faults that it
+// names, one at a time, and often enough to affect a run of a hundred operations. A crash that
+// targets a step of a purge waits for that step, and strikes at any disk call after a timeout.
 const (
 	// Retry loses replies, duplicates requests and drops proposals, so that purges are
 	// retried.

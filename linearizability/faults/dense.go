@@ -65,17 +65,17 @@ var retriedSteps = []string{
 	"purge", "purge.switch", "purge.complete", "purge.reclaim", "transfer", "journal.compact", "replica",
 }
 
-// drawWriteErrors generates a fault that fails one disk step a few times, so that other work
-// overtakes its retry.
+// drawWriteErrors generates a fault that makes one kind of disk call fail a few times, so that the
+// replica does other work before its retry of that call succeeds.
 func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	rule := faultfs.New([]faultfs.Action{faultfs.FailBefore, faultfs.FailBefore, faultfs.FailAfter, faultfs.SyncForget}[r.IntN(4)])
 	rule.Label, rule.Nth, rule.Times = retriedSteps[r.IntN(len(retriedSteps))], 1+r.IntN(4), 1+r.IntN(2)
 	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: pickReplicas(n, crashCount(n, r), r), Rule: rule.String()}}
 }
 
-// FailSteps picks the given number of disk steps that a replica retries, and adds faults that fail
-// them throughout the plan. It leaves a plan without disk errors unchanged. Pass a separate random
-// generator.
+// FailSteps picks the given number of disk steps that a replica retries after an error, and adds
+// faults that fail those steps throughout the plan. It leaves a plan without disk errors unchanged.
+// Pass a separate random generator, so that the rest of the plan does not change.
 func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
 	if !slices.Contains(p.Kinds(), DiskFault) {
 		return

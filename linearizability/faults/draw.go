@@ -24,8 +24,8 @@ const (
 // Classes lists the classes that Draw accepts.
 var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed, Dense}, Matrix[1:]...)
 
-// crashSteps are the labels of the disk calls that a crash may target. Repeats add weight
-// to the steps of a purge.
+// crashSteps are the labels of the disk calls that a crash may target. The steps of a purge are
+// listed more than once, so that they are drawn more often.
 var crashSteps = []string{
 	"", "", "purge", "purge", "purge.begin", "purge.switch", "purge.complete", "purge.reclaim", "checkpoint",
 	"bookmark", "bookmark.rewrite", "segment", "segment.roll", "journal", "journal.sync", "journal.roll",

@@ -73,8 +73,8 @@ func (in *Injection) scheduleRepair(f *Fault, undo func()) {
 	})
 }
 
-// replicas returns the replicas that a fault targets. 0 means the leader, or replica 1 while
-// there is none.
+// replicas returns the IDs of the replicas that a fault targets. It resolves the ID 0 to the
+// current leader, or to replica 1 if there is no leader.
 func (in *Injection) replicas(f *Fault) []int {
 	out := make([]int, 0, len(f.Replicas))
 	for _, id := range f.Replicas {
@@ -197,8 +197,8 @@ func (in *Injection) linksAcross(ids []int, oneWay string) [][2]int {
 	return links
 }
 
-// cut cuts links for the duration of a fault. The fault took effect if a message was
-// dropped.
+// cut disconnects the given network links for the duration of fault f. The fault counts as having
+// taken effect only if a message was dropped.
 func (in *Injection) cut(f *Fault, links [][2]int) {
 	count := func() (n uint64) {
 		for _, l := range links {

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Kinds returns the kinds of fault that a class generates for a cluster of n replicas, in
-// the order of Kinds. It samples plans, so that the list cannot drift from the generators.
+// Kinds returns the kinds of fault that a class generates for a cluster of n replicas, in the order
+// of the package variable Kinds. It finds them by generating sample plans, so there is no separate
+// list to keep up to date.
 func (c Class) Kinds(n int) []Kind {
 	seen := map[Kind]bool{}
 	for seed := range uint64(40) {
@@ -23,7 +24,7 @@ func (c Class) Kinds(n int) []Kind {
 	return slices.DeleteFunc(slices.Clone(Kinds), func(k Kind) bool { return !seen[k] })
 }
 
-// Kinds lists the kinds of fault of a plan, in the order of Kinds.
+// Kinds lists the kinds of fault in the plan, in the order of the package variable Kinds.
 func (p *Plan) Kinds() []Kind {
 	seen := map[Kind]bool{}
 	p.addKinds(seen)

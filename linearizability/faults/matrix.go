@@ -54,9 +54,8 @@ var purgeSteps = []string{
 	"purge.frontier", "purge.segment", "purge.reset", "purge.bookmark", "purge.gen", "checkpoint", "segment", "",
 }
 
-// crash returns a generator of crashes, most of them at a step of a purge. One in four is
-// followed by a crash that includes the leader, as soon as the first machines are up
-// again.
+// crash returns a generator of crashes, most of them at a step of a purge. One crash in four is
+// followed, as soon as its machines are up again, by a second crash that includes the leader.
 func crash(count func(n int) int, power bool) generator {
 	return func(n int, at int64, r *rand.Rand) []Fault {
 		k := count(n)
@@ -83,8 +82,9 @@ func atPurgeStep(f Fault, power bool, r *rand.Rand) Fault {
 	return f
 }
 
-// withLeader chooses k replicas, the first of which is "the current leader". Another choice may
-// turn out to be the same replica, because the leader is known only when the fault begins.
+// withLeader chooses k of the n replicas, including the leader. Unless it chooses all, it names the
+// leader by the placeholder 0, which is resolved only when the fault begins. The leader may
+// therefore turn out to be one of the other choices too.
 func withLeader(n, k int, r *rand.Rand) []int {
 	if k == n {
 		return pickReplicas(n, n, r)
@@ -103,7 +103,8 @@ func drawTopic(n int, at int64, r *rand.Rand) Fault {
 	return Fault{At: at, For: 20 + r.Int64N(100), Kind: CrashAmid, Replicas: pickReplicas(n, 1, r), Power: r.IntN(2) == 0, Within: 400}
 }
 
-// drawRetry briefly drops all replies, or duplicates and delays messages.
+// drawRetry generates a fault that provokes retries: it briefly drops all replies, or duplicates
+// and delays messages.
 func drawRetry(n int, at int64, r *rand.Rand) Fault {
 	if r.IntN(3) == 0 {
 		return Fault{At: at, For: 100 + r.Int64N(200), Kind: Storm, Network: &sim.Network{Duplicate: 0.3, Loss: 0.02, Slow: pick(r, 0, 0.1)}}
@@ -134,7 +135,8 @@ func drawSyncError(n int, at int64, r *rand.Rand) Fault {
 	return onDisk(n, at, rule, r)
 }
 
-// onDisk fails one or two calls of one disk, half of the time during a purge.
+// onDisk generates a fault that fails one or two calls on one disk, half of the time during a
+// purge.
 func onDisk(n int, at int64, rule faultfs.Rule, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 {
 		rule.Label = "purge"

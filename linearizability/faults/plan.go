@@ -84,7 +84,7 @@ const (
 	SpoilTransfer Kind = "spoil-transfer"
 )
 
-// Kinds lists all kinds in the order of reports.
+// Kinds lists all kinds of fault, in the order in which reports print them.
 var Kinds = []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot, Misdirect, FlipRead, Lie, ReplaceDisk, LoseBase, ForeignDisk, ReplacePlane, RotPlane, DropProposals, SpoilTransfer}
 
 // Fault is one entry of a plan.
@@ -135,8 +135,8 @@ type Plan struct {
 	Faults  []Fault     `json:"faults"`
 }
 
-// Shows records what a stored fault plan demonstrates: a run with these settings and the plan,
-// whose faults belong to Class, violates Properties.
+// Shows records what a stored fault plan demonstrates: a run with Settings and that plan violates
+// Properties. Class is the fault class to which the plan's faults belong.
 type Shows struct {
 	Says       string   `json:"says"`
 	Class      Class    `json:"class"`

@@ -2,9 +2,9 @@ package faults
 
 import "math/rand/v2"
 
-// LoseProposals adds DropProposals faults to half of the plans of the classes Retry and
-// Swarm, so that a purge is proposed again without a leader change. Pass a separate
-// generator, so that the rest of the plan does not change.
+// LoseProposals adds DropProposals faults to half of the plans of the classes Retry and Swarm.
+// These faults drop Raft proposals, so that the same leader must propose a purge again. Pass a
+// separate random generator, so that the rest of the plan does not change.
 func (p *Plan) LoseProposals(class Class, n int, span int64, r *rand.Rand) {
 	if class != Retry && class != Swarm || r.IntN(2) == 0 {
 		return

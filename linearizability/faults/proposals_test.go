@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only Retry and Swarm plans gain dropped proposals, and their other faults are
-// unchanged.
+// LoseProposals adds faults that drop Raft proposals only to plans of the classes Retry and Swarm,
+// and leaves their other faults unchanged.
 func TestLoseProposals(t *testing.T) {
 	for _, class := range Classes {
 		added := 0

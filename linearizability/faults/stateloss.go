@@ -7,9 +7,9 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Memory mixes crashes with the loss of a machine's stored state: its partition disk or
-// metadata disk is replaced, corrupted or swapped with a foreign one. It suits the designs
-// in which such a replica can rejoin.
+// Memory is the fault class that mixes crashes with the loss of a machine's stored state: its
+// partition disk or metadata disk is replaced, corrupted or swapped with a foreign one. It suits
+// the designs in which a replica that lost its state can rejoin.
 const Memory Class = "memory"
 
 // stateLoss is a pseudo-kind: when Draw picks it, drawLoss chooses a real kind from stateLosses.

@@ -21,7 +21,8 @@ func (k Kind) corrupts() bool { return k == Rot || k == Misdirect || k == FlipRe
 // silent lists the disk faults that do damage without returning an error.
 var silent = []faultfs.Action{faultfs.DropWrite, faultfs.Misdirect, faultfs.BitFlip, faultfs.StaleRead}
 
-// partitionDir is the directory of the only partition that silent disk faults (kind Lie) may affect.
+// partitionDir is the directory of partition 0. Disk faults that do damage without returning an
+// error (kind Lie) may affect only this partition.
 const partitionDir = "p0/"
 
 func (f *Fault) checkRule() error {
@@ -105,8 +106,8 @@ func (in *Injection) corrupt(f *Fault, id int) {
 	}
 }
 
-// diskLabels are the labels of the disk calls that may fail. Repeats add weight to the
-// steps of a purge.
+// diskLabels are the labels of the disk calls that may fail. The steps of a purge are listed more
+// than once, so that they are drawn more often.
 var diskLabels = []string{"purge", "purge", "purge.begin", "purge.switch", "purge.complete", "purge.reclaim", "checkpoint", "checkpoint.record", "segment", "bookmark", "journal", "journal.roll", ""}
 
 // drawStorage generates a period of disk errors, or corruption.
@@ -143,8 +144,9 @@ func drawStorage(n int, at int64, r *rand.Rand) Fault {
 	return f
 }
 
-// dataFiles matches the files that silent disk faults may target. The write-ahead log also has
-// their data until a checkpoint declares it durable, so the damage is always detectable.
+// dataFiles matches the segment and bookmark files, which disk faults may damage without returning
+// an error. A replica can always detect such damage: their data is either still in the journal, or
+// a checkpoint has declared it durable.
 var dataFiles = []string{partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/bookmarks-*.log", partitionDir + "segments/seg-*.log"}
 
 // drawCorruption generates damage to durable data.

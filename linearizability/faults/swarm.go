@@ -6,12 +6,13 @@ import (
 	"purgelab/impl/sim"
 )
 
-// Swarm enables a random half of the kinds of fault in each plan, and of the operations in
-// each workload. With few kinds enabled, particular pairs coincide more often than when
-// all are (Groce et al., Swarm Testing, 2012).
+// Swarm is the fault class that enables a random half of the kinds of fault in each plan, and a
+// random half of the kinds of operation in each workload. Two given kinds coincide more often when
+// few others are enabled (Groce et al., Swarm Testing, 2012).
 const Swarm Class = "swarm"
 
-// swarmGenerators are enabled independently of each other.
+// swarmGenerators are the fault generators of the class Swarm. Each plan enables or disables each
+// of them independently.
 var swarmGenerators = []generator{
 	single(func(n int, at int64, r *rand.Rand) Fault { return draw(Partition, Swarm, n, at, r) }),
 	single(func(n int, at int64, r *rand.Rand) Fault { return draw(Isolate, Swarm, n, at, r) }),

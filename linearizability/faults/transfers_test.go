@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Most plans of the eligible classes, and no others, gain corrupted transfers. Their other
-// faults are unchanged, and they round-trip.
+// SpoilTransfers adds a fault that corrupts state transfers to most plans of the eligible classes,
+// and to no others. The plans keep their other faults, and survive being written and parsed.
 func TestSpoilTransfers(t *testing.T) {
 	for _, class := range Classes {
 		added := 0

@@ -11,8 +11,8 @@ import (
 
 // Conditions relate one operation to the fault injector's events in the history: faults, settled
 // events (all faults are healed) and fences (earlier requests can no longer take effect). Each
-// field is an instant, or history.Never if there is no such event. An event at instant t follows
-// all calls and returns up to t.
+// field is the logical time of such an event, or history.Never if there is none. An event at time t
+// comes after all calls and returns at times up to and including t.
 type Conditions struct {
 	// Settled is the settled event whose period contains the whole operation.
 	Settled int64
@@ -88,8 +88,9 @@ func (t *timeline) annotate(ops []Op) {
 	}
 }
 
-// untilWrites returns the periods in which the broker had caught up. Each is cut short at the call
-// of the first write that was called or answered after the period began.
+// untilWrites returns the settled periods (all faults are healed and the broker has caught up),
+// each shortened so that it overlaps no write. A period ends just before the earliest call among
+// the writes that were called or answered after the period began.
 func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	last := func(o *Op) int64 {
 		if o.Return == history.Never {

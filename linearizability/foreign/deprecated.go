@@ -27,8 +27,9 @@ func FromNative(file string, ops []history.Op) ([]Op, error) {
 }
 
 // withoutProtocol handles the operations that only purgelab's replicas have, when Reader.Protocol
-// is false. Unless Reader.Native takes the history, it drops session registrations and rejects
-// new-incarnation operations.
+// is false. If the callback Reader.Native accepts the history, the whole history moves to
+// out.Native. Otherwise session registrations are dropped, and a new-incarnation operation is an
+// error.
 func (r *Reader) withoutProtocol(out *Recording) error {
 	if r.Native != nil && out.Format == Purgelab && !slices.ContainsFunc(out.Ops, func(o Op) bool { return !o.IsNative() }) {
 		if ops := ToNative(out.Ops); r.Native(ops) {

@@ -8,7 +8,8 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// ReadFiles reads one history from files that history.Open can open, and finishes r.
+// ReadFiles reads one history from files that history.Open can open, and returns the result of
+// Finish.
 func (r *Reader) ReadFiles(paths []string, format Format) (*Recording, error) {
 	if len(paths) == 0 {
 		return nil, errors.New("no history file was given")
@@ -44,8 +45,9 @@ type progress interface{ Progress() float64 }
 // number in the file.
 const estimateFrom = 1 << 15
 
-// nextCapacity sizes the list of operations when it is full. Operations are large, so a
-// long list grows once, to the size that the rest of the file suggests.
+// nextCapacity returns the new capacity for the list of operations when it is full. Operations are
+// large and costly to copy, so a long list grows in one step to the size that is estimated for the
+// whole file.
 func (r *Reader) nextCapacity() int {
 	n := len(r.ops)
 	if n < estimateFrom || r.file == nil || r.file.Progress() == 0 {

@@ -78,7 +78,7 @@ func nativeAnswer(n *history.Op) Answer {
 	return a
 }
 
-// nonZero is nil for the timestamp 0, which package history uses for "not recorded".
+// nonZero returns t, or nil if the timestamp is 0, which package history uses for "not recorded".
 func nonZero(t *op.Timestamp) *op.Timestamp {
 	if *t == 0 {
 		return nil

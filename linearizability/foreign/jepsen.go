@@ -19,9 +19,9 @@ type workload struct {
 	failed    map[message]bool
 }
 
-// consumer maps each key (a partition, in Jepsen's terms) to where the consumer's next poll of it
-// must begin. It is nil without a manual assignment, because a subscriber can be rebalanced between
-// any two operations.
+// consumer maps each key (a partition, in Jepsen's terms) to the position at which the consumer's
+// next poll of that key must begin. It is nil for a consumer that subscribed instead of assigning
+// its keys: a rebalance can move such a consumer at any time, so its positions are unknown.
 type consumer map[int]cursor
 
 // cursor is where a consumer's next poll of a key must begin. The zero value allows any position.
@@ -78,8 +78,9 @@ func (s span) outcome() history.Type {
 }
 
 // order sorts the events and assigns their logical times. Jepsen logs events in real-time order, so
-// they are sorted by :index, or else by line. Their times decide only if files are merged or the
-// times go backwards.
+// order normally sorts them by :index, or keeps the order of the lines. It sorts by the recorded
+// times only if several files are merged, or if there is no usable :index and the times go
+// backwards.
 func (w *workload) order(marks []*mark) error {
 	untimed := slices.IndexFunc(marks, func(m *mark) bool { return !w.event(m).timed })
 	merged := len(w.source.files) > 1
@@ -212,9 +213,10 @@ func (w *workload) send(s span, b batch, follows bool) {
 	}
 }
 
-// poll adds the records that a poll returned for one key. moved holds the consumer positions after
-// the earlier polls of the same transaction. Records count even if the transaction did not commit,
-// but reading a failed send is an anomaly only if it did.
+// poll adds the records that a poll returned for one key. moved holds the consumer's positions
+// after the earlier polls of the same transaction. The records are checked even if that transaction
+// did not commit, with one exception: such a transaction may read the record of a failed send, and
+// that poll is skipped.
 func (w *workload) poll(s span, b batch, moved consumer) {
 	from, ok := moved[b.key]
 	if !ok {

@@ -19,7 +19,8 @@ var (
 
 const requiredJepsenFields = 3
 
-// jepsenEvent is an event of Jepsen's kafka workload. Keys are indexes in Reader.partitions.
+// jepsenEvent is an event of Jepsen's kafka workload. Its keys (Jepsen's word for partitions) are
+// stored as indexes into Reader.partitions.
 type jepsenEvent struct {
 	f          string
 	index      *int64
@@ -36,7 +37,7 @@ type microOp struct {
 	batches []batch
 }
 
-// batch holds one or more records of one key.
+// batch holds one or more records of one Jepsen key (a partition).
 type batch struct {
 	key     int
 	records []Record

@@ -12,8 +12,9 @@ import (
 
 // jsonLine reads an event of the purgelab format.
 //
-// Events are paired only at the end, because a file need not be sorted. Until then a reply
-// is stored in the latest operation that its process invoked, which is nearly always its own.
+// A file need not be sorted, so calls and replies are paired only after all lines are read. Until
+// then, a reply is stored in the operation that its process invoked last, which nearly always turns
+// out to be the right one.
 func (r *Reader) jsonLine(v *form.Value) error {
 	if fields.OfNemesis(v) {
 		return r.nemesisLine(v)
@@ -47,11 +48,12 @@ func (r *Reader) jsonLine(v *form.Value) error {
 	return nil
 }
 
-// noItem is not the index of any operation.
+// noItem is an operation index that stands for "no operation".
 const noItem = -1
 
-// addOp appends an operation and returns its index. Doubling the capacity costs less memory
-// than append's growth, because pages that are never written are never resident.
+// addOp appends an operation and returns its index. It grows the list itself, in fewer steps than
+// append would, which saves memory: fewer old copies are left behind, and unused capacity is never
+// written and so never becomes resident.
 func (r *Reader) addOp() int {
 	if len(r.ops) == cap(r.ops) {
 		r.ops = append(make([]Op, 0, r.nextCapacity()), r.ops...)

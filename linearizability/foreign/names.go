@@ -9,8 +9,9 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// names assigns numbers to the names of processes or partitions. While files are read, each name
-// has a provisional index. The numbers are assigned at the end, when it is known which are taken.
+// names assigns numbers to the names of processes or partitions. A name that is itself a number
+// should keep that number, so the free numbers are known only after all files are read. Until then,
+// each name has a provisional index.
 type names struct {
 	all     []numberedName
 	scope   string

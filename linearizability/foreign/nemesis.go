@@ -11,8 +11,9 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// nemesis is the process name of the fault injector, whose events describe the test and are not
-// operations. Each of its events is a fault, except for the first four event names below.
+// These are the process name of the fault injector (the nemesis) and the names of its events, which
+// describe the test and are not operations. Every event of that process counts as a fault, except
+// "settled", "fence", "contract" and "omitted".
 const (
 	nemesis       = fields.Nemesis
 	settledEvent  = "settled"
@@ -44,8 +45,9 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 	return r.addNemesis(f, time, time)
 }
 
-// addNemesis records an event of the fault injector. A fault needs a valid time only if the history
-// also has "settled" (all healed) events, so other histories may log their faults in any form.
+// addNemesis records an event of the fault injector. The time of a fault is needed to end the
+// period that a "settled" (all faults are healed) event begins. In a history without such events, a
+// fault's time may therefore be missing or malformed.
 func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	fault := f != settledEvent && f != fenceEvent && f != omittedEvent
 	c := &r.clock
@@ -106,8 +108,8 @@ func (r *Reader) applyNemesis(ops []Op) error {
 
 var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "excerpt"}
 
-// declare reads the value of a contract event. It refuses unknown fields, because each
-// one may change the verdict.
+// declare reads the event in which a history declares its contract. It refuses unknown fields,
+// because ignoring one could change the verdict.
 func (r *Reader) declare(v *form.Value) error {
 	if v.Kind != form.Map || v.Get("semantics") == nil {
 		return v.Errorf("value: a contract event needs an object with the field semantics")

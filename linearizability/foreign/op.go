@@ -21,8 +21,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The operations that a history of another system may have; the names are those
-// of docs/history.md where it has them.
+// These are the operations that the history of another broker may have. Those that docs/history.md
+// describes have the names used there.
 const (
 	Append         = "append"
 	Poll           = "poll"

@@ -15,8 +15,8 @@ import (
 // keeps its zeros.
 const OpaqueContract = "redis"
 
-// OpaqueAt is a position that only its text identifies, such as Redis's 1798262467174-0. Such
-// positions have an order and no arithmetic.
+// OpaqueAt returns a position that only its text identifies, such as Redis's 1798262467174-0. Such
+// positions can be compared, but not added or subtracted.
 func OpaqueAt(text string) *Position { return &Position{Ledger: noLedger, text: unique.Make(text)} }
 
 // Opaque reports whether only the text identifies the position.
@@ -45,8 +45,9 @@ func cutField(s string) (field, rest string) {
 	return strings.TrimLeft(s, "0"), rest
 }
 
-// splitOpaqueRecords splits each record of a CSV history as position=payload, if some position cell
-// is text and not an offset. In any other table, a=b is a payload.
+// splitOpaqueRecords reinterprets each record of a CSV history as position=payload if any position
+// in that history is opaque (text, not an offset). Otherwise a record such as a=b remains a
+// payload.
 func splitOpaqueRecords(ops []Op) {
 	opaque := func(p *Position) bool { return p != nil && p.Opaque() }
 	if !slices.ContainsFunc(ops, func(o Op) bool { return opaque(o.Answer.Position) || opaque(o.Ask.At) }) {

@@ -38,16 +38,17 @@ func byTime(a, b *mark) int {
 	return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.column, b.column))
 }
 
-// noProcess is not the index of any process.
+// noProcess is a process index that stands for "no process".
 const noProcess = -1
 
 // rank assigns the logical times 1, 2, ... to events that are already sorted with byTime.
 //
-// Among events of equal time calls come first, so their operations overlap. With
-// processOrder, one process keeps its own order: its events go after the others'
-// calls and before the others' returns, which orders nothing across processes.
-// Two processes cannot both keep theirs: for intervals, a < b and c < d imply
-// a < d or c < b, and the file says neither.
+// Among events of equal time, calls come before returns, so that their operations count as
+// concurrent. With processOrder, one process keeps its events in file order. They go after the
+// other processes' calls and before their returns, so they stay concurrent with those operations.
+// Only one process can be treated so: if two processes each return and then call again, any
+// sequence of these events puts one's return before the other's call, which the file does not
+// imply.
 func (r *Reader) rank(marks []*mark, processOrder bool) {
 	times := make([]stamp, 0, len(marks))
 	for len(marks) > 0 {
@@ -75,8 +76,9 @@ func (r *Reader) rank(marks []*mark, processOrder bool) {
 	r.source.times, r.source.clock = times, r.clock
 }
 
-// firstToCallAgain returns the first process that has both a return and a later call among events
-// of equal time. It counts such calls of other processes for a note to the user.
+// firstToCallAgain returns the first process that returns from one operation and then calls another
+// within tied, a list of events of equal time. If other processes do so too, their order cannot be
+// kept, and it counts their calls for a note to the user.
 func (r *Reader) firstToCallAgain(tied []*mark) int {
 	first, returned := noProcess, map[int]bool{}
 	for _, m := range tied {
@@ -96,7 +98,7 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 }
 
 // useTimesAsInstants uses the file's own times as logical times if they are distinct positive
-// integers, so that they match the times that package history reads.
+// integers. The operations then have the same times as when package history reads the file.
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {

@@ -57,9 +57,9 @@ type Reader struct {
 	jepsen     blocks[jepsenEvent] // of Jepsen
 }
 
-// Read reads a history; file is the name that errors give. Every error about the
-// content is an *Error. Operations come in the order of their calls, but for a
-// table, in the order of its rows.
+// Read reads a history; file is the name that appears in errors. Every error about the content is
+// an *Error. Operations are returned in the order of their calls, except that those of a CSV
+// history keep the order of its rows.
 func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
 	var reader Reader
 	if err := reader.Add(file, format, r); err != nil {

@@ -164,8 +164,8 @@ func parseRecord(part string) fields.Record {
 }
 
 // nemesisRow reads a row of the fault injector. The event's time is in the call column. A fence
-// (earlier requests can no longer take effect) may also have a return: it then happens at that
-// time, and covers the requests before its call.
+// (earlier requests can no longer take effect) may also fill the return column. The fence then
+// happens at the return time, and applies to the requests that were sent before the call time.
 func (t *table) nemesisRow(cells []form.Value) error {
 	f, time := strings.ToLower(cells[t.f].Text), &cells[t.call]
 	if f == fenceEvent && cells[t.end].Text != "" {

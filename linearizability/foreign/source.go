@@ -65,9 +65,9 @@ func (s *Source) TimeText(instant int64) string {
 
 func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <= int64(len(s.times)) }
 
-// Delayed returns a function that maps an instant (a logical time) to the last instant that is at
-// most a given delay later. The delay, by, is a number in the file's time unit, or a Go duration if
-// the file has ISO-8601 times.
+// Delayed returns a function that maps the logical time of an event to that of the last event
+// which, by the file's clock, is at most a given delay later. The delay, by, is a number in the
+// file's time unit, or a Go duration if the file has ISO-8601 times.
 func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 	delay, err := s.parseDelay(by)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"purgelab/linearizability/foreign/form"
 )
 
-// Times are fixed-point numbers: a float64 cannot tell nanoseconds since 1970 apart.
+// Times are stored as fixed-point numbers, because a float64 is too imprecise for a count of
+// nanoseconds since 1970.
 const (
 	fractionDigits = 18
 	wholeUnit      = 1e18
@@ -143,7 +144,7 @@ func splitDecimal(text string) (digits string, point int, ok bool) {
 	return digits, point + len(before), allDigits(digits)
 }
 
-// isoLayouts all accept fractional seconds too.
+// isoLayouts are the accepted layouts of ISO-8601 times. Each also accepts fractional seconds.
 var isoLayouts = []struct {
 	layout string
 	kind   timeKind

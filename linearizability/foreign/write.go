@@ -59,9 +59,10 @@ func moments(ops []Op) []moment {
 	return endSettledPeriods(all, ops)
 }
 
-// endSettledPeriods inserts events that end the periods in which the broker counts as caught up.
-// One is needed where the fault or write that originally ended the period is not being written,
-// since a later reply would then wrongly fall inside the period.
+// endSettledPeriods inserts "omitted" events, which end a settled period (one in which the broker
+// counts as caught up). When only part of a history is written, the fault or write that ended such
+// a period may be left out. Without a replacement, later replies would wrongly fall inside the
+// period.
 func endSettledPeriods(all []moment, ops []Op) []moment {
 	out, since := make([]moment, 0, len(all)), int64(history.Never)
 	for _, m := range all {

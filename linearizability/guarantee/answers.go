@@ -22,9 +22,10 @@ type Claim struct {
 	Cells []Ref
 }
 
-// Ref selects cells of the guarantee matrix for one configuration, and states their outcome. Nil
-// Classes or Properties select all that were checked. With Somewhere, each property needs the outcome
-// under only one of the fault classes. Lost states whether the runs lost acknowledged operations.
+// Ref selects cells of the guarantee matrix for one configuration, and states the outcome that they
+// must have. Nil Classes or Properties select all that were checked. If Somewhere is set, it is
+// enough that each property has that outcome under one of the fault classes. Lost states whether
+// the runs lost acknowledged operations.
 type Ref struct {
 	Subject    Subject
 	Classes    []faults.Class

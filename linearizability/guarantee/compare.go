@@ -18,9 +18,9 @@ func (p *Problem) String() string {
 	return fmt.Sprintf("%s, %s, %s: %s", p.Cell.Name(), p.Cell.Class, p.Cell.Property, p.Text)
 }
 
-// Problems compares TLC with the simulator in the cells that both checked. If only one of
-// them finds a violation, one of them is wrong. It also reports undecided cells, and lost
-// operations under a policy that allows no loss.
+// Problems returns the cells in which TLC and the simulator disagree: both checked the cell, and
+// only one found a violation. It also reports undecided cells, and operations that were lost under
+// a durability policy that allows no loss.
 func (m *Matrix) Problems() []Problem {
 	var out []Problem
 	for _, c := range m.Cells() {

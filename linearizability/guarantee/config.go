@@ -18,7 +18,8 @@ type config struct {
 }
 
 // config reads the model's TLC configuration, overrides its constants, and removes the properties
-// listed in known. It also removes refinement properties, except those that modelNames renames.
+// listed in known. It also removes the refinement properties, except those that the variable
+// modelNames maps to a property of the guarantee matrix.
 func (l *level) config(dir string, known []string) (*config, error) {
 	raw, err := os.ReadFile(tlc.Locate(dir, l.cfg))
 	if err != nil {

@@ -16,8 +16,8 @@ const Data = "linearizability/guarantee/guarantees.json"
 //go:embed guarantees.json
 var data []byte
 
-// dataFile is the format of guarantees.json. Its blocks of results refer to TLC models by index,
-// because many blocks share a model.
+// dataFile is the format of guarantees.json. Each block (the results of one configuration under one
+// fault class) refers to its TLC models by index, because many blocks share a model.
 type dataFile struct {
 	Runs   int         `json:"runs"`
 	Models []*Model    `json:"models"`

@@ -101,8 +101,8 @@ func TestInterruptedAndResumed(t *testing.T) {
 	require.Empty(t, left)
 }
 
-// Recomputing a part of the matrix takes the other cells from an existing matrix. It also simulates
-// the cells which that matrix lacks, and checks all cells with TLC.
+// When only a part of the guarantee matrix is recomputed, the other simulation results are copied
+// from an existing matrix, or computed if that matrix lacks them. TLC is consulted for all cells.
 func TestPart(t *testing.T) {
 	withoutAnswers(t)
 	o := few()
@@ -341,8 +341,8 @@ func TestClassesAreMet(t *testing.T) {
 	}
 }
 
-// The embedded matrix is complete, has no disagreement or undecided cell, and supports
-// every answer.
+// The embedded guarantee matrix is complete, has no undecided cell and none on which TLC and the
+// simulator disagree, and supports every answer to a design question (see Answers).
 func TestEmbeddedMatrix(t *testing.T) {
 	m := Known()
 	require.Len(t, m.Blocks, len(Subjects)*len(faults.Matrix))

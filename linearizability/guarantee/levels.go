@@ -74,9 +74,10 @@ func levels(s Subject, class faults.Class) []*level {
 }
 
 // replicatedLevels returns the TLC models of a configuration that acknowledges some writes before
-// fsync. Without a power loss it behaves like one that fsyncs first. After a power loss, which
-// includes the reboot after a disk error, replicas rejoin or the partition restarts from a
-// surviving log. No model covers a single replica whose journal lacks entries that it has applied.
+// fsync. Under fault classes without a power loss, these are the models of the configuration that
+// fsyncs first, which behaves the same. Under the other classes (a reboot after a disk error counts
+// as a power loss), the models let replicas rejoin, or restart the partition from a surviving log.
+// No model covers a single replica whose journal lacks entries that it has applied.
 func replicatedLevels(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.None, faults.Retry, faults.LeaderChange, faults.OneProcess:
@@ -126,11 +127,11 @@ func succession(s Subject) *level {
 	return l
 }
 
-// crashes returns the crash actions that model a class, their maximum number, and whether
-// they may occur during recovery. A corrupt record is modelled as a crash, because the
-// replica refuses to start. A failed fsync is modelled as a power loss, because it causes
-// a reboot or shows only after one. A single power loss also covers a process crash, since
-// it may preserve all unsynced data.
+// crashes returns the TLA+ crash actions that model a fault class, the maximum number of crashes,
+// and whether they may occur during recovery. A corrupt metadata file is modelled as a process
+// crash, because the replica then stays down. A failed fsync is modelled as a power loss, because
+// it either causes a reboot or has no visible effect before one. A power loss needs no process
+// crash beside it: one that preserves all unsynced data is the same as a process crash.
 func crashes(class faults.Class) (names []string, most int, inRecovery bool) {
 	switch class {
 	case faults.OneProcess, faults.Damaged:
@@ -160,9 +161,10 @@ func advanceLocal(class faults.Class) *level {
 	return local("MatrixAdvance", "matrix/Advance.cfg", class)
 }
 
-// orderedGroup returns the TLC model of the ordered design with three replicas and a consumer. It
-// does not distinguish process crashes from power losses. Without faults its log has the four
-// entries that a violation of NoLateProgress needs; with faults it has three.
+// orderedGroup returns the TLC model of the ordered design with three replicas and a consumer. The
+// model does not distinguish process crashes from power losses. Without faults its log holds four
+// entries, the fewest with which the property NoLateProgress can be violated; with faults it holds
+// three.
 func orderedGroup(s Subject, class faults.Class) *level {
 	l := &level{
 		name: "MatrixOrderedGroup", dir: "matrix", module: "MatrixOrderedGroup", cfg: "matrix/OrderedGroup.cfg",
@@ -214,8 +216,8 @@ var deletionProperties = []string{
 }
 
 // consensusLevels returns the TLC models of consensus. They allow more faults than any fault class,
-// so their results apply to every class. The liveness model does not apply to a single replica, or
-// to the reset-record design, whose purge is not in the log.
+// so their results apply to every class. The model that checks liveness is omitted for a single
+// replica, and for the reset-record design, whose purge does not go through the Raft log.
 func consensusLevels(s Subject) []*level {
 	list := []*level{agreedLog(s)}
 	if s.Design == "reset-record" || s.Replicas == 1 {
@@ -259,10 +261,11 @@ func purges(s Subject, class faults.Class) []*level {
 	return []*level{s.sized(&level{name: "MCLiveness", module: "MCLiveness", cfg: "MCLiveness.cfg", set: map[string]string{}})}
 }
 
-// inconclusive returns the properties that the TLC models of the reset-record design cannot
-// establish. In the variant keep-floor, an append that the last purge wrongly hides is answered
-// with the previous generation. The models do not record when that append was requested, so they
-// cannot show that generations never go back.
+// inconclusive returns the properties for which a pass of the reset-record design's TLC models
+// proves nothing. That is GenerationMonotone in the variant keep-floor, where the last purge can
+// wrongly hide a new append, whose reply then carries the previous generation. That reply is a
+// violation only if the append was requested after the purge, and the models do not record when it
+// was requested.
 func (s Subject) inconclusive() []string {
 	if s.has("keep-floor") {
 		return []string{"GenerationMonotone"}
@@ -270,9 +273,10 @@ func (s Subject) inconclusive() []string {
 	return nil
 }
 
-// resetLocal returns the TLC model of one replica of the reset-record design. It enables the
-// variant retry-sync only where a directory fsync fails, because a retried step writes a new file,
-// and the variant keep-floor only where log indexes restart.
+// resetLocal returns the TLC model of one replica of the reset-record design. It enables a design
+// variant only under the faults that make it matter. For retry-sync that is a failed directory
+// fsync; a failed file fsync is harmless, because the retry writes a new file. For keep-floor it is
+// a power loss that restarts the log indexes.
 func resetLocal(s Subject, class faults.Class) *level {
 	var more []string
 	restartsOps := s.Messages == replicated && class == faults.PowerAll
@@ -295,8 +299,9 @@ func resetLocal(s Subject, class faults.Class) *level {
 	return l
 }
 
-// resetGroup returns the reset-record models of two replicas (or one) and a consumer. With
-// fsynced journals a crash only changes the leader, because a replica restarts unchanged.
+// resetGroup returns the TLC models of the reset-record design with two replicas (or one) and a
+// consumer. If journals are fsynced, a replica restarts with the state that it had, so the models
+// represent a crash as a mere change of leader.
 func resetGroup(s Subject, class faults.Class) []*level {
 	l := &level{
 		name: "MCResetRecordGroup", module: "MCResetRecordGroup", cfg: "matrix/ResetRecordGroup.cfg",

@@ -33,9 +33,10 @@ func (m *Matrix) Listed(s Subject, property string) bool {
 	return false
 }
 
-// standsFor reports whether the results in b also apply to configuration s, which is not simulated
-// under b's fault class. Durability policies differ only under a power loss, so for process crashes
-// and leader changes the policy that fsyncs first represents all of them.
+// standsFor reports whether the results in b can substitute for those of configuration s, which is
+// not simulated under b's fault class. They can if that class is process crashes or leader changes,
+// and b's configuration is s with every write fsynced before acknowledgement: without a power loss,
+// the durability policy makes no difference.
 func standsFor(b *Block, s Subject) bool {
 	ofProcesses := b.Class == faults.LeaderChange || b.Class == faults.OneProcess
 	return ofProcesses && b.Subject == s.family() && Unasked(s, b.Class) != "" && Unasked(b.Subject, b.Class) == ""

@@ -135,8 +135,8 @@ func (j *builder) plan(s Subject, c faults.Class) (b *Block) {
 	return b
 }
 
-// tasks yields the queued tasks. While simulations remain, only one TLC task runs at a time,
-// because TLC tasks share models and would wait for each other.
+// tasks yields the queued tasks. While simulations remain, it lets only one TLC task run at a time.
+// TLC tasks share models, so a second one would occupy a worker only to wait for the first.
 func (j *builder) tasks(yield func(task) bool) {
 	for len(j.models)+len(j.runs) > 0 {
 		var t task

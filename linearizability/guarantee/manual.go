@@ -31,8 +31,8 @@ func (m *Matrix) UpdateManual(text string) (string, error) {
 }
 
 // expectedViolations renders the table of each configuration's expected violations. Each design has
-// a row for a replica group and one for a single replica. Any other configuration has a row only if
-// its violations differ from theirs.
+// two basic rows: one for a replica group and one for a single replica. Any other configuration
+// gets a row only if its violations differ from those of its basic row.
 func (m *Matrix) expectedViolations() string {
 	p := &page{m: m}
 	table := batch.Table{Header: []string{"Configuration", "Expected violations"}}

@@ -139,7 +139,7 @@ func (p *page) subject(s Subject) {
 	}
 }
 
-// word returns the text of the cell; the legend explains the words.
+// word returns the text that the Markdown table shows for the cell. The page's legend explains it.
 func (c *Cell) word() string {
 	tlc, sim := c.TLC.Outcome, c.Simulation.Outcome
 	switch {

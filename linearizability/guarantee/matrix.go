@@ -6,8 +6,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Matrix holds all results. One build always computes the same matrix, with or without
-// interrupts.
+// Matrix holds all results of the guarantee matrix. A given build of the program always computes
+// the same matrix, even if the computation is interrupted and resumed.
 type Matrix struct {
 	Runs   int // per block
 	Blocks []*Block

@@ -17,7 +17,7 @@ type Model struct {
 	Open string   `json:"open,omitempty"`
 }
 
-// Shortest summarizes a shortest counterexample.
+// Shortest summarizes a shortest counterexample that TLC found.
 type Shortest struct {
 	Steps  int    `json:"steps"`
 	States int    `json:"states"` // distinct states explored before it was found

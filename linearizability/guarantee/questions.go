@@ -30,8 +30,8 @@ var (
 // purgeProperties state that a purge removes all old data and nothing else.
 var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "AckDurable"}
 
-// progress lists the properties about consumer progress that a request can violate if its offset
-// dates from before a purge.
+// progress lists the properties about a consumer's progress that can be violated when a request
+// carries an offset from before a purge.
 var progress = []string{"NoLateProgress", "NextContract"}
 
 // Answers are the conclusions that docs/findings.md explains. Each sentence is checked

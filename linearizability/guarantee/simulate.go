@@ -131,7 +131,7 @@ func answered(r *run.Result) bool {
 	return slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
 }
 
-// unchecked maps each property that simulated runs do not report under its own name to the reason.
+// unchecked lists the properties that simulated runs never report by name, each with the reason.
 var unchecked = map[string]string{
 	"EarliestIsStart": "runs check it as part of Linearizable",
 	"InstallAtomic":   "runs check the state after an interrupted install through the other properties",

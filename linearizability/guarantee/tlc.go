@@ -18,12 +18,13 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Models checks the bounded models of each block (see levels.go) with TLC. It checks all
-// properties of a model together. When TLC finds a violation, Models records it, removes
-// the property and checks again, until the remaining properties hold. Properties that are
-// violated without faults are not checked again under other classes.
+// Models runs TLC on the bounded models of each configuration and fault class (see levels.go). It
+// checks all properties of a model together. When TLC finds a violation, Models records it, removes
+// the property and checks again, until the remaining properties hold. Properties that are violated
+// without faults are not checked again under other classes.
 //
-// Blocks share models, so each is checked only once. Models is safe for concurrent use.
+// A model that several configurations or classes share is checked only once. Models is safe for
+// concurrent use.
 type Models struct {
 	tool tlc.Tool
 	o    ModelOptions
@@ -89,8 +90,8 @@ func (m *Models) levels(ctx context.Context, list []*level, known []string) ([]*
 	return out, nil
 }
 
-// conclusive returns a copy of result x without the passes of those properties that this model can
-// only refute, not establish.
+// conclusive returns a copy of TLC's result x that does not list the properties in l.refutes as
+// holding. For those, a violation in this model is real, but a pass proves nothing.
 func (l *level) conclusive(x *Model) *Model {
 	out := *x
 	if out.Open == "" {

@@ -123,8 +123,9 @@ func (w *Weakness) command(s Subject) string {
 	return out
 }
 
-// fits reports whether the stored plan applies to configuration s under a fault class. It applies to
-// the pair that it was written for, and to those that differ only in design variant or position format.
+// fits reports whether the stored plan applies to configuration s under a fault class. The class
+// must be the plan's own, and s must be the configuration that the plan was written for, or differ
+// from it only in design variant or position format.
 func (w *Weakness) fits(s Subject, class faults.Class) bool {
 	like := w.Subject
 	like.Variant, like.Positions = s.Variant, s.Positions

@@ -32,7 +32,8 @@ func shows(t *testing.T, w *Weakness) (shown, harmless error) {
 	return shown, harmless
 }
 
-// Each stored plan shows its violations, and passes under ordered with the same seed.
+// Each stored fault plan causes the violations that it declares, and causes none under the ordered
+// design with the same seed.
 func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 	list, err := Weaknesses()
 	require.NoError(t, err)

@@ -17,8 +17,9 @@ import (
 // Stdin is the path that stands for standard input.
 const Stdin = "-"
 
-// Limits on compressed input. Histories compress by a factor of about 10 to 30, so the ratio
-// stops a decompression bomb long before the absolute limit would.
+// These are the limits on compressed input: a maximum size after decompression, and a maximum
+// compression ratio. Real histories compress by a factor of only about 10 to 30, so the ratio can
+// be low enough to stop a decompression bomb long before it reaches the maximum size.
 const (
 	maxDecompressed = 4 << 30 // bytes
 	maxRatio        = 250

@@ -2,8 +2,8 @@ package history
 
 import "purgelab/model/op"
 
-// HasPosition reports whether p is a success, or the reply "gone" (the messages were removed), of a
-// kind that should carry a position.
+// HasPosition reports whether reply p, to a request of the given kind, should carry a position.
+// Only a success or the reply "gone" (the messages were removed) can.
 func HasPosition(kind op.Kind, p *op.Reply) bool {
 	if p.Code != op.OK && p.Code != op.Gone {
 		return false

@@ -47,9 +47,9 @@ func (r *Recorder) Again(process int) {
 	}
 }
 
-// Answer records a reply as ok, or as fail if its code only guarantees that the request had
-// no effect (see Judged). Pass such a reply only if no earlier attempt of the same request
-// can have taken effect.
+// Answer records a reply as an ok event. If the reply's code says only that the request had no
+// effect (see Judged), it records a fail event instead. Pass such a reply only if no earlier
+// attempt of the same request can have taken effect either.
 func (r *Recorder) Answer(process int, now int64, reply *op.Reply) {
 	e := Event{Process: process, Type: OK, Reply: reply}
 	if !Judged(reply.Code) {
@@ -58,8 +58,9 @@ func (r *Recorder) Answer(process int, now int64, reply *op.Reply) {
 	r.complete(now, e)
 }
 
-// Accept records that a purge was acknowledged when its request was committed, before it was
-// applied. reply is the result that the purge will have when it takes effect, at any later time.
+// Accept records that a purge was acknowledged early: the metadata plane had committed the request,
+// but the partition had not applied it. The purge may take effect at any later time, and reply is
+// the result that it will then have.
 func (r *Recorder) Accept(process int, now int64, reply *op.Reply) {
 	r.complete(now, Event{Process: process, Type: OK, Reply: reply, Accepted: true, Intent: reply.Position.Generation})
 }

@@ -44,8 +44,8 @@ type copies struct {
 	ops      []op.Number
 }
 
-// executedAs records that log entry n holds a copy of the request. It reports whether the log still
-// has at most as many copies as were accepted.
+// executedAs records that log entry n holds a copy (a retry or duplicate) of the request. It
+// returns false if the log now holds more copies than the replicas accepted.
 func (x *copies) executedAs(n op.Number) bool {
 	if !slices.Contains(x.ops, n) {
 		x.ops = append(x.ops, n)
@@ -53,8 +53,8 @@ func (x *copies) executedAs(n op.Number) bool {
 	return len(x.ops) <= x.accepted
 }
 
-// refused records that one copy of the request was refused. It reports whether the log still has at
-// most as many copies as were accepted.
+// refused records that a replica refused one copy (a retry or duplicate) of the request. It returns
+// false if the log now holds more copies than the replicas accepted.
 func (x *copies) refused() bool {
 	x.accepted--
 	return len(x.ops) <= x.accepted
@@ -245,8 +245,9 @@ func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 	return ""
 }
 
-// Forced implements sim.Auditor. It permits data loss after an operator forces a partition to restart.
-// If the partition's current incarnation never started, the previous one may lose data too.
+// Forced implements sim.Auditor. It permits data loss after an operator forces a partition to
+// restart. If the partition's current incarnation never started, the data is still that of the
+// previous incarnation, so Forced permits loss there too.
 func (a *Audit) Forced(part op.Partition) {
 	if a.c.Forced(part); a.c.parts[part].before != nil {
 		a.c.parts[part].before.forced = true

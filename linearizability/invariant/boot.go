@@ -189,8 +189,8 @@ func last(marks []bookmarkChange, n op.Number) (bookmarkChange, bool) {
 	return marks[i-1], true
 }
 
-// Rest checks a quiescent partition. Its replicas must have the same records and
-// bookmarks, and every message that a client has seen.
+// Rest checks a partition once it is idle. Its replicas must have the same messages and bookmarks,
+// and must hold every message that a client has seen.
 func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 	p := c.parts[part]
 	c.now = at

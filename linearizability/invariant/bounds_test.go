@@ -62,8 +62,8 @@ func TestStartNeverFalls(t *testing.T) {
 	require.Equal(t, "StartMonotone", c.Violations()[0].Property)
 }
 
-// An empty poll says nothing about the log's end offset, because it may start at a stale consumer
-// offset that wrongly survived a purge.
+// The checker does not infer the log's end offset from an empty poll. The poll may have started
+// beyond the end, at a stale consumer offset that wrongly survived a purge.
 func TestEmptyPollShowsNoEnd(t *testing.T) {
 	c := New(1, 1, 2)
 	poll := &op.Request{Kind: op.Poll, Strategy: op.Next}

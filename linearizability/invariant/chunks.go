@@ -9,7 +9,8 @@ import (
 )
 
 // Transfers returns the additional properties that are checked in runs with state transfers. It
-// omits PurgedNeverTravels for the reset-record design, whose replicas have no common start offset.
+// omits PurgedNeverTravels (no snapshot carries a purged message) for the reset-record design,
+// whose replicas do not agree on which messages a purge removed.
 func Transfers(d replica.Design) []string {
 	if d == replica.ResetRecord {
 		return Installs

@@ -29,8 +29,8 @@ func chunkOf(t *testing.T, n op.Number, from op.Offset, batches int) []byte {
 	return chunk
 }
 
-// A snapshot chunk may hold the messages of log entry 5, but none from before the purge at entry 4,
-// and none below the start offset after a deletion.
+// After a purge at log entry 4, a snapshot chunk may hold the messages of entry 5, but no earlier
+// ones. After a deletion of records, it may hold no message below the new start offset.
 func TestPurgedNeverTravels(t *testing.T) {
 	served := func(chunk []byte, more ...observe.Event) []Violation {
 		c := watched(append(story(), more...))

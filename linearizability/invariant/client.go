@@ -77,7 +77,8 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 	}
 }
 
-// Invoked records the log's start and end offsets that clients know of when a request is sent.
+// Invoked records, when a request is sent, the log's start and end offsets that earlier replies
+// have reported. The reply to this request must not report lower ones.
 func (c *Checker) Invoked(client int, r *op.Request) {
 	a := &c.parts[r.Partition].clients
 	a.floor[client] = a.now

@@ -9,8 +9,8 @@ import (
 )
 
 // digest is the part of a replica's state that no trace event shows. It depends only on the applied
-// log entries, so all replicas have the same digest at the same index, even after a restart or a
-// snapshot install.
+// log entries, so all replicas must have the same digest at the same log index, even after a
+// restart or a snapshot install.
 type digest struct {
 	members   consensus.Membership
 	settled   op.Generation

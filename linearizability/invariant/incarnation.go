@@ -42,8 +42,9 @@ func (c *Checker) referenceFor(e *observe.Event) *reference {
 	return p
 }
 
-// concerns reports whether a replica is checked against p: it is in the same incarnation of the
-// partition, has not stopped for good, and is not still copying its initial state.
+// concerns reports whether the replica with view v is checked against the expected log p. It is if
+// it belongs to the same incarnation, has not stopped for good, and is not still copying its
+// initial state.
 func (p *reference) concerns(v *replica.View) bool {
 	return !v.Sealed && !v.Copying && (p.incarnation == 0 || v.Incarnation == p.incarnation)
 }
@@ -110,8 +111,8 @@ func (c *Checker) mayLose(f *opRecord) bool {
 	return true // not a client request
 }
 
-// keep carries over what clients saw before a restart with data loss, up to agreed, the position
-// below which the log is known to have survived.
+// keep copies from old what clients saw before the partition restarted with data loss. It copies
+// only the messages below the position agreed, because only those are known to have survived.
 func (a *clientView) keep(old *clientView, agreed op.Position) {
 	for i := range old.at {
 		k := old.at[i]

@@ -52,8 +52,9 @@ func TestWhatAnIncarnationMayLack(t *testing.T) {
 	}
 }
 
-// Each kind of request falls under one durability policy, and losing its log entry is a violation
-// if that policy requires an fsync. If an entry survives, or must, so must all earlier entries.
+// When a partition restarts with data loss, a lost log entry is a violation if the durability
+// policy for its kind of request requires an fsync. It is also a violation if a later entry
+// survived or had to survive, because only a suffix of the log may be lost.
 func TestWhatEachRequestMayLack(t *testing.T) {
 	messages, bookmarks := replica.Policy{Messages: replica.Replicated}, replica.Policy{Bookmarks: replica.Replicated}
 	both := replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
@@ -130,9 +131,9 @@ func TestStateThatWasCopiedUnheard(t *testing.T) {
 	require.Empty(t, c.Violations())
 }
 
-// A partition restarts twice after data loss. The first restart never completes, but applies a
-// purge beyond the old commit index, and the second continues from that state. The checker accepts
-// this, but rejects a state that no replica produced.
+// A partition restarts twice after data loss. The first restart never completes, but a replica
+// applies a purge that the old incarnation had not committed. The checker lets the second restart
+// continue from that replica's state, but rejects a state that no replica produced.
 func TestStateOfAnIncarnationNobodyLivedIn(t *testing.T) {
 	begin := func(boundary op.Number) *Checker {
 		c := watched(story())

@@ -44,8 +44,9 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	c.adoptState(p, r, e)
 }
 
-// booting handles a replica's restart. If the replica has state but has reported nothing since the
-// partition recovered from data loss, it copied that state and crashed before reporting the copy.
+// booting handles a replica's restart. After a partition recovers from data loss, a replica may
+// copy the surviving state and crash before it reports the copy. booting recognizes that case, in
+// which the replica boots with state but has reported nothing, and checks the copied state.
 func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 	if p.incarnation > 1 && r.member == 0 && !r.copied && e.Applied > 1 {
 		x := *e

@@ -3,8 +3,8 @@
 // the replies to clients. It uses no randomness and changes nothing, so it does not
 // affect the run.
 //
-// Compared with the linearizability check, it reports a fault earlier and by name, and
-// it sees state that no client reads.
+// Compared with the linearizability check, it reports a violation earlier, names the violated
+// property, and sees state that no client reads.
 //
 //	log.go          committed ops and their effects agree on all replicas
 //	boot.go         generations and bookmarks after a restart
@@ -21,10 +21,11 @@
 //	planeaudit.go   the metadata plane against planemodel.go, a model of its commands
 //	reset.go        the reset-record design
 //
-// For each partition the checker builds a reference log: the content of each op, and the
-// state and bookmarks after it. The first replica to report an op defines it. The checker
-// therefore cannot see a mistake that all replicas share. The linearizability check can, and
-// so can the two models, which only a run with an Audit uses.
+// For each partition the checker builds a reference log: the content of each op, and the state and
+// bookmarks after it. The first replica to report an op defines it. The checker therefore cannot
+// see a mistake that all replicas share. The linearizability check can see such a mistake. So can
+// the models of the session table and the metadata plane, which are used only in runs with an
+// Audit.
 package invariant
 
 import (
@@ -263,8 +264,8 @@ func For(d replica.Design) []string {
 	})
 }
 
-// Names lists the properties that a run checks on replicas. NoStuckReplica is
-// decided by the run itself.
+// Names lists the properties that a run checks on replicas. Package run checks one of them,
+// NoStuckReplica, itself.
 var Names = []string{
 	"CommittedPrefixSafe", "AckDurable", "BoundaryAgreement", "BoundaryScope", "HistoryAgreement",
 	"NoFreshLoss", "NoHiddenFresh", "NoResurrectedMessage", "NoResurrectedBookmark", "RetryIdempotent",

@@ -90,7 +90,8 @@ func (c *Checker) checkProposedOnce(p *reference, e *observe.Event) {
 	p.proposed[x] = e.Op
 }
 
-// checkOrder checks that after a restart each op is applied once, in order, without gaps.
+// checkOrder checks that a replica applies each op once, in order and without gaps, counting from
+// its last restart.
 func (c *Checker) checkOrder(p *reference, r *replicaState, e *observe.Event) {
 	want := r.last + 1
 	switch {

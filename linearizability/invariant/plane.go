@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Planned checks a reply of the metadata plane (the Raft group that records partitions and purge
-// requests); s is its state afterwards. A retried command must get the original reply, and a
-// missing partition must not make a topic purge fail for the other partitions.
+// Planned checks a reply of the metadata plane; s is the plane's state after the command. A retried
+// command must get the original reply. If a topic purge finds one partition missing, it must still
+// succeed for the other partitions.
 func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.State) {
 	if reply.Code != op.OK || len(reply.Results) == 0 {
 		return

@@ -48,8 +48,8 @@ type loggedCommand struct {
 	changed bool
 }
 
-// deliveredCommand tracks the copies of a metadata command that a client sent. known is a log index
-// that every replica had already applied when it received a copy.
+// deliveredCommand tracks the copies (retries or duplicates) of a metadata command that replicas
+// received. known is the lowest log index that a replica had applied when it received one.
 type deliveredCommand struct {
 	copies
 	known op.Number
@@ -118,9 +118,9 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 	}
 }
 
-// checkSeal checks a new metadata command that seals a partition, which stops it for recovery from
-// data loss. Unless a client asked for that, the partition must have lacked a quorum, or the log
-// that it was to recover from.
+// checkSeal checks that a partition is sealed (stopped for recovery from data loss) only with good
+// reason. Either a client asked for that, or the partition lacked a quorum, or it had lost the log
+// from which it was to recover.
 func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	s := &a.plane
 	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {

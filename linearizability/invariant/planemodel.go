@@ -64,7 +64,8 @@ func wellFormedCommand(r *meta.Request) bool {
 }
 
 // execute applies the metadata command at log index n to the model and returns its reply. version2
-// selects the current rules for the partition limit and for machines that correct their reports.
+// selects the newer rules on two points: the limit on the number of partitions, and whether a
+// machine may correct its report on its replica's log.
 func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.Reply {
 	switch r.Kind {
 	case meta.Register:
@@ -282,8 +283,10 @@ func (m *planeModel) onPartition(n op.Number, r *meta.Request, version2 bool) me
 	return result
 }
 
-// report records a machine's report on its replica. Once the replica has stopped for recovery (is
-// sealed), its report is final, unless it had no log of its own and now has one, or a better copy.
+// report records what a machine says about its replica's log. A report that is made after the
+// replica has stopped for recovery from data loss is final, with one exception under version2: a
+// machine that had no log of its own may report that it now has one, or has a better copy of
+// another's.
 func (m *planeModel) report(p *meta.Partition, x meta.Standing, version2 bool) {
 	if p.Sealed && !x.Sealed {
 		return

@@ -24,8 +24,8 @@ type stored struct {
 	late     bool // computed in another generation
 }
 
-// storeLog holds the writes of each consumer offset. Element 0 is shared by all replicas; under the
-// reset-record design each replica has its own element.
+// storeLog holds the writes of each consumer offset. Normally all replicas share element 0. Under
+// the reset-record design, whose replicas may diverge, each replica has its own element.
 type storeLog []map[op.Key][]stored
 
 func (a storeLog) add(who int, key string, x stored) {
@@ -139,8 +139,9 @@ func (c *Checker) startAt(p *reference, id int, applied op.Number, g op.Generati
 // progress.
 func (c *Checker) Quiet() { c.quiet = true }
 
-// checkSkipped checks the messages that a consumer skips by resuming at its stored offset. Each
-// must be a message that clients saw at that position, and not a different one that no client saw.
+// checkSkipped checks the messages that a consumer skips by resuming at its stored offset. It
+// reports a violation if replica m holds a different message at a skipped position than clients saw
+// there, because the consumer then skips a message that it never read.
 func (c *Checker) checkSkipped(p *reference, id int, key op.Key, m Subject, start op.Offset, next op.Position) {
 	recs, err := m.Records(start, int(next.Offset-start))
 	if err != nil {

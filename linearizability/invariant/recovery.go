@@ -86,9 +86,10 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	}
 }
 
-// wonUnheard reports whether a replica campaigned in a term but has sent nothing as its
-// leader. The others' votes can elect a candidate before its own fsync returns. It stays silent
-// until then, so after a power loss it may safely win the same term again.
+// wonUnheard reports whether a replica campaigned in a term but has sent nothing as that term's
+// leader. The other replicas' votes can elect a candidate before it has fsynced the new term, and
+// it sends nothing as leader until it has. If a power loss comes first, nobody has seen it lead, so
+// it may safely win the same term again.
 func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
 // recovered checks a replica that has restarted or installed a snapshot, and has not served

@@ -40,8 +40,9 @@ type floorChoice struct {
 	floor   op.Number
 }
 
-// inheritedFloor returns floor, the log index up to which a purge discards entries, if another
-// replica chose it, so that replica id may have received it in a snapshot. Otherwise it returns 0.
+// inheritedFloor checks where replica id got its floor, the log index up to which the purge to
+// generation g discards entries. It returns floor if another replica chose that value, so that a
+// snapshot may have brought it. Otherwise it returns 0.
 func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.Number {
 	if slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor }) {
 		return floor
@@ -302,7 +303,8 @@ func (c *Checker) checkRemoved(p *reference, id int, g op.Generation, floor op.N
 	}
 }
 
-// resetOrder checks that after a restart each op is applied once, in order, without gaps.
+// resetOrder checks that a replica of the reset-record design applies each op once, in order and
+// without gaps, counting from its last restart.
 func (c *Checker) resetOrder(p *reference, r *resetReplica, e *observe.Event) {
 	switch {
 	case e.Op > r.last+1:

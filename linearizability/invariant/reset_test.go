@@ -163,8 +163,9 @@ func TestGenerationThatNoStepReached(t *testing.T) {
 	require.Equal(t, []string{"NoErrorNoAdvance"}, r.found())
 }
 
-// The messages that a stored consumer offset skips are compared with those that clients saw at
-// those offsets. Skipping a different message that only the leader holds is a violation.
+// When a consumer resumes at its stored offset, the checker compares the skipped messages with
+// those that clients saw at the same offsets. If the leader holds a different message there, the
+// consumer skips a message that it never read, which is a violation.
 func TestNextPassesOverWhatNobodyWasToldOf(t *testing.T) {
 	next := &op.Request{Kind: op.Poll, Strategy: op.Next, Key: op.Key{ID: 1}}
 	for _, tc := range []struct {
@@ -246,8 +247,9 @@ func TestResetFloorOfAnother(t *testing.T) {
 	}
 }
 
-// A replica may crash after it durably records a snapshot install and before it reports it. Its new
-// purge generation at boot is valid only if it had staged a snapshot.
+// A replica may crash after it durably installs a snapshot and before it reports the install. It
+// then boots in a newer purge generation, which the checker accepts only if it saw the replica
+// stage a snapshot.
 func TestResetInstallSeenByABoot(t *testing.T) {
 	for _, tc := range []struct {
 		said []observe.Action

@@ -36,8 +36,8 @@ func (o owner) String() string {
 	return fmt.Sprintf("session %d", o.session)
 }
 
-// entry is one version of the state of a session or producer. It is valid from the log index in its
-// field used.
+// entry is one version of the state of a session or producer. Its field "used" is the log index
+// from which this version is valid.
 type entry struct {
 	used     op.Number
 	evicted  bool
@@ -166,8 +166,9 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	a.advance(p, id)
 }
 
-// advance feeds the model of the session table the log entries that some replica has applied. It
-// stops for good at an entry that was applied only before the partition restarted after data loss.
+// advance feeds the model of the session table with the log entries that some replica has applied,
+// in order. If an entry was applied only in an earlier incarnation, its result is unknown here, so
+// the model never advances past it.
 func (a *Audit) advance(p *reference, id int) {
 	t := &p.table
 	if t.versions == nil {

@@ -31,8 +31,9 @@ import (
 //	again   an additional execution of the request (model.Again)
 //	keep=N  a rollback to the state after N entries (model.Cut)
 //
-// A new incarnation that loses operations has two entries: one with keep=, and a plain one
-// after the operations in the uncommitted tail of the surviving replica's log.
+// A new incarnation that loses operations appears twice. Its first entry, with keep=, rolls the
+// state back. The operations that the surviving replica's log held uncommitted come next, and then
+// a second entry without attributes.
 const partitionWord = "partition"
 
 // WriteCertificate writes the linearization of one partition's history, in the certificate format.

@@ -1,8 +1,8 @@
 // Package judge reads and writes certificates. A certificate lists an order of operations
 // that proves a history linearizable; docs/checking.md describes it.
 //
-// The package also declares Class, the type in which package check reports a class of
-// package broker. Its other names are deprecated wrappers around the checker.
+// The package also declares Class, the type with which package check names a kind of violation. Its
+// other names are deprecated wrappers around the checker.
 package judge
 
 import "purgelab/model/broker"

@@ -12,8 +12,8 @@ import (
 	"purgelab/model/broker"
 )
 
-// Verdict is the result of Judge. It holds a verified Order for a pass. Otherwise GaveUp
-// says why there is none, and Reason is set if a violation with a class was found.
+// Verdict is the result of Judge. For a pass, Order holds a verified linearization. Otherwise
+// GaveUp says why there is none, and Reason is set if a violation of a known class was found.
 //
 // Deprecated: Use check.Result.
 type Verdict struct {

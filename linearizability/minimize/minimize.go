@@ -16,12 +16,13 @@
 // items last, in rounds until a round changes nothing. The result does not depend on the
 // number of parallel jobs.
 //
-// Removing anything shifts the random choices that follow it, such as which replica
-// campaigns first. A candidate that passes under one seed is therefore tried under others,
-// and fails if any of them does. Later rounds, whose runs are short, try more seeds.
+// Removing anything from a run changes the random choices that follow, such as which replica
+// campaigns first, and that alone can hide the violation. A smaller candidate that passes under one
+// seed is therefore tried under others, and counts as failing if it fails under any. Later rounds,
+// whose runs are short, try more seeds.
 //
-// A run with a defect enabled must pass without it, so that the result shows that defect
-// and nothing else.
+// If the run has a defect enabled, a candidate must also pass without the defect, so that the
+// result shows that defect and nothing else.
 package minimize
 
 import (
@@ -90,9 +91,9 @@ const (
 	GoalFaults = 2
 )
 
-// Run minimizes a failing run. If ctx ends during the search, it returns the best result
-// so far. It fails if the original run cannot be completed, does not violate the property
-// (NotRedError), or State is unusable.
+// Run minimizes a failing run. If ctx ends during the search, it returns the best result so far. It
+// returns an error if the original run cannot be completed or does not violate the property
+// (NotRedError), or if the saved progress in o.State is unusable.
 func Run(ctx context.Context, s run.Settings, o Options) (*Result, error) {
 	s.NoTrace = false
 	first, err := run.Run(ctx, s)

@@ -115,8 +115,8 @@ func withoutPurges(c *runCase) *runCase {
 	return c.withSteps(steps)
 }
 
-// maxPairedFaults is the largest number of faults for which the minimizer tries every pair,
-// removing one fault and moving the other to its time.
+// maxPairedFaults is the largest number of faults for which the minimizer tries, for every pair of
+// faults, to remove the first and move the second to the time of the first.
 const maxPairedFaults = 6
 
 func pairs(c *runCase) int {

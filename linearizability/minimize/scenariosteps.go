@@ -182,8 +182,8 @@ func (t *converter) restartSteps(id int) []scenarioStep {
 	return []scenarioStep{{text: fmt.Sprintf("restart r%d%s", id, pause)}, {text: fmt.Sprintf("look r%d%s", id, pause), hasReply: true}}
 }
 
-// restartArmed adds steps that restart the machines which a crash at a disk call may have stopped:
-// after each request, or only at the end.
+// restartArmed adds steps that restart each machine for which an "arm" step has scheduled a crash
+// at a disk call. It adds them after each later request or, if t.late is set, only at the end.
 func (t *converter) restartArmed() {
 	var out []scenarioStep
 	armed := map[string]bool{}

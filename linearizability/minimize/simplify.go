@@ -168,7 +168,8 @@ func changedFault(c *runCase, i int, change func(*faults.Fault) bool) *runCase {
 	return c.withPlan(plan)
 }
 
-// caseChanges reduce the numbers of replicas and partitions, and the compaction threshold.
+// caseChanges are the simplifications of a run's settings. They reduce the numbers of replicas and
+// partitions, and the compaction threshold.
 var caseChanges = []func(*runCase) *runCase{
 	func(c *runCase) *runCase { return withReplicas(c, 1) },
 	func(c *runCase) *runCase { return withReplicas(c, 3) },

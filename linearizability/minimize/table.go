@@ -39,7 +39,7 @@ func (r *Row) Small() bool {
 }
 
 // Defect minimizes the first run that shows a defect, and saves its inputs in a subdirectory of dir
-// that is named after the defect. It reuses the progress saved in made.
+// that is named after the defect. The argument made holds saved progress, from which it resumes.
 func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows) Row {
 	if row, ok := made.finished.Get(t.Name); ok {
 		return row

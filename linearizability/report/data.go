@@ -143,8 +143,8 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 	}
 }
 
-// An invariant violation names only a replica and a millisecond, so these patterns extract
-// further hints on what to highlight from its reason.
+// An invariant violation cites no operations, only a replica and a time. These patterns search the
+// text of its reason for further hints on what the page should highlight.
 var (
 	opNumber   = regexp.MustCompile(`\bop (\d{1,9})\b`)
 	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
@@ -228,8 +228,8 @@ func (v *Violation) concerns(partition int) bool {
 	return v.Partition == partition || v.Partition == AnyPartition
 }
 
-// involvement returns, for each violation that cites operation o, the row of o in that violation's
-// table; see opData.Involved.
+// involvement finds the violations that involve operation o. It maps the index of each to the row
+// that o has in that violation's table of operations; see opData.Involved.
 func (c *collector) involvement(o *Operation) (rows map[int]int) {
 	for i := range c.run.Violations {
 		v, row := &c.run.Violations[i], -1

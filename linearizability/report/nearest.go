@@ -10,7 +10,8 @@ import (
 // anchors are the times, in ascending order, around which a page shows detail.
 type anchors []int64
 
-// pinned is the distance value that marks an item as one to keep in preference to all others.
+// pinned is a special distance. An item that has it is kept in preference to all others when the
+// page has no room for everything.
 const pinned = -1
 
 // distance is how far the interval [from, to] is from the nearest anchor.
@@ -80,8 +81,8 @@ func (n *nearest[T]) items() []candidate[T] {
 	return slices.SortedFunc(slices.Values(n.kept), func(a, b candidate[T]) int { return a.number - b.number })
 }
 
-// windows returns the intervals from which nothing was dropped, or nil if nothing was
-// dropped at all.
+// windows returns the time intervals in which every item was kept, or nil if no item was dropped at
+// all.
 func (n *nearest[T]) windows(a anchors) [][2]int64 {
 	if n.radius == math.MaxInt64 {
 		return nil

@@ -1,6 +1,6 @@
 package report
 
-// overviewBuckets is the resolution of the overview.
+// overviewBuckets is the number of buckets in the page's histogram of operations over time.
 const overviewBuckets = 256
 
 // overview is a histogram of all operations by the time of their call. Its buckets

@@ -190,9 +190,9 @@ func (t *tracker) boot(s *replicaState, e *observe.Event) {
 	t.setBookmarks(e.Replica-1, s, loaded)
 }
 
-// bookmarksAt returns the consumer offsets that a replica has when it boots. It looks in that
-// replica's own past, or else in the past of a replica that has applied as much, which may have
-// sent it a snapshot.
+// bookmarksAt returns the consumer offsets that a replica has when it boots. If the replica had
+// itself applied the log that far, they come from its own earlier states. Otherwise it must have
+// installed a snapshot, and they come from another replica that has applied that much.
 func (t *tracker) bookmarksAt(boot *observe.Event, ownProgress op.Number) *bookmarks {
 	own := boot.Replica - 1
 	find := func(i int) *bookmarks {

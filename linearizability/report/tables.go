@@ -78,7 +78,7 @@ func (l layer) Verdict() string {
 	return Pass
 }
 
-// Words summarizes how many checks of the layer have each verdict.
+// Words summarizes how many checks in the group have each verdict.
 func (l layer) Words() string {
 	var parts []string
 	for _, p := range []struct {
@@ -92,7 +92,8 @@ func (l layer) Words() string {
 	return strings.Join(parts, " · ")
 }
 
-// layers counts checks by layer, in the order in which layers first appear.
+// layers counts the checks of each group that has a summary tile, in the order in which the groups
+// first appear.
 func layers(checks []Check) []layer {
 	var out []layer
 	for _, c := range checks {

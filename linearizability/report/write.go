@@ -23,7 +23,8 @@ const (
 	dataBytes   = 3_400_000
 )
 
-// limits bound what the template renders. Write halves them until the markup fits.
+// limits caps how much the HTML template renders. Write halves the caps until the HTML fits its
+// share of MaxBytes.
 type limits struct {
 	text       int // bytes per text
 	rows       int // per table

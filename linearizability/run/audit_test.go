@@ -39,8 +39,8 @@ func TestProducersMeetEveryRule(t *testing.T) {
 	require.Equal(t, map[string]bool{"ok": true, "retry": true, "resumed": true, "mismatch": true, "stale-sequence": true, "session-expired": true}, seen)
 }
 
-// When a topic is deleted and created again, each of its partitions continues as a new partition
-// of the history.
+// When a topic is deleted and created again, each of its partitions gets a new partition number in
+// the client history.
 func TestTopicCommandsRecreateAllPartitions(t *testing.T) {
 	r := requirePass(t, Settings{Seed: 1, Ops: 150, Partitions: 2, Recreate: 2, PurgeAck: "mixed", Tune: "topic-commands=1"})
 	require.Equal(t, 6, r.Partitions)
@@ -125,8 +125,8 @@ func (m *tampered) Step(in replica.Input) (replica.Output, error) {
 	return out, err
 }
 
-// The auditor (invariant.Audit) catches lost and wrong replies. Clients' retries hide them, so the
-// same run passes without the auditor.
+// The auditor (invariant.Audit) catches lost and wrong replies. Without the auditor the same run
+// passes, because the clients' retries hide those replies from the other checks.
 func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 	everyTenthMutation := func(change func(out *replica.Output, i int)) func(*replica.Output) {
 		n := 0

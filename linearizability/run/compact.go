@@ -5,8 +5,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// shape lets the seed choose the file sizes and the checkpoint interval, then applies the
-// compaction settings and Tune.
+// shape lets the seed choose the file sizes and the checkpoint interval. It then applies the
+// compaction settings and the low-level parameters in s.Tune.
 func (s *Settings) shape(o *sim.Options) {
 	shape := sim.Split(s.Seed, "shape")
 	o.CheckpointOps, o.SegmentBytes, o.JournalBytes = []int{4, 12, 40, 100}[shape.IntN(4)], 512<<(2*shape.IntN(3)), 4096<<(2*shape.IntN(3))

@@ -93,8 +93,9 @@ func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func
 	return w.finish(ctx, batch.Jobs(w.Jobs), pending.take(), report)
 }
 
-// runSeed makes one run. Only a run that does not pass needs its trace, so runSeed records
-// none and simulates such a run again. While runs keep failing, it records the trace at once.
+// runSeed simulates one seed. Normally only a run that does not pass needs its trace, so runSeed
+// first runs without recording one, and repeats the run with recording if it did not pass. If the
+// previous run did not pass either (see failing), it records the trace the first time.
 func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) (r *Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {

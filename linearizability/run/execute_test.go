@@ -29,8 +29,8 @@ func TestSweepCountsEachSeedOnce(t *testing.T) {
 	require.ErrorContains(t, err, "seed 4, which is not in 1..3")
 }
 
-// A sweep simulates its first failing run a second time to record the trace. It records the trace
-// of the next run at once.
+// A sweep records no trace until a run fails, and then simulates that run a second time to get its
+// trace. It records the trace of the following run the first time.
 func TestSweepKeepsTheTracesOfFailingRuns(t *testing.T) {
 	w := Sweep{Settings: Settings{Faults: "all", Defect: "sessions-lost-at-purge"}, From: 2, To: 3, Jobs: 1, Out: t.TempDir()}
 	sum, err := w.Run(t.Context())

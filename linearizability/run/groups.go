@@ -27,9 +27,10 @@ type Group struct {
 	Others []string `json:"others,omitempty"`
 }
 
-// Groups groups failures, ordered by the steps of each group's shortest run. Runs that first fail
-// with the same symptom are in one group. One bug often has several symptoms, of which any may come
-// first, so two groups are joined if a run of one also shows the first symptom of the other.
+// Groups groups failed runs by probable cause, and orders the groups by the length of their
+// shortest run. Runs whose first failed check (their symptom) is the same are in one group. One bug
+// often fails several checks in varying order, so two groups are joined if a run of one also fails
+// the first check of the other.
 func Groups(list []Red) []Group {
 	first := make([]string, len(list))
 	joined := map[string]string{} // a first symptom -> another of its group, or itself
@@ -80,8 +81,9 @@ func Groups(list []Red) []Group {
 	return out
 }
 
-// circumstances matches the parts of a normalized failure reason that vary between failures of the same
-// check: who failed and when, the kind of probe, details in brackets, files, and the kind of request.
+// circumstances matches the parts of a normalized failure reason that vary between failures of the
+// same check: who failed and when, the kind of recovery probe, details in brackets, files, and the
+// kind of request.
 var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
 	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
 	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)

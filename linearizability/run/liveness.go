@@ -11,10 +11,11 @@ import (
 	"purgelab/model/op"
 )
 
-// Liveness bounds after the last fault, in ticks of simulated time (see docs/simulation.md). All
-// machines are up by then, so every partition has either a quorum of replicas that lost no writes,
-// or all the members that it needs to recover from data loss. Partitions that are unavailable
-// because of damaged disks are exempt.
+// These bound how long the cluster may take to recover after the last fault, in ticks of simulated
+// time (see docs/simulation.md). Recovery must be possible, because all machines are up by then:
+// each partition has either a quorum of replicas that lost no writes, or all the members that it
+// needs to start a new incarnation. Partitions that are unavailable because of damaged disks are
+// exempt.
 const (
 	// RestTicks bounds the time from the end of the last fault until the cluster is
 	// quiescent: every replica has rejoined, serves and has caught up, every intent is
@@ -40,8 +41,9 @@ func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 	})
 }
 
-// finishAlone, in an audited run, keeps the quiescent cluster running without new requests until it
-// has answered the requests that clients abandoned and finished its background work.
+// finishAlone keeps the quiescent cluster running, without new requests, until it has answered the
+// requests that clients abandoned and finished its background work. It applies only to runs with an
+// invariant.Audit.
 func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
 	if m.audit == nil {
 		return "", nil
@@ -73,9 +75,9 @@ func (m *simulation) within(ctx context.Context, ticks int64, done func() (bool,
 	return stuck, nil
 }
 
-// serve sends an append and a purge to every partition. It runs after the history and the
-// trace are complete, so neither includes it. In the designs that use consensus, it first
-// stops a minority of the machines permanently.
+// serve tests liveness by sending an append and a purge to every partition. In the designs that use
+// consensus, it first stops a minority of the machines permanently. It runs after the history and
+// the trace are complete, so they do not include these requests.
 func (m *simulation) serve(ctx context.Context, s *Settings) (stuck string, err error) {
 	c := m.cluster
 	m.trace.keep = false

@@ -86,8 +86,8 @@ func TestProbesAreNeeded(t *testing.T) {
 	}
 }
 
-// After the last fault a minority of the machines stops permanently. This detects a group
-// in which only one machine can lead.
+// The liveness check detects a group in which only one machine can lead, because it stops a
+// minority of the machines permanently after the last fault.
 func TestMinorityLeaves(t *testing.T) {
 	s := Settings{Seed: 3, Ops: 100, NoTrace: true}
 	require.NoError(t, s.Complete())

@@ -12,8 +12,9 @@ import (
 	"purgelab/model/op"
 )
 
-// The checker finds a linearization for runs in which a majority lost its state. Seed 528 has too
-// many unknown outcomes to enumerate.
+// The checker finds a linearization for runs in which a majority of the replicas lost their state.
+// That includes seed 528, which has so many operations of unknown outcome that trying every
+// combination is infeasible.
 func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 	begun := 0
 	for _, s := range []Settings{{Seed: 528, CompactOps: 6}, {Seed: 1021}, {Seed: 1033, Replicas: 1}, {Seed: 1035, CompactOps: 6}} {
@@ -36,8 +37,8 @@ func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 	require.Greater(t, begun, 4)
 }
 
-// Runs with many concurrent clients are decided, and the order is proved. The seeds with 64
-// clients are the hardest of the first 200.
+// The checker finds and verifies a linearization for runs with many concurrent clients. The seeds
+// used with 64 clients are the hardest of the first 200.
 func TestCrowdedRunsAreDecided(t *testing.T) {
 	runs := []Settings{{Seed: 15, Clients: 16, Ops: 5000}, {Seed: 190, Clients: 64, Ops: 2000}, {Seed: 196, Clients: 64, Ops: 2000}}
 	for _, s := range seeds.OrShort(runs, runs[:1]) {

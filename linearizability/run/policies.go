@@ -75,9 +75,9 @@ var wholeLogEffects = []string{
 }
 
 // compactedLogEffects lists the events that sweeps with compaction must produce: each outcome of a
-// state transfer, and each reason for refusing one that is common among correct replicas. It omits
-// two reasons: a committed state going back, which needs a bug, and a snapshot from a later
-// incarnation of the partition, which is possible only for an instant.
+// state transfer, and each reason for refusing a snapshot that is common among correct replicas.
+// Two reasons are not required. A snapshot that would roll back committed state needs a bug, and
+// one from a later incarnation of the partition can arrive only during a very short window.
 func compactedLogEffects() []string {
 	out := []string{"transfers started", "transfers interrupted", "transfers resumed", "transfers resumed elsewhere", "transfers completed", "purges amid a transfer"}
 	for _, r := range []transfer.Reason{

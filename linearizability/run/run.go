@@ -62,9 +62,9 @@ const (
 	opLimit   = 50 * sim.Millisecond
 )
 
-// sessionTable is the size of a replica's session table, large enough that no session is evicted. A
-// registration whose reply is lost opens a session that the history does not show, so the checker
-// could not predict which session is evicted.
+// sessionTable is the size of a replica's session table. It is so large that no session is evicted,
+// because the checker could not predict evictions: a registration whose reply is lost takes a place
+// in the table, but the history does not show that session.
 const sessionTable = 1 << 16
 
 // Run simulates one run and checks it. It returns an error only if the run cannot start;

@@ -145,9 +145,10 @@ func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 	s.successions.Begin(&s.rec, at/sim.Millisecond, p, reply)
 }
 
-// SequenceLost implements sim.Sequences. After all machines lose power, a partition that
-// acknowledges before fsync continues in the history under a new partition number. That history
-// starts with the last purge that survived, and the unfinished purges may still take effect in it.
+// SequenceLost implements sim.Sequences. It is called when all machines have lost power and a
+// partition that acknowledges before fsync has restarted its log indexes. The history continues
+// that partition under the new number to. There it records the last purge that survived, and then
+// each unfinished purge with an unknown outcome, because those may still take effect.
 func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	if g > 0 {
 		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: g})

@@ -185,7 +185,7 @@ func (s *Settings) Complete() error {
 }
 
 // volatile reports whether log indexes restart after a power loss, as they do in the reset-record
-// design without fsync. Such a cluster supports only power losses that hit all machines.
+// design without fsync. With such settings, every power loss in a fault plan must hit all machines.
 func (s *Settings) volatile() bool {
 	return s.Design == "reset-record" && (s.Messages == "replicated" || s.Bookmarks == "replicated")
 }

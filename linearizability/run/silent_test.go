@@ -10,7 +10,8 @@ import (
 	"purgelab/traces"
 )
 
-// The trace header lists silent disk faults, because such a trace cannot be validated.
+// The trace header lists the disk faults that damaged data without returning an error. The
+// specification does not model them, so it may be unable to validate such a trace.
 func TestTraceTellsOfSilentDisks(t *testing.T) {
 	header := func(plan *faults.Plan) (traces.Header, *Result) {
 		r := mustRun(t, Settings{Seed: 1, Ops: 120, Plan: plan})

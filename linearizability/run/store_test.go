@@ -50,8 +50,9 @@ func TestDeletionDefectsAreCaughtOverStores(t *testing.T) {
 	}
 }
 
-// The checks catch checkpoint defects when messages are kept in a database. The database lags, so
-// only the journal has the latest acknowledged appends.
+// The checks catch checkpoint defects when messages are kept in a database. Writes reach the
+// database late, so the newest acknowledged appends exist only in the journal, where a wrong
+// checkpoint can lose them.
 func TestCheckpointDefectsAreCaughtOverStores(t *testing.T) {
 	for _, name := range []string{"checkpoint-before-sync", "compact-past-checkpoint"} {
 		caught := false

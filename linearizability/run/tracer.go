@@ -6,9 +6,9 @@ import (
 	"purgelab/model/op"
 )
 
-// tracer passes events to the invariant checker and records them for the trace. Every
-// replica reports each commit, and again after each restart, so tracer records a repeated
-// report only if it differs from the first.
+// tracer passes events to the invariant checker and records them for the trace. The commit of an op
+// is reported many times: by every replica, and again after each restart. tracer records the first
+// report, and a later one only if it disagrees with the first.
 type tracer struct {
 	check  *invariant.Checker
 	keep   bool

@@ -110,9 +110,9 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 	r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 }
 
-// separateTraceFailure returns a second failure for a run whose trace was not accepted but whose
-// main failure is another property, or nil. Without it, the known violations of a design would hide
-// a rejected trace.
+// separateTraceFailure returns an additional failure for a run whose trace was not accepted, if the
+// run's main failure concerns another property. Otherwise it returns nil. Without the additional
+// failure, an expected violation of a design would hide the rejected trace.
 func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
@@ -124,8 +124,8 @@ func (r *Result) separateTraceFailure(failure Red) *Red {
 	return nil
 }
 
-// replay returns the command that reproduces the run's verdict. The command validates the trace
-// only if no other property has that verdict.
+// replay returns the command that reproduces the run's verdict. That command includes trace
+// validation only if the verdict comes from trace validation alone.
 func (r *Result) replay() string {
 	for _, x := range r.Results {
 		if x.Verdict == r.Verdict {

@@ -79,8 +79,8 @@ func TestUndecidedTraces(t *testing.T) {
 	require.Zero(t, sum.Runs)
 }
 
-// The replay command validates the trace only if the trace alone fails or is undecided.
-// This holds in the summary and in run.json.
+// The command that replays a failed or undecided run includes trace validation only if the verdict
+// comes from trace validation alone. This holds in the sweep's summary and in run.json.
 func TestReplayOfARedTrace(t *testing.T) {
 	const traced, plain = "purgelab sweep --seeds 7..7 --traces --ops 20", "purgelab run --seed 7 --ops 20"
 	r := mustRun(t, Settings{Seed: 7, Ops: 20})

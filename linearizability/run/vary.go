@@ -25,8 +25,8 @@ var variedFaults = []faults.Class{
 const maxClientsWithIncarnations = 4
 
 // Draw completes the settings of one run. If Vary is set, the seed chooses every setting that the
-// user did not fix, and Vary is cleared, so that replaying the result does not depend on how
-// settings are chosen.
+// user did not fix. Draw then clears Vary, so that the replay command lists the chosen settings and
+// still works if a later version would choose others.
 func (s *Settings) Draw() error {
 	if err := s.Complete(); err != nil || !s.Vary {
 		return err
@@ -36,8 +36,8 @@ func (s *Settings) Draw() error {
 }
 
 // completeVaried validates the settings that the user fixed under --vary, and loads the files that
-// they name. It leaves the other settings zero. Every seed respects the fixed settings, so
-// validating one seed is enough.
+// they name. It leaves the other settings zero. Every seed chooses those to be compatible with the
+// fixed ones, so it is enough to validate the choices of one seed.
 func (s *Settings) completeVaried() error {
 	tune, err := parseTuning(s.Tune)
 	if err != nil {

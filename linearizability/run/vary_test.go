@@ -32,7 +32,8 @@ func TestVariedRunsPass(t *testing.T) {
 	}
 }
 
-// Whatever is fixed, every seed draws valid settings and keeps the fixed ones.
+// Whichever settings the user fixes under --vary, every seed keeps them and chooses valid values
+// for the others.
 func TestDrawKeepsFixedSettings(t *testing.T) {
 	for _, fixed := range []Settings{
 		{},
@@ -143,7 +144,7 @@ func TestReplayQuotesPaths(t *testing.T) {
 	require.Equal(t, "run|--seed|0|--workload|"+s.Workload+"|--faults|"+s.Faults+"|", string(out))
 }
 
-// Runs that once failed, with the settings that their seeds drew.
+// Runs that once failed now pass. Each is listed with the settings that its seed chose at the time.
 func TestRegressions(t *testing.T) {
 	for name, s := range map[string]Settings{
 		"a recreation is pending when the only replica stops": {

@@ -79,9 +79,9 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	return total
 }
 
-// unanswered reports whether no request got a reply, as when the only replica
-// stops on corruption. The liveness properties decide whether such a run is acceptable, and
-// no checker is credited with its history.
+// unanswered reports whether the history passed only because no request got a reply, as when the
+// only replica stops on corruption. Such a pass is not attributed to any linearizability checker,
+// and the liveness properties decide whether the run is acceptable.
 func unanswered(all []check.Result) bool {
 	return !slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
 }

@@ -54,8 +54,9 @@ func TestSeedsVolatile(t *testing.T) {
 	require.NotZero(t, sum.Effects.Sequences)
 }
 
-// If a purge boundary is kept when log indexes restart, it hides newly acknowledged messages. The
-// invariants and the history checker both detect that, whether a design variant or a defect causes it.
+// If a replica keeps the log index of its last purge when log indexes restart, it treats newly
+// acknowledged messages below that index as purged. The invariants and the history checker both
+// detect that, whether a design variant or a defect causes it.
 func TestKeptFloorHidesFreshMessages(t *testing.T) {
 	for _, s := range []Settings{volatile(1, "keep-floor"), volatile(1, "")} {
 		if s.Variant == "" {
@@ -70,8 +71,9 @@ func TestKeptFloorHidesFreshMessages(t *testing.T) {
 	}
 }
 
-// Messages and consumer offsets share one journal. If only one of them is fsynced before
-// acknowledgement, a power loss therefore loses both.
+// In the reset-record design, messages and consumer offsets share one journal. A power loss
+// discards that journal unless both are configured to be fsynced before acknowledgement, so
+// configuring only one of them loses data that was promised to be durable.
 func TestOneOfTwoIsPersisted(t *testing.T) {
 	for _, messages := range []bool{true, false} {
 		s := volatile(1, "")
@@ -103,8 +105,8 @@ func TestVolatileGroup(t *testing.T) {
 	}
 }
 
-// A second power loss while the machines are off does not restart the op numbers again. A
-// machine whose process is down still loses its cached data.
+// Further power losses while the machines are already off do not restart the op numbers again. The
+// first power loss also discards the unsynced data of a machine whose process had already crashed.
 func TestPowerThatFailsInTheDark(t *testing.T) {
 	all := []int{1, 2, 3}
 	s := volatile(3, "")

@@ -13,7 +13,8 @@ import (
 // mainClient sends the requests of steps that name no client.
 const mainClient = "main"
 
-// A client registers a session before its first request that needs one.
+// A client sends a scenario's requests to one partition. It registers a session before its first
+// request that needs one.
 type client struct {
 	index    int // for the invariant checker
 	process  int // in the history; it changes after an unknown outcome
@@ -209,9 +210,10 @@ func (w *partition) end(c *client) string {
 	return w.words(k.req, k.reply)
 }
 
-// endStale ends a call to a partition that has since been deleted or restarted after data loss. The
-// outcome is unknown if an earlier copy of the request, or a committed purge request, may take effect.
-// Otherwise the call had no effect, and a StaleIncarnation reply is recorded for the checker.
+// endStale ends a call to a partition that has since been deleted or restarted after data loss. It
+// records an unknown outcome if the request may still have had an effect, through an earlier
+// attempt or as a committed purge request. Otherwise it records that the call had no effect; if the
+// reply was StaleIncarnation, it records that reply for the checker.
 func (w *partition) endStale(c *client, k *call) {
 	if w.Plane != nil {
 		c.incarnation, c.session = max(c.incarnation, k.reply.Position.Incarnation), 0

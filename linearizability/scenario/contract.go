@@ -153,9 +153,9 @@ func (k *contractSteps) elect(r string) {
 	k.ask("leader "+r, r)
 }
 
-// take adds the scenario steps for one action of the specification. A request with an unknown
-// outcome is sent when it takes effect. Requests without a session come from a new client after
-// each restart with data loss.
+// take adds the scenario steps for one action of the specification. If a request's outcome is
+// unknown to its client, the scenario sends it at the point where the specification lets it take
+// effect. Requests without a session use a different client in each incarnation.
 func (k *contractSteps) take(action string, a *specAct, was *specState) error {
 	who := a.S
 	if who == "NoSession" {

@@ -30,8 +30,9 @@ type Counterexample struct {
 	Calm, Red *Result
 }
 
-// Reproduced reports whether the implementation agrees with the model. In every case, the
-// result must be decided and the run without a defect must have only expected violations.
+// Reproduced reports whether the implementation agrees with the TLA+ model on the counterexample.
+// That always requires a decided result, and that the run without a defect has only expected
+// violations. The rest depends on which field of c is set:
 //
 //   - With Limit, the replica must follow the behaviour and violate that property.
 //   - With Shows, it must follow the behaviour.
@@ -106,15 +107,16 @@ func inImplementation(name string) string {
 	return ""
 }
 
-// reached is the prefix of a model's description in the manifest if the model only shows that a state
-// is reachable. nothing is the suffix of the description of the scenario made from such a model.
+// These are parts of descriptions. In the manifest of models, the description of a model that only
+// shows a state to be reachable begins with the constant reached. The description of the scenario
+// made from such a model ends with the constant nothing.
 const (
 	reached = "can be reached: "
 	nothing = ", and nothing is violated"
 )
 
-// limited matches a model's description in the manifest if the model shows a guarantee that a
-// design cannot give.
+// limited matches the description, in the manifest of models, of a model whose counterexample shows
+// that a design cannot give some guarantee even without a defect.
 var limited = regexp.MustCompile(`^what .* cannot give: `)
 
 // FromCounterexample converts b, which violates property in a model, into a scenario and

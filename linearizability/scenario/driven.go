@@ -74,8 +74,8 @@ func (d *driven) Observe(e observe.Event) {
 	d.watch.Observe(e)
 }
 
-// leaderShown reports whether a scenario that drives a single replica has actions of that replica's
-// leader, so that its trace must include the leader too.
+// leaderShown reports whether a scenario that drives a single replica has an action that can be
+// checked only against the events of that replica's leader. The trace must then include the leader.
 func (s *Scenario) leaderShown() bool {
 	return s.driven && slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.NeedsLeader(x.act) })
 }

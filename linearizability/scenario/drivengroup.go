@@ -118,8 +118,8 @@ func (d *drivenGroup) Asked(token uint64, req *op.Request) {
 	d.rec.Invoke(c.process, d.now, req)
 }
 
-// answered records a reply. A refused mutation stays open, because an earlier attempt may
-// have taken effect.
+// answered records a reply. After a retriable error, a write stays open in the history, because an
+// earlier attempt of it may have taken effect.
 func (d *drivenGroup) answered(id int, a *replica.Answer, applied op.Number) {
 	c := d.asked[a.Token]
 	if c == nil || c.reply != nil || c.refused != "" {

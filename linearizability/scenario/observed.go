@@ -61,8 +61,8 @@ func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 	return events, ok, nil
 }
 
-// parseReply parses a reply in the syntax of scenarios. Fields that the text omits, such as the
-// generation, are copied from the recorded reply came, which may be nil.
+// parseReply parses a reply in the syntax of scenarios. The argument came is the reply that was
+// really recorded, or nil. Fields that the text omits, such as the generation, are copied from it.
 func parseReply(text string, q *op.Request, came *op.Reply, stamps map[op.Payload]op.Timestamp) (*op.Reply, error) {
 	a := &op.Reply{Position: op.Position{Incarnation: 1}}
 	if came != nil {

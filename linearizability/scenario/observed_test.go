@@ -63,8 +63,8 @@ func TestBothOutcomesAsHistories(t *testing.T) {
 	}
 }
 
-// A printed reply parses to the same reply, so the history of the wrong outcome differs
-// only where the file says.
+// Printing a reply and parsing the text gives the same reply. When a scenario's wrong answers are
+// parsed into its history, that history therefore changes only where those answers differ.
 func TestAnswersReadAsTheyPrint(t *testing.T) {
 	answers := 0
 	for _, s := range own(t) {

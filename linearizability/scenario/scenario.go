@@ -94,8 +94,8 @@ func (w Way) String() string {
 	return fmt.Sprintf("%s, messages %s, bookmarks %s", w.Design, m, b)
 }
 
-// checker returns an invariant checker for the design and policy. sound tells it that
-// no disk loses synced data.
+// checker returns an invariant checker for the design and durability policy. If the argument sound
+// is true, the checker assumes that no disk loses synced data.
 func (w Way) checker(replicas, partitions, clients int, sound bool) *invariant.Checker {
 	c := invariant.New(replicas, partitions, clients)
 	c.Design(w.Design)

@@ -45,9 +45,9 @@ func (c *cluster) until(ticks int, done func() bool) bool {
 // settle advances time until every replica has learned what is committed.
 func (c *cluster) settle() { c.until(restTicks, never) }
 
-// elect tries to make a replica the leader, and returns the name of the resulting leader.
-// The old leader gets no ticks, so it sends no heartbeats. The other followers get just
-// enough ticks to forget it, and too few to campaign.
+// elect tries to make a replica the leader, and returns the name of the resulting leader. The old
+// leader gets no ticks, so it sends no heartbeats. The other followers get enough ticks to consider
+// the old leader gone, but too few to campaign themselves.
 func (w *partition) elect(id int) string {
 	old := w.Leader()
 	if old == id {

@@ -13,7 +13,7 @@ import (
 	"purgelab/linearizability/internal/textfile"
 )
 
-// Error is why a text cannot be read.
+// Error says why a JSON text cannot be read.
 type Error struct {
 	Line, Column int // from 1; columns count bytes
 	Err          error
@@ -89,7 +89,7 @@ func inWords(t *json.UnmarshalTypeError) error {
 	return fmt.Errorf("%s: expected %s, got %s", field, typeName(t.Type), t.Value)
 }
 
-// typeName is what JSON calls the values of a type.
+// typeName returns the JSON term for the values of Go type t.
 func typeName(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Pointer:

@@ -2,8 +2,9 @@ package teeth
 
 import "regexp"
 
-// conditions maps each defect to a pattern for the rule of the specification that the defect
-// breaks. A trace that is rejected for any other reason does not count as catching the defect.
+// conditions maps each defect to a pattern that matches the rule of the specification which the
+// defect breaks. Trace validation counts as catching the defect only if its reason for rejecting a
+// trace matches the pattern.
 var conditions = compiled(map[string]string{
 	"apply-past-purge":                     `(does not match the agreed log), which has a purge`,
 	"bookmark-generation-ignored":          `bookmarks, but the disk holds`,

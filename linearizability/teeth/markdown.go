@@ -14,8 +14,9 @@ import (
 const notRun = "not run"
 
 // Markdown renders the matrix, merged with old, which is an earlier result of Markdown or empty.
-// Cells that were not checked or were interrupted keep their old text. If some is true, m covers
-// only some defects, so the other rows and the results without defects are kept too.
+// Cells that were not checked or were interrupted keep their old text. Set the argument some if m
+// covers only some defects: the rows of the other defects, and the results of the checks with no
+// defect enabled, are then kept from old too.
 func (m *Matrix) Markdown(old string, some bool) string {
 	table := batch.Table{Header: m.Header()}
 	rows := parseRows(old, table.Header)

@@ -188,7 +188,8 @@ func (m *builder) searchSeeds(ctx context.Context) []*seedSearch {
 	return searches
 }
 
-// controlRuns is how many of each defect's first seeds are run again without the defect.
+// controlRuns is how many seeds, starting at 1, are run again with each defect disabled, to confirm
+// that they then pass.
 const controlRuns = 10
 
 // controlRunLayers repeats simulated runs with their defects disabled, to confirm that the

@@ -56,7 +56,7 @@ func (r *Row) Text() []string {
 	return line
 }
 
-// String summarizes the control on one line.
+// String summarizes, on one line, the result of a checking method with no defect enabled.
 func (c *Control) String() string {
 	what := map[string]string{string(Spec): "model", string(Trace): "trace"}[c.Of]
 	if what == "" {

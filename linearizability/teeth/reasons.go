@@ -83,8 +83,8 @@ type Reasons struct {
 }
 
 // ReasonsOf collects how the history checker classifies the violations of each defect that it must
-// catch. For each defect it makes at most runs runs, stops once failures of them have failed, and
-// then calls progress.
+// catch. The argument runs limits the simulated runs per defect, and failures is the number of
+// failed runs after which it stops early. It calls progress after each defect.
 func ReasonsOf(ctx context.Context, list []Tooth, runs, failures, jobs int, progress func(done, all int)) ([]Reasons, error) {
 	list = slices.DeleteFunc(slices.Clone(list), func(t Tooth) bool { return !t.must(History) })
 	out := make([]Reasons, len(list))

@@ -62,8 +62,8 @@ func (h *seedSearch) caughtAt(seed uint64) []string {
 }
 
 // controlFailure returns the reason why a run with its defect disabled is not clean, or "". The run
-// must have no unexpected violation, and must not violate the properties in caught, which exposed
-// the defect.
+// must have no unexpected violation. Nor may it violate any property in the list caught, whose
+// violation was attributed to the defect.
 func controlFailure(r *run.Result, caught []string) string {
 	of := guarantee.SubjectOf(&r.Settings)
 	for _, p := range r.Violated() {

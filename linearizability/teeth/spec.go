@@ -52,8 +52,8 @@ func modelOf(name string, list []models.Model) (models.Model, bool) {
 	return list[i], true
 }
 
-// controlModels returns the fastest passing model in list for each TLA+ module that the models in
-// the second argument use.
+// controlModels returns the models that TLC checks with no defect enabled. For each TLA+ module
+// that a model in the second argument uses, it picks the fastest model in list that should pass.
 func controlModels(list, of []models.Model) []models.Model {
 	var out []models.Model
 	for _, m := range of {

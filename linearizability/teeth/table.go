@@ -2,9 +2,9 @@ package teeth
 
 import "purgelab/linearizability/faults"
 
-// The sets of checking methods (layers) that must catch a defect. A set omits Spec if the defect
-// has no TLC model, History if clients rarely observe it, Trace if traces do not record it, and
-// Boot (the invariants) if all replicas make the same mistake.
+// These are the sets of checking methods (layers) that must catch a defect. A set omits Spec if the
+// defect has no TLC model, History if clients rarely observe it, and Trace if traces do not record
+// it. It omits Boot (the invariants, which compare replicas) if all replicas make the same mistake.
 var (
 	specHistoryTraceBoot = []Layer{Spec, History, Trace, Boot}
 	specTraceBoot        = []Layer{Spec, Trace, Boot}

@@ -1,5 +1,7 @@
-// Package teeth tests the checks themselves. It enables known defects one at a time and
-// requires the checks to catch each of them, and to pass with none enabled.
+// Package teeth tests the checks themselves. It enables known defects one at a time and requires
+// the checks to catch each of them, and to pass with none enabled. Each checking method is called a
+// layer: spec (TLC), history (linearizability), trace (trace validation), boot (the invariants) and
+// scenario.
 //
 //	table.go      the defects, and which layers must catch each
 //	search.go     boot and history layers: run seeds until one fails
@@ -11,10 +13,10 @@
 //	matrix.go     all layers together: the matrix of defects and layers
 //	print.go      the matrix as text; markdown.go, as a page
 //
-// A layer catches a defect only by reporting a property that the table lists for it. Any
-// other violation fails the check, because it is unexplained. Undecided never counts as
-// caught. The controls repeat the same seeds, traces, scenarios and modules without the
-// defect. testdata/matrix.md records a complete run.
+// A layer catches a defect only by reporting a property that the table lists for it. Any other
+// violation fails the check, because it is unexplained. Undecided never counts as caught. As a
+// control, each layer repeats the same seeds, traces, scenarios or modules without the defect.
+// testdata/matrix.md records a complete run.
 //
 // A layer is exempt from a defect that it cannot enable or cannot see. Three exemptions
 // of the trace layer are not obvious:
@@ -65,7 +67,7 @@ const (
 	Scenario Layer = "scenario"
 )
 
-// Layers lists all layers.
+// Layers lists all checking methods.
 var Layers = []Layer{Spec, History, Trace, Boot, Scenario}
 
 // Tooth describes one defect and how it must be caught.
@@ -182,8 +184,8 @@ func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	return c
 }
 
-// violated records a violation as the cell's result. named says whether the defect is known to
-// violate that property.
+// violated records a violation as the cell's result. The argument named says whether the defect is
+// known to violate that property.
 func (c *Cell) violated(named bool, property, reason, replay string) {
 	c.Outcome, c.Property, c.Reason, c.Replay = Caught, property, reason, replay
 	if !named {

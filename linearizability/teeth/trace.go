@@ -16,9 +16,9 @@ import (
 // traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// failingRounds is how many traces per defect are taken from runs in which another check found a
-// violation. The same number of traces from the lowest seeds follow, because a trace can show a
-// defect that no other check sees.
+// failingRounds is how many traces per defect are validated from runs in which another check found
+// a violation. After them, as many traces are validated from the lowest seeds, whether or not those
+// runs failed, because a trace can show a defect that no other check sees.
 const failingRounds = 6
 
 // validateFunc validates a batch of traces, as traces.Validate does.
@@ -44,10 +44,9 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	return traces.Read(&b, r.Settings.Replay())
 }
 
-// corrupted reports whether a disk silently corrupted data during the run. The specification has no
-// such disk, so if it rejects a replica's boot, the disk may be at fault and the trace is
-// undecided. That is evidence neither for nor against a defect, so runs without silent corruption
-// are used instead.
+// corrupted reports whether a disk silently corrupted data during the traced run. The specification
+// does not model such a disk. If it rejects a replica's boot in such a trace, the cause may be the
+// disk and not the defect, so the trace is undecided and another run is used instead.
 func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
 
 // traceSearch chooses which traces to validate for one defect, one per round of validation.
@@ -146,7 +145,8 @@ func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*
 }
 
 // accepted checks that the specification accepts traces with the defects disabled. For each defect
-// it validates the first seed that failed, and the seed whose trace was rejected.
+// it repeats two seeds without the defect: the first whose run had failed with it, and the one
+// whose trace had been rejected.
 func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*seedSearch) (Control, error) {
 	control := Control{Of: string(Trace), Outcome: Holds}
 	var settings []run.Settings

@@ -43,8 +43,7 @@ func (v Verdict) ExitCode() int {
 	return 2
 }
 
-// Worst of two verdicts: a violation outweighs everything, and an undecided
-// check outweighs a passed one.
+// Worst returns the worse of two verdicts: Fail is worse than Undecided, and Undecided than Pass.
 func Worst(a, b Verdict) Verdict {
 	if a == Fail || b == Fail {
 		return Fail

@@ -22,8 +22,9 @@ func learnListOffsets(p *partition, r *op.Request, reply *op.Reply) {
 	}
 }
 
-// sampleDeleteRecords generates a deletion of everything, of a prefix (which may end
-// inside a batch), of nothing, or out of range. One in six is conditional.
+// sampleDeleteRecords generates a request that deletes all messages, a prefix (which may end inside
+// a batch) or none, or whose offset is out of range. One request in six is conditional: it names
+// the position at which it expects the log to end.
 func sampleDeleteRecords(w *Workload, p *partition) *op.Request {
 	r := &op.Request{Kind: op.DeleteRecords, Partition: p.id, Bare: w.o.Bare}
 	if w.rand.IntN(5) == 0 {

@@ -135,7 +135,7 @@ type family struct {
 	sample     func(*Workload, *partition) *op.Request
 }
 
-// stores is the index of StoreBookmark in families.
+// stores is the index, in the list families, of the operation that stores a bookmark.
 const stores = 2
 
 var families = []family{
@@ -245,8 +245,9 @@ func (w *Workload) pick(p *partition, total int, weight func(*family) int) *op.R
 	panic("workload: weights do not add up")
 }
 
-// timeout gives one mutation in six a short timeout, which may leave its outcome unknown,
-// up to Options.Unknown.
+// timeout returns a request's timeout in microseconds, or 0 for none. Reads always have one. One
+// write in six gets a short timeout, which may leave its outcome unknown; Options.Unknown limits
+// the number of such writes.
 func (w *Workload) timeout(mutates bool) int64 {
 	const ms = 1000
 	if !mutates {
@@ -259,8 +260,8 @@ func (w *Workload) timeout(mutates bool) int64 {
 	return 5*ms + w.rand.Int64N(400*ms)
 }
 
-// noAck sends one in 24 appends and bookmark mutations without waiting for a reply, up to
-// Options.Unknown.
+// noAck decides whether r is sent without waiting for a reply, as one in 24 appends and bookmark
+// changes is. The outcome of such a request is unknown, so Options.Unknown limits their number.
 func (w *Workload) noAck(r *op.Request) bool {
 	switch r.Kind {
 	case op.Append, op.StoreBookmark, op.DeleteBookmark:
@@ -272,9 +273,10 @@ func (w *Workload) noAck(r *op.Request) bool {
 	return false
 }
 
-// acknowledge chooses whether a purge is acknowledged when it is accepted or when it is applied. A
-// conditional purge that is acknowledged on acceptance has an unknown outcome, so that is chosen
-// only if the purge already counts towards the limit Options.Unknown.
+// acknowledge chooses whether a purge is acknowledged when it is accepted or when it is applied. If
+// a conditional purge is acknowledged on acceptance, its client never learns whether the condition
+// held. That is chosen only for a purge with a timeout, which already counts towards
+// Options.Unknown, the limit on unknown outcomes.
 func (w *Workload) acknowledge(c *Choice) {
 	if w.rand.IntN(100) >= w.o.Accepted {
 		return
@@ -374,7 +376,7 @@ func (w *Workload) keep(p *partition, at op.Position) {
 
 func (w *Workload) key() op.Key { return w.nthKey(w.rand.IntN(w.o.Keys)) }
 
-// nthKey numbers the keys: the first half are consumers, the rest groups.
+// nthKey returns the n-th bookmark key. The first half of the keys name consumers, the rest groups.
 func (w *Workload) nthKey(n int) op.Key {
 	consumers := (w.o.Keys + 1) / 2
 	if n < consumers {

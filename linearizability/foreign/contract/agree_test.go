@@ -91,8 +91,8 @@ type kept struct {
 	limits      history.Limits
 }
 
-// with returns contract c with the simulated broker's exact retention limits, in place of the
-// waiver "retention", which excuses any removal of old messages.
+// with returns contract c with the simulated broker's exact retention limits. They replace the
+// allowance "retention", which would excuse any removal of old messages.
 func (w kept) with(c Contract) Contract {
 	if c.Limits = w.limits; w.limits != (history.Limits{}) {
 		delete(c.allowed, retention.Name)

@@ -15,8 +15,8 @@ import (
 	"purgelab/model/op"
 )
 
-// waivers defines each allowance (a waived guarantee) independently of the models, as a function
-// that erases from a history the information that only this guarantee constrains.
+// waivers defines each allowance (a waived guarantee) independently of the models. Each function
+// erases from a history the information that is needed only to check that guarantee.
 var waivers = map[Option]func(c *Contract, ops []foreign.Op){
 	shortPolls: each(func(_ *Contract, o *foreign.Op) { claimNoEnd(o) }),
 	staleReads: each(func(_ *Contract, o *foreign.Op) {

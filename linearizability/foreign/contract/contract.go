@@ -1,9 +1,9 @@
 // Package contract lists what each broker promises, and checks histories against that.
 // docs/checking.md describes the contracts.
 //
-// A contract selects a sequential model and its rules, and an allowance switches one rule.
-// The checkers are the same for all of them. A history is checked for what it records, and
-// the report lists the promises that it could not show.
+// A contract selects a sequential model and its rules. An allowance waives one guarantee by
+// changing one of those rules. All contracts use the same checkers. If a history does not record
+// the data needed to check a promise, the report lists that promise as not checked.
 package contract
 
 import (
@@ -47,7 +47,8 @@ type Contract struct {
 // may drop the message.
 const DefaultDeliveryLimit = 20
 
-// Option is an allowance: a promise that a system does not give.
+// Option is an allowance: it waives one guarantee of a contract, for a broker that does not give
+// it.
 type Option struct {
 	Name string
 	Says string
@@ -165,7 +166,7 @@ func Names() []string {
 	return out
 }
 
-// OptionNames lists the allowances of all contracts, each once.
+// OptionNames lists the allowances (guarantees that a user can waive) of all contracts, each once.
 func OptionNames() []string {
 	var out []string
 	for _, c := range Contracts {

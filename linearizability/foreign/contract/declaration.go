@@ -46,7 +46,7 @@ func (c *Contract) Declaration() *history.Declaration {
 	return d
 }
 
-// Describe names the contract with its allowances and settings.
+// Describe returns the contract's name with its waived guarantees and its settings.
 func (c *Contract) Describe() string {
 	d, parts := c.Declaration(), []string{c.Name}
 	if d.Allow != nil {

@@ -31,9 +31,10 @@ func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, 
 	return h, nil
 }
 
-// readsAsOurs reports whether a history counts as one of purgelab's own replicas: it uses a feature
-// that only they have, or its replies omit no field. Under the contract restart, a purge's reply
-// may omit its position if other replies have plain offsets.
+// readsAsOurs reports whether a history is treated as a history of purgelab's own replicas. It is
+// if it uses a feature that only those replicas have, or if its replies omit no field. There is one
+// exception: under the contract restart, the reply to a purge may omit its position, provided that
+// other replies have plain offsets.
 func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	var incomplete, unplacedPurge, offsets bool
 	for i := range ops {
@@ -125,7 +126,8 @@ func (c *Contract) dense(ops []history.Op) []history.Op {
 }
 
 // weakened rewrites operations so that they state only what the contract promises and the history
-// records. Package model needs that, because it cannot waive guarantees.
+// records. Package model always checks every guarantee, so the data that a waived guarantee
+// concerns must be removed before that package sees it.
 func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 	if len(c.allowed) == 0 && !untimed && !slices.ContainsFunc(ops, func(o history.Op) bool { return o.Partial }) {
 		return ops

@@ -50,8 +50,8 @@ func TestInvalidLimits(t *testing.T) {
 	}
 }
 
-// Older histories may use names such as those of topic operations for their fault events. Such
-// events are still read as faults.
+// Older histories may give a fault event a name that now also names an operation, such as an
+// operation on a topic. Such events are still read as faults.
 func TestNemesisMayRecreateATopic(t *testing.T) {
 	for _, text := range []string{
 		`{"process":"nemesis","type":"info","f":"recreate-topic","time":1}` + "\n" + `{"process":0,"type":"invoke","f":"purge","time":2}`,

@@ -9,8 +9,8 @@ import (
 	"purgelab/model/broker"
 )
 
-// NotJudged is a promise that was not checked, because the history lacks the data or
-// because an allowance waives it.
+// NotJudged is a guarantee that was not checked, because the history lacks the data or because the
+// guarantee was waived.
 type NotJudged struct {
 	Promise string `json:"promise"`
 	Why     string `json:"why"`

@@ -137,8 +137,9 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-// After an auto-commit poll of unknown outcome and size, the consumer's stored offset may be
-// anywhere, but the messages that later polls return must still be at their offsets.
+// If an auto-commit poll has an unknown outcome and size, the checker accepts any stored offset for
+// that consumer afterwards. It still requires later polls to return each message at its correct
+// offset.
 func TestLostBookmark(t *testing.T) {
 	table := "process,call,return,outcome,f,key,strategy,auto_commit,payloads,max,position,records\n1,1,2,ok,append,,,,a;b;c,,0,\n"
 	unknown := "2,3,,info,poll,k,next,true,,%s,,\n2,5,6,ok,poll,k,next,,,2,%s\n"

@@ -16,8 +16,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Messages that a purge removed before anyone received them are interchangeable, which makes a
-// history of 16 clients decidable. Their number is still checked.
+// The queue model treats the messages that a purge removed before anyone received them as
+// interchangeable. That shrinks the search enough to decide a history of 16 clients. The number of
+// those messages is still checked.
 func TestWhatNobodyNamesIsAlike(t *testing.T) {
 	c, err := Find("rabbitmq")
 	require.NoError(t, err)

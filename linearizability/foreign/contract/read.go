@@ -84,7 +84,8 @@ func (h *History) TimeText(instant int64) string { return h.source.TimeText(inst
 // WriteWithTimes writes operations as JSON lines, keeping the times of the original files.
 func (h *History) WriteWithTimes(w io.Writer, ops []foreign.Op) error { return h.source.Write(w, ops) }
 
-// delayed returns a function that maps an instant to the last instant at most the given delay later.
+// delayed returns a function that maps the logical time of an event to that of the last event
+// which, by the file's clock, is at most the given delay later.
 func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
 
 // Operations returns the history's operations: h.Foreign, or h.Ours converted to that type.

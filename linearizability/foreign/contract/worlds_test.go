@@ -277,8 +277,8 @@ func (w *queueWorld) does(o *foreign.Op, _ *rand.Rand) {
 func newQueueWorld() world { return &queueWorld{held: map[string][]op.Payload{}} }
 
 // logWorld is a simulated broker built on package model. It uses plain offsets, and its error
-// replies omit the log's start and end. If unchecked is set, an offset commit that the model would
-// refuse becomes a read, because Kafka refuses none.
+// replies omit the log's start and end. If unchecked is set, it imitates Kafka, which never refuses
+// an offset commit: a commit that the model would refuse is replaced by a read.
 type logWorld struct {
 	sem       model.Semantics
 	state     *model.State

@@ -15,7 +15,7 @@ import (
 	"purgelab/linearizability/internal/excerpt"
 )
 
-// Kind of a value.
+// Kind is the type of an EDN or JSON value.
 type Kind uint8
 
 const (
@@ -59,7 +59,7 @@ func (v *Value) Name() (string, bool) {
 	return "", false
 }
 
-// Get finds the value of a key of a map by its name; nil if there is none.
+// Get returns the value that map v has for the key with the given name, or nil.
 func (v *Value) Get(name string) *Value {
 	if v.Kind != Map {
 		return nil
@@ -108,7 +108,7 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%d:%d: %v", e.Line, e.Column, e.Err) }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf is an error about a value. Long string and *Value arguments are shortened.
+// Errorf returns an error at the position of v. Long string and *Value arguments are shortened.
 func (v *Value) Errorf(format string, args ...any) error {
 	for i, arg := range args {
 		switch arg := arg.(type) {

@@ -283,7 +283,8 @@ func (r *Reader) fieldName(v *Value) error {
 	return r.want(':')
 }
 
-// smallMap is the number of items up to which comparing keys beats hashing them.
+// smallMap is the largest number of items for which a map is checked for repeated keys by comparing
+// them. For larger maps, hashing is faster.
 const smallMap = 32
 
 // checkMap refuses a map that lacks a value or names a key twice.

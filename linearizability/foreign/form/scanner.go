@@ -36,8 +36,8 @@ func (s *byteSet) withControls() *byteSet {
 	return s
 }
 
-// scanner is a window on a stream. The window is a string, so a token is a
-// substring and costs no allocation.
+// scanner buffers part of a stream. The buffer is a string, so each token is a substring of it and
+// needs no allocation.
 type scanner struct {
 	in     io.Reader
 	err    error // why the stream has no more after text
@@ -80,7 +80,7 @@ func (s *scanner) fill() bool {
 	return filled > 0
 }
 
-// peek is the next byte.
+// peek returns the next byte without consuming it.
 func (s *scanner) peek() (byte, error) {
 	if s.at == len(s.text) && !s.fill() {
 		return 0, s.err
