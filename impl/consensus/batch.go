@@ -42,8 +42,8 @@ type Read struct {
 	Index op.Number
 }
 
-// HasReady reports whether Ready may have work. Ready can still find nothing for the caller to
-// do.
+// HasReady reports whether Ready may return a batch of raft work. Ready can still find nothing for
+// the caller to do.
 func (n *Node) HasReady() bool {
 	if n.out || !n.dirty {
 		return false
@@ -55,8 +55,8 @@ func (n *Node) HasReady() bool {
 	return n.ready
 }
 
-// Ready returns the next batch, or false if there is no work. Call Advance before asking for
-// another.
+// Ready returns the next batch of raft work, such as entries to write and messages to send, or false
+// if there is none. Call Advance before asking for another.
 func (n *Node) Ready() (Batch, bool) {
 	if n.out {
 		panic("consensus: Ready called before Advance of the previous batch")
@@ -168,7 +168,7 @@ func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	return before, after
 }
 
-// noteOwnTerm records the first entry of a new leader's term.
+// noteOwnTerm records the op number of the first entry of a new leader's term, if es contains it.
 func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 	if n.role != Leader || n.ownTerm != 0 {
 		return
@@ -181,8 +181,8 @@ func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 	}
 }
 
-// split separates the messages that may be sent before the fsync from those that must wait for
-// it, keeping their order.
+// split separates a batch's messages into those that may be sent before the batch's fsync and those
+// that must wait for it, keeping their order.
 func (n *Node) split(ms []*raftpb.Message) (early, late []*raftpb.Message) {
 	// raft lists the late ones last, so nothing is copied unless a defect is on.
 	k := 0
@@ -208,7 +208,8 @@ func (n *Node) partition(ms []*raftpb.Message) (early, late []*raftpb.Message) {
 	return early, late
 }
 
-// late reports whether a message, such as a vote or an acknowledgement, must wait for the fsync.
+// late reports whether a message of type t, such as a vote or an acknowledgement, must wait for the
+// fsync of its batch.
 func (n *Node) late(t raftpb.MessageType) bool {
 	switch t {
 	case raftpb.MsgAppResp:

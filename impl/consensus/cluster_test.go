@@ -193,7 +193,8 @@ func (c *cluster) tick() {
 	c.fetch()
 }
 
-// drive advances one member by a tick, submits client requests to it and processes its batches.
+// drive advances one member by a tick, submits client requests to it and processes its batches of
+// raft work.
 func (c *cluster) drive(m *member) {
 	m.node.Tick()
 	if s := m.node.Status(); s.Role == Leader {
@@ -254,7 +255,7 @@ func (c *cluster) rejoin(m *member) {
 	}
 }
 
-// pump processes a member's batches until it has to wait for its disk.
+// pump processes a member's batches of raft work until the member has to wait for its disk.
 func (c *cluster) pump(m *member) {
 	for {
 		if m.batch == nil {

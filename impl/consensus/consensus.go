@@ -76,7 +76,7 @@ const (
 // bootstrapTerm is the term of op 1, and of a member that has seen nothing yet.
 const bootstrapTerm = 1
 
-// Config is what a member needs to start.
+// Config is what one member of a raft group needs to start.
 type Config struct {
 	// ID is this member's ID, not 0. Members is the membership as of Applied. It need not include
 	// ID, because a joining member receives the log first.

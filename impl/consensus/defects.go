@@ -47,10 +47,10 @@ func (n *Node) defectNoteCarried(es []*raftpb.Entry) {
 	n.carried = n.defects.Has(defect.AckCarried) && len(es) > 0 && es[0].GetTerm() < n.term
 }
 
-// defectAckEarly sends the acknowledgements of the current batch before its fsync.
+// defectAckEarly makes a member acknowledge the entries of the current batch before it fsyncs them.
 func (n *Node) defectAckEarly() bool { return n.carried || n.defects.Has(defect.AckBeforeSync) }
 
-// defectVoteEarly sends votes before the fsync.
+// defectVoteEarly makes a member send its vote before it has fsynced that vote.
 func (n *Node) defectVoteEarly() bool { return n.defects.Has(defect.VoteBeforeSync) }
 
 // A member that may have lost acknowledged writes, which must not run at all.

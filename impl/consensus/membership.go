@@ -75,7 +75,7 @@ func (m *Membership) Check() error {
 	return nil
 }
 
-// Change is a request to change the membership.
+// Change is a request to change the membership of a raft group.
 type Change struct {
 	// Add is the member to add as a voter or learner, or 0. Adding a learner again promotes it.
 	Add     uint64
@@ -85,7 +85,7 @@ type Change struct {
 	Context []byte
 }
 
-// Changed is a change of membership that is committed.
+// Changed is a committed change of a raft group's membership.
 type Changed struct {
 	Op      op.Number
 	Members Membership // from Op on

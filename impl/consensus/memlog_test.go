@@ -90,8 +90,8 @@ func (l *memLog) append(w write) {
 	l.image.append(w)
 }
 
-// append applies one frame. It copies a replaced suffix, so that slices returned earlier do not
-// change.
+// append applies one write to this copy of the log. If the write replaces entries, append first
+// copies those that remain, so that slices returned earlier do not change.
 func (i *image) append(w write) {
 	if w.state != nil {
 		i.state = *w.state
@@ -107,7 +107,7 @@ func (i *image) append(w write) {
 	i.entries = append(i.entries, w.entry)
 }
 
-// Sync makes everything durable.
+// Sync makes all earlier writes to the log survive PowerLoss.
 func (l *memLog) Sync() { l.synced, l.pending = l.image, l.pending[:0] }
 
 // PowerLoss keeps what was fsynced, and a random prefix of the later writes.

@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Errors of calls that had no effect.
+// Errors that a Node returns for a proposal, read or message that had no effect.
 var (
 	// ErrNotLeader means that the proposal or read was dropped because this member does not lead.
 	ErrNotLeader = errors.New("consensus: not the leader")
@@ -28,7 +28,7 @@ var (
 // Role is a member's raft role.
 type Role uint8
 
-// Roles. A pre-candidate asks whether it could win before it raises its term.
+// The raft roles. A pre-candidate asks whether it could win an election before it raises its term.
 const (
 	Follower Role = iota
 	PreCandidate
@@ -99,7 +99,7 @@ func (n *Node) Status() Status {
 	return Status{Role: n.role, Leader: n.leader, Term: n.term, Commit: n.hard.Commit, OwnTermEntry: n.ownTerm}
 }
 
-// Tick lets one tick of time pass.
+// Tick advances the member's election and heartbeat timers by one tick.
 func (n *Node) Tick() {
 	if n.role == Leader {
 		if n.beat++; n.beat == n.heartbeat {
@@ -260,7 +260,8 @@ func (n *Node) changed() {
 	n.refresh()
 }
 
-// refresh updates the cached raft status.
+// refresh copies the role, leader, term and vote from the raft library. It clears the state that
+// only a leader keeps, unless this member still leads in the same term.
 func (n *Node) refresh() {
 	s := n.raw.BasicStatus()
 	role, term := roles[s.RaftState], s.GetTerm()

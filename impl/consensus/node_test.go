@@ -29,7 +29,7 @@ func start(t *testing.T, c Config) *Node {
 	return n
 }
 
-// carryOut processes the node's next batch, if there is one.
+// carryOut processes the node's next batch of raft work, if there is one.
 func carryOut(n *Node, log *memLog) (Batch, bool) {
 	b, ok := n.Ready()
 	if ok {

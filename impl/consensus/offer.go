@@ -77,7 +77,7 @@ func (n *Node) Fetched(id uint64, ok bool) {
 // interval.
 func (n *Node) offerTicks() int { return offerTimeouts * n.election / n.heartbeat }
 
-// noteOffers records which followers the batch's messages offer a snapshot to.
+// noteOffers starts an expiry timer for each snapshot offer among the outgoing messages ms.
 func (n *Node) noteOffers(ms []*raftpb.Message) {
 	for _, m := range ms {
 		if m.GetType() == raftpb.MsgSnap {

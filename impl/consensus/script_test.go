@@ -217,7 +217,7 @@ func (s *script) tickUntil(t *testing.T, d *datadriven.TestData, id uint64) {
 	t.Fatalf("%s: it never did:\n%s", d.Pos, s.out.String())
 }
 
-// elect delivers the messages of an election, and nothing else.
+// elect delivers in-flight messages in order, until member id leads or none is left.
 func (s *script) elect(id uint64) {
 	for s.nodes[id].Status().Role != Leader && len(s.wire) > 0 {
 		m := s.wire[0]
@@ -242,7 +242,8 @@ func (s *script) result(err error) {
 	}
 }
 
-// take removes and returns the in-flight messages that match the arguments.
+// take removes and returns the in-flight messages that match the arguments from, to and type of
+// script command d.
 func (s *script) take(t *testing.T, d *datadriven.TestData) (taken []*raftpb.Message) {
 	var from, to uint64
 	var kind string
@@ -261,7 +262,7 @@ func (s *script) take(t *testing.T, d *datadriven.TestData) (taken []*raftpb.Mes
 	return taken
 }
 
-// pump carries out a member's batches and prints them.
+// pump carries out a member's batches of raft work and prints them.
 func (s *script) pump(id uint64) {
 	n := s.nodes[id]
 	for b, ok := n.Ready(); ok; b, ok = n.Ready() {

@@ -14,7 +14,8 @@ type ErrPanic struct {
 
 func (e *ErrPanic) Error() string { return fmt.Sprintf("consensus: panic: %v", e.Value) }
 
-// Recovered calls n.Recovered, or wraps the panic value if n is nil.
+// Recovered converts v, a value recovered from a panic, into an error, as Node.Recovered does. If n
+// is nil, the error is always an *ErrPanic.
 func Recovered(n *Node, v any) error {
 	if n == nil {
 		return &ErrPanic{Value: v, Stack: debug.Stack()}

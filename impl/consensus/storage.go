@@ -150,7 +150,7 @@ var (
 	confChangeType = raftpb.EntryConfChangeV2.Enum()
 )
 
-// toRaft converts entries read from a log, sharing their data.
+// toRaft converts log entries to the raft library's entry type, sharing their data.
 func toRaft(es []raftlog.Entry) []*raftpb.Entry {
 	out := make([]*raftpb.Entry, len(es))
 	entries := make([]raftpb.Entry, len(es))
@@ -168,7 +168,8 @@ func toRaft(es []raftlog.Entry) []*raftpb.Entry {
 	return out
 }
 
-// appendEntries converts raft's entries, sharing their data.
+// appendEntries converts the raft library's entries es to log entries that share their data, and
+// appends them to out.
 func appendEntries(out []raftlog.Entry, es []*raftpb.Entry) []raftlog.Entry {
 	for _, e := range es {
 		t := raftlog.Normal

@@ -10,7 +10,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Replica is what a cluster runs: *replica.Replica, or an interface that it implements.
+// Replica is the type of partition replica that a Cluster runs: *replica.Replica, or an interface
+// that it implements.
 type Replica interface {
 	comparable
 	Step(replica.Input) (replica.Output, error)
@@ -64,7 +65,7 @@ func NewCluster[R Replica](machines int, label vfs.Label, open func(replica.Conf
 	return c
 }
 
-// AddGroup adds a group whose replicas are all down.
+// AddGroup adds the replicas of partition p to the cluster, one on each machine. All start out down.
 func (c *Cluster[R]) AddGroup(p op.Partition, d Driver) *Group[R] {
 	g := &Group[R]{Partition: p, Nodes: make([]*Node[R], len(c.Machines)), cluster: c, driver: d}
 	for _, m := range c.Machines[1:] {

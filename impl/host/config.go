@@ -25,7 +25,7 @@ import (
 	"purgelab/model/op"
 )
 
-// ClusterID identifies every simulated cluster.
+// ClusterID is the cluster ID that all simulated clusters use.
 const ClusterID = 1
 
 // Default raft timeouts, in ticks.

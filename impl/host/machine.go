@@ -77,20 +77,22 @@ func (m *Machine) PurgedTo(p op.Partition, i op.Incarnation) (op.Generation, err
 // survive it.
 type Failure struct{ losePower func(*crashfs.Disk) }
 
-// ProcessCrash keeps the page cache, so every completed write survives.
+// ProcessCrash returns a Failure that keeps the page cache, so every completed write survives.
 func ProcessCrash() Failure { return Failure{} }
 
-// PowerLoss keeps the unsynced changes that the image selects; nil keeps none.
+// PowerLoss returns a power loss after which only the unsynced disk changes that kept selects
+// survive; nil selects none.
 func PowerLoss(kept crashfs.Image) Failure {
 	return Failure{func(d *crashfs.Disk) { d.PowerLossAs(kept) }}
 }
 
-// RandomPowerLoss keeps a random subset of the unsynced changes.
+// RandomPowerLoss returns a power loss that keeps a random subset of the unsynced disk changes.
 func RandomPowerLoss(r *rand.Rand) Failure {
 	return Failure{func(d *crashfs.Disk) { d.PowerLoss(r) }}
 }
 
-// SelectivePowerLoss keeps the unsynced changes for which keep returns true.
+// SelectivePowerLoss returns a power loss that keeps only the unsynced disk changes for which keep
+// returns true.
 func SelectivePowerLoss(keep func(crashfs.Change) bool) Failure {
 	return Failure{func(d *crashfs.Disk) { d.PowerLossKeeping(keep) }}
 }

@@ -35,7 +35,8 @@ func (n *Node[R]) Up() bool {
 	return n.Replica != none
 }
 
-// Config completes the driver's settings for the node's current incarnation.
+// Config returns settings completed for the node's replica in its current incarnation: it adds the
+// default members, and what Machine.Config adds.
 func (n *Node[R]) Config(settings replica.Config) replica.Config {
 	if settings.Members == nil {
 		settings.Members = Members(len(n.group.Nodes) - 1)
@@ -97,7 +98,8 @@ func (n *Node[R]) Step(in replica.Input) (out replica.Output, err error) {
 	return out, err
 }
 
-// input sends an input through the driver, or drops it if the replica is down.
+// input passes an input to the node's replica through the group's Driver, or drops it if the replica
+// is down.
 func (n *Node[R]) input(in replica.Input) error {
 	if !n.Up() {
 		return nil

@@ -44,7 +44,8 @@ type Plane struct {
 	sequence op.Sequence
 }
 
-// NewPlane boots one replica per machine. timer returns each one's election timer.
+// NewPlane boots one metadata replica per machine. timer returns the random source for each
+// replica's election timeouts.
 func NewPlane(machines, partitions, heartbeatTicks int, defects defect.Set, timer func(id int) *rand.Rand) (*Plane, error) {
 	p := &Plane{replicas: make([]*meta.Machine, machines+1)}
 	c := meta.Config{
@@ -90,10 +91,10 @@ func (p *Plane) Report(id int, partition op.Partition, i op.Incarnation, s meta.
 	p.replicas[id].Stands(meta.Local{Partition: partition, Incarnation: i, Standing: s})
 }
 
-// Tick advances the clock of one machine's replica.
+// Tick advances the clock of the metadata replica on machine id by one tick.
 func (p *Plane) Tick(id int) error { return p.deliver(id, meta.Input{Tick: true}) }
 
-// Call sends a request to the leader, which must exist, and returns the reply.
+// Call sends a request to the metadata plane's leader, which must exist, and returns the reply.
 func (p *Plane) Call(r meta.Request) (meta.Reply, error) {
 	p.reply = meta.Reply{}
 	err := p.deliver(p.Leader(), meta.Input{Call: &meta.Call{Request: &r}})
@@ -114,7 +115,8 @@ func (p *Plane) Force(partition op.Partition, i op.Incarnation) (meta.Reply, err
 	return p.Call(meta.Request{Kind: meta.ForceIncarnation, Partition: partition, Incarnation: i, Session: p.session, Sequence: p.sequence})
 }
 
-// deliver steps one replica, then delivers messages until none is in flight.
+// deliver passes an input to the metadata replica on machine id, and then delivers messages until
+// none is in flight.
 func (p *Plane) deliver(id int, in meta.Input) error {
 	for {
 		out, err := p.replicas[id].Step(in)

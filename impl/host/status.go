@@ -32,8 +32,8 @@ func ViewOf(r *replica.Replica) replica.View {
 	return r.View()
 }
 
-// CaughtUp returns an error unless v is a serving member that has applied the whole of
-// the leader's log.
+// CaughtUp returns an error unless the replica with view v serves clients and has applied the whole
+// of the leader's log.
 func CaughtUp(v, leader replica.View) error {
 	if v.Joining || v.Sealed || v.Copying {
 		return fmt.Errorf("replica %d has not rejoined its group", v.ID)

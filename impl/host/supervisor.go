@@ -79,7 +79,8 @@ func (l *Lineage) NewlyEnded(p *meta.Partition) iter.Seq[op.Incarnation] {
 	}
 }
 
-// Begin reports whether e is the first NewIncarnation event of its incarnation.
+// Begin reports whether trace event e is the first NewIncarnation event that any replica has emitted
+// for that incarnation, and records it if so.
 func (l *Lineage) Begin(e *observe.Event) bool {
 	i := op.Incarnation(e.Count)
 	if e.Action != "NewIncarnation" || i <= l.Begun {

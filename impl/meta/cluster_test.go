@@ -130,7 +130,7 @@ func (p *plane) send(r *Request) uint64 {
 	return p.token
 }
 
-// do repeats a command until it is answered.
+// do repeats a command to the metadata plane until it is answered.
 func (p *plane) do(r Request) Reply {
 	for range 50 {
 		token := p.send(&r)
@@ -148,7 +148,7 @@ func (p *plane) do(r Request) Reply {
 	return Reply{}
 }
 
-// caller is a client with a session.
+// caller is a test client of the metadata plane, with its own session.
 type caller struct {
 	p       *plane
 	session op.Session

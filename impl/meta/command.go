@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Kind is what a command asks for.
+// Kind is what a command asks the metadata plane to do.
 type Kind uint8
 
 const (
@@ -58,7 +58,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
-// Topic numbers the topics from 0.
+// Topic is the number of a topic. Topics are numbered from 0.
 type Topic uint32
 
 // Placement says which topic a partition belongs to. Partition numbers are unique across the
@@ -68,7 +68,7 @@ type Placement struct {
 	Partition op.Partition
 }
 
-// Request is one command. Fields that a command does not use are zero.
+// Request is one command to the metadata plane. Fields that a command does not use are zero.
 type Request struct {
 	Kind      Kind         `cbor:"1,keyasint"`
 	Topic     Topic        `cbor:"2,keyasint,omitempty"`
@@ -148,7 +148,7 @@ type Result struct {
 // from 0 in log order.
 type Serial uint32
 
-// command is the data of a log entry.
+// command is the data of an entry in the metadata plane's log: a Request and the ID of its proposal.
 type command struct {
 	_ struct{} `cbor:",toarray"`
 	// Origin and Number name the proposal.

@@ -13,7 +13,7 @@ import (
 // original member ID, instead of rejoining under a new one.
 func (c *Config) defectIgnoreLostDisk() bool { return c.Defects.Has(defect.PlaneForgets) }
 
-// defectRepeatIntent executes a retried purge command again.
+// defectRepeatIntent executes a retried purge command again, instead of returning the saved reply.
 func (s *State) defectRepeatIntent(r *Request) bool {
 	return s.defects.Has(defect.IntentRepeated) && r.Kind == PurgePartition
 }
@@ -38,10 +38,12 @@ func (s *State) defectIgnoreSuspect(x *Standing) bool {
 	return x.Suspect && s.defects.Has(defect.SuspectsUnheard)
 }
 
-// defectBeginWithMinority begins an incarnation although a majority of the logs is lost.
+// defectBeginWithMinority lets a partition's next incarnation begin although a majority of its
+// replicas have lost their logs.
 func (s *State) defectBeginWithMinority() bool { return s.defects.Has(defect.FewShown) }
 
-// defectBeginEarly begins an incarnation before every machine has reported.
+// defectBeginEarly lets a partition's next incarnation begin before every machine has reported which
+// log it holds.
 func (s *State) defectBeginEarly() bool { return s.defects.Has(defect.TwoIncarnations) }
 
 // defectBeginAgain switches an incarnation that has already begun to another inherited log, when a

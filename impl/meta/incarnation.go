@@ -109,7 +109,8 @@ func (p *Partition) standing(machine int) int {
 	return slices.IndexFunc(p.Standings, func(s Standing) bool { return s.Machine == machine })
 }
 
-// heard reports whether the state already reflects a machine's report.
+// heard reports whether p already reflects x, a machine's report on the recovery status of its
+// replica.
 func (p *Partition) heard(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if p.Sealed {
@@ -139,7 +140,7 @@ func (s *State) MajoritySuspect(p *Partition) bool {
 	return 2*n >= len(s.machines)
 }
 
-// report records a machine's report on its replica of p.
+// report records a machine's report on the recovery status of its replica of p.
 func (s *State) report(p *Partition, x Standing) {
 	if p.Sealed && !x.Sealed {
 		return // from before it heard of the seal

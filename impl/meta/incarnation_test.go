@@ -82,7 +82,8 @@ func TestNewIncarnation(t *testing.T) {
 	require.Empty(t, again.Intents)
 }
 
-// If a majority has no log, only an operator can start the next incarnation.
+// If a majority of a partition's replicas have no log, only an operator can start its next
+// incarnation.
 func TestForceIncarnation(t *testing.T) {
 	p := newPlane(t, 3, 1)
 	p.rounds(100)
@@ -167,7 +168,7 @@ func TestCopyIsNoMemory(t *testing.T) {
 	require.Equal(t, Source{From: 1, Machine: 2, Term: 4, Last: 7, Forced: true}, p.partition().Source)
 }
 
-// A single replica starts a new incarnation in the same way as a group.
+// A partition with one replica starts a new incarnation in the same way as one with several.
 func TestSingleIncarnation(t *testing.T) {
 	p := newPlane(t, 1, 1)
 	p.rounds(100)

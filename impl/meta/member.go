@@ -75,7 +75,7 @@ func (c *Config) identity() record.Identity {
 	return record.Identity{Cluster: c.Cluster, Partition: OwnPartition, Replica: uint32(c.ID), Incarnation: 1}
 }
 
-// home returns the directory of the current member's files.
+// home returns the directory that holds this replica's files under its current member ID.
 func (c *Config) home() string {
 	if c.member.Home == ownHome {
 		return c.Dir
@@ -106,7 +106,7 @@ func (c *Config) writeMember() error {
 	return record.Write(c.FS, "meta.member", c.Dir+"/member", c.identity(), codec.Encode(&c.member))
 }
 
-// RemovedError means that a member was removed before it was a voter.
+// RemovedError means that a joining member was removed from the Raft group before it became a voter.
 type RemovedError struct{ Member uint64 }
 
 func (e *RemovedError) Error() string {
@@ -155,8 +155,8 @@ func (c *Config) joined() error {
 	return c.removeOthers()
 }
 
-// removeOthers removes the files of earlier members. Startup calls it too, because a power loss
-// may restore them.
+// removeOthers removes the files that this replica kept under its earlier member IDs. Startup calls
+// it too, because a power loss may restore them.
 func (c *Config) removeOthers() error {
 	names, err := c.FS.List(c.Dir)
 	if err != nil {
@@ -181,7 +181,8 @@ func (m *Machine) Joining() bool { return m.cfg.member.Joining }
 // Suspect returns the reason why this replica took a new member ID at startup, or nil.
 func (m *Machine) Suspect() error { return m.suspect }
 
-// join asks to be added to the group. The request is repeated, because there may be no leader.
+// join asks to add this replica to the metadata plane's Raft group. The request is repeated, because
+// there may be no leader.
 func (m *Machine) join() {
 	if !m.Joining() {
 		return
@@ -256,7 +257,8 @@ func (m *Machine) admit(id memberID) {
 	_ = m.node.ProposeChange(c)
 }
 
-// changed handles the membership changes that have taken effect.
+// changed records that this replica has finished joining, if one of the membership changes in list
+// has made it a voter.
 func (m *Machine) changed(list []consensus.Changed) error {
 	for _, ch := range list {
 		if m.Joining() && ch.Members.Voter(m.cfg.member.ID) && !ch.Members.Joint() {

@@ -49,7 +49,7 @@ import (
 // partition has it.
 const OwnPartition op.Partition = 1<<32 - 1
 
-// Config says who a replica is and how it behaves.
+// Config identifies a replica of the metadata plane and sets its behaviour.
 type Config struct {
 	ID      int   // 1-based
 	Members []int // all replicas of the plane, ID among them
@@ -116,7 +116,7 @@ type Input struct {
 	Work    bool
 }
 
-// Output is what the caller must do after a step. Its slices are valid until the next step.
+// Output is what the caller must do after Machine.Step. Its slices are valid until the next step.
 type Output struct {
 	Messages []Message
 	Answers  []Answer
@@ -183,7 +183,7 @@ func Open(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
-// openMember boots the member that the configuration names.
+// openMember opens the journal and starts the replica under the member ID in cfg.member.
 func openMember(cfg Config) (*Machine, error) {
 	m := &Machine{cfg: cfg, applied: journal.Bootstrap, waiting: map[uint64]uint64{}, deleting: map[string]bool{}, origin: cfg.Rand.Uint64()}
 	m.state = newState(cfg.Initial, cfg.Members, cfg.Sessions, cfg.GapEvery)
@@ -264,8 +264,8 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 	return m.out, nil
 }
 
-// advance processes raft's batches until one needs an fsync. Most batches are heartbeats, with
-// nothing to write.
+// advance processes the batches of raft's output until one needs an fsync. Most batches are
+// heartbeats, with nothing to write.
 func (m *Machine) advance() error {
 	for !m.pending && m.node.HasReady() {
 		b, ok := m.node.Ready()
@@ -390,7 +390,7 @@ func (m *Machine) answer(token uint64, r Reply, n op.Number) {
 // across a Step.
 func (m *Machine) State() *State { return &m.state }
 
-// View is a read-only summary of a replica.
+// View is a read-only summary of a metadata replica's Raft role, term and log positions.
 type View struct {
 	Role          consensus.Role
 	Term          uint64

@@ -16,7 +16,7 @@ const (
 	sealTicks   = 40 // that a partition cannot go on before it is sealed
 )
 
-// Local is this machine's report on its replica of one partition.
+// Local is this machine's report on the recovery status of its replica of one partition.
 type Local struct {
 	Partition   op.Partition
 	Incarnation op.Incarnation

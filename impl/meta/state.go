@@ -78,7 +78,7 @@ func (p *Partition) Highest() op.Generation {
 	return p.Intents[len(p.Intents)-1].Generation
 }
 
-// session remembers the last command of a caller.
+// session remembers a client's last command and its reply, to answer a retry.
 type session struct {
 	id    op.Session
 	last  op.Sequence // 0: none yet
@@ -94,7 +94,7 @@ func newState(initial []Placement, machines []int, limit, gapEvery int) State {
 	return s
 }
 
-// Topics are all topics, by number.
+// Topics returns all topics, ordered by number.
 func (s *State) Topics() []TopicState { return s.topics }
 
 // Each calls f for every partition, deleted ones included, in order of topic and number.
@@ -106,7 +106,8 @@ func (s *State) Each(f func(*Partition)) {
 	}
 }
 
-// Partition finds a partition, deleted ones too; nil if there never was one.
+// Partition returns the partition with the given number, even if it is deleted, or nil if there
+// never was one.
 func (s *State) Partition(id op.Partition) *Partition {
 	for i := range s.topics {
 		for j := range s.topics[i].Partitions {

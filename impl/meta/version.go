@@ -25,7 +25,8 @@ func (m *Machine) needsVersion2(r *Request) bool {
 	return false
 }
 
-// propose hands a command to consensus as proposal m.counter, and returns a refusal or op.OK.
+// propose hands command r to Raft as proposal number m.counter. It returns op.OK, or the error code
+// with which the command is refused.
 func (m *Machine) propose(r Request) op.Code {
 	// Ops of earlier terms that are not applied yet might delete a topic.
 	if own := m.node.Status().OwnTermEntry; r.Kind == CreateTopic && (own == 0 || m.applied < own) {

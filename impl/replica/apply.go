@@ -177,7 +177,8 @@ func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	return nil
 }
 
-// skip applies an op that changes neither messages nor bookmarks.
+// skip applies op n, which changes neither messages nor bookmarks, by passing an empty effect to the
+// storage engine.
 func (r *Replica) skip(n op.Number, route design.Route) error {
 	if route == design.Filter {
 		return r.materialize(n, engine.Effect{}, "Filtered")

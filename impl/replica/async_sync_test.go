@@ -71,7 +71,7 @@ func (b *beside) restart(id int, power bool) error {
 	return b.boot(id)
 }
 
-// step performs one random action, which may be a crash if crashes is set.
+// step performs one random action on the cluster, which may be a crash if crashes is set.
 func (b *beside) step(crashes bool) {
 	id := 1 + b.rand.IntN(len(b.replicas))
 	switch k := b.rand.IntN(100); {
@@ -164,7 +164,8 @@ func TestSyncBesideKeepsWhatWasAcknowledged(t *testing.T) {
 	require.Greater(t, acked, 3000)
 }
 
-// The same check catches a driver that reports an fsync as done without performing it.
+// The check that acknowledged appends survive a power loss catches a driver that reports an
+// asynchronous fsync as done without performing it.
 func TestSyncBesideNotMade(t *testing.T) {
 	found := 0
 	for seed := range uint64(20) {

@@ -145,7 +145,8 @@ func (r *Replica) openChosenLog() (*datadir.Source, error) {
 	return source, publicError(err)
 }
 
-// missing returns the next op to copy, and whether anything is left to copy.
+// missing returns the next op to copy from the previous incarnation's log, and whether anything is
+// left to copy.
 func (c *baseCopy) missing() (next op.Number, more bool) {
 	next = c.log.Last() + 1
 	if c.snapshotOnly {
@@ -322,7 +323,8 @@ func (r *Replica) finishCopy() error {
 	return nil
 }
 
-// close closes the files of the copy.
+// close closes the previous incarnation's log and this replica's copy of it, and abandons any
+// snapshot download.
 func (c *baseCopy) close() error {
 	c.abandonPull()
 	err := c.source.Close()

@@ -62,7 +62,7 @@ func (r *Replica) checkpointStep() error {
 	return nil
 }
 
-// checkpointed notes that the state as of op n is durable.
+// checkpointed notes that a checkpoint has made the applied state as of op n durable.
 func (r *Replica) checkpointed(n op.Number) {
 	r.upkeep.durable = n
 	r.scheduleCompaction()
@@ -114,7 +114,7 @@ func (r *Replica) removeOldDirStep() error {
 	return r.removalFailed(err)
 }
 
-// verifyStep verifies some of the messages that startup did not read.
+// verifyStep checks some of the stored messages that startup did not read for corruption.
 func (r *Replica) verifyStep() error {
 	more, err := r.eng.Check()
 	if err != nil {
@@ -138,8 +138,8 @@ type extra struct {
 	full bool
 }
 
-// fullExtraMark is the first byte of an encoded extra that holds all fields, not only the sessions.
-// It is CBOR's "undefined" value.
+// fullExtraMark is the first byte of the replica's own part of a checkpoint (type extra) if that
+// part holds all fields, not only the sessions. It is CBOR's "undefined" value.
 const fullExtraMark = 0xf7
 
 // encodeExtra encodes the replica's own part of a checkpoint: the sessions, the membership and the
@@ -161,7 +161,8 @@ func (r *Replica) restoreExtra(b []byte) error {
 	return nil
 }
 
-// encode returns the encoding of x, taking the field Sessions from the given session table.
+// encode encodes x, the replica's own part of a checkpoint, taking the field Sessions from the given
+// session table.
 func (x *extra) encode(sessions *session.Table) []byte {
 	if !x.full {
 		return sessions.Append(nil)

@@ -8,7 +8,7 @@ import (
 	"purgelab/impl/observe"
 )
 
-// Close is Stop followed by Release.
+// Close shuts the replica down cleanly and closes its files: it is Stop followed by Release.
 func (r *Replica) Close() error {
 	if err := errors.Join(r.Stop(), r.Release()); err != nil {
 		return fmt.Errorf("replica %d: close: %w", r.cfg.ID, asDiskError(err))

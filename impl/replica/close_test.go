@@ -23,12 +23,12 @@ type handle struct {
 	path string
 }
 
-// Create implements vfs.FS.
+// Create creates a file and tracks it as open.
 func (h *handles) Create(l vfs.Label, path string) (vfs.File, error) {
 	return h.opened(path)(h.FS.Create(l, path))
 }
 
-// Open implements vfs.FS.
+// Open opens a file and tracks it as open.
 func (h *handles) Open(path string) (vfs.File, error) { return h.opened(path)(h.FS.Open(path)) }
 
 func (h *handles) opened(path string) func(vfs.File, error) (vfs.File, error) {
@@ -42,7 +42,7 @@ func (h *handles) opened(path string) func(vfs.File, error) (vfs.File, error) {
 	}
 }
 
-// Close implements vfs.File.
+// Close closes the file and removes it from the list of open files.
 func (f *handle) Close() error {
 	f.fs.open = slices.DeleteFunc(f.fs.open, func(o *handle) bool { return o == f })
 	return f.File.Close()

@@ -128,7 +128,7 @@ func (c *cluster) step(id int, in Input) (work bool) {
 	return out.Work
 }
 
-// settle delivers messages and does work until nothing is left to do.
+// settle delivers messages and lets the replicas do their disk work until the cluster is idle.
 func (c *cluster) settle() {
 	for range 10000 {
 		busy := c.runCalls()

@@ -77,7 +77,8 @@ func TestJournalsAreCompacted(t *testing.T) {
 	}
 }
 
-// Compaction can also be triggered by size, and keeps the configured number of ops.
+// Journal compaction is triggered by a number of ops or of bytes, and keeps the configured number of
+// ops.
 func TestCompactionPolicy(t *testing.T) {
 	for _, x := range []struct {
 		policy   Compaction

@@ -108,7 +108,7 @@ type Compaction struct {
 // On reports whether the journal is ever compacted.
 func (c *Compaction) On() bool { return c.Ops > 0 || c.Bytes > 0 }
 
-// TransferOptions limit a state transfer; see package transfer.
+// TransferOptions limit the chunk size and the rate of a snapshot transfer; see package transfer.
 type TransferOptions struct {
 	// ChunkBytes is the size of a chunk, Window the number of chunks requested at a time,
 	// and Budget the number of bytes sent per tick.

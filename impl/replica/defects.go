@@ -57,7 +57,8 @@ func (r *Replica) defectExecuteRetry(s session.Status) bool {
 	return s == session.Retry && r.cfg.Defects.Has(defect.RepeatExecuted)
 }
 
-// defectAlterMutation falsifies the reply or the effect of op n.
+// defectAlterMutation falsifies the client's reply to op n, or the op's effect on stored data, if
+// one of the defects that do so is switched on.
 func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, eff *engine.Effect) {
 	d := r.cfg.Defects
 	if d == 0 {
@@ -149,7 +150,7 @@ func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Of
 
 // Recovery.
 
-// defectTrustSyncRetry allows a failed fsync of a directory to be retried.
+// defectTrustSyncRetry makes the replica retry a failed fsync of a directory, instead of stopping.
 func (c *Config) defectTrustSyncRetry() bool { return c.Defects.Has(defect.SyncRetried) }
 
 // defectKeepFloor makes the replica remember the last op number that a purge covered, even when op

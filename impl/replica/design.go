@@ -27,7 +27,7 @@ var designNames = []string{"ordered", "reset-record", "advance"}
 
 func (d Design) String() string { return designNames[d] }
 
-// ParseDesign is the inverse of String.
+// ParseDesign returns the purge design with the name s, as Design.String prints it.
 func ParseDesign(s string) (Design, error) {
 	i, err := parseName("design", s, designNames)
 	return Design(i), err
@@ -69,7 +69,8 @@ type Variants struct {
 	RetrySync bool
 }
 
-// VariantNames lists the variants in the order in which String prints them.
+// VariantNames lists the variants of the reset-record design, in the order in which Variants.String
+// prints them.
 var VariantNames = []string{"tagged-bookmarks", "keep-floor", "retry-sync"}
 
 func (v *Variants) flags() []*bool { return []*bool{&v.TaggedBookmarks, &v.KeepFloor, &v.RetrySync} }
@@ -85,7 +86,8 @@ func (v Variants) String() string {
 	return strings.Join(out, ",")
 }
 
-// ParseVariants is the inverse of String. It accepts the names in any order.
+// ParseVariants parses a comma-separated list of variants of the reset-record design (see
+// VariantNames), in any order.
 func ParseVariants(list string) (Variants, error) {
 	var v Variants
 	if list == "" {
@@ -101,7 +103,7 @@ func ParseVariants(list string) (Variants, error) {
 	return v, nil
 }
 
-// parseName returns the index of name in names.
+// parseName returns the index of name in names, or an error that lists the valid names.
 func parseName(what, name string, names []string) (int, error) {
 	i := slices.Index(names, name)
 	if i < 0 {

@@ -50,11 +50,11 @@ func asDiskError(err error) error {
 // fatal returns the error with which the replica stops.
 func (c *Config) fatal(err error) error { return fmt.Errorf("replica %d: %w", c.ID, asDiskError(err)) }
 
-// retryTicks is the delay before a failed step is retried.
+// retryTicks is the delay before disk work that failed with an I/O error is retried.
 const retryTicks = 10
 
-// retryLater handles the error of a step. If the step can be retried, it sets *delay to the ticks
-// to wait and returns nil. Otherwise it returns err.
+// retryLater handles the error of a piece of disk work. If the work can be retried, it sets *delay
+// to the ticks to wait and returns nil. Otherwise it returns err.
 func (r *Replica) retryLater(delay *int, err error) error {
 	if errors.Is(err, engine.ErrPending) {
 		*delay = storeDelay

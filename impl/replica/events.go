@@ -12,7 +12,7 @@ import (
 
 // This file builds trace events. docs/traces.md describes their fields.
 
-// emit adds the replica's identity and state to an event and passes it to the sink.
+// emit adds the replica's identity and state to a trace event, and passes it to Config.Sink.
 func (r *Replica) emit(e observe.Event) {
 	if r.cfg.Sink == nil {
 		return
@@ -39,13 +39,14 @@ func (r *Replica) emitCopying(e observe.Event) {
 	}
 }
 
-// eventBuffer is a sink that keeps events for later.
+// eventBuffer is an observe.Sink that collects trace events, to be emitted later.
 type eventBuffer []observe.Event
 
-// Observe implements observe.Sink.
+// Observe adds trace event e to the buffer.
 func (b *eventBuffer) Observe(e observe.Event) { *b = append(*b, e) }
 
-// traceStartup traces what startup found, and the steps of a purge that it completed.
+// traceStartup emits trace events for the state that startup found on the disk, and for the steps of
+// an interrupted purge that startup completed.
 func (r *Replica) traceStartup() {
 	if r.cfg.Sink == nil {
 		return
@@ -84,7 +85,7 @@ func (r *Replica) traceStartsAtSnapshot() {
 	}
 }
 
-// traceJournal traces a write to the journal.
+// traceJournal emits the trace events for a write of entries to the journal.
 func (r *Replica) traceJournal(entries []raftlog.Entry) {
 	if r.design.TracesPending && len(entries) > 0 {
 		r.emit(observe.Event{Action: "Journal", Op: entries[0].Op, Last: r.jr.Last()})
@@ -107,7 +108,7 @@ func (r *Replica) traceCommit(e *raftlog.Entry, c *command) {
 	}
 }
 
-// traceAnswer traces what the client of a read saw.
+// traceAnswer emits the trace event for the reply that the client of a read got.
 func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
 	if r.cfg.Sink == nil {
 		return
@@ -122,7 +123,8 @@ func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
 	r.emit(ev)
 }
 
-// requestEvent describes what a request asks for, before its effect is decided.
+// requestEvent returns a trace event that describes what a client's request asks for, before its
+// effect is decided.
 func requestEvent(action observe.Action, q *op.Request) observe.Event {
 	ev := observe.Event{Action: action, Kind: "other", Asks: q.Kind}
 	switch q.Kind {
@@ -142,7 +144,8 @@ func requestEvent(action observe.Action, q *op.Request) observe.Event {
 	return ev
 }
 
-// effectEvent describes the effect of op n. base is the offset of the first appended message.
+// effectEvent returns a trace event that describes the effect of op n. base is the offset of the
+// first appended message.
 func effectEvent(action observe.Action, n op.Number, eff *engine.Effect, base op.Offset) observe.Event {
 	ev := observe.Event{Action: action, Op: n, Kind: "other"}
 	switch eff.Kind {

@@ -9,7 +9,8 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// offerOf delivers a manifest from the leader to a replica, and returns the resulting refusals.
+// offerOf delivers a snapshot offer with manifest m from the leader to replica id, and returns the
+// reasons for which that replica refused it, if any.
 func (c *cluster) offerOf(lead, id int, m transfer.Manifest) []string {
 	before := len(c.events)
 	c.replicas[id-1].offered(uint64(lead))

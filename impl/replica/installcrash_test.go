@@ -31,7 +31,7 @@ import (
 
 var every = flag.Int("every", 2003, "one in so many second crashes of the matrix of installs")
 
-// strike is a crash at the nth disk call from now on.
+// strike plans a process crash or power loss at a machine's nth disk call from now on.
 type strike struct {
 	nth          int
 	after, power bool
@@ -323,7 +323,8 @@ func TestInstallCrashPoints(t *testing.T) {
 	}
 }
 
-// step returns the transfer step to which a disk call's label belongs.
+// step returns the first two parts of a disk call's label, which name the step of the snapshot
+// transfer that made the call.
 func step(l vfs.Label) string {
 	parts := strings.SplitN(string(l), ".", 3)
 	return strings.Join(parts[:min(2, len(parts))], ".")

@@ -104,7 +104,7 @@ func (r *Replica) openBase() error {
 	return err
 }
 
-// lastOp returns the last op that is stored here.
+// lastOp returns the number of the last op in this replica's log.
 func (r *Replica) lastOp() op.Number { return r.lineage.opOf(r.jr.Last()) }
 
 // entries reads at least one committed entry of the ops in [from, to).
@@ -180,14 +180,14 @@ type inheritedEngine struct {
 	owner   op.Incarnation
 }
 
-// Facts implements engine.Engine.
+// Facts returns the engine's facts, with the incarnation that wrote the last applied op.
 func (e *inheritedEngine) Facts() engine.Facts {
 	f := e.Engine.Facts()
 	f.Incarnation = e.lineage.current
 	return f
 }
 
-// Bookmark implements engine.Engine.
+// Bookmark returns the bookmark of k, with the incarnation that wrote the last applied op.
 func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	p, ok := e.Engine.Bookmark(k)
 	if ok {
@@ -196,7 +196,7 @@ func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	return p, ok
 }
 
-// Bookmarks implements engine.Engine.
+// Bookmarks returns all bookmarks, with the incarnation that wrote the last applied op.
 func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	all := e.Engine.Bookmarks()
 	for i := range all {
@@ -205,7 +205,8 @@ func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	return all
 }
 
-// Apply implements engine.Engine.
+// Apply passes the effect of op n to the engine. It stores a bookmark under the replica's own
+// incarnation.
 func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 	if eff.Kind == engine.Store {
 		eff.Position.Incarnation = e.owner
@@ -215,7 +216,8 @@ func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 
 var _ contract.Inherited = (*inheritedEngine)(nil)
 
-// StillValid implements contract.Inherited.
+// StillValid reports whether position p, which may be from an earlier incarnation, still names the
+// same message.
 func (e *inheritedEngine) StillValid(p op.Position) bool {
 	return e.lineage.stillValid(p, e.Facts().Generation)
 }

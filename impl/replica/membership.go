@@ -29,7 +29,7 @@ import (
 // changeTimeoutTicks is how long a leader waits for a change of membership that it proposed.
 const changeTimeoutTicks = 200
 
-// membership is the replica's view of its group.
+// membership is the replica's view of the members of its Raft group.
 type membership struct {
 	applied consensus.Membership // as of the last applied op; checkpoints store it
 	changed bool                 // applied may differ from Config.Members
@@ -44,7 +44,7 @@ type membership struct {
 	changeTicks int
 }
 
-// advanceTo updates the applied membership after op n.
+// advanceTo brings the applied membership up to date with the membership changes up to op n.
 func (g *membership) advanceTo(n op.Number) {
 	for len(g.ahead) > 0 && g.ahead[0].Op <= n {
 		g.applied, g.ahead, g.changed = g.ahead[0].Members, g.ahead[1:], true
@@ -153,7 +153,8 @@ func (r *Replica) admitMember(id uint64) {
 	r.group.changeTicks = changeTimeoutTicks
 }
 
-// membershipChanged handles the changes that have just come into force.
+// membershipChanged records the membership changes that Raft has just put into force, and ends this
+// replica's join if one of them makes it a voter.
 func (r *Replica) membershipChanged(changes []consensus.Changed) error {
 	for _, ch := range changes {
 		ch.Op = r.lineage.opOf(ch.Op)
@@ -170,7 +171,8 @@ func (r *Replica) membershipChanged(changes []consensus.Changed) error {
 	return nil
 }
 
-// checkJoined ends the join if m makes this member a voter.
+// checkJoined records that this replica has finished joining its Raft group, if membership m makes
+// it a voter.
 func (r *Replica) checkJoined(m consensus.Membership) (joined bool, err error) {
 	if !r.group.joining || !m.Voter(r.dir.Member.ID) || m.Joint() {
 		return false, nil

@@ -17,7 +17,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Report says what startup found.
+// Report says what Open found in the replica's journal and storage engine, and whether the replica
+// had to take a new member ID.
 type Report struct {
 	Journal journal.Report
 	Engine  engine.Report
@@ -26,7 +27,7 @@ type Report struct {
 	Suspect error
 }
 
-// Report returns what startup found.
+// Report returns what Open found on the replica's disk.
 func (r *Replica) Report() Report { return r.report }
 
 // Format prepares the directory of a new replica, before it is first opened. It leaves a
@@ -242,7 +243,8 @@ func (r *Replica) openStorage() (err error) {
 	return nil
 }
 
-// validateStorage restores the state in the checkpoint and checks it against the logs.
+// validateStorage restores the state in the checkpoint, and checks it against the journal and the
+// log inherited from the previous incarnation.
 func (r *Replica) validateStorage() error {
 	f := r.eng.Facts()
 	if f.Front > r.lastOp() && !r.defectIgnoreShortJournal() {
@@ -276,7 +278,8 @@ func (r *Replica) startConsensus() (err error) {
 	return err
 }
 
-// resumeWork schedules what a crash may have interrupted, and traces the startup.
+// resumeWork schedules the disk work that a crash may have interrupted, and emits the trace events
+// of the startup.
 func (r *Replica) resumeWork() error {
 	f, u := r.eng.Facts(), &r.upkeep
 	u.reclaim, u.unlink, u.verify = true, r.jr.Reclaimable() || r.baseReclaimable(), r.report.Engine.Segments.Unread > 0

@@ -18,7 +18,7 @@ type failingList struct {
 	left int
 }
 
-// List implements vfs.FS.
+// List lists dir, except that the nth call fails with vfs.ErrFailed.
 func (f *failingList) List(dir string) ([]string, error) {
 	if f.left--; f.left == 0 {
 		return nil, vfs.ErrFailed

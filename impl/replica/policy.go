@@ -20,7 +20,7 @@ var durabilityNames = []string{"persisted", "replicated"}
 
 func (d Durability) String() string { return durabilityNames[d] }
 
-// ParseDurability is the inverse of String.
+// ParseDurability returns the Durability with the name s, as Durability.String prints it.
 func ParseDurability(s string) (Durability, error) {
 	i, err := parseName("durability", s, durabilityNames)
 	return Durability(i), err

@@ -12,7 +12,7 @@ import (
 
 // The rules of a purge are in package design. This file connects them to the replica.
 
-// purgeHost implements design.Host.
+// purgeHost gives the purge design access to the replica, as a design.Host.
 type purgeHost struct{ r *Replica }
 
 func (h purgeHost) Leading() bool                 { return h.r.raft.leading }
@@ -47,7 +47,7 @@ func (r *Replica) awaitPurge(q Request) {
 	r.purger.Await(purgeHost{r}, q.Token, q.Op.Intent)
 }
 
-// applyPurge hands the committed purge op n to the design.
+// applyPurge hands the committed purge op n to the partition's purge design.
 func (r *Replica) applyPurge(n op.Number, c *command) error {
 	var proposal uint64
 	if c.Origin == r.proposer.origin {

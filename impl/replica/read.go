@@ -137,7 +137,7 @@ func (r *Replica) failReads() {
 	q.fresh, q.rounds, q.active = nil, nil, kept
 }
 
-// hasReadWork reports whether some read can take a step.
+// hasReadWork reports whether any client read in progress can advance to its next phase.
 func (r *Replica) hasReadWork() bool {
 	for _, rd := range r.reads.active {
 		if rd.index <= r.applied && !rd.pending {
@@ -147,7 +147,8 @@ func (r *Replica) hasReadWork() bool {
 	return len(r.reads.fresh) > 0
 }
 
-// readStep advances every read that is ready by one phase.
+// readStep advances each client read by one phase, unless the read waits for an op to be applied or
+// for the message database.
 func (r *Replica) readStep() error {
 	kept := r.reads.active[:0]
 	for i, rd := range r.reads.active {
@@ -190,7 +191,8 @@ func (r *Replica) advanceRead(rd *read) (done bool, err error) {
 	return true, nil
 }
 
-// readRecords reads the planned range, or its beginning if the poll limits the size.
+// readRecords reads the offset range that a poll has chosen, or only its beginning if the poll
+// limits the size of the reply.
 func (r *Replica) readRecords(rd *read) ([]op.Record, error) {
 	from, count := rd.reply.Position.Offset, int(rd.reply.Count)
 	if rd.req.MaxBytes == 0 || rd.fixed() || r.reads.bounded == nil {
@@ -199,7 +201,8 @@ func (r *Replica) readRecords(rd *read) ([]op.Record, error) {
 	return r.reads.bounded.ReadBytes(from, count, int(rd.req.MaxBytes))
 }
 
-// planRead chooses the range of a poll. It answers a read that needs no records.
+// planRead chooses the offset range of a poll. If the read needs no records or must be refused,
+// planRead answers it instead.
 func (r *Replica) planRead(rd *read) (done bool, err error) {
 	f := r.eng.Facts()
 	rd.planned = r.applied
@@ -231,7 +234,7 @@ func (r *Replica) planRead(rd *read) (done bool, err error) {
 	return count == 0, nil
 }
 
-// lostRange reports whether a purge or a deletion has removed the planned range.
+// lostRange reports whether a purge or a deletion has removed the offset range that a poll chose.
 func (r *Replica) lostRange(rd *read) bool {
 	f := r.eng.Facts()
 	return rd.generation != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
@@ -263,7 +266,7 @@ func (r *Replica) readFailed(rd *read, err error) {
 	}
 }
 
-// served answers a read and traces what the client saw.
+// served answers a client's read, and emits a trace event with the reply.
 func (r *Replica) served(rd *read, reply op.Reply) {
 	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: rd.token, Reply: reply, Op: rd.op}, needs: rd.planned, read: !rd.fixed()})
 	r.traceAnswer(rd.req, &reply)

@@ -35,7 +35,7 @@ func (r *Replica) tickScheduler() {
 	r.node.Abstain(r.stuck())
 }
 
-// stuck reports whether committed ops have been waiting for too long.
+// stuck reports whether committed ops have waited for stuckTimeouts election timeouts or longer.
 func (r *Replica) stuck() bool { return r.sched.stalledTicks >= stuckTimeouts*r.cfg.ElectionTicks }
 
 func (s *scheduler) delayed() bool {
@@ -162,7 +162,7 @@ type Job uint8
 const (
 	// NextJob lets the replica choose.
 	NextJob Job = iota
-	// Agree performs the next disk step of consensus.
+	// Agree performs Raft's next write or fsync of the journal.
 	Agree
 	// ApplyOne applies the next committed op, or starts the purge that it asks for.
 	ApplyOne
@@ -172,7 +172,7 @@ const (
 	Save
 	// Remove removes one file or directory of purged or deleted data.
 	Remove
-	// ReadOn advances the reads by one phase.
+	// ReadOn advances the client reads in progress by one phase.
 	ReadOn
 	// Stage takes a step of writing a fetched snapshot, without installing it.
 	Stage
@@ -187,7 +187,7 @@ const (
 	Trim
 )
 
-// do does one piece of the given job, if any is ready.
+// do does one piece of the disk work of kind j, if any is ready.
 func (r *Replica) do(j Job) error {
 	u := &r.upkeep
 	switch {

@@ -32,7 +32,8 @@ func publicEvidence(e datadir.Evidence) Evidence {
 	return Evidence{Intact: e.Intact, Term: e.Term, Last: e.Last}
 }
 
-// Standing is a replica's recovery status, which it reports to the metadata plane.
+// Standing is a replica's recovery status, which it reports to the metadata plane: whether it may
+// have lost acknowledged writes, and which log it holds.
 type Standing struct {
 	// Suspect is true from the loss of a member until its successor has joined. Sealed is
 	// true if the replica has stopped for good.

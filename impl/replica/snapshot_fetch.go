@@ -63,7 +63,7 @@ func (r *Replica) offered(from uint64) {
 	r.requestMissing()
 }
 
-// requestMissing requests the manifest, or the chunks that have not arrived.
+// requestMissing requests the offered snapshot's manifest, or its chunks that have not arrived.
 func (r *Replica) requestMissing() {
 	f := r.fetch
 	q := &transfer.Request{}
@@ -76,7 +76,8 @@ func (r *Replica) requestMissing() {
 	r.sendFetchRequest(datadir.MachineOf(f.from), q)
 }
 
-// requestNext requests the next window of chunks if the current one is complete.
+// requestNext requests the next window of snapshot chunks if all those requested so far have
+// arrived.
 func (r *Replica) requestNext(to int) {
 	if q := r.fetch.pull.Ask(false); q != nil {
 		r.sendFetchRequest(to, q)
@@ -106,8 +107,8 @@ func (r *Replica) abandonStaleFetch() {
 	}
 }
 
-// tickFetch repeats unanswered requests. It abandons the fetch if the sender stays silent or
-// no longer leads, and discards a staged snapshot that has become obsolete.
+// tickFetch repeats unanswered requests for parts of a snapshot. It abandons the download if the
+// sender stays silent or no longer leads, and discards a partial snapshot that has become obsolete.
 func (r *Replica) tickFetch() {
 	f := r.fetch
 	if f == nil {
@@ -125,7 +126,8 @@ func (r *Replica) tickFetch() {
 	}
 }
 
-// receiveTransfer handles a message of a state transfer, on either side.
+// receiveTransfer handles a message of a snapshot transfer, whether this replica sends or receives
+// the snapshot.
 func (r *Replica) receiveTransfer(m *Message) error {
 	t, f := m.Transfer, r.fetch
 	switch {

@@ -39,7 +39,7 @@ type catchUp struct {
 
 func (o *offers) hasChunk() bool { return o.sender != nil && o.sender.Work() }
 
-// lowest returns the op of the oldest snapshot on offer.
+// lowest returns the last op that the oldest snapshot on offer covers, or false if none is on offer.
 func (o *offers) lowest() (n op.Number, ok bool) {
 	if o.sender == nil {
 		return 0, false
@@ -47,7 +47,7 @@ func (o *offers) lowest() (n op.Number, ok bool) {
 	return o.sender.Lowest()
 }
 
-// holds reports whether the offer with that ID is the current one for a member.
+// holds reports whether id identifies the snapshot that is currently offered to the member.
 func (o *offers) holds(member, id uint64) bool {
 	if o.sender == nil {
 		return false
@@ -170,7 +170,7 @@ func (r *Replica) offerInstalled(member uint64) {
 	r.node.Fetched(member, true)
 }
 
-// tickOffers drops the offers that no member is fetching.
+// tickOffers drops the snapshot offers that no member is fetching.
 func (r *Replica) tickOffers() {
 	if r.offers.sender == nil {
 		return
@@ -202,7 +202,7 @@ func (r *Replica) tickCatchUp() {
 	r.offers.catchingUp = rest
 }
 
-// withdrawOffers drops all offers of a former leader.
+// withdrawOffers drops all snapshot offers of a replica that no longer leads.
 func (r *Replica) withdrawOffers() {
 	if o := &r.offers; o.sender != nil {
 		o.sender.Close()

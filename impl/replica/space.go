@@ -37,7 +37,7 @@ const diskFullMark = 1
 
 var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full")
 
-// space is what a replica knows about the disks of its group.
+// space is what a replica knows about whether its own disk and its followers' disks are full.
 type space struct {
 	full      bool       // its own, as of the last tick
 	followers []follower // that have responded within an election timeout

@@ -29,8 +29,7 @@ type Input struct {
 	Call *engine.Call
 }
 
-// Output is what the caller must do after a step. Its slices are valid until the next
-// step.
+// Output is what the caller must do after Replica.Step. Its slices are valid until the next step.
 type Output struct {
 	Messages []Message
 	Answers  []Answer
@@ -46,7 +45,7 @@ type Output struct {
 	Calls []*engine.Call
 }
 
-// SyncResult is the result of Output.Sync.
+// SyncResult is the result of the fsync that Output.Sync asked the caller to run.
 type SyncResult struct{ Err error }
 
 // Message is sent from one replica to another. Its field Raft must not be modified after sending.

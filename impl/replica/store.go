@@ -101,7 +101,7 @@ func (r *Replica) takeCalls() []*engine.Call {
 	return r.dir.Calls.Take()
 }
 
-// callFinished passes the result of a store call to the engine.
+// callFinished passes the result of a call to the message database to the storage engine.
 func (r *Replica) callFinished(c *engine.Call) error {
 	if r.running() && r.store.remote != nil {
 		r.store.remote.Keep(r.dir.OtherPaths())

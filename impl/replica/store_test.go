@@ -77,7 +77,7 @@ func (c *cluster) emptyDisk(id int) {
 	require.NoError(c.t, c.disks[id-1].FS().SyncDir("test", "."))
 }
 
-// pass lets ticks pass.
+// pass runs the cluster for the given number of ticks.
 func (c *cluster) pass(ticks int) {
 	for range ticks {
 		c.now += 10
@@ -99,7 +99,7 @@ func (c *cluster) deleteBelow(cutoff op.Offset) op.Reply {
 	return c.do(&op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: cutoff}, Bare: true})
 }
 
-// bounds returns the earliest and the latest offset.
+// bounds returns the partition's earliest and latest offset, as text.
 func (c *cluster) bounds() string {
 	ask := func(w op.Which) op.Offset { return c.do(&op.Request{Kind: op.ListOffsets, Which: w}).Position.Offset }
 	return fmt.Sprintf("%d..%d", ask(op.EarliestOffset), ask(op.LatestOffset))
@@ -110,7 +110,8 @@ func storedLogs(s *memstore.Store) []string {
 	return logs
 }
 
-// storeContents shows the generation, the watermarks and the batches of every log.
+// storeContents formats the generation, the start and end offsets, and the batches of every log in
+// the message database s.
 func storeContents(s *memstore.Store) string {
 	var out []string
 	for _, log := range storedLogs(s) {

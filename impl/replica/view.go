@@ -81,7 +81,8 @@ func (r *Replica) Bookmarks() []engine.BookmarkEntry {
 	return r.eng.Bookmarks()
 }
 
-// Records reads applied records, for comparison with other replicas.
+// Records reads up to max applied messages, starting at offset from, for comparison with other
+// replicas.
 func (r *Replica) Records(from op.Offset, max int) ([]op.Record, error) {
 	if r.eng == nil {
 		return nil, nil

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Group is a raft group in one loop. The logs stay in memory as they grow.
+// Group is a raft group whose members all run in one loop and keep their whole logs in memory.
 type Group struct {
 	nodes   []*member
 	queue   []*raftpb.Message

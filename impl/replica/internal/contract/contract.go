@@ -11,7 +11,7 @@ import (
 // This file decides, from the materialized state, what a request answers and
 // what it changes: docs/contract.md in code. It changes nothing itself.
 
-// State is the applied state of a partition.
+// State is a partition's offsets, bookmarks and timestamps as of its last applied op.
 type State interface {
 	Facts() engine.Facts
 	Bookmark(op.Key) (op.Position, bool)
@@ -26,7 +26,7 @@ type Inherited interface {
 	StillValid(p op.Position) bool
 }
 
-// Refusal is an error reply that carries the current start and end offsets.
+// Refusal returns an error reply that carries the partition's current start and end offsets.
 func Refusal(f engine.Facts, code op.Code) op.Reply {
 	return op.Reply{Code: code, Position: Position(f, -1), Start: f.Start, End: f.End}
 }
@@ -58,7 +58,8 @@ func Position(f engine.Facts, o op.Offset) op.Position {
 	return op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: o}
 }
 
-// CheckExpected returns a refusal if a conditional request expects another end position.
+// CheckExpected returns a refusal if req is conditional on an end position that differs from the
+// partition's.
 func CheckExpected(f engine.Facts, req *op.Request) *op.Reply {
 	if req.Expected == nil || *req.Expected == Position(f, f.End) {
 		return nil
@@ -67,7 +68,7 @@ func CheckExpected(f engine.Facts, req *op.Request) *op.Reply {
 	return &r
 }
 
-// PlanPoll returns the range that a poll reads, or a refusal.
+// PlanPoll returns the range of offsets that a poll reads, or the error reply that refuses the poll.
 func PlanPoll(e State, req *op.Request) (from op.Offset, count uint32, refusal *op.Reply, err error) {
 	f := e.Facts()
 	from = f.Start

@@ -88,7 +88,8 @@ func (d *Dir) EngineOptions(name string) engine.Options {
 	}
 }
 
-// OtherPaths returns the paths of the data directories that are in use beside the active one.
+// OtherPaths returns the paths of the data directories that are in use beside the active one: the
+// one kept from an earlier member ID, and the one into which a snapshot is downloaded.
 func (d *Dir) OtherPaths() (paths []string) {
 	for _, name := range []string{d.Member.Kept, d.Staging} {
 		if name != "" {

@@ -109,7 +109,8 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	return s, nil
 }
 
-// KeptCorruption returns the corruption error that explains why OpenKept found no checkpoint.
+// KeptCorruption returns the corruption error that explains why OpenKept found no checkpoint in the
+// data directory that the replica kept from its previous member ID.
 func (d *Dir) KeptCorruption() error {
 	if name := d.Member.Kept; name != "" {
 		if err := d.FindCorruption(name); err != nil {
@@ -141,7 +142,8 @@ func (s *Source) openSnapshot(d *Dir, name string) (err error) {
 	return err
 }
 
-// Entries returns at least one entry, and about maxBytes at most, starting at op from.
+// Entries reads the earlier incarnation's log from op from. It returns at least one entry, and about
+// maxBytes at most.
 func (s *Source) Entries(from op.Number, maxBytes int) ([]raftlog.Entry, error) {
 	if last := s.shift + 1; from <= last && s.base != nil {
 		return s.base.Entries(from, last+1, maxBytes)

@@ -135,7 +135,8 @@ type Leftovers struct {
 	Name     string
 }
 
-// FindLeftovers looks for a transfer that can be resumed.
+// FindLeftovers looks on the disk for a snapshot download that can be resumed, and for files that
+// are no longer in use.
 func (d *Dir) FindLeftovers() (found Leftovers, err error) {
 	entries, err := d.FS.List(d.Path)
 	if err != nil {

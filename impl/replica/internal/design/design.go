@@ -31,7 +31,7 @@ type Design struct {
 	rules   rules
 }
 
-// Traits are the properties of a design that matter outside a purge.
+// Traits are the properties of a purge design that the rest of the replica needs to know.
 type Traits struct {
 	// UsesIntents is true if purges are numbered by the metadata plane.
 	UsesIntents bool

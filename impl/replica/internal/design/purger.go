@@ -112,7 +112,7 @@ func (p *Purger) Reconcile(h Host) {
 type Admission uint8
 
 const (
-	// Accept handles the request normally.
+	// Accept makes the leader handle the request normally.
 	Accept Admission = iota
 	// Await makes the client wait until its purge request is done; see Purger.Await.
 	Await
@@ -120,7 +120,7 @@ const (
 	Hold
 	// RetryLater refuses the request for now.
 	RetryLater
-	// Unsupported refuses a request that the design cannot implement.
+	// Unsupported refuses a request that the purge design cannot implement.
 	Unsupported
 )
 
@@ -187,7 +187,7 @@ const (
 // as a change of membership, passes the zero Request.
 func (p *Purger) Route(n op.Number, req *op.Request) Route { return p.rules.route(p, n, req) }
 
-// Progress is the result of a step of a purge.
+// Progress says whether a call of Purger.Step completed the purge, and at which op.
 type Progress struct {
 	// Done is true if the purge is complete. The replica then calls AnswerSettled.
 	Done bool
@@ -223,7 +223,7 @@ func (p *Purger) CanServe() bool { return p.running == nil && p.rules.canServe(p
 // CanCheckpoint reports whether a checkpoint could capture the applied state now.
 func (p *Purger) CanCheckpoint() bool { return p.rules.canCheckpoint(p) }
 
-// DescribeBoot adds the fields that this design's specification needs to a Boot event.
+// DescribeBoot adds to Boot trace event e the fields that this design's TLA+ specification needs.
 func (p *Purger) DescribeBoot(e *observe.Event, found *engine.Report, journalEnd op.Number) {
 	p.rules.describeBoot(p, e, found, journalEnd)
 }

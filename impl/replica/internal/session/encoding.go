@@ -27,7 +27,7 @@ type (
 // arrayOfTwo is the first byte of an encoded storedProducer.
 const arrayOfTwo = 0x82
 
-// MarshalCBOR implements cbor.Marshaler.
+// MarshalCBOR encodes e as a storedSession or, if e is a Kafka producer, as a storedProducer.
 func (e *Entry) MarshalCBOR() ([]byte, error) { return e.encode(), nil }
 
 func (e *Entry) encode() []byte {
@@ -40,7 +40,7 @@ func (e *Entry) encode() []byte {
 	return codec.AppendUint(codec.AppendReply(b, &e.Reply), uint64(e.LastUsed))
 }
 
-// UnmarshalCBOR implements cbor.Unmarshaler.
+// UnmarshalCBOR decodes a storedSession or a storedProducer into e.
 func (e *Entry) UnmarshalCBOR(b []byte) error {
 	if len(b) == 0 || b[0] != arrayOfTwo {
 		var s storedSession

@@ -18,7 +18,8 @@ type producer struct {
 	Batches []Batch // the last 1 to window batches of Epoch, oldest first
 }
 
-// Batch is an appended batch.
+// Batch records the sequence numbers, position and timestamp of a batch of messages that a Kafka
+// producer has appended.
 type Batch struct {
 	_         struct{} `cbor:",toarray"`
 	Sequence  int32
@@ -64,7 +65,7 @@ func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
 	return Fresh, op.Reply{}
 }
 
-// recordBatch remembers a batch that was appended as op n.
+// recordBatch remembers a Kafka producer's batch that was appended as op n.
 func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 	b, e := req.Batch, t.byProducer[req.Batch.Producer]
 	if e == nil {
@@ -82,7 +83,8 @@ func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 	t.touch(e, n)
 }
 
-// Producers calls each for every producer. The caller must not modify the batches.
+// Producers calls each for every Kafka producer in the table, with its recent batches. The caller
+// must not modify the batches.
 func (t *Table) Producers(each func(id int64, epoch int16, batches []Batch, used op.Number)) {
 	for _, e := range t.entries {
 		if p := e.producer; p != nil {

@@ -20,7 +20,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Entry is one session or one producer. Checkpoints store it as encoding.go describes.
+// Entry is the state of one client session or one Kafka producer in a Table. Checkpoints store it as
+// encoding.go describes.
 type Entry struct {
 	ID       op.Session
 	Sequence op.Sequence // of the last mutation; 0 before the first
@@ -33,7 +34,7 @@ type Entry struct {
 	index   int    // in Table.entries, as of the last Table.Append
 }
 
-// Table holds a bounded number of sessions.
+// Table holds a bounded number of client sessions and Kafka producers, to recognize their retries.
 type Table struct {
 	limit   int
 	entries []*Entry // in order of registration
@@ -107,7 +108,7 @@ func (t *Table) index(e *Entry) {
 	}
 }
 
-// Status says whether a request may be executed.
+// Status says whether a client's request is new and may be executed, is a retry, or is rejected.
 type Status uint8
 
 const (
