@@ -113,7 +113,7 @@ type Log struct {
 // LastOp returns the highest op after the checkpoint that is recorded in the log file, or 0.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
-// Get looks a bookmark up.
+// Get returns the position that bookmark k stores, and whether that bookmark exists.
 func (l *Log) Get(k op.Key) (op.Position, bool) {
 	if i, ok := l.find(k); ok {
 		return l.table[i].Position, true
@@ -202,7 +202,7 @@ func (l *Log) keep(f frame) {
 	}
 }
 
-// frames returns the number of frames in the file.
+// frames returns the number of frames (bookmark changes) in the current log file.
 func (l *Log) frames() uint32 { return uint32((l.size - fileHeader) / frameSize) }
 
 func (l *Log) find(k op.Key) (int, bool) {

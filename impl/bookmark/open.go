@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Report says what Open found and did.
+// Report says how many frames Open read from the bookmark log, and whether it truncated a torn tail.
 type Report struct {
 	Frames int
 	// Torn, if not nil, is the reason why a torn tail was truncated. Cut is the number of bytes

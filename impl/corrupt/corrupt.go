@@ -10,7 +10,8 @@ import (
 // ErrCorrupt matches every *Error under errors.Is.
 var ErrCorrupt = errors.New("corrupt")
 
-// Error names the place and the two values that disagree.
+// Error describes corrupt data on disk: its file and byte offset, the expected value and the value
+// found.
 type Error struct {
 	File   string
 	Offset int64  // of the field or frame in the file

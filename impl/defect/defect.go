@@ -28,7 +28,7 @@ type Info struct {
 	Description string
 }
 
-// Group is the defects of one part of the design.
+// Group lists the defects that break one part of the replica's design, such as state transfer.
 type Group struct {
 	Title   string
 	Defects []Info

@@ -94,7 +94,8 @@ type Task interface {
 	Step() (done bool, did observe.Action, err error)
 }
 
-// Reclaimed says what Reclaim did.
+// Reclaimed says which obsolete segment or directory a call of Engine.Reclaim removed, if any, and
+// whether to call it again.
 type Reclaimed struct {
 	// More tells whether to call again.
 	More bool
@@ -127,7 +128,8 @@ type Options struct {
 	Store StoreOptions
 }
 
-// Report says what an Open found and did.
+// Report says what opening an engine found on disk, and which steps it took to finish an interrupted
+// purge.
 type Report struct {
 	Marker Marker // as found; state None without one
 	// Did lists the steps with which Open finished an interrupted purge.
@@ -217,7 +219,8 @@ const (
 	Settle
 )
 
-// Effect is the change that an op makes, already validated.
+// Effect is the change that an op makes to a partition's messages or bookmarks. The caller has
+// already validated it.
 type Effect struct {
 	Kind      EffectKind
 	Payloads  []op.Payload
@@ -228,7 +231,8 @@ type Effect struct {
 	Settled   op.Generation
 }
 
-// RangeError is a read outside of the partition.
+// RangeError means that a read began at an offset outside the range from the partition's start offset
+// to its end offset.
 type RangeError struct{ From, Start, End op.Offset }
 
 func (e *RangeError) Error() string {

@@ -123,7 +123,7 @@ func (q *Calls) Start(do func(context.Context) error, then func(error) error) {
 	q.started = append(q.started, &Call{do: do, then: then})
 }
 
-// Wait runs a call at once and returns its result.
+// Wait runs the store call do at once, instead of queuing it, and returns its result.
 func (q *Calls) Wait(do func(context.Context) error) error {
 	if q.Blocking == nil {
 		return do(context.Background())
@@ -133,10 +133,10 @@ func (q *Calls) Wait(do func(context.Context) error) error {
 	return c.err
 }
 
-// Tick advances the time by one tick.
+// Tick advances by one tick the time that the queue passes to its pollers.
 func (q *Calls) Tick() { q.now++ }
 
-// Take returns the calls that are due. The caller must Run and then Finish each of them.
+// Take returns the store calls that are ready to run. The caller must Run and then Finish each.
 func (q *Calls) Take() []*Call {
 	for _, p := range q.pollers {
 		p.Poll(q.now)

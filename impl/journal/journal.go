@@ -73,7 +73,7 @@ var ErrFailed = errors.New("journal: unusable after a failed fsync")
 // Bootstrap is the number of the implicit first op of every log. The journal stores no entry for it.
 const Bootstrap op.Number = 1
 
-// DefaultFileBytes is the size at which a file is full.
+// DefaultFileBytes is the default size at which a journal file is full and the next one begins.
 const DefaultFileBytes = 4 << 20
 
 // keptBuffer is the largest encoding buffer that is reused by the next Append.
@@ -140,10 +140,10 @@ type Journal struct {
 
 var _ raftlog.Log = (*Journal)(nil)
 
-// First implements raftlog.Log.
+// First implements raftlog.Log. It returns the op at which the journal's entries begin.
 func (j *Journal) First() op.Number { return j.base + 1 }
 
-// Last implements raftlog.Log.
+// Last implements raftlog.Log. It returns the last op of the log.
 func (j *Journal) Last() op.Number { return j.base + op.Number(len(j.index)) }
 
 // Synced returns the highest op up to which all of the log's current entries are fsynced.
@@ -153,7 +153,7 @@ func (j *Journal) Synced() op.Number { return j.syncedOp }
 // log implicitly begins with op 1 of term 1.
 func (j *Journal) State() raftlog.State { return j.state }
 
-// Term implements raftlog.Log.
+// Term implements raftlog.Log. It returns the Raft term of op n.
 func (j *Journal) Term(n op.Number) (uint64, error) {
 	if n == j.base {
 		return j.baseTerm, nil

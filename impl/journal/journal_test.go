@@ -150,7 +150,8 @@ func TestDamageAfterReopen(t *testing.T) {
 	}
 }
 
-// TestCutAtEveryByte cuts the file at each length.
+// TestCutAtEveryByte truncates a journal file at each length, and checks that Open recovers exactly
+// the frames that are still whole.
 func TestCutAtEveryByte(t *testing.T) {
 	_, _, starts := sample(t)
 	for at := int64(0); at < starts[4]; at++ {

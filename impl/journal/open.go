@@ -15,7 +15,7 @@ import (
 	"purgelab/impl/vfs/durable"
 )
 
-// Report says what Open found and did.
+// Report says how much of the journal Open read, and whether it truncated a torn tail.
 type Report struct {
 	Files   int
 	Frames  uint64

@@ -18,7 +18,7 @@ const (
 	cacheBytes   = 1 << 20
 )
 
-// cache remembers an entry just appended.
+// cache adds an entry that was just appended to the in-memory cache of recent entries.
 func (j *Journal) cache(e raftlog.Entry) {
 	if n := len(j.tail); n > 0 {
 		if e.Op <= j.tail[0].Op {

@@ -171,7 +171,7 @@ func (c *compacted) checked(b *testing.B) float64 {
 	return float64(time.Since(begun).Milliseconds())
 }
 
-// appendBatches appends many messages at a time.
+// appendBatches sends the given number of append requests, each with perAppend messages.
 func appendBatches(b *testing.B, p *Partition, batches int) {
 	payload := op.Payload(strings.Repeat("m", smallPayload))
 	req := &op.Request{Kind: op.Append}

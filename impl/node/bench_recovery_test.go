@@ -73,7 +73,7 @@ func BenchmarkRecovery(b *testing.B) {
 	}
 }
 
-// appendUpTo appends n messages by many clients.
+// appendUpTo appends n messages to partition p, using many clients.
 func appendUpTo(b *testing.B, p *Partition, n int) {
 	payload := op.Payload(strings.Repeat("m", benchPayload))
 	work := make(chan struct{}, 1024)

@@ -20,7 +20,7 @@ const (
 // request may still take effect.
 var ErrLeadershipLost = errors.New("node: leadership was lost before the request was answered")
 
-// Call is a submitted request.
+// Call is a client request that was submitted to a node. Its Wait method returns the answer.
 type Call struct {
 	node    *Node
 	request replica.Request
@@ -30,7 +30,7 @@ type Call struct {
 	err     error
 }
 
-// callTable holds the calls that are not answered.
+// callTable holds the client requests that a node has accepted and not yet answered.
 type callTable struct {
 	mu      sync.Mutex
 	byToken map[uint64]*Call
@@ -87,7 +87,7 @@ func (c *Call) finish(a replica.Answer, err error) {
 	close(c.done)
 }
 
-// resolve finishes a call unless it is finished already.
+// resolve gives the call with this token its answer or error, unless it already has one.
 func (t *callTable) resolve(token uint64, a replica.Answer, err error) {
 	t.mu.Lock()
 	c := t.byToken[token]

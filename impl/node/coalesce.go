@@ -84,7 +84,8 @@ func continues(a, b *raftpb.Message) bool {
 	return both(raftpb.MsgApp, a, b) && b.GetIndex() == a.GetIndex()+uint64(len(a.Entries))
 }
 
-// covers reports whether a acknowledges everything that b does.
+// covers reports whether a and b both acknowledge raft appends, and a acknowledges every entry that b
+// does.
 func covers(a, b *raftpb.Message) bool {
 	return both(raftpb.MsgAppResp, a, b) && !a.GetReject() && !b.GetReject() && a.GetIndex() >= b.GetIndex()
 }

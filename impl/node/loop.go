@@ -67,7 +67,8 @@ func (n *Node) run() error {
 	}
 }
 
-// wait returns when there is something to do.
+// wait blocks until an input, a clock tick or the order to stop arrives. If the replica is busy, it
+// only checks for a tick or a stop, without blocking.
 func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 	if busy {
 		select {

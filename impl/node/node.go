@@ -52,7 +52,7 @@ const DefaultTick = 10 * time.Millisecond
 // dataFolder is the default of Options.Dir.
 const dataFolder = "data"
 
-// Options of Open and Format.
+// Options configures a node for Open and Format.
 type Options struct {
 	// Root is the directory that holds the lock. It is created if its parent exists.
 	Root string

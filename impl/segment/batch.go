@@ -32,7 +32,7 @@ func DecodeBatch(name string, seed uint32, data []byte) (Batch, error) {
 	return Batch{b}, err
 }
 
-// Bytes returns the encoding.
+// Bytes returns the encoded batch.
 func (b *Batch) Bytes() []byte { return b.b.bytes }
 
 // Base returns the offset of the first message.
@@ -41,7 +41,7 @@ func (b *Batch) Base() op.Offset { return b.b.base }
 // End returns the offset after the last message.
 func (b *Batch) End() op.Offset { return b.b.end() }
 
-// Timestamp returns the timestamp of all messages.
+// Timestamp returns the timestamp that all messages of the batch share.
 func (b *Batch) Timestamp() op.Timestamp { return b.b.ts }
 
 // Transferred returns the messages from an offset on, encoded as in a chunk of a snapshot.
@@ -65,7 +65,7 @@ func (p *Piece) Add(data []byte) {
 	p.Sum = addSum(p.Sum, data)
 }
 
-// Page collects consecutive records up to a count and a size.
+// Page collects the consecutive records that one read returns, up to a maximum count and size.
 type Page struct {
 	// From is the offset of the first record.
 	From op.Offset

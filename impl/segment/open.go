@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Report says what Open found and did.
+// Report says how many segment files Open found and read, and what it removed after a torn write.
 type Report struct {
 	// Files is the number of segment files. Unread counts those that Open skipped, and Batches
 	// the batches that it read in the others.
@@ -24,7 +24,7 @@ type Report struct {
 	Lowest op.Offset
 }
 
-// Open reads the log of one generation.
+// Open opens the segment files that hold the messages of one generation.
 func Open(o Options) (*Log, Report, error) {
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = DefaultSegmentBytes

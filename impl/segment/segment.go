@@ -66,7 +66,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Defaults of Options.
+// Default values for the fields of Options.
 const (
 	DefaultSegmentBytes = 1 << 20
 	DefaultIndexEvery   = 1024
@@ -104,7 +104,7 @@ type point struct {
 	sum    uint32
 }
 
-// file is one segment.
+// file describes one segment file of the log.
 type file struct {
 	name      string
 	base, end op.Offset
@@ -336,7 +336,7 @@ func (l *Log) Lowest() op.Offset {
 	return l.end
 }
 
-// Reclaimable tells whether Reclaim would remove something.
+// Reclaimable reports whether Reclaim, given this start offset, would remove a segment file.
 func (l *Log) Reclaimable(start op.Offset) bool {
 	return len(l.below) > 0 || (len(l.files) > 1 || len(l.files) == 1 && l.o.RemoveLast) && l.files[0].end <= start
 }

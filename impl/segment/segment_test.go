@@ -208,7 +208,8 @@ func TestReplayIsCompared(t *testing.T) {
 	require.ErrorIs(t, l.Append(7, 12, 7, payloads(7, 3)), corrupt.ErrCorrupt, "op 6 was left out")
 }
 
-// TestRandomAgainstSlice reads every range of a random log.
+// TestRandomAgainstSlice builds random logs, and compares reads of them with a plain slice of the
+// same records.
 func TestRandomAgainstSlice(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	f := fuzz.NewWithSeed(3)

@@ -90,7 +90,7 @@ func (c *Cluster) initClients() {
 	}
 }
 
-// next asks the script for the client's next operation.
+// next asks the workload script for the client's next operation.
 func (c *Cluster) next(cl *client) {
 	o, ok := c.script.Next(cl.id, c.now)
 	cl.epoch++

@@ -2,7 +2,8 @@ package sim
 
 import "fmt"
 
-// clock is the time as one boot of a machine sees it.
+// clock is a machine's clock during one boot: how far it is ahead of simulated time, and how often it
+// ticks.
 type clock struct {
 	ahead int64 // of simulated time, in microseconds
 	tick  int64 // simulated microseconds between two ticks

@@ -56,7 +56,7 @@ type Effects struct {
 	Moves Moves `json:"moves,omitzero"`
 }
 
-// Each calls f with every counter, in a fixed order.
+// Each calls f with the name and value of every fault counter, in a fixed order.
 func (e *Effects) Each(f func(name string, n int)) {
 	f("messages lost", e.Lost)
 	f("messages duplicated", e.Duplicated)
@@ -108,7 +108,7 @@ func (e *Effects) Each(f func(name string, n int)) {
 	e.Moves.each(f)
 }
 
-// Add adds another run's counters.
+// Add adds the fault counters of another run to e.
 func (e *Effects) Add(o Effects) {
 	e.Lost += o.Lost
 	e.Duplicated += o.Duplicated

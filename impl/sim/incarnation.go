@@ -33,7 +33,7 @@ type lineage struct {
 	acked          []op.Number // acknowledged mutations, for Effects.LostAcked
 }
 
-// mayLoseWrites reports whether the policy lets replicas lose acknowledged writes.
+// mayLoseWrites reports whether the run's durability policy lets replicas lose acknowledged writes.
 func (c *Cluster) mayLoseWrites() bool { return c.o.Policy != (replica.Policy{}) }
 
 // mayIncarnate reports whether, in this run, a partition can restart as a new incarnation.
@@ -134,9 +134,10 @@ func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation)
 	return true
 }
 
-// Repeats is a Script that is notified when a client sends a request more than once. Such a request
-// can take effect twice: if a new incarnation loses the first copy, a later copy may take effect at
-// a different position.
+// Repeats is a Script that is notified when more than one copy of a request may reach the replicas,
+// because the client resent it or the network duplicated it. This applies only to requests that name
+// an incarnation. Such a request can take effect twice: if a new incarnation loses the first copy, a
+// later copy may take effect at a different position.
 type Repeats interface{ Again(call *Call) }
 
 // reopen restarts a replica that stopped on corruption, so that it rejoins its Raft group as a new

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// DiskSpeed bounds the time of one piece of disk work, in microseconds.
+// DiskSpeed bounds how long a replica's disk work takes per step, in simulated microseconds.
 type DiskSpeed struct {
 	Work     int64   // at most, without a sync: 80
 	MinSync  int64   // 200

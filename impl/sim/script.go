@@ -32,7 +32,7 @@ type Order struct {
 	NoAck bool
 }
 
-// Renewal is a way to recreate a partition.
+// Renewal says whether a client recreates a partition, and whether with one metadata command or two.
 type Renewal uint8
 
 const (

@@ -186,7 +186,7 @@ type Listener interface {
 	Probed(at int64, id int, p op.Partition, r *Recovery)
 }
 
-// Cluster is one simulation.
+// Cluster is one simulation: its machines, network, clients and event queue.
 type Cluster struct {
 	o         Options
 	now       int64

@@ -24,7 +24,8 @@ type storage struct {
 	foreign *crashfs.Disk
 }
 
-// armedRule is a fault rule with its callback.
+// armedRule is an active disk fault rule, with the callback to run for each disk call that it
+// affects.
 type armedRule struct {
 	rule faultfs.Rule
 	hit  func()

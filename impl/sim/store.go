@@ -34,14 +34,15 @@ const (
 	outageOneIn     = 25 // failures
 )
 
-// machineStore is the store of one machine.
+// machineStore is the in-memory database that holds one machine's messages, with the state of its
+// injected faults.
 type machineStore struct {
 	memstore.Store
 	rand        *rand.Rand
 	outageUntil int64
 }
 
-// storeOf returns the store of a machine, or nil if it has none.
+// storeOf returns the database that holds a machine's messages, or nil if the machine has none.
 func (c *Cluster) storeOf(m *machine) *machineStore {
 	if every := c.o.Stores.Every; m.store == nil && every > 0 && (m.ID-1)%every == 0 {
 		m.store = &machineStore{rand: Split(c.o.Seed, fmt.Sprintf("store-%d", m.ID))}
@@ -106,7 +107,7 @@ func (c *Cluster) delayed(s *machineStore) memstore.Fault {
 	return memstore.Delayed
 }
 
-// sweepStore drops a machine's logs of deleted partitions.
+// sweepStore drops the logs of deleted partitions from a machine's message store.
 func (c *Cluster) sweepStore(m *machine) error {
 	s := c.storeOf(m)
 	if s == nil {

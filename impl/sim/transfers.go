@@ -98,10 +98,10 @@ func (m *Moves) purge(n op.Number, p *transfers) {
 	p.purged = max(p.purged, n)
 }
 
-// Refused returns the name of the counter of transfers refused for a reason.
+// Refused returns the name of the counter of snapshot transfers that were refused for reason r.
 func Refused(r transfer.Reason) string { return "transfers refused, " + string(r) }
 
-// each calls f with every counter.
+// each calls f with the name and value of every snapshot transfer counter.
 func (m *Moves) each(f func(name string, n int)) {
 	f("journals compacted", m.Compacted)
 	f("transfers offered", m.Offered)

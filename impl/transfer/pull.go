@@ -79,7 +79,7 @@ func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 // Manifest returns the manifest of the snapshot being downloaded.
 func (p *Pull) Manifest() *Manifest { return p.m }
 
-// Left returns the number of bytes still missing, capped if the sum overflows.
+// Left returns how many bytes of the snapshot are still to be downloaded, at most math.MaxInt64.
 func (p *Pull) Left() int64 {
 	piece, at, more := p.in.Want()
 	if !more {

@@ -84,7 +84,8 @@ func TestContradictions(t *testing.T) {
 	require.EqualError(t, m.Check(), "transfer: refused, contradiction: term of op 30: expected at least 1, got 0")
 }
 
-// Whether an offer is accepted depends on the receiver's state.
+// A receiver refuses a snapshot that belongs to another incarnation, or that would move its state
+// backwards.
 func TestFresh(t *testing.T) {
 	facts := engine.Facts{Generation: 3, Boundary: 17, Applied: 25, Start: 5, End: 12}
 	for _, c := range []struct {

@@ -53,7 +53,7 @@ type offer struct {
 
 func (x *offer) ready() bool { return x.chunks > 0 && !x.waiting }
 
-// NewSender returns a Sender without offers.
+// NewSender returns a Sender that has not offered any snapshot yet.
 func NewSender(o SenderOptions) *Sender {
 	if o.ChunkBytes == 0 {
 		o.ChunkBytes = DefaultChunkBytes
@@ -201,7 +201,7 @@ func (s *Sender) Drop(to uint64) {
 	})
 }
 
-// Close drops all offers.
+// Close ends all snapshot offers.
 func (s *Sender) Close() {
 	for _, x := range slices.Clone(s.offers) {
 		s.Drop(x.to)

@@ -29,7 +29,7 @@ func openHome(t *testing.T, l layout, fs vfs.FS, p *Pull) engine.Engine {
 	return e
 }
 
-// A sender exceeds its budget per tick by at most one chunk.
+// A sender exceeds its budget of snapshot bytes per tick by at most one chunk.
 func TestBudget(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		e := source(t, l, 0)
@@ -60,7 +60,7 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// An offer without requests expires, and its files are released.
+// A snapshot offer expires if the receiver requests no chunks, and its files are released.
 func TestIdle(t *testing.T) {
 	each(t, func(t *testing.T, l layout) {
 		s, m := offered(t, source(t, l, 0), SenderOptions{IdleTicks: 3})

@@ -119,7 +119,6 @@ func (m *Manifest) Bytes() (n int64) {
 // Seal sets the checksum of a chunk.
 func (c *Chunk) Seal() { c.Sum = c.checksum() }
 
-// checksum computes the checksum of the chunk.
 func (c *Chunk) checksum() uint32 {
 	b := binary.LittleEndian.AppendUint64(nil, c.Offer)
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.Piece))

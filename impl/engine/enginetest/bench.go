@@ -136,7 +136,8 @@ func (b *bench) reclaim() int {
 	}
 }
 
-// purge starts a new generation at the next op, in a way that works for both engines.
+// purge applies a purge that starts generation g as the next op, in a way that works for both the
+// tagged and the flat engine.
 func (b *bench) purge(g op.Generation) {
 	n := b.highest() + 1
 	b.journal = append(b.journal, engine.Effect{})

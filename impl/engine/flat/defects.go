@@ -110,5 +110,5 @@ func (m *imported) defectSkipDirSyncs() {
 
 type noDirSync struct{ vfs.FS }
 
-// SyncDir implements vfs.FS.
+// SyncDir implements vfs.FS. It reports success without fsyncing the directory.
 func (noDirSync) SyncDir(vfs.Label, string) error { return nil }

@@ -51,10 +51,11 @@ func (e *Engine) Export() (engine.Export, error) {
 	return x, nil
 }
 
-// Point implements engine.Export.
+// Point implements engine.Export. It returns the description of the snapshot.
 func (x *export) Point() *engine.Point { return &x.point }
 
-// Read implements engine.Export.
+// Read implements engine.Export. It returns whole batches from one piece (a segment file or part of
+// one) of the snapshot.
 func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	if x.e.wiped != x.wiped {
 		return nil, fmt.Errorf("%w: generation %d (snapshot of op %d) was purged", engine.ErrGone, x.point.Generation, x.point.Applied)
@@ -65,5 +66,5 @@ func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	return x.files.Read(x.pieces[piece], x.e.facts.Start, at, max)
 }
 
-// Release implements engine.Export.
+// Release implements engine.Export. It closes the snapshot's files.
 func (x *export) Release() { x.files.Close() }

@@ -18,7 +18,7 @@ func (o *Options) fenced() *Options {
 
 type fencedFile struct{ vfs.File }
 
-// SyncDir implements vfs.FS.
+// SyncDir implements vfs.FS. If the fsync fails, the error matches vfs.ErrUnsure.
 func (f fence) SyncDir(label vfs.Label, path string) error { return unsure(f.FS.SyncDir(label, path)) }
 
 // Create implements vfs.FS.
@@ -30,7 +30,7 @@ func (f fence) Create(label vfs.Label, path string) (vfs.File, error) {
 	return fencedFile{h}, nil
 }
 
-// Sync implements vfs.File.
+// Sync implements vfs.File. If the fsync fails, the error matches vfs.ErrUnsure.
 func (f fencedFile) Sync(label vfs.Label) error { return unsure(f.File.Sync(label)) }
 
 func unsure(err error) error {

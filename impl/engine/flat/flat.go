@@ -42,7 +42,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Options adds the variants of this engine to engine.Options.
+// Options extends engine.Options with the settings that only the flat engine has.
 type Options struct {
 	engine.Options
 	// Tagged makes bookmark files record their generation.
@@ -164,13 +164,13 @@ func (e *Engine) pending() {
 	f.Pending = &engine.Marker{State: purge.Begun, Generation: f.Generation, Before: f.Settled, Incarnation: f.Incarnation, Boundary: f.Boundary}
 }
 
-// Facts implements engine.Engine.
+// Facts implements engine.Engine. It summarizes the partition's state as of the last applied op.
 func (e *Engine) Facts() engine.Facts { return e.facts }
 
-// Extra implements engine.Engine.
+// Extra implements engine.Engine. It returns the caller's data in the last durable checkpoint.
 func (e *Engine) Extra() []byte { return e.cp.extra }
 
-// Bookmark implements engine.Engine.
+// Bookmark implements engine.Engine. It returns the position that bookmark k stores, if it exists.
 func (e *Engine) Bookmark(k op.Key) (op.Position, bool) {
 	if m := e.marks.find(k); m != nil && m.now.set {
 		return m.now.at, true
@@ -178,7 +178,7 @@ func (e *Engine) Bookmark(k op.Key) (op.Position, bool) {
 	return op.Position{}, false
 }
 
-// Bookmarks implements engine.Engine.
+// Bookmarks implements engine.Engine. It lists all bookmarks, sorted by key.
 func (e *Engine) Bookmarks() []engine.BookmarkEntry {
 	var out []engine.BookmarkEntry
 	for _, m := range e.marks.list {
@@ -189,12 +189,12 @@ func (e *Engine) Bookmarks() []engine.BookmarkEntry {
 	return out
 }
 
-// Read implements engine.Engine.
+// Read implements engine.Engine. It returns at most max records, beginning at the offset from.
 func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
 	return e.ReadBytes(from, max, 0)
 }
 
-// ReadBytes implements engine.BoundedReader.
+// ReadBytes implements engine.BoundedReader. It is like Read, but also limits the result by size.
 func (e *Engine) ReadBytes(from op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if err := e.facts.Check(from); err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (e *Engine) ReadBytes(from op.Offset, max, maxBytes int) ([]op.Record, erro
 	return e.segs.ReadBytes(from, e.facts.End, max, maxBytes)
 }
 
-// FirstAt implements engine.Engine.
+// FirstAt implements engine.Engine. It finds the first record with a timestamp of at least ts.
 func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error) {
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
@@ -300,13 +300,14 @@ func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	return engine.Reclaimed{More: did || err != nil}, err
 }
 
-// Backlog implements engine.Backlogger.
+// Backlog implements engine.Backlogger. It returns the size of the segment files that lie wholly
+// below the start offset.
 func (e *Engine) Backlog() int64 { return e.segs.BytesBelow(e.facts.Start) }
 
-// Check implements engine.Engine.
+// Check implements engine.Engine. It verifies some of the old messages that Open did not read.
 func (e *Engine) Check() (more bool, err error) { return e.segs.Check() }
 
-// Close implements engine.Engine.
+// Close implements engine.Engine. It closes all files without an fsync.
 func (e *Engine) Close() {
 	e.segs.Close()
 	e.marks.close()

@@ -46,7 +46,7 @@ func finish(t *testing.T, w engine.Task) {
 	}
 }
 
-// A purge makes exactly the disk calls of the design, in order.
+// A purge makes exactly the disk calls that the reset-record design prescribes, in order.
 func TestOrderOfSteps(t *testing.T) {
 	d, e := filled(t)
 	d.LogCalls(true)

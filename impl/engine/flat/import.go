@@ -43,7 +43,7 @@ func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Impo
 	}
 }
 
-// Begin implements engine.Import.
+// Begin implements engine.Import. It prepares the directory that will receive the snapshot.
 func (m *imported) Begin() error {
 	o := &m.o
 	for _, d := range []string{o.segments(), o.bookmarks(op.Consumer), o.bookmarks(op.Group)} {
@@ -67,14 +67,15 @@ func (m *imported) Begin() error {
 	return nil
 }
 
-// Messages implements engine.Import.
+// Messages implements engine.Import. It returns the writer for the snapshot's messages.
 func (m *imported) Messages() (*segment.Intake, error) {
 	o := m.o.segmentOptions(m.cp)
 	o.Defects = m.o.Defects
 	return segment.NewIntake(o, m.p.Boundary, m.p.Pieces)
 }
 
-// Seal implements engine.Import.
+// Seal implements engine.Import. It returns the task that writes the rest of the snapshot's state
+// once all messages have arrived.
 func (m *imported) Seal() engine.Task {
 	m.steps = nil
 	for _, b := range m.p.Bookmarks {
@@ -94,7 +95,7 @@ func (m *imported) Seal() engine.Task {
 	return m
 }
 
-// Step implements engine.Task.
+// Step implements engine.Task. It takes the next step in making the imported snapshot durable.
 func (m *imported) Step() (done bool, did observe.Action, err error) {
 	if err := m.steps[0](m); err != nil {
 		return false, "", fmt.Errorf("flat: import of op %d: %w", m.p.Applied, err)

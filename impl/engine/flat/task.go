@@ -19,7 +19,8 @@ type save struct {
 	syncFrom op.Offset
 }
 
-// Checkpoint implements engine.Engine.
+// Checkpoint implements engine.Engine. It returns a task that makes the current state durable,
+// together with the caller's data extra.
 func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	f := &e.facts
 	t := &save{e: e, o: e.o.fenced(), next: (*save).segments, cp: checkpoint{
@@ -35,7 +36,8 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	return t
 }
 
-// Step implements engine.Task.
+// Step implements engine.Task. It takes the next step of writing the checkpoint, unless that was
+// cancelled.
 func (t *save) Step() (done bool, did observe.Action, err error) {
 	if t.e.task != t {
 		return true, "", nil // given up
@@ -136,7 +138,7 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	return t
 }
 
-// Step implements engine.Task.
+// Step implements engine.Task. It takes the next step of the purge.
 func (t *wipe) Step() (done bool, did observe.Action, err error) {
 	over, did, err := t.steps[0](t)
 	if err != nil {

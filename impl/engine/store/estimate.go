@@ -20,7 +20,7 @@ func EstimateBytes(ctx context.Context, s Store, log string, after, upTo op.Offs
 	return int64(float64(len(b.Data)) * float64(upTo-b.Base) / float64(max(b.End-b.Base, 1))), nil
 }
 
-// EstimateLog is EstimateBytes for a whole log.
+// EstimateLog estimates the size in bytes of all batches of a log, as EstimateBytes does for a range.
 func EstimateLog(ctx context.Context, s Store, log string) (int64, error) {
 	state, err := s.Load(ctx, log)
 	if err != nil {

@@ -13,9 +13,8 @@ import (
 const sweepChunk, sweepShrink = 512, 8
 
 // Sweep drops one machine's logs of deleted partitions and of earlier incarnations: those for which
-// keep returns false. It lists the logs before it calls keep, and a replica creates its directory
-// before its logs, so keep can simply test whether that directory exists. If Sweep fails, a later
-// call finishes the work.
+// keep returns false. It lists the logs before it calls keep, so it never drops a log that is created
+// after keep has answered. If Sweep fails, a later call finishes the work.
 func Sweep(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool) error {
 	return SweepWatched(ctx, s, cluster, machine, keep, nil)
 }

@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// checkpoint is the value of a checkpoint record.
+// checkpoint is the decoded content of a generation's checkpoint file.
 type checkpoint struct {
 	Generation op.Generation
 	Settled    op.Generation

@@ -145,8 +145,8 @@ func TestReadOutsideOfTheRange(t *testing.T) {
 	require.Equal(t, []op.Record{{Payload: "c", Timestamp: 99}}, recs)
 }
 
-// TestOnTheRealFileSystem runs the script in a real directory, and reopens the engine from time
-// to time.
+// TestOnTheRealFileSystem applies a script of ops to an engine in a real directory, and reopens the
+// engine from time to time.
 func TestOnTheRealFileSystem(t *testing.T) {
 	fs, err := osfs.New(t.TempDir())
 	require.NoError(t, err)

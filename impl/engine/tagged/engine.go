@@ -65,7 +65,7 @@ type Engine struct {
 	mark mark // of cp
 }
 
-// Facts returns the state as of the last applied op.
+// Facts summarizes the partition's state as of the last applied op.
 func (e *Engine) Facts() engine.Facts {
 	if e.defectStartFromRecords() {
 		return e.factsFromRecords()
@@ -80,7 +80,7 @@ func (e *Engine) Facts() engine.Facts {
 // Extra returns the caller's data in the last durable checkpoint.
 func (e *Engine) Extra() []byte { return e.cp.Extra }
 
-// Bookmark looks a bookmark up.
+// Bookmark returns the position that bookmark k stores, and whether that bookmark exists.
 func (e *Engine) Bookmark(k op.Key) (op.Position, bool) { return e.marks.Get(k) }
 
 // Bookmarks lists all bookmarks by key.
@@ -92,7 +92,7 @@ func (e *Engine) Read(from op.Offset, max int) ([]op.Record, error) {
 	return e.ReadBytes(from, max, 0)
 }
 
-// ReadBytes implements engine.BoundedReader.
+// ReadBytes implements engine.BoundedReader. It is like Read, but also limits the result by size.
 func (e *Engine) ReadBytes(from op.Offset, max, maxBytes int) ([]op.Record, error) {
 	if err := e.facts.Check(from); err != nil {
 		return nil, err
@@ -192,7 +192,8 @@ func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	return engine.Reclaimed{}, nil
 }
 
-// Backlog implements engine.Backlogger.
+// Backlog implements engine.Backlogger. It returns how many bytes Reclaim has left to remove from the
+// local disk.
 func (e *Engine) Backlog() int64 {
 	if e.msgs.segs == nil {
 		return 0

@@ -167,7 +167,7 @@ func crashRun(t *testing.T, c crash) (calls int) {
 	return first
 }
 
-// TestRandomScripts runs random scripts with random crashes.
+// TestRandomScripts applies random sequences of ops to the engine, with random crashes.
 func TestRandomScripts(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := &driver{t: rt, s: newScript(), d: crashfs.New(), checkpointEvery: rapid.IntRange(0, 9).Draw(rt, "every"), slack: rapid.IntRange(1, 4).Draw(rt, "slack")}

@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// export is an exported checkpoint.
+// export is a checkpoint that is being read as a snapshot for another replica.
 type export struct {
 	e       *Engine
 	point   engine.Point
@@ -18,7 +18,7 @@ type export struct {
 	release func()
 }
 
-// Export implements engine.Engine.
+// Export implements engine.Engine. It returns the last durable checkpoint as a snapshot.
 func (e *Engine) Export() (engine.Export, error) {
 	cp := &e.cp
 	if cp.Applied <= engine.Bootstrap {
@@ -92,10 +92,11 @@ func (x *export) findStored() (pieces []segment.Piece, err error) {
 	return pieces, err
 }
 
-// Point implements engine.Export.
+// Point implements engine.Export. It returns the description of the snapshot.
 func (x *export) Point() *engine.Point { return &x.point }
 
-// Read implements engine.Export.
+// Read implements engine.Export. It returns whole batches from one piece (a range of batches) of the
+// snapshot.
 func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	if piece < 0 || piece >= len(x.point.Pieces) {
 		return nil, fmt.Errorf("engine: export: piece %d does not exist; the snapshot has %d pieces", piece, len(x.point.Pieces))
@@ -108,5 +109,5 @@ func (x *export) Read(piece int, at int64, max int) ([]byte, error) {
 	return x.read(piece, start, at, max)
 }
 
-// Release implements engine.Export.
+// Release implements engine.Export. It frees what was held for reading the snapshot.
 func (x *export) Release() { x.release() }

@@ -34,7 +34,7 @@ type Factory struct {
 
 var _ engine.Factory = Factory{}
 
-// Open implements engine.Factory.
+// Open implements engine.Factory. It recovers the engine of a partition from disk.
 func (f Factory) Open(o engine.Options) (engine.Engine, engine.Report, error) {
 	e, report, err := f.open(o)
 	switch {
@@ -46,18 +46,20 @@ func (f Factory) Open(o engine.Options) (engine.Engine, engine.Report, error) {
 	return e, report, nil
 }
 
-// Import implements engine.Factory.
+// Import implements engine.Factory. It returns the importer that writes snapshot p into a new data
+// directory.
 func (f Factory) Import(o engine.ImportOptions, p *engine.Point) engine.Import {
 	return newImport(f, o, p)
 }
 
-// Proved implements engine.Factory.
+// Proved implements engine.Factory. It lists the byte ranges on disk whose corruption must be
+// detected.
 func (Factory) Proved(o engine.Options) ([]corrupt.Span, error) { return Proved(o) }
 
 // Volatile reports whether the messages are lost when the process ends; see store.Volatile.
 func (f Factory) Volatile() bool { return store.Volatile(f.Store) }
 
-// remote is an Engine whose messages are in a store.
+// remote is an Engine whose messages are in a database (package store) instead of segment files.
 type remote struct{ *Engine }
 
 var _ engine.Remote = remote{}

@@ -47,7 +47,7 @@ func newImport(f Factory, o engine.ImportOptions, p *engine.Point) engine.Import
 
 func (m *imported) folder() string { return purge.Folder(m.o.Dir, m.p.Generation) }
 
-// Begin implements engine.Import.
+// Begin implements engine.Import. It prepares the directory that will receive the snapshot.
 func (m *imported) Begin() error {
 	if err := durable.Mkdir(m.o.FS, "transfer.home", m.folder()); err != nil {
 		return fmt.Errorf("engine: import: %w", err)
@@ -67,7 +67,7 @@ func (m *imported) Begin() error {
 	return nil
 }
 
-// Messages implements engine.Import.
+// Messages implements engine.Import. It returns the writer for the snapshot's messages.
 func (m *imported) Messages() (*segment.Intake, error) {
 	if m.factory.Store == nil {
 		return segment.NewIntake(segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces)
@@ -85,20 +85,21 @@ func (m *imported) Messages() (*segment.Intake, error) {
 	return segment.NewIntakeTo(m.log, segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces), nil
 }
 
-// Close stops writing to the store.
+// Close stops writing the snapshot's messages to the message store (a database).
 func (m *imported) Close() {
 	if m.log != nil {
 		m.log.Close()
 	}
 }
 
-// Seal implements engine.Import.
+// Seal implements engine.Import. It returns the task that writes the rest of the snapshot's state
+// once all messages have arrived.
 func (m *imported) Seal() engine.Task {
 	m.next = (*imported).bookmarks
 	return m
 }
 
-// Step implements engine.Task.
+// Step implements engine.Task. It takes the next step in making the imported snapshot durable.
 func (m *imported) Step() (done bool, did observe.Action, err error) {
 	if done, err = m.next(m); err != nil {
 		return false, "", fmt.Errorf("engine: import of op %d: %w", m.p.Applied, err)

@@ -196,7 +196,7 @@ func (v *driver) open() error {
 	return err
 }
 
-// check compares everything visible with the model.
+// check compares the engine's visible state with the reference model's state at the same op.
 func (v *driver) check() {
 	f := v.e.Facts()
 	if want, got := v.s.at(f.Applied), shown(v.t, v.e); want != got {

@@ -8,7 +8,7 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// files is a vfs.FS over a Disk for one boot.
+// files is a vfs.FS over a Disk. It works for one boot of the machine, until the next crash.
 type files struct {
 	d    *Disk
 	boot uint64
@@ -246,7 +246,8 @@ func (f *file) check(op string) error {
 	return nil
 }
 
-// mutate calls Disk.before for a mutating call on an open file.
+// mutate checks that the file is still usable, and lets the disk log the mutating call c or crash at
+// it. See Disk.before.
 func (f *file) mutate(c Call) (func() error, error) {
 	if err := f.check(c.Op); err != nil {
 		return nil, err

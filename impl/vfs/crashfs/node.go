@@ -73,7 +73,7 @@ func (n *node) write(p []byte, off int64) {
 	n.undo = append(n.undo, u)
 }
 
-// truncate changes the length in the cache.
+// truncate changes the file's length in the simulated page cache.
 func (n *node) truncate(size int64) {
 	prev := int64(len(n.data))
 	if size == prev {
@@ -138,7 +138,7 @@ func (n *node) syncNames() {
 	n.pending = n.pending[:0]
 }
 
-// change applies a nameOp to the cache and remembers it.
+// change applies op to the directory's cached entries, and records it as an unsynced change.
 func (n *node) change(op nameOp) {
 	n.cur = op.apply(n.cur)
 	n.pending = append(n.pending, op)
@@ -162,7 +162,7 @@ func (op nameOp) apply(names []entry) []entry {
 	return names
 }
 
-// lookup finds a name in the cache.
+// lookup returns the node with this name among the directory's cached entries, or nil.
 func (n *node) lookup(name string) *node {
 	if len(n.cur) <= 8 { // a test for equality is cheaper than an ordering
 		for _, e := range n.cur {

@@ -12,7 +12,7 @@ func Fence(fs vfs.FS) vfs.FS { return fence{fs} }
 
 type fence struct{ vfs.FS }
 
-// SyncDir implements vfs.FS.
+// SyncDir implements vfs.FS. If the fsync fails, the error matches vfs.ErrUnsure.
 func (f fence) SyncDir(label vfs.Label, path string) error {
 	if err := f.FS.SyncDir(label, path); err != nil {
 		return fmt.Errorf("%w: %w", vfs.ErrUnsure, err)

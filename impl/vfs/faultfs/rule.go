@@ -51,10 +51,10 @@ import (
 	"strings"
 )
 
-// Action is what a rule does to a call.
+// Action is the kind of fault that a rule injects into a disk call.
 type Action string
 
-// The actions; the package comment says what each does.
+// The faults that a rule can inject; the package comment describes each.
 const (
 	FailBefore  Action = "fail-before"
 	FailAfter   Action = "fail-after"

@@ -42,14 +42,14 @@ type counted struct {
 	seen int
 }
 
-// change is the last write of a file.
+// change records the last write to a file and the bytes that it replaced, for injecting stale reads.
 type change struct {
 	off int64
 	old []byte // what it replaced; shorter if it went beyond the end
 	n   int
 }
 
-// NewSet makes a set of rules.
+// NewSet returns a Set that injects faults according to the given rules.
 func NewSet(rules ...Rule) *Set {
 	s := &Set{last: map[string]change{}}
 	s.Add(rules...)
@@ -63,7 +63,7 @@ func (s *Set) Add(rules ...Rule) {
 	}
 }
 
-// Clear drops all rules.
+// Clear removes all fault rules from the set.
 func (s *Set) Clear() { s.rules = nil }
 
 // Drop removes one rule. The others keep their call counts.

@@ -10,7 +10,7 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defects is the state that only defects need.
+// defects holds the fields of a Log that only injected bugs use.
 type defects struct{ base, end op.Offset } // the last result of BatchAt
 
 // defectReverseRange makes a deletion remove the batches above the start offset instead of those

@@ -135,7 +135,8 @@ func (l *Log) Mark() Mark {
 	return m
 }
 
-// Sync returns engine.ErrPending until the store has committed everything up to a mark.
+// Sync returns engine.ErrPending until the store has committed every change made before Mark returned
+// m.
 func (l *Log) Sync(m Mark) error {
 	if s := l.Status(); !s.Fenced || s.Stored < m.applied {
 		return engine.ErrPending

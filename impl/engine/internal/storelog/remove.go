@@ -99,7 +99,8 @@ func (c *cleaner) chunk() (limit int, pause int64) {
 	return max(min(busyChunk+appended, maxChunk)>>c.shrink, 1), busyPause
 }
 
-// estimate works out the bytes that are still to be removed. If it fails, the last estimate stays.
+// estimate starts to compute, in the background, how many bytes of deleted batches and obsolete logs
+// remain in the store. If that fails, the last estimate stays.
 func (l *Log) estimate() {
 	c := &l.cleaner
 	c.running, c.estimateAt = true, l.now+estimateTicks

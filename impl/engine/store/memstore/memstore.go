@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Fault is the way in which one call fails.
+// Fault is the way in which an injected failure affects one call to the store.
 type Fault uint8
 
 const (
@@ -80,12 +80,12 @@ func (s *Store) Restore(backup *Store) { s.logs = backup.Clone().logs }
 // examine or corrupt them.
 func (s *Store) Batches(log string) []store.Batch { return s.get(log).batches }
 
-// Load implements store.Store.
+// Load implements store.Store. It returns the state of the named log.
 func (s *Store) Load(ctx context.Context, log string) (store.State, error) {
 	return call(ctx, s, "Load", log, func() (store.State, error) { return s.get(log).state, nil })
 }
 
-// Commit implements store.Store.
+// Commit implements store.Store. It adds batches to a log and sets the log's state to next.
 func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	batches = cloneBatches(batches)
 	_, err := call(ctx, s, "Commit", log, func() (none struct{}, err error) {
@@ -102,7 +102,7 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	return err
 }
 
-// Read implements store.Store.
+// Read implements store.Store. It returns a log's batches for a range of offsets.
 func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) ([]store.Batch, error) {
 	return call(ctx, s, "Read", log, func() ([]store.Batch, error) {
 		c := s.get(log)
@@ -116,7 +116,7 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	})
 }
 
-// Find implements store.Store.
+// Find implements store.Store. It searches a log's batches by timestamp.
 func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
 	found, err := call(ctx, s, "Find", log, func() ([]store.Batch, error) {
 		c := s.get(log)
@@ -130,7 +130,7 @@ func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Time
 	return found[0], true, nil
 }
 
-// Remove implements store.Store.
+// Remove implements store.Store. It deletes a limited number of batches from a range of a log.
 func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	return call(ctx, s, "Remove", log, func() (op.Offset, error) {
 		c, next := s.get(log), upTo
@@ -144,7 +144,7 @@ func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, l
 	})
 }
 
-// Logs implements store.Store.
+// Logs implements store.Store. It lists the logs whose names begin with prefix.
 func (s *Store) Logs(ctx context.Context, prefix string) ([]string, error) {
 	return call(ctx, s, "Logs", prefix, func() ([]string, error) {
 		names := slices.Sorted(maps.Keys(s.logs))
@@ -152,7 +152,7 @@ func (s *Store) Logs(ctx context.Context, prefix string) ([]string, error) {
 	})
 }
 
-// Drop implements store.Store.
+// Drop implements store.Store. It deletes a log, which may take several calls.
 func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	return call(ctx, s, "Drop", log, func() (bool, error) {
 		if c := s.get(log); len(c.batches) >= limit {

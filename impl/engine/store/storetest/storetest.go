@@ -72,7 +72,7 @@ func (l *log) next(writer int64, counts ...int) (next store.State, batches []sto
 
 func (l *log) append(counts ...int) { l.commit(l.next(l.state.Writer, counts...)) }
 
-// stored reads a range page by page.
+// stored returns the log's batches for the offsets [from, to), calling Read as often as necessary.
 func (l *log) stored(from, to op.Offset, maxBytes int) (all []store.Batch) {
 	for from < to {
 		page, err := l.s.Read(l.t.Context(), l.name, from, to, maxBytes)
