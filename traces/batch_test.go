@@ -31,7 +31,8 @@ func NewTraceSet(build func(*testing.T) []*Trace) *TraceSet {
 	return s
 }
 
-// inBatch reports whether traces with these settings are validated in this test run.
+// inBatch reports whether this test run validates traces of the given design, group size and
+// variant. Under -short it validates only a few combinations.
 func inBatch(design string, replicas int, variant string) bool {
 	return !testing.Short() || variant == "" && (replicas == 3 || replicas == 1 && design == "ordered")
 }

@@ -41,7 +41,8 @@ const (
 	staged  = "included in the StageState that follows"
 )
 
-// untraced gives the reason for each action that never appears as a step.
+// untraced gives, for each action of the specification that never appears in a trace, the reason
+// why.
 var untraced = map[string]string{
 	"Advance!ListOffsets":            groupReads,
 	"Ordered!Answer":                 groupReads,

@@ -85,7 +85,7 @@ func traceOf(t testing.TB, r *run.Result) *traces.Trace {
 	return tr
 }
 
-// inShortRun are the defects that are validated under -short.
+// inShortRun lists the defects whose traces are validated even under -short.
 var inShortRun = []string{"local-boundary", "complete-early", "start-not-replayed"}
 
 func testedDefects() []shownDefect {
@@ -120,7 +120,7 @@ func TestDefectsAreRejected(t *testing.T) {
 	writePage(t, *defectsPage, table)
 }
 
-// writePage writes a generated page, if a flag named one.
+// writePage writes generated documentation to file, unless the file name is empty.
 func writePage(t *testing.T, file, text string) {
 	if file != "" {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))

@@ -39,7 +39,7 @@ type traceModule struct {
 	reason func(s step, f specState) string
 }
 
-// The durability policies that a header may name.
+// The durability policies that a trace's header may name.
 const (
 	persisted  = "persisted"
 	replicated = "replicated"

@@ -132,7 +132,8 @@ func (s *step) compares(name string) bool {
 	return slices.Contains(s.reads, stateFields[name])
 }
 
-// after returns the state that a step would lead to. Most actions leave it unchanged.
+// after returns the applied op, generation, start and end that a replica would have after step s.
+// Most actions leave them unchanged.
 func (f specState) after(s step) (out struct{ applied, gen, start, end int64 }) {
 	out.applied, out.gen = f.number("now", "applied"), f.number("now", "gen")
 	out.start, out.end = f.number("now", "start"), f.number("now", "end")

@@ -2,7 +2,7 @@ package traces
 
 import "fmt"
 
-// holds reports whether the set in a field of the state contains n.
+// holds reports whether n is in the set that the named field of the specification's state holds.
 func (f specState) holds(set string, n int64) bool {
 	v, _ := f.state.Field(set)
 	for _, x := range v.Items {

@@ -10,7 +10,7 @@ import (
 // This file builds the steps of a local piece: the events of one replica, without crashes of
 // a replica that is already down, and with the durable steps that a crash left unreported.
 
-// localState is what the events so far show of the replica's disk.
+// localState is what the trace events read so far show of one replica's disk.
 type localState struct {
 	checkpoint   op.Number
 	firstSegment op.Offset     // the base offset of the first segment

@@ -101,7 +101,7 @@ func (a *partitionLog) predecessor(e observe.Event, claimed op.Incarnation) op.I
 	return max(1, min(claimed, op.Incarnation(e.Count)-1))
 }
 
-// index returns the position of an incarnation in the sequence, or -1.
+// index returns the position of incarnation i among the partition's incarnations, or -1.
 func (a *partitionLog) index(i op.Incarnation) int {
 	return slices.IndexFunc(a.incarnations, func(l incarnationLog) bool { return l.incarnation == i })
 }
@@ -219,7 +219,7 @@ func (l *incarnationLog) records() []string {
 	return out
 }
 
-// otherOp is the TLA+ record of an op without effect.
+// otherOp is the TLA+ record of an op for which the trace reports no effect on messages or bookmarks.
 const otherOp = `[k |-> "other"]`
 
 // opRecord returns the TLA+ record of the op whose effect the Materialize event e reports. For the

@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// dataModule is the name of the constant module that holds the events.
+// dataModule is the name of the generated TLA+ module that holds the trace events for TLC.
 const dataModule = "TraceData"
 
 // firstOp is the number of the bootstrap op, with which every partition starts.
 const firstOp = 1
 
-// writeModule writes the module TraceData for a batch of jobs that share a trace module.
+// writeModule writes the TLA+ module TraceData, which holds the trace steps of a batch of validation
+// jobs. The same TLA+ module must validate all the jobs.
 func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	b := bufio.NewWriterSize(w, 1<<16)
 	fmt.Fprintf(b, "---- MODULE %s ----\n\\* Written from traces; see %s.\nEXTENDS Integers, Sequences, TLC\nTraceFirst == %d\n", dataModule, module.root, firstOp)
@@ -91,7 +92,7 @@ func quoted(words []string) []string {
 	return out
 }
 
-// keysOf returns the sorted bookmark keys of all steps.
+// keysOf returns, sorted, the bookmark keys that occur in the trace steps of a batch of jobs.
 func keysOf(batch []*job) []string {
 	seen := map[string]bool{}
 	var out []string
@@ -109,7 +110,8 @@ func keysOf(batch []*job) []string {
 	return out
 }
 
-// number returns a numeric field of the step's record, by its short name.
+// number returns a numeric field of the TLA+ record that encodes the step, given the field's name in
+// that record.
 func (s *step) number(field string) int64 {
 	switch field {
 	case "op":

@@ -85,7 +85,8 @@ func Read(r io.Reader, name string) (*Trace, error) {
 // traces.
 const behaviourFormat = "purgelab-behaviour"
 
-// Limits on the header, because validation allocates state for each replica and partition.
+// Limits on the numbers of replicas and partitions in a trace's header, because validation allocates
+// state for each.
 const maxReplicas, maxPartitions = 99, 9999
 
 const headerHelp = `the first line must be a header such as {"format":"purgelab-trace","version":1,"design":"ordered","replicas":1,"partitions":1}`

@@ -86,7 +86,7 @@ const (
 	notVoting      = "the replica has rejoined and is not a voter yet"
 )
 
-// takesNextOp reports whether the op of an action must be the next one of the log.
+// takesNextOp reports whether an event of action a must name the next op of the log.
 func takesNextOp(a observe.Action) bool {
 	return slices.Contains([]observe.Action{Commit, Journal, Materialize, Filtered, PurgeBegin, PurgeDuplicate}, a)
 }

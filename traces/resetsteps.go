@@ -46,7 +46,8 @@ func findResetStep(a observe.Action) (resetStep, bool) {
 	return resetSteps[i], true
 }
 
-// resetProgress is what the events so far show of the journal and of the current purge.
+// resetProgress is what the trace events read so far show of a reset-record replica's journal and
+// current purge.
 type resetProgress struct {
 	journal op.Number // the last op
 	stage   string

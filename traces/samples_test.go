@@ -43,7 +43,7 @@ func first(t *testing.T, ev []observe.Event, i int, conditions ...func(observe.E
 	return 0
 }
 
-// of returns a condition that matches the events of a kind.
+// of returns a condition that matches the events whose field Kind has the given value.
 func of(kind string) func(observe.Event) bool {
 	return func(e observe.Event) bool { return e.Kind == kind }
 }
@@ -190,7 +190,7 @@ func readSample(t *testing.T, path string) *Trace {
 	return tr
 }
 
-// corrupted returns the trace of a corruption and the line that must be rejected.
+// corrupted returns the invalid trace that c produces, and the line at which TLC must reject it.
 func corrupted(t *testing.T, c corruption) (*Trace, int) {
 	base := readSample(t, filepath.Join("testdata", "accepted", c.base+".ndjson"))
 	var ev []observe.Event
@@ -216,7 +216,8 @@ func (tr *Trace) write(t *testing.T) {
 	require.NoError(t, os.WriteFile(tr.Name, b.Bytes(), 0o666))
 }
 
-// testedCorruptions returns all corruptions, or under -short every fourth.
+// testedCorruptions returns the edits that make a sample trace invalid: all of them, or under -short
+// every fourth.
 func testedCorruptions() (out []corruption) {
 	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, transferCorruptions, leaderCorruptions) {
 		if i%4 == 0 || !testing.Short() {
@@ -228,7 +229,7 @@ func testedCorruptions() (out []corruption) {
 
 var rewrite = os.Getenv("REWRITE") != ""
 
-// samples are the accepted samples, followed by the rejected ones.
+// samples holds the sample traces that TLC must accept, followed by those that it must reject.
 var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	accepted, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)

@@ -9,13 +9,13 @@ import (
 	"purgelab/impl/observe"
 )
 
-// installed returns the index of the Boot after the first install.
+// installed returns the index of the Boot event after the first snapshot install.
 func installed(t *testing.T, ev []observe.Event) int {
 	i := first(t, ev, 0, is(CommitInstall))
 	return first(t, ev, i, is(Boot), by(ev[i].Replica))
 }
 
-// bootsWith edits the Boot that follows an install.
+// bootsWith returns a trace edit that changes the Boot event after a snapshot install.
 func bootsWith(edit func(*observe.Event)) func(*testing.T, []observe.Event) ([]observe.Event, int) {
 	return func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := installed(t, ev)

@@ -7,7 +7,7 @@ import (
 	"purgelab/model/op"
 )
 
-// The names of the situations that Cover counts.
+// The names of the situations (combinations of trace events) that Cover counts.
 const (
 	incarnationBegan       = "a new incarnation"
 	committedLost          = "a new incarnation lacks what was committed"
@@ -114,7 +114,8 @@ func situationsIn(t *Trace) []string {
 	return w.out
 }
 
-// A situationFinder scans the events and the log of a partition.
+// A situationFinder scans a partition's events and log for the situations that Cover counts, such as
+// a retried purge.
 type situationFinder struct {
 	at      []replicaActivity // by replica, from 1
 	commits map[op.Number]observe.Event

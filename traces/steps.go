@@ -8,7 +8,7 @@ import (
 	"purgelab/model/op"
 )
 
-// A step is one event as TLC receives it.
+// A step is one trace event, recorded or inferred, in the form in which TLC validates it.
 type step struct {
 	Line
 	// inferred marks a step that has no event in the file. For example, a crash can fall between
@@ -55,7 +55,7 @@ type builder struct {
 	group groupState // used at the group level only
 }
 
-// replicaState is what the events so far show of one replica.
+// replicaState is what the trace events read so far show of one replica.
 type replicaState struct {
 	running    bool
 	hasState   bool // it has booted, or copied a snapshot

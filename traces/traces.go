@@ -55,7 +55,7 @@ type Trace struct {
 	Lines  []Line
 }
 
-// The actions that several designs share.
+// The names of the trace actions that several purge designs share.
 const (
 	Materialize      observe.Action = "Materialize"
 	PurgeBegin       observe.Action = "PurgeBegin"
@@ -87,7 +87,8 @@ const (
 	Group Level = "group"
 )
 
-// Piece holds the events of a trace that one trace module validates independently of the rest.
+// Piece holds the events of one replica, or of one replica group, that TLC validates independently
+// of the rest of the trace.
 type Piece struct {
 	Level     Level
 	Partition op.Partition

@@ -59,7 +59,7 @@ func next(some ...string) func(*mutant) bool {
 	}
 }
 
-// first reports whether the mutated event is the first of its action.
+// first reports whether no earlier event of the trace has the same action as the mutated event.
 func (m *mutant) first() bool {
 	return !slices.ContainsFunc(m.in.said[1:m.at], func(e map[string]any) bool { return e["action"] == m.in.said[m.at]["action"] })
 }

@@ -162,7 +162,7 @@ type validator struct {
 	runs int
 }
 
-// run validates all jobs with Options.Jobs concurrent TLC processes.
+// run has TLC validate all jobs, in Options.Jobs concurrent processes.
 func (v *validator) run(ctx context.Context, jobs []*job) error {
 	q := newQueue(jobs, cmp.Or(v.o.Batch, defaultBatch), v.cut)
 	errs := make([]error, max(1, v.o.Jobs))
@@ -333,7 +333,7 @@ func printedValues(lines []string) ([]tlc.Value, error) {
 	return out, nil
 }
 
-// tlc writes a batch's modules to a new directory and runs TLC there.
+// tlc writes the TLA+ modules that validate a batch of jobs to a new directory, and runs TLC there.
 func (v *validator) tlc(ctx context.Context, batch []*job, invariant string) (*tlc.Result, error) {
 	module := batch[0].module
 	v.mu.Lock()

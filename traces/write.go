@@ -51,7 +51,7 @@ func ContinueWriter(w io.Writer, previous *Trace) *Writer {
 	return t
 }
 
-// Observe writes one event.
+// Observe writes one event to the trace, unless it repeats a Commit that is already written.
 func (t *Writer) Observe(e observe.Event) {
 	if t.err != nil {
 		return
@@ -100,7 +100,8 @@ func Count(events []observe.Event) int {
 // Len is the number of events written.
 func (t *Writer) Len() int { return t.n }
 
-// Close flushes and returns the first error. The underlying writer stays open.
+// Close flushes the buffered events and returns the first error that the Writer met. The underlying
+// writer stays open.
 func (t *Writer) Close() error {
 	if t.err == nil {
 		t.err = t.out.Flush()

@@ -84,7 +84,7 @@ func NewWriter(w io.Writer) *Writer {
 	return &Writer{out, enc}
 }
 
-// Write writes one behaviour.
+// Write appends behaviour b to the file.
 func (w *Writer) Write(b *Behaviour) error {
 	h := b.Header
 	h.Format, h.Version, h.Actions = Format, Version, len(b.Acts)-1

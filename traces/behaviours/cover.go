@@ -50,10 +50,11 @@ func (g *Graph) act(a Act, state int) Act {
 	return a
 }
 
-// end marks a return to the initial state in a tour.
+// end marks the point in the Euler tour at which one behaviour ends and the tour returns to the
+// initial state.
 const end = -1
 
-// A tour is the state of the search for an Euler tour.
+// A tour is the state of the search for an Euler tour that takes every transition of a Graph.
 type tour struct {
 	*Graph
 	times []int // by transition: remaining traversals

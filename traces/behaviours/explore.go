@@ -25,7 +25,8 @@ PrintTo == PrintT(ToString(<<"TO", last', SimShown'>>))
 ====
 `
 
-// shortSeconds is the longest running time for which TLC is tuned for a fast start.
+// shortSeconds is the longest expected running time of a model for which TLC is run with options
+// that favour a fast start.
 const shortSeconds = 10
 
 // NotDrivableError reports a model that yields no replayable behaviours.
@@ -117,7 +118,8 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 	return bad
 }
 
-// printed parses a line that the TLA+ operator PrintFrom or PrintTo printed.
+// printed splits a line that the TLA+ operator PrintFrom or PrintTo printed into its leading tag
+// (mark), the latest action (last) and the state (shown).
 func printed(s string) (mark, last, shown string, ok bool) {
 	s, ok = strings.CutPrefix(s, `"<<\"`)
 	if !ok {
@@ -181,7 +183,8 @@ func Simulate(ctx context.Context, tool tlc.Tool, spec string, m models.Model, c
 	return err
 }
 
-// newAct parses a printed step.
+// newAct builds an Act from the text that TLC printed for an action (last) and for the state after
+// it (shown).
 func newAct(last, shown string) (Act, error) {
 	with, err := tlc.ParseValue(last)
 	if err != nil {
@@ -228,7 +231,7 @@ func (a *Act) fill() {
 	a.Applied, a.Start, a.End = op.Number(number(mem["applied"])), op.Offset(number(mem["start"])), op.Offset(number(mem["end"]))
 }
 
-// add appends a step.
+// add appends action a to the behaviour.
 func (b *Behaviour) add(a Act) {
 	a.Time = int64(len(b.Acts))
 	b.Acts = append(b.Acts, a)

@@ -18,11 +18,11 @@ type Graph struct {
 	out    [][]int // transitions of each state
 }
 
-// States and Transitions return the size of the graph.
+// States returns the number of states in the graph, and Transitions the number of transitions.
 func (g *Graph) States() int      { return len(g.states) }
 func (g *Graph) Transitions() int { return len(g.from) }
 
-// Explore builds the graph of a model, which must be small.
+// Explore runs TLC to build the complete state graph of a model, which must be small.
 func Explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model) (*Graph, error) {
 	h, err := headerOf(m)
 	if err != nil {

@@ -54,7 +54,8 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	return a, a.open(kept, checks)
 }
 
-// open prepares the checks and loads their cached results.
+// open prepares the checks that may detect mutations, and loads their cached results from the
+// directory kept.
 func (a *Asker) open(kept string, checks []check) (err error) {
 	imports := importsOf(a.texts)
 	for i := range checks {
@@ -124,7 +125,7 @@ func (a *Asker) properties() (map[string]bool, error) {
 	return out, nil
 }
 
-// detectors counts the checks of a kind that could detect the mutation.
+// detectors counts the checks of kind k that could detect the mutation of guard g.
 func (a *Asker) detectors(g *Guard, k Kind) (n int) {
 	for i := range a.checks {
 		if c := &a.checks[i]; c.kind == k && c.canDetect(g) {
@@ -185,7 +186,8 @@ func (a *Asker) run(ctx context.Context, w *workspace, c *check, g *Guard) (stri
 	return failure, errors.Join(err, w.put(path, text))
 }
 
-// Answer is what is known so far about one mutation.
+// Answer summarizes which checks have run on one mutation of the specification, and whether one
+// detected it.
 type Answer struct {
 	Kind      Kind   // of the check that detects it
 	By        string // the name of that check, or empty

@@ -30,7 +30,7 @@ const (
 	Model Kind = "model"
 )
 
-// A check is a test that may detect mutations.
+// A check is a test that may detect a mutation of the specification by failing.
 type check struct {
 	name string
 	kind Kind
@@ -142,7 +142,8 @@ func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 	return out, err
 }
 
-// modelCheck returns a check that compares a model's result with the manifest.
+// modelCheck returns a check that runs TLC on model m and compares the result with the one that the
+// manifest expects.
 func modelCheck(m models.Model) check {
 	applies := func(g *Guard) bool {
 		switch g.Change {

@@ -102,7 +102,8 @@ func Find(modules map[string]string, properties map[string]bool) map[string][]Gu
 	return out
 }
 
-// find returns the guards of one module. next is the result of nextStateNames.
+// find returns the guards (conditions that can be mutated) of one TLA+ module. next is the result of
+// nextStateNames.
 func find(module, text string, next, properties map[string]bool) []Guard {
 	m := masked(text)
 	var out []Guard
@@ -166,7 +167,8 @@ func (f *finder) add(from, to int, c Change, instead string) {
 	}
 }
 
-// conjunctions finds the items of conjunction lists.
+// conjunctions finds the guards that are items of a bulleted /\ list in the given range of the
+// module's text.
 func (f *finder) conjunctions(from, to int) {
 	for at := from; at < to; {
 		end := at + strings.IndexByte(f.text[at:], '\n')

@@ -15,7 +15,7 @@ package guards
 
 import "fmt"
 
-// Change is a kind of mutation.
+// Change is a way to mutate a condition of the specification.
 type Change string
 
 const (
@@ -27,7 +27,8 @@ const (
 	Always Change = "always true"
 )
 
-// Guard is an expression of a module, together with its mutation.
+// Guard is a condition in a TLA+ module, together with the mutation that tests whether any check
+// depends on it.
 type Guard struct {
 	Module string `json:"module"` // without .tla
 	Name   string `json:"name"`   // the enclosing definition

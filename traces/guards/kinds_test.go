@@ -23,7 +23,7 @@ var noticed = []struct{ check, module, name, text, failure string }{
 	{"replay of sim-advance-group", "Effects", "EffectOf", `s > m.start /\ s <= m.end`, ": the specification has"},
 }
 
-// Each kind of check detects a mutation.
+// Each kind of check detects the mutation of the specification that the table noticed lists for it.
 func TestKinds(t *testing.T) {
 	a, of := asker(t, t.TempDir())
 	dir := t.TempDir()

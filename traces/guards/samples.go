@@ -13,7 +13,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// traceModules is the directory of the trace modules, relative to the project.
+// traceModules is the directory of the TLA+ modules that validate traces, relative to the project's
+// root.
 var traceModules = filepath.Join("traces", "tla")
 
 // samples is the directory of the sample traces. rejections is the file that records the expected
@@ -23,7 +24,8 @@ var (
 	rejections = filepath.Join(samples, "rejected.txt")
 )
 
-// traceChecks returns one check per design, which validates its sample traces.
+// traceChecks returns one mutation check for each design. The check validates that design's sample
+// traces.
 func traceChecks(root string) ([]check, error) {
 	var out []check
 	for _, d := range []struct {

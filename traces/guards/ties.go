@@ -120,7 +120,7 @@ func failureMessage(out string) string {
 	return out
 }
 
-// programs builds test binaries on demand.
+// programs builds, on demand, the Go test binaries that run against mutated specifications.
 type programs struct {
 	root, dir string
 	mu        sync.Mutex

@@ -12,13 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// failure describes a toy check, which fails if the module lacks a word.
+// failure describes a fake check for tests. The check fails if a mutation removes the given text
+// from the TLA+ module.
 type failure struct {
 	kind Kind
 	text string
 }
 
-// toy returns an Asker for a module with five guards, whose checks read the workspace.
+// toy returns an Asker for a TLA+ module with five guards, and the guards. The Asker has one fake
+// check for each of words.
 func toy(t *testing.T, folder string, others map[string]string, words ...failure) (*Asker, []Guard) {
 	root := t.TempDir()
 	for _, d := range []string{"spec", traceModules, samples, filepath.Join("traces", "replay", "testdata"), ".tools"} {

@@ -21,14 +21,14 @@ type workspace struct {
 	tests     *programs
 }
 
-// packages lists the packages whose tests run in a workspace.
+// packages lists the Go packages whose tests run against a mutated copy of the specification.
 var packages = []string{"model", filepath.Join("traces", "replay"), filepath.Join("linearizability", "scenario")}
 
 func (w *workspace) in(parts ...string) string {
 	return filepath.Join(append([]string{w.dir}, parts...)...)
 }
 
-// newWorkspace creates a workspace in dir.
+// newWorkspace creates, in dir, a copy of the specification that can be mutated.
 func newWorkspace(root, dir string, tool tlc.Tool, tests *programs) (*workspace, error) {
 	w := &workspace{dir: dir, root: root, tool: tool, tests: tests}
 	for _, d := range packages {
@@ -49,7 +49,7 @@ func newWorkspace(root, dir string, tool tlc.Tool, tests *programs) (*workspace,
 	return w, nil
 }
 
-// put writes the text of a module.
+// put writes the text of a TLA+ module to the workspace's copy of the specification.
 func (w *workspace) put(path, text string) error {
 	return os.WriteFile(w.in(path), []byte(text), 0o666)
 }

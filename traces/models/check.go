@@ -23,12 +23,14 @@ type Options struct {
 	Observer Observer      // receives interim reports; may be nil
 }
 
-// Observer follows running checks. Models that run in parallel call it concurrently.
+// Observer receives TLC's progress reports while models are checked. Models that run in parallel
+// call it concurrently.
 type Observer interface {
 	Progress(Model, tlc.Progress)
 }
 
-// shortSeconds is the longest running time for which TLC is tuned for a fast start.
+// shortSeconds is the longest expected running time of a model for which TLC is run with options
+// that favour a fast start.
 const shortSeconds = 10
 
 // Outcome is the result of checking one model.

@@ -35,7 +35,8 @@ func replaceIn(t *testing.T, path, old, new string) {
 	writeFile(t, path, strings.Replace(text, old, new, 1))
 }
 
-// recordedLamp returns the model "lamp" with the given state count and a fingerprint.
+// recordedLamp writes a small test specification, and records a state count and a fingerprint for
+// its model "lamp". It returns the directory and that model.
 func recordedLamp(t *testing.T, distinct int64) (string, Model) {
 	dir := lamps(t, lampManifest)
 	n, err := Record(dir, []Outcome{

@@ -24,13 +24,15 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Tiers lists the tiers. Each includes those before it.
+// Tiers lists the named sets of models, from the smallest to the largest. Each includes those before
+// it.
 var Tiers = []string{"demo", "smoke", "full", "nightly"}
 
 // ExpectPass is the Expect of a model that must satisfy all its properties.
 const ExpectPass = "pass"
 
-// Manifest is the name of the manifest file in the specification's directory.
+// Manifest is the name of the file in the specification's directory that lists the models and their
+// expected results.
 const Manifest = "manifest.json"
 
 // Model is one entry of the manifest: a TLA+ module, a TLC configuration and the expected result. Use
@@ -150,7 +152,8 @@ func Within(own, wanted string) bool {
 	return slices.Index(Tiers, own) <= slices.Index(Tiers, wanted)
 }
 
-// Select picks models by name, or, without names, those of a tier.
+// Select returns the models with the given names or, if names is empty, all models of the given
+// tier.
 func Select(list []Model, tier string, names []string) ([]Model, error) {
 	if !slices.Contains(Tiers, tier) {
 		return nil, fmt.Errorf("tier %q: must be one of %s", tier, strings.Join(Tiers, ", "))

@@ -23,7 +23,8 @@ type Counterexample struct {
 	Formula string `json:"formula"`
 }
 
-// Binding is a name with its value. In JSON, the value is a string in TLA+ notation.
+// Binding is a TLA+ name with its value in a counterexample. In JSON, the value is a string in TLA+
+// notation.
 type Binding struct {
 	Name  string    `json:"name"`
 	Value tlc.Value `json:"value"`

@@ -29,7 +29,7 @@ func Files() []string { return []string{"Purge.tla", "DeleteRecords.tla"} }
 // ErrInput marks a file that is unreadable, is not TLA+, or uses what the prover does not support.
 var ErrInput = errors.New("cannot prove")
 
-// Module is a module whose theorems have been translated.
+// Module is a TLA+ module whose theorems have been translated into proof obligations for Z3.
 type Module struct {
 	Name     string
 	Theorems []string // their source
@@ -70,7 +70,8 @@ type Options struct {
 	Done func(Result)
 }
 
-// Result is the outcome of one step. A step ends at its first obligation that is not proved.
+// Result is the outcome of one step of a proof. Proving a step stops at its first obligation that is
+// not proved.
 type Result struct {
 	Module      string      `json:"module"`
 	Step        string      `json:"step"`
@@ -84,8 +85,8 @@ type Result struct {
 	Counterexample *Counterexample `json:"counterexample,omitempty"`
 }
 
-// Verdict is Fail if a step has failed, Pass if there are steps and all have passed, and
-// otherwise Undecided.
+// Verdict combines the results of a proof's steps. It is Fail if a step has failed, Pass if there
+// are steps and all have passed, and otherwise Undecided.
 func Verdict(results []Result) tlc.Verdict {
 	has := func(v tlc.Verdict) bool {
 		return slices.ContainsFunc(results, func(r Result) bool { return r.Verdict == v })
@@ -99,7 +100,8 @@ func Verdict(results []Result) tlc.Verdict {
 	return tlc.Pass
 }
 
-// Prove returns one result for each step. The theorems hold if all of them pass.
+// Prove runs Z3 on each step of the module's proof, and returns one result for each. The module's
+// theorems hold if all steps pass.
 func (m *Module) Prove(ctx context.Context, z Z3, o Options) []Result {
 	results := make([]Result, len(m.proof.Steps))
 	var mu sync.Mutex

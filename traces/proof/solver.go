@@ -7,7 +7,8 @@ import (
 	"purgelab/traces/internal/smt"
 )
 
-// attempt is one way to ask Z3. Its settings affect only whether Z3 finds an answer.
+// attempt is one set of settings with which Z3 is run on a proof obligation. The settings affect
+// only whether Z3 finds an answer.
 type attempt struct {
 	// rlimit limits the work in Z3's own unit, so an attempt ends alike under any load.
 	settings []string
@@ -39,7 +40,7 @@ var (
 	premiseAttempts = append(append([]attempt{searches[0], deep}, searches[1:]...), unlimited)
 )
 
-// solver decides the obligations of one step.
+// solver uses Z3 to decide the obligations of one step of a proof.
 type solver struct {
 	z     Z3
 	proof *smt.Proof

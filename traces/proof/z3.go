@@ -29,7 +29,7 @@ const (
 	z3InWheel = "z3_solver-" + z3Release + ".data/data/bin/z3"
 )
 
-// z3Sums holds the SHA-256 of the program in each platform's wheel.
+// z3Sums holds the SHA-256 of the z3 program in each platform's Python wheel.
 var z3Sums = map[string]string{
 	"darwin/amd64": "352375790c75b7cabda6b92b0721dd0fc95613d6a86afd949e1c6559eaada3ab",
 	"darwin/arm64": "2f4cc81460f49c8c9b8d4851df08282450ce223a961f20d35b3a036b2584ad88",
@@ -39,7 +39,7 @@ var z3Sums = map[string]string{
 
 const z3Advice = "install Z3 (Debian and Ubuntu: apt-get install z3; macOS: brew install z3)"
 
-// Z3 is a solver that is ready to run.
+// Z3 is a z3 program that has been located and is ready to run.
 type Z3 struct {
 	Path    string
 	Version string // such as "4.15.4"
@@ -162,7 +162,7 @@ func unzip(archive, name string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, 64<<20))
 }
 
-// The answers to (check-sat).
+// Z3's answers to the SMT command (check-sat).
 const (
 	sat     = "sat"
 	unsat   = "unsat"

@@ -66,7 +66,7 @@ func takePowerLossAdvance(d *driver, a *localAct) error {
 	return nil
 }
 
-// advanceState is a state of Advance.
+// advanceState is a state of Advance.tla, decoded from a behaviour.
 type advanceState struct {
 	commonState
 	Disk struct {

@@ -43,7 +43,7 @@ func (a *agreedLog) startIncarnation(members int) {
 	a.term++
 }
 
-// resetAcks drops the acknowledgements to the previous leader.
+// resetAcks forgets the acknowledgements that the replicas sent to the previous leader.
 func (a *agreedLog) resetAcks(members int) {
 	a.acks, a.late = make([]ack, members), make([]ack, members)
 }

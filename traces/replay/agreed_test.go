@@ -51,7 +51,8 @@ func TestAgreedLog(t *testing.T) {
 	}
 }
 
-// agreedSeen counts the actions and situations in behaviours.
+// agreedSeen counts how often each action and situation of interest occurs in behaviours of
+// AgreedLog.tla.
 func agreedSeen(list []*behaviours.Behaviour) map[string]int {
 	seen := map[string]int{}
 	for _, b := range list {

@@ -16,7 +16,7 @@ const agreedName = "agreed log"
 // isAgreed reports whether b is a behaviour of AgreedLog.
 func isAgreed(b *behaviours.Behaviour) bool { return declares(b, "acked") }
 
-// valueOf returns the value of a log entry in AgreedLog.
+// valueOf returns the value by which AgreedLog.tla represents the log entry with the given data.
 func valueOf(data []byte) string {
 	const replicatedMark = 0xf6 // the first byte of an entry that needs no fsync
 	switch {
@@ -70,7 +70,7 @@ func (m *member) written() (all []agreedEntry, stable int, err error) {
 	return all, stable, nil
 }
 
-// agreedState is a state of AgreedLog.
+// agreedState is a state of AgreedLog.tla, decoded from a behaviour.
 type agreedState struct {
 	partial
 	Journal       map[string][]agreedEntry
@@ -86,7 +86,7 @@ type agreedState struct {
 
 const notSuspect, lostAll = -1, -2
 
-// An agreedEntry is an entry of a journal.
+// An agreedEntry is an entry of a replica's journal, in the form that AgreedLog.tla uses.
 type agreedEntry struct {
 	Value string `tla:"v"` // see valueOf
 	Term  int    `tla:"t"`

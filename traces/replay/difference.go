@@ -29,7 +29,7 @@ func (d *Difference) Error() string {
 // oneLine escapes the newlines in text that comes from a file.
 func oneLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
-// none stands for a missing field or element.
+// none is the text that a Difference shows for a missing field or element.
 const none = "nothing"
 
 // differ returns the first difference between two values of the same type, in the order of sorted

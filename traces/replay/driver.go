@@ -83,7 +83,8 @@ func newDriver(design replica.Design, defects defect.Set) (*driver, error) {
 	return d, d.Prepare(1)
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It records the replica's event, and forwards it to the driver's
+// sink unless a partial boot is under way or the event is withheld during a snapshot install.
 func (d *driver) Observe(e observe.Event) {
 	d.events = append(d.events, e)
 	if d.sink != nil && d.partialBoot == nil && !d.incoming.withhold(e) {
@@ -127,7 +128,8 @@ func (d *driver) crash(f host.Failure) {
 	d.cluster.Crash(self, f)
 }
 
-// powerLoss keeps the unsynced changes for which keep returns true.
+// powerLoss simulates a power loss on the replica's machine. The unsynced disk changes for which
+// keep returns true survive.
 func (d *driver) powerLoss(keep func(crashfs.Change) bool) {
 	d.left, d.lost = nil, 0
 	d.crash(host.SelectivePowerLoss(func(c crashfs.Change) bool {
@@ -215,7 +217,8 @@ func (d *driver) runConsensus() error {
 	return nil
 }
 
-// deliverRaft delivers a message from the peer and runs consensus.
+// deliverRaft delivers a Raft message from the simulated peer to the replica, and does the replica's
+// pending consensus work.
 func (d *driver) deliverRaft(m *raftpb.Message) error {
 	m.From, m.To = ptr[uint64](leader), ptr[uint64](self)
 	if err := d.step(replica.Input{Message: &replica.Message{From: leader, To: self, Incarnation: d.identity.Incarnation, Raft: m}}); err != nil {

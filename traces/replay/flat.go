@@ -103,7 +103,8 @@ func readSegments(fs vfs.FS, path string) (*directory, error) {
 	return f, nil
 }
 
-// readRecord returns the value of a record, or nil if it is absent.
+// readRecord returns the contents of a record file (see package record), or nil if the file is
+// absent.
 func (p location) readRecord(fs vfs.FS, name string) ([]byte, error) {
 	b, answer, err := record.Read(fs, name, p.identity)
 	if answer == record.Absent {
@@ -121,7 +122,7 @@ func list(fs vfs.FS, path string) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return strings.HasSuffix(n, "/") })
 }
 
-// readVersions reads a bookmark file.
+// readVersions returns the versions of a bookmark that its file holds.
 func readVersions(fs vfs.FS, name string) ([]bookmark, error) {
 	h, b, err := framed.ReadFile(fs, name)
 	if err != nil {

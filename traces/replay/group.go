@@ -80,7 +80,7 @@ func newGroup(n int, design replica.Design, policy replica.Policy, defects defec
 	return g, nil
 }
 
-// begin boots n replicas, elects the first and registers the session.
+// begin boots n replicas, elects the first as leader and registers the client's session.
 func (g *group) begin(n int) error {
 	g.members, g.incarnation, g.basis = make([]*member, n+1), 1, 1
 	g.cluster = host.NewCluster(n, "replay.mkdir", replica.Open)
@@ -123,7 +123,8 @@ func (g *group) begin(n int) error {
 	return nil
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It records the replica's event, updates what replay tracks of the
+// replica, and forwards the event to the group's Watch, if any.
 func (m *member) Observe(e observe.Event) {
 	m.seen = append(m.seen, e)
 	m.trackFetch(e)
@@ -431,7 +432,7 @@ func (g *group) ballot(id int, voters []int) error {
 	return nil
 }
 
-// applyTo applies the ops up to n. It does not run the steps of a purge.
+// applyTo makes the replica apply the ops up to n. It does not run the steps of a purge.
 func (m *member) applyTo(n int) error {
 	for m.Replica.View().Facts.Applied < m.g.implOp(n) {
 		was := m.Replica.View().Facts.Applied

@@ -18,7 +18,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// drawn returns random behaviours of a group model.
+// drawn returns count random behaviours of the named TLA+ model of a replica group.
 func drawn(t *testing.T, name string, count int) (list []*behaviours.Behaviour) {
 	t.Helper()
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)

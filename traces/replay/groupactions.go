@@ -51,7 +51,8 @@ func takeBecomeLeader(g *group, a *groupAct) error {
 	return g.elect(a.Replica)
 }
 
-// applyOp makes a replica apply the op of an action.
+// applyOp makes the replica that action a names apply op a.N, and any earlier ops that it has not
+// applied.
 func (g *group) applyOp(a *groupAct) error {
 	n, m := a.N, g.of(a)
 	if slices.Contains(g.begun, n) {

@@ -52,7 +52,8 @@ func hasMessages(f map[string]any) bool {
 	return f["end"].(float64) > f["start"].(float64)
 }
 
-// bookmarkIn returns the bookmark of a running replica, or nil.
+// bookmarkIn returns the bookmark in f, the specification's state of one replica. It returns nil if
+// the replica is down or has no bookmark.
 func bookmarkIn(f map[string]any) map[string]any {
 	bm := f["bm"].(map[string]any)
 	if k, ok := bm["k1"].(map[string]any); ok {

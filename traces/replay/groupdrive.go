@@ -100,7 +100,8 @@ func (v *GroupDrive) Op(n op.Number) int { return v.g.reached(n) }
 // withoutLeader lists the actions that need no leader.
 var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", "BecomeLeader", "ProcessCrash", "PowerLoss", "Boot", "Rejoin", "NewIncarnation", "CommitInstall", "DropOffer", "RefuseTransfer"}
 
-// Take performs an action, as Drive.Take does.
+// Take makes the replica group perform one action of the specification, as Drive.Take does for a
+// single replica.
 func (v *GroupDrive) Take(action *behaviours.Act) error {
 	a, _ := parseGroupAct(action) // as in Drive.Take
 	g := v.g

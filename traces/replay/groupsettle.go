@@ -104,7 +104,8 @@ func (e *UnsettledError) Error() string {
 	return fmt.Sprintf("replica %d has completed purge intents only up to generation %d of %d", e.Replica, e.Settled, e.Intent)
 }
 
-// atRest returns an error unless the group has converged.
+// atRest returns an error unless the group has a leader, and every replica has caught up with it and
+// completed the last requested purge.
 func (v *GroupDrive) atRest() error {
 	if v.g.lead == 0 {
 		return errors.New("the group has no leader")

@@ -79,7 +79,7 @@ func (s *transfers) sent(m *member, x replica.Message) {
 	}
 }
 
-// trackFetch updates the download state from an event.
+// trackFetch updates the state of the member's snapshot download from one of its events.
 func (m *member) trackFetch(e observe.Event) {
 	p := &m.pull
 	switch e.Action {

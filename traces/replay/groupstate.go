@@ -52,7 +52,7 @@ type position struct {
 	O op.Offset
 }
 
-// A groupState is a state of a group module.
+// A groupState is a decoded state of a TLA+ module that specifies a replica group.
 type groupState interface {
 	// completeParameters edits the parameters of the action that led to the state, so that they
 	// are exactly what the driver needs. A scenario can then state the action without the state.

@@ -214,7 +214,7 @@ func takeDropOffer(g *group, a *groupAct) error {
 	return &notTaken{a.Action}
 }
 
-// deliverTransfer delivers a transfer message.
+// deliverTransfer delivers a snapshot transfer message to the replica that it is addressed to.
 func (g *group) deliverTransfer(x *replica.Message) error {
 	return g.step(g.members[x.To], replica.Input{Message: x})
 }

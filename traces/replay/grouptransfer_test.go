@@ -6,7 +6,8 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// seenOf counts the situations that a design's behaviours should reach.
+// seenOf counts how often each state-transfer situation occurs in the behaviours. Their design and
+// model determine which situations are counted.
 func seenOf(list []*behaviours.Behaviour) map[string]int {
 	if list[0].Design == "reset-record" {
 		return resetTransfersSeen(list)

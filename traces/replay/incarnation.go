@@ -347,7 +347,7 @@ func (m *member) replayBase() error {
 // dir is the data directory of the current incarnation.
 func (m *member) dir() string { return host.Dir(0, m.g.incarnation) }
 
-// replaceDisk installs an empty disk, which the next boot finds unformatted.
+// replaceDisk gives the replica an empty disk, which its next boot finds unformatted.
 func (m *member) replaceDisk() error {
 	m.Disk = crashfs.New()
 	return m.Prepare(m.Incarnation)

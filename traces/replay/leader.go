@@ -51,7 +51,8 @@ func (d *driver) commitAs(n int, r op.Request) error {
 	return nil
 }
 
-// shared returns the last op that the replica's journal has in common with the log.
+// shared returns the last op that the replica's journal has in common with the simulated leader's
+// log.
 func (d *driver) shared() int { return min(int(d.Replica.View().Last)-1, d.divergedAt) }
 
 // commit informs the replica that op n is committed, and sends it the op if necessary.
@@ -68,7 +69,7 @@ func (d *driver) commit(n int) error {
 	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr(uint64(n + 1))})
 }
 
-// deliver sends the missing ops up to n, with the given commit index.
+// deliver sends the replica the ops up to n that it lacks, with the given commit index.
 func (d *driver) deliver(n, committed int) error {
 	from := d.shared()
 	if from > len(d.log) {
@@ -118,13 +119,14 @@ func (d *driver) heartbeat() error {
 	return d.fromLeader(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
 }
 
-// fromLeader delivers a message in the leader's term.
+// fromLeader delivers a Raft message to the replica, in the simulated leader's current term.
 func (d *driver) fromLeader(m *raftpb.Message) error {
 	m.Term = ptr(d.term)
 	return d.deliverRaft(m)
 }
 
-// termOf returns the term of op n of the implementation.
+// termOf returns the term of op n in the simulated leader's log. n is in the implementation's
+// numbering.
 func (d *driver) termOf(n op.Number) uint64 {
 	if n <= 1 {
 		return firstTerm - 1

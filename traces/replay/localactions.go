@@ -81,7 +81,8 @@ func takePurgeBegin(d *driver, a *localAct) error {
 	return d.until(replica.PurgeOn, "PurgeBegin")
 }
 
-// startPurge makes the replica reach the purge op of an action.
+// startPurge commits the purge op of action a and lets the replica begin to apply it, unless the
+// replica is already purging.
 func (d *driver) startPurge(a *localAct) error {
 	if d.Replica.View().Purging {
 		return nil
@@ -140,7 +141,8 @@ func takeProcessCrash(d *driver, _ *localAct) error {
 	return nil
 }
 
-// takeAnswer runs a read and compares its reply.
+// takeAnswer runs the read of action a on the replica, and compares the reply with the
+// specification's.
 func takeAnswer(d *driver, a *localAct) error {
 	q, err := a.Q.request()
 	if err != nil {

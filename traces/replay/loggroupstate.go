@@ -37,7 +37,7 @@ type logGroupState struct {
 	Older   replicaSet                  `tla:",optional"` // the replicas whose offer is from an earlier incarnation
 }
 
-// logReplica is a replica in a logGroupState.
+// logReplica is the state of one replica in OrderedGroup.tla.
 type logReplica struct {
 	memory
 	Up   bool

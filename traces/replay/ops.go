@@ -176,7 +176,7 @@ func (want reply) compare(log []operation, q *op.Request, r op.Reply) *Differenc
 	return differ("reply", want, replyOf(q, r))
 }
 
-// replyOf converts a reply to the form of the specification.
+// replyOf converts the replica's reply r to request q into the form that the specification uses.
 func replyOf(q *op.Request, r op.Reply) reply {
 	out := reply{Code: camel(r.Code.String())}
 	if r.Code != op.OK {

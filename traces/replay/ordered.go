@@ -91,7 +91,7 @@ func (k *survivors) change(c crashfs.Change) bool {
 	return !entries || c.End <= end
 }
 
-// orderedState is a state of Ordered or Transfer.
+// orderedState is a state of Ordered.tla or Transfer.tla, decoded from a behaviour.
 type orderedState struct {
 	commonState
 	Disk struct {

@@ -17,7 +17,7 @@ type (
 	sparse  struct{} // as partial, and every field is optional
 )
 
-// A recordType describes the record of a struct type.
+// A recordType describes the TLA+ record that a Go struct type is decoded from.
 type recordType struct {
 	fields []field // sorted by name
 	open   bool    // the record may have further fields
@@ -91,7 +91,7 @@ func newRecordType(t reflect.Type) (r recordType) {
 	return r
 }
 
-// field returns the field with a name.
+// field returns the record's field with the given name, and whether it exists.
 func (r recordType) field(name string) (field, bool) {
 	i := slices.IndexFunc(r.fields, func(f field) bool { return f.name == name })
 	if i < 0 {

@@ -111,7 +111,8 @@ func declares(b *behaviours.Behaviour, variable string) bool {
 	return len(b.Acts) > 0 && b.Acts[0].State[variable] != nil
 }
 
-// perform performs an action of a behaviour.
+// perform makes a single replica perform action a in the way that table t describes. An unknown or
+// impossible action is an error.
 func (d *driver) perform(t *Design, a *localAct) error {
 	i := slices.IndexFunc(t.Rows, func(r Row) bool { return r.Action == a.Action })
 	if i < 0 {
@@ -168,7 +169,8 @@ func replayGroup(b *behaviours.Behaviour, design replica.Design, defects defect.
 	})
 }
 
-// perform performs an action of a behaviour.
+// perform makes the replica group perform action a in the way that table t describes. An unknown or
+// impossible action is an error.
 func (g *group) perform(t *Group, a *groupAct) error {
 	i := slices.IndexFunc(t.Rows, func(r GroupRow) bool { return r.Action == a.Action })
 	if i < 0 {

@@ -193,7 +193,7 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-// A file of behaviours round-trips.
+// Behaviours that are written to a file are read back unchanged.
 func TestFile(t *testing.T) {
 	var out bytes.Buffer
 	w := behaviours.NewWriter(&out)

@@ -33,7 +33,7 @@ type resetEntry struct {
 	Generation int    `tla:"era"`
 }
 
-// resetReplica is a replica in a resetGroupState.
+// resetReplica is the state of one replica in ResetRecordGroup.tla.
 type resetReplica struct {
 	partial
 	Up                               bool

@@ -24,7 +24,8 @@ type resetState struct {
 	}
 }
 
-// A file is a sequence of entries, of which the first Synced are durable.
+// A file is the specification's model of a file on disk: a sequence of entries, of which the first
+// Synced are durable.
 type file[E any] struct {
 	Entries []E `tla:"es"`
 	Synced  int
@@ -60,7 +61,7 @@ func (v *resetDisk) addFile(key string, all, durable []bookmark) {
 	v.Files[key] = f
 }
 
-// newest returns the last version up to op n, or nil.
+// newest returns the last version of a bookmark that was stored by an op up to n, or nil.
 func newest(versions []bookmark, n int) *bookmark {
 	for _, v := range slices.Backward(versions) {
 		if v.Op <= n {

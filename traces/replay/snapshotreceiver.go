@@ -115,7 +115,7 @@ func (d *driver) expect(action observe.Action, take func() error) error {
 	return nil
 }
 
-// deliverTransfer delivers a transfer message.
+// deliverTransfer delivers a snapshot transfer message to the replica.
 func (d *driver) deliverTransfer(m *transfer.Message) error {
 	return d.step(replica.Input{Message: &replica.Message{From: leader, To: self, Incarnation: 1, Member: leader, Transfer: m}})
 }
@@ -218,7 +218,7 @@ func takeStageChunk(d *driver, a *localAct) error {
 	return d.withImage("", "transfer.chunk.sync", d.deliverChunk)
 }
 
-// deliverChunk delivers the requested chunk.
+// deliverChunk delivers the snapshot chunk that the replica has requested.
 func (d *driver) deliverChunk() error {
 	c := &d.incoming
 	if c.sender == nil || c.asked == nil || c.asked.Offer == 0 {
@@ -281,7 +281,7 @@ func takeDropTransfer(d *driver, a *localAct) error {
 	return d.until(replica.Clear, "ReclaimOld")
 }
 
-// failTransfer makes the transfer's next disk call fail.
+// failTransfer makes the next disk call of the replica's snapshot download fail.
 func (d *driver) failTransfer() error {
 	if err := d.resume(); err != nil {
 		return err

@@ -37,10 +37,10 @@ func (d *driver) applyAll(log []proposal) error {
 	return nil
 }
 
-// leaderSink attributes events to the leader.
+// leaderSink wraps an event sink, and sets the replica of each event to the leader's ID.
 type leaderSink struct{ observe.Sink }
 
-// Observe implements observe.Sink.
+// Observe forwards e to the wrapped sink as an event of the leader.
 func (w leaderSink) Observe(e observe.Event) {
 	e.Replica = leader
 	w.Sink.Observe(e)
@@ -139,7 +139,7 @@ func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
 	return d.until(replica.PurgeOn, "PurgeComplete")
 }
 
-// saved returns the op of the last checkpoint.
+// saved returns the last op that the replica's checkpoint records as applied.
 func (d *driver) saved() (int, error) {
 	if d.design == replica.ResetRecord {
 		now, err := d.readFlat(d.Disk)

@@ -33,7 +33,7 @@ func (p location) dataDirOn(fs vfs.FS) (string, error) {
 	return p.dir, nil
 }
 
-// A stage is a data directory that a transfer is filling.
+// A stage is a data directory into which a replica is receiving a snapshot.
 type stage struct {
 	location
 	dataDir string // empty if there is none
@@ -84,7 +84,8 @@ func (d *driver) staging(fs vfs.FS, present string) (*stage, error) {
 	return s, nil
 }
 
-// whole reports whether all of the snapshot's records are written.
+// whole reports whether the snapshot being received has its checkpoint on the disk and, if the
+// partition was ever purged, its purge record.
 func (s *stage) whole(fs vfs.FS) bool {
 	there := func(file string) bool {
 		_, answer, _ := record.Read(fs, file, s.identity)

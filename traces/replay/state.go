@@ -167,7 +167,7 @@ func (s *commonState) viewWith(disk any, front int) localView {
 	return v
 }
 
-// view reads the view of the replica and its disk.
+// view reads, from the replica and its disk, the values that are compared with the specification.
 func (d *driver) view(t *Design, transfers bool) (localView, error) {
 	disk, err := t.readDisk(d)
 	if err != nil {

@@ -28,7 +28,7 @@ type Design struct {
 	readDisk func(*driver) (any, error)
 }
 
-// Table lists the designs for a single replica.
+// Table describes, for each purge design, how a single replica is replayed.
 var Table = []Design{
 	{"ordered", orderedRows, func() localState { return new(orderedState) }, (*driver).readOrderedDisk},
 	{"advance", advanceRows, func() localState { return new(advanceState) }, (*driver).readAdvanceDisk},

@@ -64,7 +64,7 @@ type layout struct {
 	directories map[int]*directory
 }
 
-// readTagged parses a disk image.
+// readTagged parses a disk image in the layout of package engine/tagged.
 func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
 	fs := disk.FS()
 	dataDir, err := p.dataDirOn(fs)
@@ -137,7 +137,8 @@ func decodeCheckpoint(b []byte) checkpoint {
 func uint32At(b []byte, at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
 func int64At(b []byte, at int) int  { return int(int64(binary.LittleEndian.Uint64(b[at:]))) }
 
-// opAt decodes an op number, and converts it to the specification's.
+// opAt decodes the op number at byte offset at of b, and converts it to the specification's
+// numbering.
 func opAt(b []byte, at int) int { return number(op.Number(int64At(b, at))) }
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Config is what a TLC configuration file asks to check.
+// Config lists the invariants and temporal properties that a TLC configuration file names.
 type Config struct {
 	Invariants []string
 	Properties []string // temporal properties, refinement included

@@ -16,7 +16,7 @@ import (
 	"strconv"
 )
 
-// Tool is a TLC ready to run.
+// Tool is an installation of the TLC model checker that is ready to run.
 type Tool struct {
 	Java   string // the java program
 	Jar    string
@@ -137,7 +137,7 @@ func findJar(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 	return Tool{Jar: jar, Build: name, Source: "maven " + mavenArtifact}, nil
 }
 
-// findJava looks in JAVA_HOME first, as Java programs do.
+// findJava returns the path of the java program. It looks in JAVA_HOME first, as Java programs do.
 func findJava() (string, error) {
 	if home := os.Getenv("JAVA_HOME"); home != "" {
 		java := filepath.Join(home, "bin", "java")

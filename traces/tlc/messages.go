@@ -108,7 +108,7 @@ var (
 	reName     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
-// reader collects messages into a Result.
+// reader collects the messages of one TLC run into a Result.
 type reader struct {
 	printed   func(string) // gets the lines outside of frames, if set
 	result    *Result

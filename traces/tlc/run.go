@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Options say what to check and how.
+// Options say which module and configuration TLC checks, and how it is run.
 type Options struct {
 	Dir     string   // directory of the module, or of the specification that holds it
 	Module  string   // file name, such as MCOrderedLocal.tla; see Locate
@@ -45,7 +45,7 @@ type Options struct {
 	Name string // the name of that file; the default is the configuration's name
 }
 
-// The exit codes for an invalid module or configuration.
+// TLC's exit codes for an invalid module or configuration.
 const (
 	CodeParse  = 150
 	CodeConfig = 151

@@ -48,8 +48,8 @@ func Table(steps []Step) string {
 	return b.String()
 }
 
-// stepChanges returns the rows of step i: all variables for the first step, and the changed ones
-// for any other.
+// stepChanges returns the table rows for step i of a counterexample: all variables for the first
+// step, and the changed ones for any other.
 func stepChanges(steps []Step, i int) []Change {
 	var before Step
 	if i > 0 {

@@ -20,7 +20,7 @@ package tlc
 
 import "fmt"
 
-// Verdict is the answer of one run.
+// Verdict is the outcome of one TLC run: pass, fail or undecided.
 type Verdict int
 
 const (
@@ -58,14 +58,15 @@ func (v *Verdict) UnmarshalText(b []byte) error {
 	return fmt.Errorf("verdict %q: must be pass, fail or undecided", b)
 }
 
-// Names of violations that are not properties of a configuration.
+// Names of the violations that TLC reports besides those of a configuration's invariants and
+// properties.
 const (
 	Deadlock   = "Deadlock"   // a state without a successor
 	Assumption = "Assumption" // an ASSUME of a module is false
 	Assertion  = "Assertion"  // the condition of an Assert is false
 )
 
-// Progress is an interim report of a running check.
+// Progress is an interim report from a TLC run that has not finished.
 type Progress struct {
 	Generated int64 // states generated
 	Distinct  int64 // distinct states; 0 in a simulation
@@ -102,13 +103,14 @@ type Step struct {
 	Back   int // for the last step of a loop: the number of the step it goes back to
 }
 
-// Binding is one variable with its value.
+// Binding is one variable of a TLA+ state, with its value.
 type Binding struct {
 	Name  string
 	Value Value
 }
 
-// Lookup finds a variable of the state.
+// Lookup returns the value of the named variable in the step's state, and whether the variable
+// exists.
 func (s Step) Lookup(name string) (Value, bool) {
 	for _, b := range s.State {
 		if b.Name == name {
@@ -118,7 +120,7 @@ func (s Step) Lookup(name string) (Value, bool) {
 	return Value{}, false
 }
 
-// ActionCount counts how often an action was taken.
+// ActionCount counts how often TLC took one action of the specification.
 type ActionCount struct {
 	Action   string
 	Module   string

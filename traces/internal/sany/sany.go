@@ -19,7 +19,7 @@ import (
 // maxBytes is the size of the largest module that Parse reads.
 const maxBytes = 1 << 20
 
-// Module holds what one file declares, in the order of the file.
+// Module holds what one TLA+ file declares, in the order of the file.
 type Module struct {
 	Name        string
 	Constants   []*Decl
@@ -29,7 +29,7 @@ type Module struct {
 	Theorems    []*Expr
 }
 
-// Kind says what a name stands for.
+// Kind says what sort of declaration a name in a TLA+ module refers to.
 type Kind int
 
 const (
@@ -46,7 +46,8 @@ const (
 	Definition // of the module, or of a LET
 )
 
-// Decl is what a name refers to. Declarations are compared by pointer.
+// Decl is the declaration that a name in a TLA+ module refers to. Declarations are compared by
+// pointer.
 type Decl struct {
 	Kind Kind
 	Name string // SANY's name, such as \land, $FcnApply or Len

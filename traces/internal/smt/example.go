@@ -12,7 +12,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Bounds limit the search for an example, so that it ends and its result can be printed.
+// Bounds limit the values in the search for a counterexample, so that the search ends and its result
+// can be printed.
 type Bounds struct {
 	Size  int  // of each sequence and set
 	Small bool // integers lie between -1 and Size, and a set may hold all of them
@@ -34,7 +35,8 @@ type Search struct {
 	example func() Example
 }
 
-// Search prepares the search for an example. It fails if a value cannot be bounded.
+// Search prepares the search for a counterexample in which proof step s violates goal g. It fails if
+// a value cannot be restricted to the bounds b.
 func (p *Proof) Search(s *Step, g *Goal, b Bounds) (_ *Search, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +57,8 @@ func (p *Proof) Search(s *Step, g *Goal, b Bounds) (_ *Search, err error) {
 	return &Search{f, slices.Clone(f.decls), func() Example { return Example{violated(), constants(), state(), arguments(), next()} }}, nil
 }
 
-// Guess returns a script that, if it is satisfiable, prints values after the line "sat".
+// Guess returns an SMT script that looks for a counterexample. If the script is satisfiable, the
+// solver prints the candidate's values after the line "sat".
 func (s *Search) Guess() string {
 	facts := and(s.finite.facts...)
 	if s.finite.Small {
@@ -178,7 +181,8 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 	}
 }
 
-// candidates returns the values that a set or domain may contain.
+// candidates returns the values that a set, or a function's domain, may contain within the bounds of
+// the counterexample search.
 func (f *finite) candidates(v value) (all []value) {
 	if v.kind != kindSequence && f.Small && v.member.kind == kindInt {
 		for n := -1; n <= f.Size; n++ {

@@ -39,5 +39,5 @@ func expandQuantifiers(formula string, low, high int) string {
 	}
 }
 
-// maxExpansion is the size in bytes of the largest body that is expanded.
+// maxExpansion is the size in bytes of the largest quantifier body that expandQuantifiers expands.
 const maxExpansion = 100_000

@@ -10,7 +10,7 @@ import (
 // at each use, so the translation of even a short module can be exponentially large.
 const maxSteps = 1_000_000
 
-// translator gives expressions their symbolic values.
+// translator converts TLA+ expressions to symbolic values for the SMT solver.
 type translator struct {
 	logic
 	// now has the constants and variables, next the constants and primed variables.
@@ -18,7 +18,8 @@ type translator struct {
 	steps     int
 }
 
-// scope is the context of an expression.
+// scope is the context in which a TLA+ expression is translated: the bound names, the value of
+// EXCEPT's @, and whether the expression is primed.
 type scope struct {
 	// names binds parameters by substitution, as TLA+ does: an argument is primed if its use is.
 	names  map[*sany.Decl]func(primed bool) value

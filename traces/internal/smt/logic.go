@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// logic creates the symbols and quantifiers of formulas.
+// logic creates the symbols and quantifiers of SMT formulas.
 type logic struct {
 	decls    []string // SMT-LIB declarations, in order
 	declared map[string]bool

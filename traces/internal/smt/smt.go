@@ -41,7 +41,8 @@ const (
 	StepStutter = "stuttering"
 )
 
-// Proof holds the obligations of a module. Its methods are safe for concurrent use.
+// Proof holds the proof obligations for the theorems of a TLA+ module. Its methods are safe for
+// concurrent use.
 type Proof struct {
 	Theorems []string // their source
 	Steps    []*Step
@@ -53,7 +54,8 @@ type Proof struct {
 	decls       []string // of the symbols in the obligations
 }
 
-// Step is a premise with the goals that must follow from it.
+// Step is one step of a proof: a premise, such as an action, with the goals that must follow from
+// it.
 type Step struct {
 	Name  string // an action, or one of the Step constants
 	Goals []Goal
@@ -63,7 +65,7 @@ type Step struct {
 	next      map[*sany.Decl]value // the next state; nil for StepInit and StepInv
 }
 
-// Goal is a named property, split into its conjuncts.
+// Goal is a named property that a proof step must establish, split into its conjuncts.
 type Goal struct {
 	Name      string
 	Conjuncts []Conjunct
@@ -71,7 +73,7 @@ type Goal struct {
 	Given bool
 }
 
-// Conjunct is a formula with its place in the module.
+// Conjunct is one conjunct of a Goal, with its place in the TLA+ module.
 type Conjunct struct {
 	Line int
 	Text string

@@ -18,7 +18,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// FindZ3 is set by the external test package, which may import package proof.
+// FindZ3 locates the z3 program. It is set by the external test package, which, unlike this one, may
+// import package proof.
 var FindZ3 func(*testing.T) string
 
 var allStates = flag.Bool("all-states", false, "compare the successors of every state with TLC, not of a sample")
@@ -75,7 +76,8 @@ func TestComparisonCanFail(t *testing.T) {
 
 type move struct{ action, to string }
 
-// comparison holds TLC's state graph of an instance. States are records in TLC's notation.
+// comparison holds TLC's state graph of a bounded module, to compare it with the module's SMT
+// translation. States are records in TLC's notation.
 type comparison struct {
 	*testing.T
 	instance
