@@ -75,7 +75,6 @@ var arrows = []arrow{
 	},
 }
 
-// matches reports whether pattern matches path.
 func matches(pattern, path string) bool {
 	if tree, ok := strings.CutSuffix(pattern, "/..."); ok {
 		return path == tree || strings.HasPrefix(path, tree+"/")
@@ -92,7 +91,7 @@ func matchesAny(patterns []string, path string) bool {
 	return false
 }
 
-// checkArrows applies every rule whose From matches the package.
+// checkArrows checks the imports of package p against every import rule whose From matches p.
 func checkArrows(m *module, p *listed) []finding {
 	var out []finding
 	from := m.rel(p.ImportPath)

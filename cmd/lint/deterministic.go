@@ -63,7 +63,8 @@ func checkPackage(m *module, p *listed) ([]finding, error) {
 	return out, nil
 }
 
-// allowedLines returns the lines that a directive exempts: its own and the next.
+// allowedLines returns the lines on which a purgelab:unordered directive allows a range over a map:
+// the directive's own line and the next.
 func (m *module) allowedLines(f *ast.File) map[int]bool {
 	lines := map[int]bool{}
 	for _, group := range f.Comments {
@@ -78,7 +79,7 @@ func (m *module) allowedLines(f *ast.File) map[int]bool {
 	return lines
 }
 
-// walker looks for forbidden constructs in one file.
+// walker searches one file for constructs that deterministic code must not use.
 type walker struct {
 	m       *module
 	info    *types.Info
@@ -120,7 +121,8 @@ func (w *walker) visit(n ast.Node) bool {
 	return true
 }
 
-// use checks a reference to a name of another package against the banned ones.
+// use reports an identifier that refers to a nondeterministic name of another package, such as
+// time.Now.
 func (w *walker) use(id *ast.Ident) {
 	fn, ok := w.info.Uses[id].(*types.Func)
 	if !ok || fn.Pkg() == nil {

@@ -17,7 +17,7 @@ import (
 	"sort"
 )
 
-// finding is one place that breaks one rule.
+// finding is one violation of a lint rule, with its location.
 type finding struct {
 	File string // relative to the root of the module
 	Line int    // 0 when the file as a whole is meant

@@ -11,7 +11,6 @@ import (
 //go:embed adapters/*.py
 var exampleAdapters embed.FS
 
-// newAdapterCmd is "purgelab adapter".
 func newAdapterCmd() *cobra.Command {
 	names := []string{"redis", "sqlite"}
 	return &cobra.Command{

@@ -14,7 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// needsCertificates returns an error if the contract does not support certificates.
+// needsCertificates returns an error if the broker contract c does not support certificates, which
+// are stored linearizations that prove that a history passes.
 func needsCertificates(c *contract.Contract, h *contract.History) error {
 	if !c.HasCertificates() {
 		return usageError("%s: certificates are supported for --semantics restart, continue, kafka and iggy, but not for %s", h.Path, c.Name)

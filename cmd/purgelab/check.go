@@ -31,7 +31,6 @@ type checkCommand struct {
 	junit                     junitFlag
 }
 
-// newCheckCmd is "purgelab check".
 func newCheckCmd() *cobra.Command {
 	var f checkCommand
 	cmd := &cobra.Command{
@@ -251,7 +250,7 @@ func pageFiles(html string, histories [][]string) []string {
 	return files
 }
 
-// checkPage builds the page of a checked history.
+// checkPage builds the HTML report of a checked history.
 func checkPage(h *contract.History, c *contract.Contract, found *contract.Report, replay string) report.Page {
 	total := found.Total
 	r := report.Checked(h, found.Partitions, report.Order)

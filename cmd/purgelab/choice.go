@@ -42,7 +42,7 @@ func (c *choice) Set(s string) error {
 	return fmt.Errorf("must be one of %s", c.list())
 }
 
-// list is the legal values as help and errors print them.
+// list returns the flag's legal values, formatted for help texts and error messages.
 func (c *choice) list() string {
 	all := c.legal
 	if c.hint != "" {

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// contractFlags say how a history file is read and which contract applies.
+// contractFlags say how a history file is read, and against which broker's contract it is checked.
 type contractFlags struct {
 	semantics, format, commits *choice
 	allow, limits              []string

@@ -41,7 +41,8 @@ type roundTrip struct {
 	Reasons []string `json:"reasons,omitempty"`
 }
 
-// writeCounterexample makes a scenario of the counterexample of a model, and plays it.
+// writeCounterexample turns TLC's counterexample for model m into a scripted scenario, and runs that
+// scenario on the implementation.
 func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m models.Model, dir string) error {
 	b, property, err := behaviours.Counterexample(cmd.Context(), tool, spec, m)
 	if err != nil && interrupted(cmd.Context(), err) {

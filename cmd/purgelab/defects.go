@@ -10,7 +10,6 @@ import (
 	"purgelab/impl/defect"
 )
 
-// newDefectsCmd is "purgelab defects".
 func newDefectsCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "defects",

@@ -14,7 +14,6 @@ import (
 	"purgelab/traces/models"
 )
 
-// newDemoCmd is "purgelab demo".
 func newDemoCmd() *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
@@ -91,7 +90,7 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 	return exitWith(r.Verdict.ExitCode())
 }
 
-// demoJSON prints one line per check and a last line with the verdict.
+// demoJSON prints one JSON line per check of the demo, and a last line with the overall verdict.
 func demoJSON(w io.Writer, r *demo.Result, missing string) error {
 	for _, c := range r.Checks {
 		if err := writeJSON(w, c); err != nil {

@@ -46,7 +46,7 @@ type docCommand struct {
 	output      []string
 }
 
-// parseDoc finds the blocks of a document.
+// parseDoc finds the fenced blocks of shell commands in a Markdown document.
 func parseDoc(lines []string) ([]block, error) {
 	var out []block
 	in := false

@@ -19,7 +19,7 @@ import (
 
 var evidenceLines = flag.Int("evidence", 60, "number of commands of the guarantee matrix to run; 0: all")
 
-// evidence is a command that the matrix cites for the violation of a property.
+// evidence is a command that the guarantee matrix cites to show that a property is violated.
 type evidence struct{ property, command string }
 
 var (
@@ -55,8 +55,8 @@ func (e evidence) red(t *testing.T) bool {
 	return false
 }
 
-// TestEvidence renders the embedded matrix outside the checkout and runs evenly spaced
-// commands from it. Each must violate the property for which it is cited.
+// TestEvidence renders the embedded guarantee matrix outside the checkout, and runs a sample of the
+// commands that it cites. Each must violate the property for which it is cited.
 func TestEvidence(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.Equal(t, exitPass, execute(context.Background(), []string{"matrix", "--embedded", "--out", "out/matrix.md"}, io.Discard, io.Discard))

@@ -39,7 +39,7 @@ func undecidedError(format string, args ...any) error {
 	return &exitError{exitUndecided, fmt.Errorf(format, args...)}
 }
 
-// exitWith turns a code into what a command returns.
+// exitWith converts an exit code into the error that a command returns to exit with that code.
 func exitWith(code int) error {
 	if code == exitPass {
 		return nil

@@ -14,14 +14,14 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// junitFlag is --junit. A command records its cases, and the flag writes them when the
-// command returns. The file shows a success only if the command exits with 0.
+// junitFlag implements --junit. A command records its verdicts as JUnit test cases, which are written
+// when it returns. The file shows a success only if the command exits with 0.
 type junitFlag struct {
 	path  string
 	cases []junit.Case
 }
 
-// add gives cmd the flag. It wraps cmd.RunE, which must be set.
+// add registers --junit on cmd. It wraps cmd.RunE, which must be set.
 func (j *junitFlag) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&j.path, "junit", "", "also write the verdicts to this `file` as JUnit XML")
 	run := cmd.RunE
@@ -44,10 +44,10 @@ func (j *junitFlag) add(cmd *cobra.Command) {
 	}
 }
 
-// record adds a case to the file.
+// record adds a test case to the JUnit report.
 func (j *junitFlag) record(c junit.Case) { j.cases = append(j.cases, c) }
 
-// verdict returns the worst verdict of the cases.
+// verdict returns the worst verdict of the recorded JUnit test cases.
 func (j *junitFlag) verdict() verdict.Verdict {
 	worst := verdict.Pass
 	for _, c := range j.cases {

@@ -13,7 +13,8 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// What a run with three replicas needs per million operations; see docs/benchmarks.md.
+// The memory and disk space, in bytes, that a simulated run with three replicas needs per million
+// operations; see docs/benchmarks.md.
 const (
 	memoryPerMillion = 1536 << 20
 	diskPerMillion   = 1 << 30
@@ -39,7 +40,7 @@ func runOnce(cmd *cobra.Command, s run.Settings, out string) (*run.Result, error
 	return run.Stream(cmd.Context(), s, out)
 }
 
-// warnOfCost tells the user, before a long run starts, what it will need.
+// warnOfCost tells the user, before a long run starts, how much memory, disk and time it needs.
 func warnOfCost(w io.Writer, s *run.Settings, dir string) {
 	if millions := float64(s.Ops) / 1e6; millions > 1 {
 		fmt.Fprintf(w, "purgelab: %d operations need about %.1f GiB of memory, %.1f GiB of temporary files in %s, and a --timeout of %.0fs; "+

@@ -21,7 +21,6 @@ import (
 // modelTimeout limits each TLC process; most take seconds.
 const modelTimeout = 10 * time.Minute
 
-// newMatrixCmd is "purgelab matrix".
 func newMatrixCmd() *cobra.Command {
 	var o guarantee.Options
 	var out string
@@ -89,8 +88,8 @@ Exit codes: 0 TLC and the simulator agree, 1 they disagree, 2 undecided, 3 bad u
 	return cmd
 }
 
-// computeMatrix computes, writes and reports the matrix. Without TLC it makes the runs
-// alone, and the verdict is undecided at best.
+// computeMatrix computes, writes and reports the guarantee matrix. Without TLC it makes only the
+// simulated runs, and the verdict is undecided at best.
 func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output matrixOutput) error {
 	if err := makeFolder("state", o.State); err != nil {
 		return err
@@ -195,7 +194,7 @@ func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	return nil
 }
 
-// reportMatrix prints the matrix and returns the exit status of its verdict.
+// reportMatrix prints the guarantee matrix and returns the exit status of its verdict.
 func reportMatrix(cmd *cobra.Command, m *guarantee.Matrix, sum guarantee.Summary, output matrixOutput) (err error) {
 	if jsonWanted(cmd) {
 		err = matrixJSON(cmd.OutOrStdout(), m, sum)
@@ -252,7 +251,8 @@ func printMatrix(w io.Writer, m *guarantee.Matrix, s guarantee.Summary, output m
 	return err
 }
 
-// matrixJSON prints each cell, each problem and the summary.
+// matrixJSON prints as JSON lines each cell of the guarantee matrix, each problem found in the
+// matrix, and the summary.
 func matrixJSON(w io.Writer, m *guarantee.Matrix, sum guarantee.Summary) error {
 	for _, c := range m.Cells() {
 		if err := writeJSON(w, c); err != nil {

@@ -27,7 +27,6 @@ type minimizeFlags struct {
 	force bool
 }
 
-// newMinimizeCmd is "purgelab minimize".
 func newMinimizeCmd() *cobra.Command {
 	var f minimizeFlags
 	cmd := &cobra.Command{

@@ -31,11 +31,12 @@ func isRed(t *testing.T, command, property string) bool {
 	return slices.ContainsFunc(rec.Results, func(x verdict.Result) bool { return x.Property == property && x.Verdict == verdict.Fail })
 }
 
-// minimizedRuns holds one minimized run per defect; minimizedRuns.md is their table.
+// minimizedRuns is the directory with one minimized failing run per defect. The Markdown file of the
+// same name lists them in a table.
 const minimizedRuns = "linearizability/minimize/testdata/defects"
 
-// TestSmallRuns repeats the stored minimized runs, under -short every fourth. Each violates
-// its property only with the defect enabled, and is as small as its row says.
+// TestSmallRuns repeats the stored minimized runs, under -short every fourth. Each must violate its
+// property only with its defect enabled, and be as small as the table of those runs says.
 func TestSmallRuns(t *testing.T) {
 	t.Chdir("../..")
 	page, err := os.ReadFile(minimizedRuns + ".md")

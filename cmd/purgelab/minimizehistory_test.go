@@ -109,7 +109,8 @@ func TestInterruptedHistory(t *testing.T) {
 	require.Positive(t, larger)
 }
 
-// Progress that was saved under one contract is not reused under another.
+// The progress that the minimization of a history saved under one broker contract is not reused under
+// another.
 func TestOtherWorkDoesNotGoOn(t *testing.T) {
 	dir := t.TempDir()
 	whole := filepath.Join(dir, "whole.jsonl")

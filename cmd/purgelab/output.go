@@ -74,7 +74,7 @@ func (b *bar) step() {
 	}
 }
 
-// set moves the bar to n steps.
+// set makes the progress bar show n completed steps.
 func (b *bar) set(n int) {
 	if b.b != nil {
 		_ = b.b.Set(n)
@@ -88,7 +88,7 @@ func (b *bar) say(what string) {
 	}
 }
 
-// of sets the bar to n steps of a new total.
+// of makes the progress bar show n completed steps out of a new total.
 func (b *bar) of(n, total int) {
 	if b.b != nil {
 		b.b.ChangeMax(total)

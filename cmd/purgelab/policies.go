@@ -18,7 +18,6 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// newPoliciesCmd is "purgelab policies".
 func newPoliciesCmd() *cobra.Command {
 	var seeds, out string
 	var jobs, partitions, ops int

@@ -38,7 +38,6 @@ type probeCommand struct {
 // It does not apply to a replay, or to a single probe of a broker that was already running.
 const defaultShrinkTimeout = 3 * time.Minute
 
-// newProbeCmd is "purgelab probe".
 func newProbeCmd() *cobra.Command {
 	f := probeCommand{Options: probe.Defaults("")}
 	cmd := &cobra.Command{
@@ -298,7 +297,8 @@ func settingsText(settings map[string]string) string {
 	return strings.Join(parts, ", ")
 }
 
-// settingsHelp lists the settings: first those of all targets, then each target's own.
+// settingsHelp returns the help text on a probe's settings: first those that apply to every broker,
+// then each broker's own.
 func settingsHelp() string {
 	var b strings.Builder
 	common := probe.Settings("exec")

@@ -21,7 +21,7 @@ import (
 // the most undecided probes that are printed.
 const shownSeeds, shownUndecided = 8, 10
 
-// sweep is "purgelab probe" with --seeds or --time-limit.
+// sweep runs one probe per seed, for "purgelab probe" with --seeds or --time-limit.
 func (f *probeCommand) sweep(ctx context.Context, cmd *cobra.Command) (err error) {
 	w := probe.Sweep{Options: f.Options, From: 1, To: math.MaxUint64, Jobs: f.jobs, TimeLimit: f.timeLimit}
 	if cmd.Flags().Changed("seed") {
@@ -56,7 +56,7 @@ func (f *probeCommand) sweep(ctx context.Context, cmd *cobra.Command) (err error
 	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
 }
 
-// probeLine reports one probe of a sweep.
+// probeLine returns the line that describes the result of one probe in a sweep of many seeds.
 func probeLine(r *probe.Result) string {
 	line := fmt.Sprintf("seed %-4d %-9s %s, %s", r.Seed, r.Verdict, plural(r.Nodes, "node"), plural(r.Operations, "operation"))
 	if faults := faultCounts(r); faults != "" {

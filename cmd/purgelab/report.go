@@ -17,7 +17,6 @@ import (
 	"purgelab/linearizability/report"
 )
 
-// newReportCmd is "purgelab report".
 func newReportCmd() *cobra.Command {
 	var out string
 	cmd := &cobra.Command{

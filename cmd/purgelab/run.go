@@ -17,7 +17,6 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// newRunCmd is "purgelab run".
 func newRunCmd() *cobra.Command {
 	var f runFlags
 	var out string

@@ -113,7 +113,7 @@ func (f *runFlags) fromPlan(cmd *cobra.Command) error {
 	return nil
 }
 
-// settings reads the flags. A combination that does not exist is bad usage.
+// settings builds a run's settings from the flags. An unsupported combination is a usage error.
 func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 	if err := f.fromPlan(cmd); err != nil {
 		return run.Settings{}, err
@@ -148,7 +148,7 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 	return s, nil
 }
 
-// leaveOpen marks each setting whose flag the user omitted, so that the seed chooses its value.
+// leaveOpen marks each run setting whose flag the user omitted, so that the seed chooses its value.
 func leaveOpen(s *run.Settings, given func(flag string) bool) {
 	for flag, v := range map[string]any{
 		"replicas": &s.Replicas, "partitions": &s.Partitions, "clients": &s.Clients, "ops": &s.Ops,

@@ -13,7 +13,6 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// newScenarioCmd is "purgelab scenario".
 func newScenarioCmd() *cobra.Command {
 	var defective, steps bool
 	cmd := &cobra.Command{

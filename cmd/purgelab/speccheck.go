@@ -140,7 +140,7 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// modelCase is the JUnit case of a model, with its counterexample if it has one.
+// modelCase returns the JUnit test case of a model check, with TLC's counterexample if any.
 func modelCase(o models.Outcome) junit.Case {
 	c := junit.Case{Name: o.Model.Name, Reason: o.Problem, Output: fmt.Sprintf("expected %s, got %s\n", o.Model.Expect, o.Got())}
 	c.Verdict = map[tlc.Verdict]verdict.Verdict{tlc.Pass: verdict.Pass, tlc.Fail: verdict.Fail}[o.Verdict]
@@ -180,7 +180,8 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 	return page
 }
 
-// checkUsage rejects flags that would be ignored, or would record wrong counts.
+// checkUsage rejects flags of "spec check" that would be ignored, or would make --update record wrong
+// state counts in the manifest of models.
 func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
 	switch {
 	case len(c.settings) > 0 && len(args) == 0:
@@ -200,8 +201,8 @@ func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
 	return nil
 }
 
-// useEnclosingSpec makes a configuration that lies in a copy of the specification use
-// that copy, so that edits to its modules are not silently ignored. --spec overrides it.
+// useEnclosingSpec makes a TLC .cfg file that lies in a copy of the specification use that copy, so
+// that edits to its modules are not silently ignored. --spec overrides this choice.
 func useEnclosingSpec(cmd *cobra.Command, files []string) error {
 	if cmd.Flags().Changed("spec") {
 		return nil
@@ -226,7 +227,7 @@ func useEnclosingSpec(cmd *cobra.Command, files []string) error {
 	return cmd.Flags().Lookup("spec").Value.Set(chosen) // as a default: Changed stays false
 }
 
-// selectModels returns the models for the arguments, or those of the tier.
+// selectModels returns the TLC models that args name or, without args, those that --tier selects.
 func (c *specCheck) selectModels(log io.Writer, dir string, manifest []models.Model, args []string) ([]models.Model, error) {
 	if len(args) == 0 {
 		return models.Select(manifest, c.tier.value, nil)

@@ -69,7 +69,7 @@ func relativeToWorkDir(path string) string {
 	return path
 }
 
-// loadSpec returns specDir and the models of its manifest.
+// loadSpec returns the specification's directory and the TLC models that its manifest lists.
 func loadSpec(cmd *cobra.Command) (dir string, list []models.Model, err error) {
 	if dir, err = specDir(cmd); err != nil {
 		return "", nil, err

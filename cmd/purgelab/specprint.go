@@ -44,7 +44,7 @@ func newSpecPrinter(cmd *cobra.Command, tool tlc.Tool, list []models.Model, name
 	return p
 }
 
-// Progress implements models.Observer.
+// Progress implements models.Observer. It logs how many states of model m TLC has explored.
 func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (p *specPrinter) row(name, verdict, expected, got, states, depth, seconds s
 	fmt.Fprintf(p.out, "%-*s  %-9s  %-*s  %-*s  %10s  %5s  %7s\n", p.nameWidth, name, verdict, p.resultWidth, expected, p.resultWidth, got, states, depth, seconds)
 }
 
-// finish prints the summary and returns the exit status. A failure outranks an
+// finish prints the summary of all model checks and returns the exit status. A failure outranks an
 // undecided model.
 func (p *specPrinter) finish(outcomes []models.Outcome) error {
 	count := map[tlc.Verdict]int{}

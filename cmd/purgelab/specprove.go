@@ -86,7 +86,8 @@ func runSpecProve(cmd *cobra.Command, files []string, o proof.Options) error {
 	return exitWith(code)
 }
 
-// loadModules translates all files first, so that bad input is reported before any work.
+// loadModules translates the theorems of all the TLA+ files for Z3, so that bad input is reported
+// before any proof starts.
 func loadModules(cmd *cobra.Command, files []string) ([]*proof.Module, error) {
 	tool, err := locateTLC(cmd)
 	if err != nil {
@@ -105,7 +106,7 @@ func loadModules(cmd *cobra.Command, files []string) ([]*proof.Module, error) {
 	return modules, nil
 }
 
-// proofJSON prints one line per step, and one with the module's verdict.
+// proofJSON prints one JSON line per proof step, and one with the TLA+ module's verdict.
 func proofJSON(w io.Writer, m *proof.Module, results []proof.Result) error {
 	for _, r := range results {
 		if err := writeJSON(w, r); err != nil {
@@ -115,7 +116,7 @@ func proofJSON(w io.Writer, m *proof.Module, results []proof.Result) error {
 	return writeJSON(w, map[string]any{"module": m.Name, "theorems": m.Theorems, "verdict": proof.Verdict(results)})
 }
 
-// printProof prints the steps that did not pass, and then the module's verdict.
+// printProof prints the proof steps that did not pass, and then the TLA+ module's verdict.
 func printProof(w io.Writer, m *proof.Module, results []proof.Result) error {
 	var b strings.Builder
 	var proved, all int

@@ -24,7 +24,6 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// newSweepCmd is "purgelab sweep".
 func newSweepCmd() *cobra.Command {
 	var f runFlags
 	var remote queueFlags
@@ -136,7 +135,7 @@ was not executed, 3 bad usage.`,
 	return cmd
 }
 
-// distribute makes a sweep use the queue that the flags name, if they name one.
+// distribute makes a sweep hand its seeds to the workers of a NATS queue, if --queue names one.
 func distribute(cmd *cobra.Command, f *queueFlags, sweep *run.Sweep) (disconnect func(), err error) {
 	switch remote := cmd.Flags().Changed("queue"); {
 	case !remote && f.tls != (tlsFlags{}):
@@ -174,7 +173,7 @@ func parseSeeds(arg string) (from, to uint64, err error) {
 	return from, to, nil
 }
 
-// traceValidator locates the specification and TLC.
+// traceValidator locates the specification and TLC, and returns a validator of traces that uses them.
 func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 	spec, err := specDir(cmd)
 	if err != nil {
@@ -249,7 +248,7 @@ func printGroups(b *bytes.Buffer, groups []run.Group) {
 	}
 }
 
-// recordSweep records one case for the whole sweep and one for each group of runs that did
+// recordSweep records one JUnit test case for the whole sweep and one for each group of runs that did
 // not pass. A case per seed would be too many for a CI server.
 func recordSweep(cases *junitFlag, s *run.Summary, took time.Duration) {
 	cases.record(junit.Case{Name: fmt.Sprintf("seeds %d..%d", s.From, s.To), Verdict: s.Verdict(), Reason: runCounts(s), Output: runCounts(s), Time: took})

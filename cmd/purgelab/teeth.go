@@ -13,7 +13,6 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// newTeethCmd is "purgelab teeth".
 func newTeethCmd() *cobra.Command {
 	var names []string
 	for _, l := range teeth.Layers {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// tlsFlags are the flags of a command that connects to a server.
+// tlsFlags are the TLS flags of a command that connects to a server.
 type tlsFlags struct {
 	on            bool
 	ca, cert, key string

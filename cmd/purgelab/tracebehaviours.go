@@ -17,7 +17,6 @@ type behavioursFlags struct {
 	counterexample bool
 }
 
-// newTraceBehavioursCmd is "purgelab trace behaviours".
 func newTraceBehavioursCmd() *cobra.Command {
 	var o behavioursFlags
 	cmd := &cobra.Command{

@@ -11,7 +11,6 @@ import (
 	"purgelab/traces/models"
 )
 
-// newTraceCoverageCmd is "purgelab trace coverage".
 func newTraceCoverageCmd() *cobra.Command {
 	var out string
 	cmd := &cobra.Command{

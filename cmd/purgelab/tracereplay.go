@@ -13,7 +13,6 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// newTraceReplayCmd is "purgelab trace replay".
 func newTraceReplayCmd() *cobra.Command {
 	var chosen *choice
 	cmd := &cobra.Command{
@@ -65,7 +64,7 @@ malformed file.`,
 	return cmd
 }
 
-// printReplayed prints the outcome of one file.
+// printReplayed prints the outcome of replaying one file of TLA+ behaviours on the implementation.
 func printReplayed(cmd *cobra.Command, r tracefiles.Replayed) error {
 	w := cmd.OutOrStdout()
 	if jsonWanted(cmd) {

@@ -11,7 +11,6 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// newWorkerCmd is "purgelab worker".
 func newWorkerCmd() *cobra.Command {
 	var f queueFlags
 	var worker queue.Worker
@@ -58,7 +57,7 @@ or the build was refused.`,
 	return cmd
 }
 
-// queueFlags are the flags that sweep and worker share.
+// queueFlags are the flags with which the commands sweep and worker connect to a NATS queue.
 type queueFlags struct {
 	url string
 	tls tlsFlags

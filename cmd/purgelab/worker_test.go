@@ -26,7 +26,7 @@ import (
 
 const queuePatience = 3 * time.Minute
 
-// child is a process of this program.
+// child is a child process that a test has started.
 type child struct {
 	*exec.Cmd
 	stdout, stderr bytes.Buffer

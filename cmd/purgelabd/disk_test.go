@@ -233,7 +233,7 @@ func TestFullDiskComesBack(t *testing.T) {
 	}
 }
 
-// undroppable is a store from which nothing can be removed while it is broken.
+// undroppable is a message store that fails to drop logs while the test marks it as broken.
 type undroppable struct {
 	store.Store
 	broken *atomic.Bool

@@ -64,7 +64,8 @@ var purgeHindered = &faults.Plan{Faults: []faults.Fault{
 	{At: 480, For: 6000, Kind: faults.Partition, Replicas: []int{3}},
 }}
 
-// Traces executes the fixed runs and returns their traces.
+// Traces executes the fixed set of simulated runs on which coverage of the specification's actions is
+// measured, and returns their traces.
 func Traces(ctx context.Context) ([]*traces.Trace, error) {
 	var list []*traces.Trace
 	for _, c := range fixedRuns {

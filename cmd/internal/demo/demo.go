@@ -119,7 +119,8 @@ func (d *demo) add(c report.Check, v verdict.Verdict) {
 	d.verdict = verdict.Worst(d.verdict, v)
 }
 
-// finish adds the coverage checks and writes the report.
+// finish adds the checks that the demo exercised purge, retry, recovery and transfer, and writes the
+// report.
 func (d *demo) finish() (*Result, error) {
 	coverage := d.coverage()
 	for _, c := range coverage {

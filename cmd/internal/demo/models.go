@@ -11,7 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// checkModels runs TLC on the models, with its action counts switched on.
+// checkModels runs TLC on the demo's bounded models, and has it count how often each action of the
+// specification is taken.
 func (d *demo) checkModels(ctx context.Context) {
 	if d.Missing != "" {
 		for _, m := range d.Models {

@@ -15,7 +15,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// prove adds one check for each module that has theorems.
+// prove proves the theorems of the specification, and adds one check to the report for each TLA+
+// module that has any.
 func (d *demo) prove(ctx context.Context) {
 	for _, file := range proof.Files() {
 		c := report.Check{Layer: layerProofs, Name: strings.TrimSuffix(file, ".tla")}

@@ -21,7 +21,8 @@ import (
 //go:embed recordings
 var recordingFiles embed.FS
 
-// recording is a history of a real broker.
+// recording describes a history that was recorded from a real broker, and the violation, if any, that
+// checking it must find.
 type recording struct {
 	file, semantics, name string
 	// violation is what the check must find. It is empty for a healthy broker.
@@ -34,7 +35,8 @@ var recordings = []recording{
 	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend},
 }
 
-// checkRecordings copies the recordings into the output directory and checks them.
+// checkRecordings copies the recorded histories of real brokers into the output directory and checks
+// them.
 func (d *demo) checkRecordings(ctx context.Context) error {
 	for _, r := range recordings {
 		begun, file := time.Now(), filepath.Join(d.Out, r.file)

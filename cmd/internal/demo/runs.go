@@ -71,7 +71,7 @@ func varied(design string, replicas, compactOps int) run.Settings {
 	}
 }
 
-// maxFailingSamples limits the failing runs that are kept per configuration.
+// maxFailingSamples limits the failing runs that the demo keeps per cluster configuration.
 const maxFailingSamples = 3
 
 // sample is a run whose directory is kept and whose trace is validated.
@@ -82,7 +82,7 @@ type sample struct {
 	topics    counts // in the trace
 }
 
-// clusterName names a configuration in the table.
+// clusterName returns the demo's label for a cluster configuration, such as "ordered, 3 replicas".
 func clusterName(s *run.Settings) string {
 	name := s.Design + ", " + text.Plural(s.Replicas, "replica")
 	if s.CompactOps > 0 {
@@ -291,7 +291,8 @@ func sampleSeeds(failing []run.Red, bySeed map[uint64]counts) []uint64 {
 	return seeds
 }
 
-// keep repeats a run, this time with its trace, and writes its directory.
+// keep repeats a simulated run, this time recording its trace, and writes the run's files to a
+// directory.
 func (d *demo) keep(ctx context.Context, s run.Settings) error {
 	r, err := run.Run(ctx, s)
 	if ctx.Err() != nil {

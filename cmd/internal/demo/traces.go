@@ -17,7 +17,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// validateTraces validates the traces of the samples against the specification.
+// validateTraces validates the traces of the demo's sample runs against the specification.
 func (d *demo) validateTraces(ctx context.Context) {
 	name := text.Plural(len(d.samples), "trace")
 	undecided := func(reason string) {

@@ -18,8 +18,8 @@ var crashes = []faults.Kind{faults.ProcessCrash, faults.PowerLoss, faults.CrashA
 // disks are the kinds of fault that cause disk errors or corruption.
 var disks = []faults.Kind{faults.DiskFault, faults.Rot, faults.Misdirect, faults.FlipRead, faults.Lie, faults.ReplaceDisk, faults.ForeignDisk, faults.ReplacePlane, faults.RotPlane}
 
-// causes maps a counter to the kinds of fault that can raise it. A counter without an
-// entry can rise under any settings.
+// causes maps a counter of sim.Effects to the kinds of fault that can raise it. A counter without an
+// entry can rise under any run settings.
 var causes = map[string][]faults.Kind{
 	"messages lost":                                {faults.Storm},
 	"messages duplicated":                          {faults.Storm},
@@ -67,16 +67,18 @@ var causes = map[string][]faults.Kind{
 	"requests for deleted partitions":              nil,
 }
 
-// recreation lists the labels of the counters that --recreate affects.
+// recreation lists the labels of the simulator's counters that concern deleted and re-created
+// partitions (--recreate).
 var recreation = []string{"replicas of deleted partitions", "partitions created again", "requests for deleted partitions"}
 
-// needsCompaction reports whether a counter can rise only with --compact-ops.
+// needsCompaction reports whether a counter of sim.Effects can rise only if the run compacts its
+// journals (--compact-ops).
 func needsCompaction(effect string) bool {
 	return effect == "journals compacted" || strings.Contains(effect, "transfer")
 }
 
-// Relevant lists the injected faults by kind and then the counters. It omits a zero
-// that could not have been anything else under the settings.
+// Relevant lists the injected faults by kind, and then the simulator's event counters in e. It omits
+// a zero that could not have been anything else under the run's settings.
 func Relevant(s *run.Settings, injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
 	kinds := s.FaultKinds()
 	var out []report.Counter
@@ -99,7 +101,8 @@ func Relevant(s *run.Settings, injected map[faults.Kind]int, e *sim.Effects) []r
 	return out
 }
 
-// Counters lists every kind of fault and every counter, for the HTML report.
+// Counters lists every kind of fault and every event counter of the simulator, with their counts, for
+// the HTML report.
 func Counters(injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
 	var out []report.Counter
 	for _, k := range faults.Kinds {
@@ -111,7 +114,7 @@ func Counters(injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
 	return out
 }
 
-// Count returns the counter with the given name.
+// Count returns the value of the simulator's event counter with the given name.
 func Count(e *sim.Effects, name string) (count int) {
 	e.Each(func(counter string, n int) {
 		if counter == name {

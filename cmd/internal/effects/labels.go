@@ -34,7 +34,7 @@ var faultLabels = map[faults.Kind]string{
 // counter's own name is a key that also appears in JSON output, so it cannot change.
 func Label(name string) string { return cmp.Or(labels[name], name) }
 
-// labels has an entry for each counter whose name does not explain itself.
+// labels holds the display text of each sim.Effects counter whose name does not explain itself.
 var labels = map[string]string{
 	"messages lost":                                "network messages lost",
 	"messages duplicated":                          "network messages duplicated",

@@ -9,7 +9,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Case is one check.
+// Case is the verdict of one check, which becomes one JUnit test case.
 type Case struct {
 	Name    string
 	Verdict verdict.Verdict
@@ -41,8 +41,8 @@ type problem struct {
 	Message string `xml:"message,attr"`
 }
 
-// Write writes one suite. An undecided case is an error, because CI servers show a skipped
-// one as a success.
+// Write writes the cases as one JUnit test suite. An undecided case is written as an error, because
+// CI servers show a skipped one as a success.
 func Write(w io.Writer, name string, cases ...Case) error {
 	s := suite{Name: name, Tests: len(cases)}
 	for _, c := range cases {

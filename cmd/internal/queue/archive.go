@@ -32,7 +32,8 @@ func upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) 
 	return err
 }
 
-// download calls read with the contents of an object, and then verifies its digest.
+// download calls read with the contents of an object in the NATS object store, and then verifies the
+// object's digest.
 func download(ctx context.Context, store jetstream.ObjectStore, name string, read func(io.Reader) error) error {
 	info, err := store.GetInfo(ctx, name)
 	if err != nil {

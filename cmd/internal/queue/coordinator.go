@@ -36,7 +36,7 @@ type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
 
-// coordinator hands out the seeds of one sweep.
+// coordinator hands out the seeds of one sweep to workers, and collects their results.
 type coordinator struct {
 	*Queue
 	header header
@@ -145,7 +145,7 @@ func (c *coordinator) attempt(ctx context.Context, job []byte) error {
 
 func (c *coordinator) complete() bool { return c.exhausted && len(c.unfinished) == 0 }
 
-// round tops up the backlog of tasks and then takes results for up to a second.
+// round refills the queue with tasks, and then receives the workers' results for up to a second.
 func (c *coordinator) round(ctx context.Context, l *layout) error {
 	tasks, err := l.tasks.Info(ctx)
 	if err != nil {
@@ -193,7 +193,7 @@ func (c *coordinator) taskSize() int {
 	return max(1, min(size, maxTaskSeeds, int((w.To-w.From)/minBacklog)))
 }
 
-// newTasks makes up to n tasks and returns their numbers.
+// newTasks groups the sweep's next seeds into at most n tasks, and returns the task numbers.
 func (c *coordinator) newTasks(n int) (numbers []int) {
 	for size := c.taskSize(); len(numbers) < n && !c.exhausted; {
 		var seeds []uint64

@@ -10,13 +10,13 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Metadata of the stream and its consumers.
+// Keys in the JetStream metadata of the queue's stream and its consumers.
 const (
 	versionKey = "purgelab.version"
 	sweepKey   = "purgelab.sweep"
 )
 
-// maxIdleJobs is how many jobs of all workers can wait for a task at a time.
+// maxIdleJobs is how many requests for a task, from all workers together, can wait at a time.
 const maxIdleJobs = 100_000
 
 // layout holds the JetStream resources that a coordinator has created on the NATS server.
@@ -69,7 +69,8 @@ func (q *Queue) create(ctx context.Context, sweep string, job []byte) (*layout, 
 	return l, err
 }
 
-// owner returns the sweep for which the stream was created, or "" if there is no stream.
+// owner returns the ID of the sweep for which the queue's JetStream stream was created, or "" if
+// there is no stream.
 func (q *Queue) owner(ctx context.Context) (string, error) {
 	stream, err := q.js.Stream(ctx, q.stream())
 	switch {

@@ -20,13 +20,13 @@ import (
 // version is the format version of a queue's messages and of its resources on the NATS server.
 const version = 1
 
-// Limits of what a queue carries.
+// Limits on the seeds in one task, and on the size of a job (the data that all tasks share).
 const (
 	maxTaskSeeds = 100
 	maxJobBytes  = 256 << 20
 )
 
-// header begins every message. Its fields keep their meaning in all versions.
+// header begins every queue message. Its fields keep their meaning in all format versions.
 type header struct {
 	Version int    `json:"version"`
 	Build   string `json:"build"`
@@ -37,7 +37,7 @@ type header struct {
 // validID matches the results of rand.Text, which name sweeps and objects.
 var validID = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
 
-// job is what all tasks of a sweep share.
+// job holds the data that all tasks of a sweep share, such as the run settings.
 type job struct {
 	header
 	Settings run.Settings `json:"settings"`

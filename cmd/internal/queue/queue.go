@@ -42,15 +42,15 @@ const (
 	coordinatorConsumer = "coordinator"
 )
 
-// ErrRefused matches errors that repeating the command cannot cure: a bad address or login,
-// a queue that is in use, another build.
+// ErrRefused matches errors that repeating the command cannot cure: a bad address or login, a queue
+// that is in use, or a message from a different build of purgelab.
 var ErrRefused = errors.New("refused")
 
 func refusal(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrRefused, fmt.Errorf(format, args...))
 }
 
-// Options of Connect.
+// Options configure the connection that Connect makes to a queue's NATS server.
 type Options struct {
 	// URL is nats://host:port/name or tls://host:port/name. The name defaults to "default".
 	URL string
@@ -63,7 +63,8 @@ type Options struct {
 	Notify func(format string, args ...any)
 }
 
-// Queue is a connection to one queue. It reconnects for as long as the server accepts the login.
+// Queue is a connection to a NATS JetStream queue that distributes the seeds of a sweep. It
+// reconnects for as long as the server accepts the login.
 type Queue struct {
 	name, build string
 	notify      func(format string, args ...any)
@@ -94,7 +95,7 @@ func parseURL(text string) (server, name string, err error) {
 	return u.Scheme + "://" + u.Host, name, nil
 }
 
-// Connect connects to the server of a queue.
+// Connect connects to the NATS server that hosts a queue.
 func Connect(o Options) (*Queue, error) {
 	server, name, err := parseURL(o.URL)
 	if err != nil {
@@ -140,7 +141,7 @@ func Connect(o Options) (*Queue, error) {
 // Close sends pending acknowledgements and closes the connection.
 func (q *Queue) Close() { q.conn.Close() }
 
-// stream is the name of the stream and of the object store.
+// stream returns the name of the queue's JetStream stream, which its object store shares.
 func (q *Queue) stream() string { return "purgelab_" + q.name }
 
 func (q *Queue) subject(kind string) string { return "purgelab." + q.name + "." + kind }

@@ -24,7 +24,7 @@ import (
 
 const patience = 2 * time.Minute
 
-// fixture is a NATS server in this process, and the notices of its clients.
+// fixture is a NATS server in this process, with the notices that its queue clients have reported.
 type fixture struct {
 	testing.TB
 	url string
@@ -111,7 +111,8 @@ func (f *fixture) requireLocalResult(w run.Sweep, got *run.Summary) {
 
 var small = run.Sweep{Settings: run.Settings{Ops: 20}, From: 1, To: 6}
 
-// The worker gets the plan and the workload from the job, not from files.
+// A worker gets the fault plan and the workload from the sweep's job on the NATS server, not from
+// local files.
 func TestFilesTravelWithTheJob(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -23,7 +23,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// Worker runs the tasks of a queue.
+// Worker takes tasks from a queue, simulates their seeds and publishes the results.
 type Worker struct {
 	// Jobs is the number of tasks at a time; one per core if 0.
 	Jobs int
@@ -84,7 +84,7 @@ func (w *Worker) Run(ctx context.Context, q *Queue) (runs int, err error) {
 	return int(w.runs.Load()), err
 }
 
-// serve takes tasks until a request fails.
+// serve takes tasks from the queue and runs them, until a request to the NATS server fails.
 func (w *Worker) serve(ctx context.Context) error {
 	q := w.queue
 	tasks, err := q.js.Consumer(ctx, q.stream(), workersConsumer)

@@ -82,8 +82,8 @@ func (r *Run) Section() report.Run {
 	return out
 }
 
-// checks returns the run's rows in the table of verdicts: per layer, one row if all
-// properties pass, or else one row for each property that does not.
+// checks returns the run's rows in the table of verdicts. Each kind of check (histories, traces,
+// replicas) gets one row if all its properties pass, or else one for each property that does not.
 func (r *Run) checks() []report.Check {
 	var out []report.Check
 	for _, layer := range []string{"histories", "replicas", "traces"} {
@@ -110,7 +110,7 @@ func (r *Run) checks() []report.Check {
 	return out
 }
 
-// layerOf returns the layer that checks a property.
+// layerOf returns what a property is checked on: "histories", "traces" or "replicas".
 func layerOf(property string) string {
 	switch property {
 	case "Linearizable":

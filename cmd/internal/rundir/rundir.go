@@ -66,7 +66,7 @@ func Clear(dir string) error {
 	return err
 }
 
-// Write writes the directory of a run.
+// Write writes the files of a simulated run into dir.
 func Write(_ context.Context, dir string, r *run.Result) error {
 	if err := r.Write(dir); err != nil {
 		return fmt.Errorf("run: %w", err)
@@ -78,7 +78,8 @@ func Write(_ context.Context, dir string, r *run.Result) error {
 	return WritePage(filepath.Join(dir, ReportFile), page)
 }
 
-// Run is a run directory. Its history and trace are read only when a page is written.
+// Run is a simulated run as stored in its directory. Its history and trace are read only when an HTML
+// report is written.
 type Run struct {
 	dir       string
 	record    run.Record
@@ -86,7 +87,7 @@ type Run struct {
 	rejection string // why the specification rejects the trace; empty if it does not
 }
 
-// Read reads the small files of a run directory.
+// Read reads a run directory, except for the history and the trace, which can be large.
 func Read(dir string) (*Run, error) {
 	record, err := run.ReadRecord(dir)
 	if err != nil {

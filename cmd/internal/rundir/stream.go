@@ -16,12 +16,12 @@ import (
 	"purgelab/traces"
 )
 
-// ReadError reports a history or trace that could not be read while a page was written.
+// ReadError reports a history or trace that could not be read while an HTML report was written.
 type ReadError struct{ error }
 
 func (e ReadError) Unwrap() error { return e.error }
 
-// operations streams the history.
+// operations yields the client operations of the run's history file, one at a time.
 func (r *Run) operations(yield func(report.Operation, error) bool) {
 	f, err := os.Open(filepath.Join(r.dir, run.HistoryFile))
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *Run) operations(yield func(report.Operation, error) bool) {
 	}
 }
 
-// events streams the trace.
+// events yields the events of the run's trace file, one at a time.
 func (r *Run) events(yield func(observe.Event, error) bool) {
 	if err := r.scanTrace(func(e observe.Event) bool { return yield(e, nil) }); err != nil {
 		yield(observe.Event{}, ReadError{err})

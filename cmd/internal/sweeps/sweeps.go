@@ -65,7 +65,8 @@ func Prepare(dir string, fresh bool) error {
 	return os.Remove(state)
 }
 
-// Checkers says which checkers decided the histories of a sweep.
+// Checkers returns a phrase that says how many of a sweep's histories each linearizability checker
+// decided.
 func Checkers(s *run.Summary) string {
 	var counts []string
 	for _, name := range slices.Sorted(maps.Keys(s.Checkers)) {
@@ -103,7 +104,7 @@ func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts
 	return &TraceCounts{s.Runs - rejected - undecided, rejected, undecided, validator.Tool.String()}, secondary
 }
 
-// Totals sums the sweeps of "purgelab policies".
+// Totals holds the summed results of the sweeps that "purgelab policies" makes.
 type Totals struct {
 	Started         int // sweeps
 	Planned, Runs   int // runs
@@ -111,7 +112,7 @@ type Totals struct {
 	Rested, Served  int64 // maxima, see run.RestTicks
 }
 
-// Total adds up the sweeps that were started.
+// Total adds up the results of those sweeps in list that were started.
 func Total(list ...run.PolicySweep) Totals {
 	var t Totals
 	for _, sweep := range list {

@@ -33,7 +33,8 @@ func Generate(ctx context.Context, s run.Settings, dir string) (file string, eve
 	return file, len(r.Trace), atomicfile.Write(file, r.WriteTrace)
 }
 
-// Selection says which behaviours of a model to write.
+// Selection says which behaviours of a TLA+ model to write to files: random ones, or a set that takes
+// every transition.
 type Selection struct {
 	// Cover selects a set that takes every transition; the other fields are then unused.
 	Cover        bool
@@ -41,7 +42,7 @@ type Selection struct {
 	Seed         int64
 }
 
-// Written describes a file of behaviours.
+// Written describes a file of TLA+ behaviours that WriteBehaviours wrote.
 type Written struct {
 	File        string `json:"file"`
 	Behaviours  int    `json:"behaviours"`
@@ -78,7 +79,7 @@ func WriteBehaviours(ctx context.Context, tool tlc.Tool, spec string, m models.M
 	return out, err
 }
 
-// Replayed is the outcome of replaying one file.
+// Replayed is the outcome of replaying one file of TLA+ behaviours on the implementation.
 type Replayed struct {
 	File       string             `json:"file"`
 	Behaviours int                `json:"behaviours"`
@@ -88,8 +89,8 @@ type Replayed struct {
 
 var errDiffers = errors.New("the implementation differs from the specification")
 
-// Replay replays the behaviours of a file up to the first difference and calls step
-// after each. An error means that the file is unreadable or that ctx has ended.
+// Replay replays a file's TLA+ behaviours on the implementation until the two differ, and calls step
+// after each behaviour. An error means that the file is unreadable or that ctx has ended.
 func Replay(ctx context.Context, file string, defects defect.Set, step func()) (Replayed, error) {
 	out := Replayed{File: file}
 	f, err := os.Open(file)

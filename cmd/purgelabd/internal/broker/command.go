@@ -82,7 +82,8 @@ func (b *Broker) execute(ctx context.Context, r meta.Request) (result, error) {
 	return b.askLeader(ctx, leader, &query{Command: &r}, true)
 }
 
-// executeOnce runs a command exactly once, under one of the node's own sessions.
+// executeOnce runs a command of the metadata plane exactly once, under one of the node's own
+// sessions.
 func (b *Broker) executeOnce(ctx context.Context, r meta.Request) (result, error) {
 	s, err := await(ctx, b, b.sessions)
 	if err != nil {
@@ -126,7 +127,7 @@ func (b *Broker) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Ready waits until Status.Ready is true.
+// Ready waits until the metadata plane has a leader and this node has caught up with it.
 func (b *Broker) Ready(ctx context.Context) error {
 	_, err := b.plane.until(ctx, b.ready)
 	return err

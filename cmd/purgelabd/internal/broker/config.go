@@ -82,13 +82,13 @@ type Config struct {
 	WrapDisk func(vfs.FS) vfs.FS
 }
 
-// DefaultCompaction is used when Config.Compact is zero.
+// DefaultCompaction says when a partition's journal is compacted if Config.Compact is zero.
 var DefaultCompaction = replica.Compaction{Ops: 200_000, Bytes: 256 << 20, Keep: 20_000}
 
 // defaultSegmentBytes is larger than the simulator's, so that a large partition has fewer files.
 const defaultSegmentBytes = 8 << 20
 
-// complete fills in defaults and checks the result.
+// complete fills in the defaults of the node's configuration, and validates it.
 func (c *Config) complete() error {
 	c.ID, c.Tick, c.SegmentBytes = cmp.Or(c.ID, 1), cmp.Or(c.Tick, node.DefaultTick), cmp.Or(c.SegmentBytes, defaultSegmentBytes)
 	c.Compact = cmp.Or(c.Compact, DefaultCompaction)

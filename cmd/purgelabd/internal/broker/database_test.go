@@ -19,7 +19,8 @@ import (
 	"purgelab/impl/replica"
 )
 
-// database is a durable bucket whose contents a test can save and replace, also while it is in use.
+// database is an in-memory object store that poses as a durable one. A test can save and replace its
+// contents, also while it is in use.
 type database struct {
 	t       *testing.T
 	current atomic.Pointer[objectstore.Memory]

@@ -52,7 +52,7 @@ type query struct {
 	Purge   *op.Request   `cbor:"2,keyasint,omitempty"`
 }
 
-// result answers a query.
+// result is the answer to a query, which is a request that a node forwards to a leader.
 type result struct {
 	Command meta.Reply `cbor:"1,keyasint"`
 	Purge   op.Reply   `cbor:"2,keyasint"`
@@ -178,7 +178,7 @@ func (b *Broker) serveRemote(from int, id uint64, q *query) {
 	})
 }
 
-// serve runs a query on the local replica.
+// serve runs a request that is meant for a leader on this node's metadata or partition replica.
 func (b *Broker) serve(ctx context.Context, q *query) result {
 	if q.Command != nil {
 		a, err := b.plane.call(ctx, q.Command)
@@ -192,7 +192,8 @@ func (b *Broker) serve(ctx context.Context, q *query) result {
 	return result{Purge: a.Reply, Op: a.Op, Refused: a.Reply.Code.Retriable(), Unknown: err != nil}
 }
 
-// ask runs a query once on a node, which may be this one. 0 is no node.
+// ask makes one attempt to run q on the node with the ID to, which may be this node. The ID 0 stands
+// for no node.
 func (b *Broker) ask(ctx context.Context, to int, q *query, timeout time.Duration) result {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

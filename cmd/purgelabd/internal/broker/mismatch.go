@@ -16,8 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// MismatchError means that the data directory and the store do not belong together. Neither was
-// changed because of it.
+// MismatchError means that a node's data directory and the database that holds its messages do not
+// belong together. Neither was changed because of it.
 type MismatchError struct {
 	Cause string
 	// Token, as Config.AcceptStore, overrides this mismatch and no other. It is empty if the
@@ -36,7 +36,8 @@ func (e *MismatchError) Error() string {
 
 const segmentFiles = "segment files"
 
-// openStore opens the store, and checks that it is the one of this data directory.
+// openStore opens the database that holds the messages, and checks that it belongs to this node's
+// data directory.
 func (b *Broker) openStore() (err error) {
 	if b.pairing, err = loadPairing(b); err != nil {
 		return err

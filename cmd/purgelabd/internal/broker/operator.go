@@ -155,8 +155,8 @@ func (p *partition) rebuild(ctx context.Context, t *target) error {
 	return err
 }
 
-// repairable looks a partition up in an up-to-date catalog, and fails if its design does not
-// support repairs.
+// repairable looks a partition up in up-to-date metadata. It fails for the reset-record design, in
+// which an operator can neither force a new incarnation nor rebuild a replica.
 func (b *Broker) repairable(ctx context.Context, topic string, index int) (*partition, error) {
 	if err := b.Sync(ctx); err != nil {
 		return nil, err

@@ -95,7 +95,7 @@ func (p *partition) currentTarget() target {
 	return p.target
 }
 
-// supervise returns when the partition is removed or the broker stops.
+// supervise manages the partition's local replica until the partition is removed or the broker stops.
 func (p *partition) supervise() {
 	ticks := time.NewTicker(superviseTicks * p.b.cfg.Tick)
 	defer ticks.Stop()
@@ -300,7 +300,8 @@ func (p *partition) remove(applied op.Number) bool {
 	return err == nil
 }
 
-// Observe implements observe.Sink for the partition's replica.
+// Observe implements observe.Sink. It logs and counts the replica's notable events, such as an
+// installed snapshot, and passes every event to the node's tracer.
 func (p *partition) Observe(e observe.Event) {
 	switch e.Action {
 	case "CommitInstall":

@@ -41,7 +41,8 @@ type plane struct {
 	unsent    bool // the machine does not have all standings
 }
 
-// planeInput is a message, or a request with the channel for its answer.
+// planeInput is an input of the metadata replica: a message, or a request with the channel for its
+// answer.
 type planeInput struct {
 	message *meta.Message
 	request *meta.Request
@@ -70,7 +71,7 @@ func (p *plane) config(cluster uint64) meta.Config {
 	}
 }
 
-// open opens the replica. damaged is the corruption that stopped it before, or nil.
+// open opens the metadata replica. damaged is the corruption that stopped it before, or nil.
 func (p *plane) open(damaged error) (err error) {
 	c := p.config(p.b.identity.get().Cluster)
 	c.Damaged = damaged
@@ -91,7 +92,8 @@ func (p *plane) open(damaged error) (err error) {
 	return err
 }
 
-// run returns when the broker stops, or with an error that the replica cannot recover from.
+// run drives the metadata replica until the broker stops, or until an error occurs from which the
+// replica cannot recover.
 func (p *plane) run() error {
 	ticks := time.NewTicker(p.b.cfg.Tick)
 	defer ticks.Stop()
@@ -129,7 +131,7 @@ func (p *plane) input(in planeInput) meta.Input {
 	return meta.Input{Call: &meta.Call{Token: p.token, Request: in.request}}
 }
 
-// step gives the replica one input, and then lets it finish its disk work.
+// step gives the metadata replica one input, and then lets it finish its disk work.
 func (p *plane) step(in meta.Input) error {
 	for {
 		out, err := p.machine.Step(in)
@@ -159,7 +161,7 @@ func (p *plane) step(in meta.Input) error {
 	}
 }
 
-// publish updates the catalog and the status from the replica.
+// publish makes the metadata replica's current topics and status visible to other goroutines.
 func (p *plane) publish() error {
 	v := p.machine.View()
 	if v.Term != p.term || v.Role != consensus.Leader {
@@ -201,14 +203,14 @@ func (p *plane) notify() {
 	p.progress = make(chan struct{})
 }
 
-// watch returns the status, and a channel that is closed when it changes.
+// watch returns the metadata replica's status, and a channel that is closed when it changes.
 func (p *plane) watch() (planeStatus, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.status, p.progress
 }
 
-// until waits for a condition on the status.
+// until waits until the metadata replica's status satisfies holds.
 func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeStatus, error) {
 	for {
 		status, changed := p.watch()
@@ -221,7 +223,7 @@ func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeS
 	}
 }
 
-// offer queues an input unless the inbox is full.
+// offer queues an input for the metadata replica, unless its inbox is full.
 func (p *plane) offer(in planeInput) bool {
 	select {
 	case p.inbox <- in:
@@ -231,7 +233,8 @@ func (p *plane) offer(in planeInput) bool {
 	}
 }
 
-// call gives a command to the local replica. After an error its outcome is unknown.
+// call gives a command to this node's metadata replica. After an error the command's outcome is
+// unknown.
 func (p *plane) call(ctx context.Context, r *meta.Request) (meta.Answer, error) {
 	answer := make(chan meta.Answer, 1)
 	if !p.offer(planeInput{request: r, answer: answer}) {

@@ -29,7 +29,8 @@ func (b *Broker) RegisterPurger(ctx context.Context) (op.Session, error) {
 	return res.Command.Session | purgerBit, nil
 }
 
-// executeAsPurger runs a command under the client's session, or under one of the node's.
+// executeAsPurger runs a command of the metadata plane under the client's session from RegisterPurger
+// or, if the client names none, under one of the node's own sessions.
 func (b *Broker) executeAsPurger(ctx context.Context, r meta.Request) (result, error) {
 	switch {
 	case r.Session == 0 && r.Sequence == 0:

@@ -14,7 +14,7 @@ import (
 // exist.
 const lookupTimeout = 2 * time.Second
 
-// Call is a submitted request.
+// Call is a request that has been submitted to a partition. Wait returns its answer.
 type Call struct {
 	kind op.Kind
 	wait func(context.Context) (replica.Answer, error)
@@ -88,7 +88,7 @@ func (b *Broker) refuseUnknown(ctx context.Context, name string, index int) repl
 	return refusal(op.NotReady)
 }
 
-// running returns the replica, or nil if it is down. p may be nil.
+// running returns the partition's local replica, or nil if it is down. p may be nil.
 func (p *partition) running() *node.Node {
 	if p == nil {
 		return nil

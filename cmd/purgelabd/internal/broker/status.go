@@ -58,7 +58,8 @@ type Node struct {
 	Connected           bool
 }
 
-// Status summarises a node.
+// Status is one node's view of the cluster: its readiness, the nodes, the topics and its own disk
+// space.
 type Status struct {
 	ID int
 	// Cluster is the cluster ID, or 0 until all nodes have met for the first time.
@@ -83,7 +84,7 @@ type Status struct {
 	Removal engine.Removal
 }
 
-// Status summarises the node.
+// Status returns this node's current view of the cluster.
 func (b *Broker) Status() Status {
 	plane, _ := b.plane.watch()
 	topics := b.Topics()
@@ -117,7 +118,7 @@ func (b *Broker) Topics() (topics []Topic) {
 	return topics
 }
 
-// Topic returns one topic.
+// Topic returns the named topic, and whether this node knows it.
 func (b *Broker) Topic(name string) (Topic, bool) {
 	t := b.catalog.Load().topic(name)
 	if t == nil {
@@ -126,14 +127,16 @@ func (b *Broker) Topic(name string) (Topic, bool) {
 	return b.describe(t), true
 }
 
-// Route is what a request needs to know of its partition.
+// Route holds the facts about a partition that are needed to submit a request to it, such as its
+// purge design and its current incarnation.
 type Route struct {
 	Design      replica.Design
 	CompactOnly bool
 	Incarnation op.Incarnation
 }
 
-// Route looks up one partition. Unlike Topic, it costs the same for any number of partitions.
+// Route looks up one partition of the named topic. Unlike Topic, it takes the same time however many
+// partitions the topic has.
 func (b *Broker) Route(name string, index int) (Route, bool) {
 	p := b.catalog.Load().partition(name, index)
 	if p == nil {
@@ -155,7 +158,7 @@ func (b *Broker) describe(t *topic) Topic {
 	return out
 }
 
-// status describes the partition, except for its replicas.
+// status describes the partition as the local replica knows it, without the list of all replicas.
 func (p *partition) status() Partition {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -21,7 +21,8 @@ func (b *Broker) engine() engine.Factory {
 	return tagged.Factory{Store: b.store(), Kind: b.cfg.StoreKind}
 }
 
-// store returns the store through which logs are read and changed.
+// store returns the database that holds the messages. A durable one is wrapped so that, before a
+// change, it is checked to still belong to the data directory.
 func (b *Broker) store() store.Store {
 	if !b.pairing.durable() {
 		return b.cfg.Store

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Limits of topics.
+// Limits on the length of a topic's name and on the number of partitions.
 const (
 	MaxNameBytes  = 249                // of a topic name
 	MaxPartitions = meta.MaxPartitions // of all topics together

@@ -94,7 +94,7 @@ func (f *TraceFile) claim(c *Config, topic meta.Topic) error {
 	return os.WriteFile(f.Name()+".open", text, 0o644)
 }
 
-// release records that the trace has ended.
+// release records that the trace has ended, so that no later process continues it.
 func (f *TraceFile) release() error {
 	if err := os.Remove(f.Name() + ".open"); !errors.Is(err, fs.ErrNotExist) {
 		return err

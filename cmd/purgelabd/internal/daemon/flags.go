@@ -215,7 +215,8 @@ func (f *Flags) security() (s listen.Security, err error) {
 	return s, err
 }
 
-// completeAddresses checks every listener before any of them is opened.
+// completeAddresses fills in the default listen addresses, and validates all listen and advertised
+// addresses before any socket is opened.
 func (f *Flags) completeAddresses(s listen.Security) error {
 	f.http = cmp.Or(f.http, net.JoinHostPort("127.0.0.1", strconv.Itoa(httpPort+f.id-1)))
 	f.kafka = cmp.Or(f.kafka, net.JoinHostPort("127.0.0.1", strconv.Itoa(kafkaPort+f.id-1)))

@@ -29,7 +29,7 @@ const (
 	kafkaRecord  = magic + version + "\x01"
 )
 
-// Overhead is the most that Wrap adds to the size of its fields.
+// Overhead is the most bytes that Wrap adds to a Kafka record's encoded key, value and headers.
 const Overhead = len(kafkaRecord) + binary.MaxVarintLen64
 
 var (
@@ -53,7 +53,7 @@ type Header struct {
 	Value []byte
 }
 
-// Bare returns the payload of a value without key or headers.
+// Bare returns the payload that stores a message which has only a value, and no key or headers.
 func Bare(value string) op.Payload {
 	if strings.HasPrefix(value, magic) {
 		return op.Payload(escapedValue + value)

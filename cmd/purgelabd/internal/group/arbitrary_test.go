@@ -11,7 +11,8 @@ import (
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// arbitraryRequest follows no protocol, but often names a member and a generation that exist.
+// arbitraryRequest returns a random consumer group request that ignores the protocol's order, but
+// often names a member and a group generation that exist.
 func arbitraryRequest(r *rand.Rand, c *Coordinator) kmsg.Request {
 	name, ids, generation := pick(r, "g", "g", "g", "h", ""), []string{"", "", "stranger"}, int32(-1)
 	if g := c.groups[name]; g != nil {
@@ -53,8 +54,8 @@ func arbitraryRequest(r *rand.Rand, c *Coordinator) kmsg.Request {
 	)
 }
 
-// Whatever clients send, the log can be replayed, every request is answered once, and all
-// memory comes back.
+// Whatever clients send, the coordinator's log can be replayed, every request is answered once, and
+// all memory is released in the end.
 func TestArbitraryRequests(t *testing.T) {
 	for seed := range uint64(100) {
 		d, r := newDriver(t), rand.New(rand.NewPCG(seed, 0))

@@ -63,7 +63,8 @@ const (
 // Ticket identifies a request until it is answered. It is not 0.
 type Ticket uint64
 
-// Request is a request of one of the APIs that Step lists.
+// Request is a Kafka request to the group coordinator, such as JoinGroup. Step lists the supported
+// APIs.
 type Request struct {
 	Ticket               Ticket
 	Now                  Millis
@@ -71,13 +72,14 @@ type Request struct {
 	Body                 kmsg.Request
 }
 
-// Answer is the response to a Request. Its version is not set.
+// Answer is the response to a Request. The response's Kafka API version is not set.
 type Answer struct {
 	Ticket Ticket
 	Body   kmsg.Response
 }
 
-// Output is the result of the inputs since the last Ready.
+// Output holds the log records to append and the answers to send, which the coordinator has produced
+// since the last call of Ready.
 type Output struct {
 	// At is the offset at which the log must end before Records are appended.
 	At      op.Offset
@@ -91,7 +93,7 @@ type Topic struct {
 	Partitions int32
 }
 
-// Coordinator holds all groups.
+// Coordinator is the state machine of all Kafka consumer groups and their committed offsets.
 type Coordinator struct {
 	groups map[string]*group
 	timed  map[string]*group // the groups that may have a deadline
@@ -113,8 +115,8 @@ func New(nonce string) *Coordinator {
 	return &Coordinator{groups: map[string]*group{}, timed: map[string]*group{}, dirty: map[string]*group{}, nonce: nonce}
 }
 
-// Start ends the replay of a log that ends at end. Every member gets a full session timeout
-// to find the new coordinator.
+// Start ends the replay of the coordinator's log, whose end offset is end. Every group member gets a
+// full session timeout to find the new coordinator.
 func (c *Coordinator) Start(end op.Offset, now Millis) {
 	c.out, c.now = Output{At: end}, now
 	for _, g := range sorted(c.groups) {
@@ -127,7 +129,8 @@ func (c *Coordinator) Start(end op.Offset, now Millis) {
 	}
 }
 
-// Step handles a request. JoinGroup and SyncGroup may be answered by a later input.
+// Step handles a consumer group request. The answer to JoinGroup or SyncGroup may come only after a
+// later Step or Tick.
 func (c *Coordinator) Step(r Request) {
 	c.now = max(c.now, r.Now)
 	switch req := r.Body.(type) {
@@ -187,7 +190,7 @@ func (c *Coordinator) SetTopics(topics map[string]Topic) {
 	}
 }
 
-// Ready returns the output since its last call.
+// Ready returns the log records and answers that the coordinator has produced since the last call.
 func (c *Coordinator) Ready() Output {
 	for _, g := range sorted(c.dirty) {
 		c.recordMembership(g)
@@ -210,7 +213,7 @@ func (c *Coordinator) ensure(name string) *group {
 	return c.groups[name]
 }
 
-// forget removes a group with its commits.
+// forget removes a consumer group with its committed offsets.
 func (c *Coordinator) forget(g *group) {
 	for _, p := range g.committed() {
 		c.dropCommit(g, p)

@@ -48,7 +48,7 @@ func (d *driver) failOver() {
 	d.Coordinator = d.load()
 }
 
-// flush stores the output, and compacts the log when that is due.
+// flush stores the coordinator's new records and answers, and compacts the log when that is due.
 func (d *driver) flush() {
 	out := d.Ready()
 	require.Equal(d, d.start+op.Offset(len(d.log)), out.At)

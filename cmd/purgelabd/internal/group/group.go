@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// state is the phase of a group. Records store these values.
+// state is the phase of a consumer group in the rebalance protocol. Its values are stored in the
+// offsets topic.
 type state int8
 
 const (
@@ -78,7 +79,7 @@ type assignedTopic struct {
 	id   int64
 }
 
-// size estimates the memory of the group without its commits.
+// size estimates the memory, in bytes, of the group without its committed offsets.
 func (g *group) size() (n int) {
 	if g.protocolType != "" || len(g.pending) > 0 || len(g.commits) == 0 {
 		n = entryBytes + len(g.name) + len(g.protocolType) + len(g.protocol)

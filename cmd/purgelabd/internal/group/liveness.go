@@ -56,7 +56,8 @@ func (c *Coordinator) leave(req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupRespons
 	return resp
 }
 
-// expire applies the deadlines of a group.
+// expire removes a group's members that have timed out, ends a rebalance that is overdue, and deletes
+// the group if it has been unused for too long.
 func (c *Coordinator) expire(g *group) {
 	if g.removal != 0 && c.now >= g.removal {
 		c.deleteGroup(g)

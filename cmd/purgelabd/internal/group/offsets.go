@@ -30,7 +30,7 @@ type commit struct {
 
 func commitSize(group, metadata string) int { return entryBytes + len(group) + len(metadata) }
 
-// committed returns the partitions that have a commit, in order.
+// committed returns, sorted, the partitions for which the group has committed an offset.
 func (g *group) committed() []partition {
 	return slices.SortedFunc(maps.Keys(g.commits), func(a, b partition) int {
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))

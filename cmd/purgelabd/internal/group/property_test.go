@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumer follows the protocol, but may stall for any time.
+// consumer is a simulated group member that follows Kafka's protocol, but may stall for any time.
 type consumer struct {
 	instance   *string
 	id         string
@@ -101,7 +101,7 @@ func (w *world) deliver() {
 	}
 }
 
-// commit sends a commit, which the network may delay for any time.
+// commit sends a consumer's offset commit, which the network may delay for any time.
 func (w *world) commit(c *consumer) {
 	if len(c.owns) == 0 {
 		return

@@ -26,7 +26,7 @@ const (
 	recordVersion     = 2
 )
 
-// The kinds of records, with their bodies.
+// The kinds of record in the offsets topic. The comment on each says what its body holds.
 const (
 	commitRecord         = 0 // partition, commit
 	commitDeletionRecord = 1 // partition
@@ -101,7 +101,8 @@ func appendStrings(b []byte, values ...string) []byte {
 	return b
 }
 
-// Replay applies the record at an offset. After an error the coordinator must not be used.
+// Replay applies one stored record of the offsets topic, found at the offset at, to the coordinator's
+// state. After an error the coordinator must not be used.
 func (c *Coordinator) Replay(at op.Offset, payload op.Payload) error {
 	c.logBytes += entryBytes + len(payload)
 	in := &kbin.Reader{Src: []byte(payload)}

@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Refuse returns the response that fails a whole request. Its version is not set.
+// Refuse returns the response that fails a whole request with err. The response's Kafka API version
+// is not set.
 func Refuse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:

@@ -16,8 +16,8 @@ const defaultPollRecords = 100
 // condition: curl -d @FILE, for example, sends an empty body if the file is missing.
 var errEmptyPurge = badRequest("a purge needs a body; send {} for an unconditional one")
 
-// parseRequest reads the body of an operation of the contract. It refuses every field that
-// the operation would ignore.
+// parseRequest parses the JSON body of a partition operation, such as an append or a poll. It refuses
+// every field that the operation would ignore.
 func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
 	if kind == op.Purge && len(body) == 0 {
 		return nil, errEmptyPurge
@@ -47,7 +47,7 @@ func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
 	return r, cmp.Or(err, checkSession(r))
 }
 
-// requestFields returns the fields that fill in r, and the names of those that are required.
+// requestFields returns the JSON fields that fill in r, and the names of those that are required.
 func requestFields(r *op.Request) (f fields, required []string) {
 	f = fields{"incarnation": integer(&r.Incarnation, 1, math.MaxUint32)}
 	switch r.Kind {
@@ -103,7 +103,8 @@ func checkAppend(r *op.Request) error {
 	return nil
 }
 
-// completePoll infers a missing strategy from the other fields, and checks that they fit it.
+// completePoll infers a poll's strategy (where it starts to read) from the other fields if the
+// request names none, and checks that those fields fit the strategy.
 func completePoll(r *op.Request, has func(string) bool) error {
 	r.Max = cmp.Or(r.Max, defaultPollRecords)
 	switch {

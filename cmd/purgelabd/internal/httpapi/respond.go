@@ -54,7 +54,7 @@ func (f failure) withStatus(status int) failure {
 	return f
 }
 
-// codes gives the HTTP status and the explanation of each refusal of the contract.
+// codes gives the HTTP status and the explanation for each code with which a request is refused.
 var codes = map[op.Code]struct {
 	status int
 	text   string

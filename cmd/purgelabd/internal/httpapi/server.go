@@ -26,7 +26,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Limits of one request.
+// Limits on the size of an HTTP request and of a poll's response.
 const (
 	MaxBodyBytes   = 8 << 20
 	MaxPollRecords = 10_000
@@ -60,7 +60,7 @@ type Server struct {
 // endpoint handles a request whose body has been read, and returns a response or an error.
 type endpoint func(*call) (response, error)
 
-// call is a request in progress.
+// call is an HTTP request in progress.
 type call struct {
 	*http.Request
 	ctx   context.Context // ends with the wait for the broker
@@ -163,7 +163,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, methods map[strin
 	s.finish(w, r, began, response, err)
 }
 
-// admit applies the checks that need only the headers.
+// admit decides, before the body is read, whether to refuse an HTTP request, for example because it
+// comes from a web page or names an unknown path.
 func (s *Server) admit(r *http.Request, methods map[string]endpoint) error {
 	site := r.Header.Get("Sec-Fetch-Site")
 	switch {

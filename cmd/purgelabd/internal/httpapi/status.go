@@ -44,7 +44,8 @@ func describeRemoval(r engine.Removal) removal {
 	return out
 }
 
-// status reports this node's own view. It needs no majority, so it also works in an outage.
+// status serves this node's own view of the cluster. It needs no majority, so it also works in an
+// outage.
 func (s *Server) status(*call) (response, error) {
 	status := s.config.Broker.Status()
 	var nodes []node

@@ -26,7 +26,8 @@ type consumerClient struct {
 	start        func(t *testing.T, addrs []string, topic, reset string, seen func(string)) (stop, kill func())
 }
 
-// consumer is a running member. Each record's value is its partition and offset.
+// consumer is a running member of a consumer group. The value of each record that it reads names that
+// record's partition and offset.
 type consumer struct {
 	stop, kill func()
 	mu         sync.Mutex
@@ -39,7 +40,7 @@ func (c *consumer) seen(partition int) []int64 {
 	return slices.Clone(c.offsets[partition])
 }
 
-// groupTest is the topic and the group of one client.
+// groupTest holds the topic and the consumer group with which one client library is tested.
 type groupTest struct {
 	consumerClient
 	t        *testing.T
@@ -162,7 +163,8 @@ func (g *groupTest) resumes() {
 	c.stop()
 }
 
-// testConsumerGroups runs all clients against one cluster of three nodes, phase by phase.
+// testConsumerGroups tests the consumer groups of all client libraries concurrently, on one cluster
+// of three nodes. All clients finish each phase of the test before the next begins.
 func testConsumerGroups(t *testing.T, addrs []string, killNode func(id int), clients ...consumerClient) {
 	var groups []*groupTest
 	for _, client := range clients {

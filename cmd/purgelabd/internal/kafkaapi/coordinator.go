@@ -30,7 +30,7 @@ const (
 // errDeposed means that the offsets topic has records that this coordinator did not write.
 var errDeposed = refuse(kerr.NotLeaderForPartition, "another coordinator has written to %s", OffsetsTopic)
 
-// groupCall is a request on its way through the coordinator.
+// groupCall is a consumer group request that waits for the group coordinator's answer.
 type groupCall struct {
 	group.Request
 	done chan kmsg.Response // has room for the response
@@ -48,7 +48,7 @@ type coordinator struct {
 	waiting map[group.Ticket]groupCall
 }
 
-// coordinate serves groupCalls until ctx ends.
+// coordinate runs the group coordinator, which serves consumer group requests until ctx ends.
 func (s *Server) coordinate(ctx context.Context) {
 	c := &coordinator{Server: s, began: time.Now(), waiting: map[group.Ticket]groupCall{}}
 	ticks := time.NewTicker(groupTick)
@@ -130,7 +130,7 @@ func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) e
 	return nil
 }
 
-// load reads the offsets topic, which only its leader can do.
+// load rebuilds the consumer groups from the offsets topic, which only that topic's leader can read.
 func (c *coordinator) load(ctx context.Context) error {
 	t, ok := c.broker.Topic(OffsetsTopic)
 	if !ok {
@@ -188,7 +188,8 @@ func (c *coordinator) persist(ctx context.Context, out group.Output) error {
 	return nil
 }
 
-// compact appends a copy of the state, and deletes the records before it.
+// compact appends a snapshot of all consumer groups to the offsets topic, and deletes the records
+// before it.
 func (c *coordinator) compact(ctx context.Context, state group.Output) error {
 	if err := c.persist(ctx, state); err != nil {
 		return err
@@ -218,7 +219,8 @@ func (c *coordinator) resign(err error) {
 	c.machine = nil
 }
 
-// createOffsetsTopic runs when a client first looks for a coordinator.
+// createOffsetsTopic creates the internal topic that stores consumer groups. It runs when a client
+// first looks for a group coordinator.
 func (s *Server) createOffsetsTopic(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()

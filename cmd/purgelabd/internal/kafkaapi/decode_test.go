@@ -118,7 +118,8 @@ func FuzzBatch(f *testing.F) {
 	})
 }
 
-// readProduce agrees with kmsg on every request that it accepts.
+// The server's own decoder of Produce requests, readProduce, agrees with franz-go's kmsg on every
+// request that it accepts.
 func FuzzProduce(f *testing.F) {
 	req := kmsg.ProduceRequest{Acks: 1, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: build(f, "a").bytes()}, {Partition: 1}},

@@ -10,7 +10,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/group"
 )
 
-// findCoordinator names the leader of the offsets topic for every group.
+// findCoordinator handles FindCoordinator. The leader of the offsets topic coordinates every group.
 func (r *request) findCoordinator(req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) {
 	var node kmsg.MetadataResponseBroker
 	var err error
@@ -40,7 +40,7 @@ func (s *Server) coordinatorNode() (kmsg.MetadataResponseBroker, error) {
 	return kmsg.MetadataResponseBroker{}, kerr.CoordinatorNotAvailable
 }
 
-// groupRequest passes a request to the coordinator.
+// groupRequest passes a consumer group request to the group coordinator, and returns the response.
 func (r *request) groupRequest(req kmsg.Request) kmsg.Response {
 	resp, err := r.askCoordinator(req)
 	if err == nil && r.lease.Grow(group.Size(resp)) != nil {

@@ -166,7 +166,8 @@ func concurrently[T any](items []T, f func(T)) {
 	wg.Wait()
 }
 
-// outcome returns the reply to a mutation, with its Kafka error.
+// outcome returns a replica's reply to a write, with the corresponding Kafka error. If unknown is not
+// nil, the write's outcome is unknown, which is reported as RequestTimedOut.
 func outcome(a replica.Answer, unknown error) (op.Reply, error) {
 	if unknown != nil {
 		return op.Reply{}, kerr.RequestTimedOut

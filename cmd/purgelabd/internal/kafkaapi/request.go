@@ -90,7 +90,8 @@ type request struct {
 	complete func() (kmsg.Response, error)
 }
 
-// accept reads one request. It starts a Produce at once.
+// accept reads one Kafka request from the connection. The appends of a Produce request are started at
+// once.
 func (c *conn) accept(in *bufio.Reader) (*request, error) {
 	r := &request{conn: c, began: time.Now(), lease: c.budget.Lease(), sync: sync.OnceValue(c.catchUp)}
 	defer func() {

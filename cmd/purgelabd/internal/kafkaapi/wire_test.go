@@ -25,7 +25,7 @@ var versions = map[kmsg.Key]int16{
 	kmsg.DescribeGroups: 6, kmsg.DeleteGroups: 2, kmsg.DescribeConfigs: 4, kmsg.DescribeCluster: 2,
 }
 
-// wire is one connection, without the retries and routing of a client library.
+// wire is a test's raw Kafka connection, without the retries and routing of a client library.
 type wire struct {
 	net.Conn
 	t *testing.T
@@ -131,7 +131,7 @@ func batchOfSizes(sizes ...int) kmsg.RecordBatch {
 	return newBatch(records...)
 }
 
-// produceRequest sends the i-th batch to partition i.
+// produceRequest returns a Produce request that sends the i-th batch to partition i.
 func produceRequest(topic string, batches ...kmsg.RecordBatch) *kmsg.ProduceRequest {
 	t := kmsg.ProduceRequestTopic{Topic: topic}
 	for i, b := range batches {
@@ -144,7 +144,7 @@ func produced(resp kmsg.Response) []kmsg.ProduceResponseTopicPartition {
 	return resp.(*kmsg.ProduceResponse).Topics[0].Partitions
 }
 
-// fetchRequest reads partition i from the i-th offset.
+// fetchRequest returns a Fetch request that reads partition i from the i-th offset.
 func fetchRequest(topic string, partitionBytes int32, offsets ...int64) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic}}
@@ -185,7 +185,7 @@ func (w *wire) awaitCoordinator() {
 	})
 }
 
-// committed returns the commit of partition 0.
+// committed returns the group's committed offset for partition 0 of the topic.
 func (w *wire) committed(group, topic string) int64 {
 	req := &kmsg.OffsetFetchRequest{Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{0}}}}
 	p := w.do(req).(*kmsg.OffsetFetchResponse).Topics[0].Partitions[0]

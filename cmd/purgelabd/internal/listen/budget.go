@@ -36,17 +36,19 @@ type Budget struct {
 	sending list.List // of *Lease, in the order of their calls of Sending
 }
 
-// NewBudget returns a budget of the given number of bytes.
+// NewBudget returns a budget that limits the memory of all requests in progress to the given number
+// of bytes.
 func NewBudget(bytes int64) *Budget { return &Budget{limit: bytes, now: time.Now} }
 
-// Used returns the bytes that are leased now.
+// Used returns the bytes of the memory budget that requests hold now.
 func (b *Budget) Used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.used
 }
 
-// Lease returns an empty lease, which the caller must Release.
+// Lease returns one request's share of the memory budget, initially empty. The caller must Release
+// it.
 func (b *Budget) Lease() *Lease { return &Lease{budget: b} }
 
 // evict frees at least n bytes by aborting stalled responses, oldest first. If they hold less,

@@ -95,7 +95,8 @@ func Limit(l net.Listener, connections int, config *tls.Config) *Listener {
 	return &Listener{Listener: l, tls: config, limit: int64(connections)}
 }
 
-// Accept implements net.Listener.
+// Accept implements net.Listener. It returns the next connection, and closes those that exceed the
+// limit by more than spare.
 func (l *Listener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()

@@ -107,7 +107,7 @@ func (t *Transport) dial(addr string) (net.Conn, error) {
 	return (&tls.Dialer{NetDialer: dialer, Config: t.cfg.TLS}).DialContext(t.ctx, "tcp", addr)
 }
 
-// greet exchanges hellos on a dialled connection.
+// greet exchanges handshake messages (Hello) on a connection that this node has dialled.
 func (t *Transport) greet(conn net.Conn, l *link) error {
 	own := t.cfg.Hello()
 	own.To = l.to
@@ -134,8 +134,8 @@ func (t *Transport) greet(conn net.Conn, l *link) error {
 	return conn.SetDeadline(time.Time{})
 }
 
-// write sends the queue whenever it is not empty. Messages that arrive during a write share
-// the next one.
+// write sends the link's queued messages whenever there are any. Messages that are queued during one
+// socket write are sent together in the next.
 func (l *link) write(conn net.Conn, failed <-chan error) error {
 	heartbeat := time.NewTicker(heartbeatEvery)
 	defer heartbeat.Stop()

@@ -86,7 +86,7 @@ func New(c Config) *Transport {
 	return t
 }
 
-// Start begins to accept and to dial.
+// Start begins to accept connections from the other nodes and to dial them.
 func (t *Transport) Start() {
 	if t.cfg.Listener != nil {
 		t.running.Go(t.accept)
@@ -105,7 +105,7 @@ func (t *Transport) Send(to int, payload []byte) bool {
 	return l != nil && len(payload) <= MaxFrame && l.enqueue(payload)
 }
 
-// Peer returns the last hello of a node, and whether messages can be sent to it now.
+// Peer returns a node's last handshake message, and whether messages can be sent to it now.
 func (t *Transport) Peer(id int) (h Hello, connected bool) {
 	l := t.link(id)
 	if l == nil {

@@ -22,7 +22,8 @@ import (
 	"purgelab/cmd/purgelabd/internal/daemon"
 )
 
-// Patience bounds every wait. It is long because tests share their machine.
+// Patience is the time limit of every wait in a server test. It is long because tests share their
+// machine.
 const Patience = 2 * time.Minute
 
 // Options describe a cluster.

@@ -92,8 +92,8 @@ func TestDriverConformance(t *testing.T) {
 	})
 }
 
-// Of the writers that race for a version exactly one wins, and only its batch is
-// ever read, while reads and removal run beside them.
+// Of the writers that race to commit the same version of a log, exactly one wins, and only its batch
+// is ever read, even while reads and removals run concurrently.
 func TestDriverRace(t *testing.T) {
 	const versions, writers = 12, 3
 	eachDatabase(t, func(t *testing.T, db storagetest.Database) {

@@ -177,7 +177,8 @@ func TestWriteRelease(t *testing.T) {
 	}
 }
 
-// fill writes the topics that TestUpgrade expects.
+// fill writes the topics that TestUpgrade expects, and returns the sessions and the producer ID that
+// the cluster issued for them.
 func (s *site) fill() issued {
 	for _, name := range []string{"ordered", "again", "deleted", "second"} {
 		s.ok("PUT /topics/"+name, ``)

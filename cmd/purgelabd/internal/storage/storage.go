@@ -21,13 +21,13 @@ import (
 	"purgelab/impl/engine/store"
 )
 
-// Usage lists the forms of a URL.
+// Usage lists the forms of a --storage URL.
 const Usage = "postgres://…, libsql:FILE, turso:FILE, s3://…, memory: or slatedb:DIR"
 
 // SlateDBVariable is the environment variable that locates SlateDB's native library.
 const SlateDBVariable = "PURGELABD_SLATEDB"
 
-// openTimeout bounds the wait for a server that does not answer.
+// openTimeout bounds the wait for a database server that does not answer while a store is opened.
 const openTimeout = time.Minute
 
 // Store is an open database.

@@ -24,7 +24,7 @@ type Entry struct {
 	Size int
 }
 
-// Conditions of Put other than a tag.
+// Special values of the argument ifMatch of Bucket.Put, which otherwise is an object's entity tag.
 const (
 	Absent = ""  // the object must not exist
 	Any    = "*" // the write is unconditional

@@ -30,7 +30,7 @@ type memoryObject struct {
 // Volatile reports that the objects are lost when the process ends.
 func (m *Memory) Volatile() bool { return true }
 
-// Get implements Bucket.
+// Get implements Bucket. It returns an object and its entity tag, or ErrNotFound.
 func (m *Memory) Get(ctx context.Context, key string) ([]byte, string, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -41,7 +41,8 @@ func (m *Memory) Get(ctx context.Context, key string) ([]byte, string, error) {
 	return bytes.Clone(o.data), o.tag, ctx.Err()
 }
 
-// Put implements Bucket.
+// Put implements Bucket. It writes an object if the condition ifMatch holds, and returns the object's
+// new entity tag.
 func (m *Memory) Put(ctx context.Context, key string, data []byte, ifMatch string) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
@@ -65,7 +66,8 @@ func (m *Memory) Put(ctx context.Context, key string, data []byte, ifMatch strin
 	return tag, nil
 }
 
-// List implements Bucket.
+// List implements Bucket. It returns the first limit objects whose keys have the prefix and are
+// greater than after.
 func (m *Memory) List(ctx context.Context, prefix, after string, limit int) (entries []Entry, err error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -81,7 +83,7 @@ func (m *Memory) List(ctx context.Context, prefix, after string, limit int) (ent
 	return entries, ctx.Err()
 }
 
-// Delete implements Bucket.
+// Delete implements Bucket. It deletes those of the named objects that exist.
 func (m *Memory) Delete(_ context.Context, keys []string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -34,7 +34,7 @@ const (
 	openAttempts   = 5 // after Open, the engine repeats failed calls
 )
 
-// Store implements store.Store.
+// Store implements store.Store. It keeps message logs as objects in a Bucket, on S3 or in memory.
 type Store struct {
 	bucket Bucket
 	known  sync.Map // log → the record last read or written, which may be out of date
@@ -86,13 +86,14 @@ func (s *Store) Volatile() bool {
 // Close does nothing: a bucket holds only idle connections.
 func (s *Store) Close() error { return nil }
 
-// Load implements store.Store.
+// Load implements store.Store. It returns a log's latest state, which is zero for a missing log.
 func (s *Store) Load(ctx context.Context, log string) (store.State, error) {
 	r, err := s.record(ctx, log, func(record) bool { return false })
 	return r.State, err
 }
 
-// Commit implements store.Store.
+// Commit implements store.Store. It atomically replaces a log's state and appends batches, provided
+// that the stored version is next.Version-1.
 func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	precedes := func(r record) bool { return r.Version == next.Version-1 }
 	old, err := s.record(ctx, log, precedes)
@@ -122,7 +123,8 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	return nil
 }
 
-// Read implements store.Store.
+// Read implements store.Store. It returns committed batches of a log that overlap the offsets [from,
+// to), in order, and may stop early.
 func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) (batches []store.Batch, err error) {
 	r, err := s.record(ctx, log, func(r record) bool { return r.End >= to })
 	if err != nil || from >= r.End {
@@ -196,12 +198,14 @@ func (s *Store) get(ctx context.Context, log string, o object) ([]store.Batch, e
 	return batches, nil
 }
 
-// Find implements store.Store.
+// Find implements store.Store. It returns a log's first committed batch that ends after the offset
+// from and whose timestamp is at least ts.
 func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
 	return layout.Find(ctx, s, log, from, ts)
 }
 
-// Remove implements store.Store.
+// Remove implements store.Store. It deletes some of a log's batches with after < End <= upTo, lowest
+// first, and returns the offset to pass as after in the next call.
 func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	objects, err := s.list(ctx, log, keyAfter(log, after), limit+1)
 	if err != nil {
@@ -246,7 +250,8 @@ func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err err
 	}
 }
 
-// Drop implements store.Store.
+// Drop implements store.Store. It deletes part of a log that is no longer needed, as much as limit
+// allows, and reports whether nothing is left.
 func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	if err := layout.CheckName(log); err != nil {
 		return false, err

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// compactionPoll is the interval at which Compact looks at its compaction.
+// compactionPoll is the interval at which Compact checks whether its compaction has finished.
 const compactionPoll = time.Second
 
 // Stopped returns a Closed or a Fenced error if the database has stopped working, and otherwise nil.
@@ -141,7 +141,7 @@ func readTree(ctx context.Context, admin object) (t tree, err error) {
 	return t, nil
 }
 
-// tableView reads an SsTableView.
+// tableView decodes SlateDB's serialized SsTableView, and returns its ID and the table's size.
 func (d *decoder) tableView() (id []byte, bytes int64) {
 	id = d.bytes()
 	d.bytes() // the ID of the table

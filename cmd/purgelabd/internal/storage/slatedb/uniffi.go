@@ -69,7 +69,7 @@ func appendBytes(to, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(to, uint32(len(b))), b...)
 }
 
-// decoder reads serialized values.
+// decoder reads values that the native library has serialized in UniFFI's format.
 type decoder []byte
 
 func (d *decoder) take(n int) []byte {
@@ -82,7 +82,7 @@ func (d *decoder) int() int      { return int(binary.BigEndian.Uint32(d.take(4))
 func (d *decoder) bool() bool    { return d.take(1)[0] != 0 }
 func (d *decoder) bytes() []byte { return d.take(d.int()) }
 
-// status is a RustCallStatus.
+// status is UniFFI's RustCallStatus, in which a call into the native library reports its error.
 type status struct {
 	code   int8
 	detail buffer
@@ -115,7 +115,7 @@ func own(class string, handle uint64, err error) (object, error) {
 	return object{class, handle}, nil
 }
 
-// ref returns a new reference, to be passed to one call.
+// ref returns a new reference to the Rust object, to be passed to one call of the native library.
 func (o object) ref() uint64 {
 	return exported[func(uint64, *status) uint64]("clone_"+o.class)(o.handle, new(status))
 }
@@ -149,7 +149,7 @@ func (o object) call2(name string, a, b []byte) error {
 	return s.err()
 }
 
-// future is a call in progress.
+// future is the handle of an asynchronous call into the native library.
 type future uint64
 
 // start begins an asynchronous method without arguments.

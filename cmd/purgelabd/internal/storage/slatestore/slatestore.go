@@ -40,7 +40,7 @@ const (
 	removeBytes  = 16 << 20
 )
 
-// Store implements store.Store.
+// Store implements store.Store. It keeps message logs in a SlateDB database.
 type Store struct {
 	at         slatedb.Location
 	owner      string          // random; see ownerKey
@@ -133,7 +133,8 @@ func (s *Store) Load(ctx context.Context, log string) (state store.State, err er
 	return state, err
 }
 
-// Commit implements store.Store.
+// Commit implements store.Store. It atomically replaces a log's state and appends batches, provided
+// that the stored version is next.Version-1.
 func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	value, err := binary.Append(nil, binary.BigEndian, next)
 	if err != nil {
@@ -195,7 +196,8 @@ func readState(ctx context.Context, db *slatedb.DB, log string) (state store.Sta
 	return state, nil
 }
 
-// Read implements store.Store.
+// Read implements store.Store. It returns committed batches of a log that overlap the offsets [from,
+// to), in order, and may stop early.
 func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxBytes int) (batches []store.Batch, err error) {
 	var malformed error
 	size, page := 0, max(1, min(int(to-from), maxBytes, scanPage))
@@ -213,7 +215,8 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	return batches, nil
 }
 
-// Find implements store.Store.
+// Find implements store.Store. It returns a log's first committed batch that ends after the offset
+// from and whose timestamp is at least ts.
 func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
 	return layout.Find(ctx, s, log, from, ts)
 }
@@ -245,7 +248,7 @@ func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, l
 	return next, nil
 }
 
-// Logs implements store.Store.
+// Logs implements store.Store. It returns the sorted names of the stored logs that have the prefix.
 func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
 	err = s.use(ctx, func(db *session) (err error) {
 		logs, err = readLogs(ctx, db.DB, prefix)
@@ -262,7 +265,8 @@ func readLogs(ctx context.Context, db *slatedb.DB, prefix string) (logs []string
 	return logs, err
 }
 
-// Drop implements store.Store.
+// Drop implements store.Store. It deletes part of a log that is no longer needed, as much as limit
+// allows, and reports whether nothing is left.
 func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	state, err := s.Load(ctx, log)
 	if err != nil || state.Version == 0 {

@@ -20,7 +20,7 @@ import (
 // pgx sends each parameter that it does not know to the server as a setting, and the server
 // refuses the connection. This file handles the other connection parameters of libpq.
 
-// libpqParameter is a parameter that pgx does not implement.
+// libpqParameter is a connection parameter of libpq that the Postgres driver pgx does not implement.
 type libpqParameter struct {
 	name, variable string // the latter is its environment variable, if it has one
 	// harmless are the values that ask for nothing. Any other is refused, because ignoring it
@@ -68,7 +68,8 @@ func applyLibpq(c *pgconn.Config) error {
 	return errors.Join(err, applyHostAddr(c), applyTLSVersions(c))
 }
 
-// take removes a parameter and returns its value, or else that of the environment variable.
+// take removes a connection parameter from c and returns its value, or else that of the given
+// environment variable.
 func take(c *pgconn.Config, name, variable string) string {
 	defer delete(c.RuntimeParams, name)
 	return cmp.Or(c.RuntimeParams[name], os.Getenv(variable))

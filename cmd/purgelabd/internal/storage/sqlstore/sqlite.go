@@ -44,7 +44,7 @@ func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	return conn, nil
 }
 
-// Close is called by sql.DB.Close.
+// Close closes the wrapped connector, if it can be closed. sql.DB.Close calls it.
 func (c sqliteConnector) Close() error {
 	if closer, ok := c.Connector.(io.Closer); ok {
 		return closer.Close()

@@ -28,7 +28,7 @@ const (
 	rowsPerRead    = 1024     // bounds one call of Read
 )
 
-// Store implements store.Store.
+// Store implements store.Store. It keeps message logs in the tables of Postgres, libSQL or Turso.
 type Store struct {
 	db *sql.DB
 	dialect
@@ -67,7 +67,8 @@ func (s *Store) Load(ctx context.Context, log string) (state store.State, err er
 	return state, nil
 }
 
-// Commit implements store.Store.
+// Commit implements store.Store. It atomically replaces a log's state and appends batches, provided
+// that the stored version is next.Version-1.
 func (s *Store) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	if err := layout.CheckName(log); err != nil {
 		return err
@@ -139,7 +140,8 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	return batches, nil
 }
 
-// Find implements store.Store.
+// Find implements store.Store. It returns a log's first committed batch that ends after the offset
+// from and whose timestamp is at least ts.
 func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Timestamp) (store.Batch, bool, error) {
 	return layout.Find(ctx, s, log, from, ts)
 }
@@ -181,7 +183,7 @@ func (s *Store) remove(ctx context.Context, log string, after, upTo op.Offset, l
 	return next, nil
 }
 
-// Logs implements store.Store.
+// Logs implements store.Store. It returns the sorted names of the stored logs that have the prefix.
 func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
 	// The dot keeps libSQL's driver from converting a name that looks like a date.
 	err = s.query(ctx, func(rows *sql.Rows) error {
@@ -193,7 +195,8 @@ func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err err
 	return logs, err
 }
 
-// Drop implements store.Store.
+// Drop implements store.Store. It deletes part of a log that is no longer needed, as much as limit
+// allows, and reports whether nothing is left.
 func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	state, err := s.Load(ctx, log)
 	if err != nil || state.Version == 0 {

@@ -17,7 +17,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/objectstore"
 )
 
-// objects implements the methods that are the same for S3 and memory.
+// objects implements the methods of Database that the S3 and in-memory test databases share.
 type objects struct{ bucket objectstore.Bucket }
 
 func (o objects) Contents(t testing.TB) (contents []byte) {

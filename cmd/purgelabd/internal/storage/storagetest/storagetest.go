@@ -28,7 +28,7 @@ const (
 
 var selected = flag.String("engines", "", "the storage engines to test, separated by commas, or all (default: those without a server or download)")
 
-// Database is one empty database.
+// Database is a database for one test, initially empty.
 type Database interface {
 	// URL is the database's --storage URL.
 	URL() string
