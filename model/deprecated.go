@@ -40,7 +40,7 @@ func NewProblem(sem Semantics, ops []Operation) *Problem {
 	return &Problem{partition: NewPartition(sem, ops), ops: ops}
 }
 
-// Search returns the input for search.Fast and search.Porcupine.
+// Search converts p into the input of the checkers search.Fast and search.Porcupine.
 func (p *Problem) Search() *search.Problem {
 	return &search.Problem{Model: strictModel{p.partition}, Steps: p.partition.Steps}
 }

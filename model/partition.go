@@ -29,7 +29,7 @@ func NewPartition(sem Semantics, ops []Operation) *broker.Partition {
 	}, converted)
 }
 
-// Order converts an order of the fast search into the form that Replay verifies.
+// Order converts a linearization that the fast search found into the form that Replay verifies.
 func Order(p *broker.Partition, order *search.Order) []Placed {
 	out := make([]Placed, 0, len(order.Taken))
 	p.Entries(order, func(e broker.Entry) { out = append(out, Placed{Open: e.Open, Index: e.Index, As: As(e.Kind)}) })

@@ -23,7 +23,7 @@ type incarnationTracker struct {
 	wanted  map[int]bool // the keys of states worth saving; nil saves all
 }
 
-// span is the half-open range [from, to) of entries.
+// span is the half-open range [from, to) of entries in the linearization that is being replayed.
 type span struct{ from, to int }
 
 func newIncarnationTracker(ops []Operation) *incarnationTracker {

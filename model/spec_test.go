@@ -73,8 +73,8 @@ Printed == PrintT(ToString(<<core, last', core', sent>>))
 	return out
 }
 
-// replayAll replays the transitions. It returns the first difference and the numbers of
-// replayed and skipped transitions.
+// replayAll executes the specification's transitions on the Go model. It returns the first
+// difference between the two, and the numbers of replayed and skipped transitions.
 func replayAll(sem Semantics, all []transition) (difference string, replayed, skipped int) {
 	requests := map[string]*sessionlessRequest{}
 	made := map[string]bool{}

@@ -101,7 +101,7 @@ func (s *State) Message(o op.Offset) (op.Record, bool) {
 	return s.log.at(o), true
 }
 
-// Bookmark returns the bookmark of a key.
+// Bookmark returns the stored offset of consumer or group k, and whether it has one.
 func (s *State) Bookmark(k op.Key) (op.Position, bool) {
 	i, ok := s.findBookmark(k)
 	if !ok {

@@ -2,7 +2,8 @@ package model
 
 import "purgelab/model/op"
 
-// Choice holds the values that the contract leaves to the implementation.
+// Choice holds the values of one step that the contract leaves to the implementation, such as the
+// timestamp of an append.
 type Choice struct {
 	// Timestamp is the timestamp of an append. It is raised to at least LastTimestamp.
 	Timestamp op.Timestamp

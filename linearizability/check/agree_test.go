@@ -85,7 +85,7 @@ func TestAgree(t *testing.T) {
 	require.Greater(t, 2*decided[[2]verdict.Verdict{wrong, wrong}], decided[[2]verdict.Verdict{wrong, verdict.Undecided}], "and has a reason for many wrong ones")
 }
 
-// smallHistory is a generated history and the semantics to check it against.
+// smallHistory is a generated history and the contract parameters to check it against.
 type smallHistory struct {
 	semantics model.Semantics
 	ops       []model.Operation

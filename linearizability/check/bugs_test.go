@@ -32,8 +32,8 @@ var bugNames = [...]string{"none", "lost append", "duplicate append", "resurrect
 
 func (b bug) String() string { return bugNames[b] }
 
-// goWrong injects the generator's bug if the last operation allows it. It is called after every
-// operation, with the state before that operation.
+// goWrong injects the generator's bug if that bug applies to the last operation. It is called after
+// every operation, with the state before that operation.
 func (g *generator) goWrong(r *op.Request, before *model.State, reply op.Reply) {
 	if g.bug == none || g.fired || g.invoked < g.ops/2 {
 		return

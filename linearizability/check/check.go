@@ -42,7 +42,7 @@ var Checkers = []string{decide.Auto, decide.Porcupine, decide.Fast}
 // CPU cost.
 const GCPercent = 40
 
-// Options configures a check. The zero value selects the defaults.
+// Options configures a linearizability check. The zero value selects the defaults.
 type Options struct {
 	Semantics model.Semantics
 	// Timeout bounds the time per partition. If it is 0, only the context does.
@@ -57,7 +57,7 @@ type Options struct {
 	Checker string
 }
 
-// Result is the verdict on one partition.
+// Result is the verdict of the linearizability check on one partition's history.
 type Result struct {
 	verdict.Result
 	Partition  op.Partition `json:"partition"`

@@ -14,7 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// checked checks a history in which each operation's line number is its call time.
+// checked returns the checker's result for ops, using each operation's call time as its line
+// number.
 func checked(t *testing.T, ops []model.Operation) check.Result {
 	var recorded []history.Op
 	for _, o := range ops {

@@ -25,7 +25,7 @@ type Violation struct {
 	Excerpt broker.Excerpt `json:"-"`
 }
 
-// Add records a violation. The first one becomes the reason of the result.
+// Add records a violation in r. The first violation becomes the reason given for r's verdict.
 func (r *Result) Add(v Violation) {
 	if r.Violations = append(r.Violations, v); len(r.Violations) > 1 {
 		return

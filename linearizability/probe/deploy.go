@@ -22,7 +22,7 @@ type deployment struct {
 	startup time.Duration
 }
 
-// deploy starts the nodes. The caller must Close the deployment.
+// deploy starts the broker's nodes. The caller must Close the deployment.
 func (p *probe) deploy(ctx context.Context, config target.Config) (*deployment, error) {
 	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Power: config.Power})
 	if err != nil {

@@ -108,7 +108,8 @@ func (d *driver) extend() bool {
 	return true
 }
 
-// begin waits for the new topic and reads it.
+// begin waits until the clients can read the probe's new topic. It then syncs the nodes' disks, so
+// that a power loss cannot undo the topic's creation.
 func (d *driver) begin(ctx context.Context) error {
 	if err := d.await(ctx, d.clients.ReadAll); err != nil {
 		return fmt.Errorf("could not read the new topic: %w", err)

@@ -48,7 +48,7 @@ func (g *Group) Title() string {
 // grouping decides which failed probes to shrink, and groups them.
 type grouping struct{ failures []*failure }
 
-// failure is one failed probe.
+// failure is a probe of a sweep that found a violation, with the progress of its shrinking.
 type failure struct {
 	seed   uint64
 	reason string

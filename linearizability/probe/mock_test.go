@@ -118,7 +118,7 @@ func records(entries []entry, ask *foreign.Ask) foreign.Answer {
 	return answer
 }
 
-// timeline holds the past values of a state.
+// timeline holds the past values of a mock broker's state, each with its time.
 type timeline[T any] struct {
 	times  []time.Time
 	values []T

@@ -181,7 +181,7 @@ func (l *livingLog) do(connection int, o *foreign.Op) (foreign.Answer, error) {
 	return answer, err
 }
 
-// clean is the background work of the log.
+// clean applies compaction and the retention limits to the mock log.
 func (l *livingLog) clean() {
 	l.entries = compacted(&l.mock, l.entries)
 	live, bytes := selectEntries(l.entries, l.start, l.end, ""), 0

@@ -163,7 +163,7 @@ func (o *Options) findTarget() error {
 	return nil
 }
 
-// complete validates the options and derives the rest.
+// complete validates the options and fills in those that follow from the others.
 func (o *Options) complete() error {
 	if err := o.findTarget(); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"purgelab/linearizability/report"
 )
 
-// writeFiles writes the result and the page.
+// writeFiles writes the probe's result as JSON, and its HTML report.
 func (p *probe) writeFiles() error {
 	text, err := json.MarshalIndent(p.result, "", "  ")
 	if err != nil {

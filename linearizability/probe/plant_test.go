@@ -18,7 +18,7 @@ import (
 
 var plantIn = flag.String("plant", "", "brokers whose histories get planted violations: nats, nats:3, kafka, kafka:3")
 
-// plantings is the number of violations of each kind per broker.
+// plantings is the number of violations of each kind that a test edits into a broker's history.
 const plantings = 10
 
 // A planter returns edits, each of which plants one kind of violation in a recorded history. An

@@ -226,7 +226,7 @@ func newProbe(o Options) (*probe, error) {
 	return o.probe(), nil
 }
 
-// probe returns a probe with complete options and a new topic.
+// probe returns a probe with a new random topic name. The options must already be complete.
 func (o Options) probe() *probe {
 	if o.Log == nil {
 		o.Log = io.Discard
@@ -255,7 +255,8 @@ func (p *probe) say(format string, args ...any) {
 	fmt.Fprintf(p.Log, format+"\n", args...)
 }
 
-// warn adds a warning to the result. It returns the text, or "" if that is nothing new.
+// warn adds a warning to the probe's result and returns its text. It returns "" if the result
+// already has that warning.
 func (p *probe) warn(format string, args ...any) string {
 	text := p.secrets.Replace(fmt.Sprintf(format, args...))
 	p.output.Lock()
@@ -267,7 +268,7 @@ func (p *probe) warn(format string, args ...any) string {
 	return text
 }
 
-// warnOfLeftover is warn for something that the user has to clean up.
+// warnOfLeftover warns of a resource that the probe has left behind for the user to clean up.
 func (p *probe) warnOfLeftover(format string, args ...any) {
 	if text := p.warn(format, args...); text != "" {
 		p.output.Lock()

@@ -55,7 +55,8 @@ func operationLines(history []byte) int {
 	return bytes.Count(history, []byte("\n")) - bytes.Count(history, []byte(`{"process":"nemesis"`))
 }
 
-// requireServersEnded checks the process ids that nats-server puts in front of its log lines.
+// requireServersEnded fails the test if a nats-server process whose ID appears in the log of node 1
+// is still running.
 func requireServersEnded(t *testing.T, out string) {
 	t.Helper()
 	ids := regexp.MustCompile(`(?m)^\[(\d+)\] .*Starting nats-server`).FindAllSubmatch(readFile(t, out, LogsDir, "node-1.log"), -1)

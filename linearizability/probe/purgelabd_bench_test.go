@@ -134,7 +134,8 @@ func httpProducer(b *testing.B, addr string) func() error {
 	return func() error { return post("append", `{"payloads":["`+benchPayload+`"]}`) }
 }
 
-// httpPoster returns a function that runs an operation, and repeats it while it is refused.
+// httpPoster returns a function that posts an operation to purgelabd's HTTP API, and repeats it for
+// up to a minute while the status is 503.
 func httpPoster(b *testing.B, addr string) func(operation, body string) error {
 	client := &http.Client{Transport: &http.Transport{}}
 	b.Cleanup(client.CloseIdleConnections)
@@ -155,7 +156,7 @@ func httpPoster(b *testing.B, addr string) func(operation, body string) error {
 	}
 }
 
-// contender is a server with its clients and their measurements.
+// contender is one of the servers that a benchmark compares, with its clients and their timings.
 type contender struct {
 	name      string
 	server    benchServer

@@ -159,7 +159,8 @@ func (p *probe) selectRequests(profile *target.Profile) {
 	}
 }
 
-// reminder returns a function that reports a long wait every 15 seconds.
+// reminder returns a function to call while waiting for the broker. That function prints the time
+// waited so far, at most once every 15 seconds.
 func (p *probe) reminder(patience time.Duration) func() {
 	begin := time.Now()
 	last := begin
@@ -171,7 +172,8 @@ func (p *probe) reminder(patience time.Duration) func() {
 	}
 }
 
-// recordFault appends to the timeline at once, so that it survives a killed probe.
+// recordFault adds a fault to the result. It also appends the fault to FaultsFile at once, so that
+// the record survives if the probe is killed.
 func (p *probe) recordFault(e Fault) {
 	p.result.Faults = append(p.result.Faults, e)
 	f, err := os.OpenFile(p.path(FaultsFile), os.O_WRONLY|os.O_APPEND, 0)

@@ -47,7 +47,7 @@ type record struct {
 	Payload string `json:"p"`
 }
 
-// operation points to its two events.
+// operation is a client operation in a probe's history, with its call and reply events.
 type operation struct {
 	call, reply *event
 	// until is the last time at which it can take effect: that of its reply or its fence.

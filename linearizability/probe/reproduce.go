@@ -44,7 +44,8 @@ type Reproduction struct {
 	Cause
 }
 
-// Cause is what a script needs to show a violation.
+// Cause lists the nodes, settings, faults and kinds of purge that a script needs to show a
+// violation.
 type Cause struct {
 	// Class is that of the violation, or empty if it has none.
 	Class string `json:"class"`
@@ -74,7 +75,8 @@ func (r *Result) shows(class string) bool {
 	return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return class == "" || string(v.Class) == class })
 }
 
-// transcript returns the script of the history up to a violation, and the lines that explain it.
+// transcript converts the history up to violation v into a script. It also returns the numbers of
+// the history lines that v cites.
 func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
 	ops, end := p.history.Foreign, int64(math.MaxInt64)
 	if len(v.Shown) > 0 {

@@ -69,7 +69,7 @@ func (o *Options) completeSettings() error {
 	return o.target.Check(&config)
 }
 
-// config returns what the options tell an adapter.
+// config converts the probe's options into the configuration of a broker's adapter.
 func (o *Options) config() target.Config {
 	return target.Config{
 		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.local(),

@@ -28,7 +28,7 @@ const MaxJobs = 64
 // have different causes.
 const shrinkShare = 20
 
-// Sweep is a probe for each seed of a range. Options.Seed, Log and Progress are not used.
+// Sweep runs one probe for each seed in a range. Options.Seed, Log and Progress are not used.
 type Sweep struct {
 	Options
 	From, To uint64
@@ -175,7 +175,7 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	return none, s.save(true)
 }
 
-// save completes the result and writes it.
+// save computes the sweep's verdict and groups of violations, and writes them to SweepFile.
 func (s *sweeping) save(unfinished bool) error {
 	r := &s.result
 	r.Groups, r.Interrupted, r.Verdict = s.groups.list(), unfinished, verdict.Pass

@@ -29,7 +29,8 @@ func (p *probe) checkDeclaration(profile *target.Profile) error {
 	return nil
 }
 
-// tryAdapter sends one request of each feature, and checks the history so far.
+// tryAdapter tests the user's adapter program before the workload starts. It sends one request for
+// each feature that the broker supports, and checks the resulting history.
 func (d *driver) tryAdapter(ctx context.Context, recorder *traffic.Recorder) error {
 	err := d.await(ctx, func(ctx context.Context) error {
 		return d.clients.Try(ctx, func(feature target.Feature, err error) {

@@ -19,7 +19,7 @@ const (
 	requestStream
 )
 
-// maxDraws bounds the search for drawn options that are valid together.
+// maxDraws limits how many times vary draws random options in search of a valid combination.
 const maxDraws = 200
 
 // vary chooses at random the options that the user has not set, and derives the rest. It chooses

@@ -248,7 +248,7 @@ func (w *excuseWatch) advance(s search.State) {
 	w.open = open
 }
 
-// next advances the watch past one step of the linearization.
+// next advances the watch for waived guarantees past one step of the linearization.
 func (w *excuseWatch) next(step int32, after search.State) {
 	w.taken, w.now = w.taken+1, max(w.now, w.Steps[step].Call)
 	w.advance(after)

@@ -43,7 +43,7 @@ type logModel struct {
 	times    timeFacts
 }
 
-// logState is a log between two operations.
+// logState is the state of the log model between two operations.
 type logState struct {
 	logBounds
 	// entries are the messages since the latest restart; deleted ones may remain. A message
@@ -192,7 +192,8 @@ func (m *logModel) ranged(o *foreign.Op) bool {
 	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
 }
 
-// informative reports whether an operation can change the log or contradict it.
+// informative reports whether an operation can change the log, or has a reply that can contradict
+// the log's state.
 func (m *logModel) informative(o *foreign.Op) bool {
 	switch code := o.Answer.Code; {
 	case o.F == foreign.NewIncarnation, m.Protocol && !answered(o) && m.malformed(o):
@@ -291,7 +292,7 @@ func (m *logModel) pushWithRetries(s search.Step, x part) int32 {
 	return m.push(s, x)
 }
 
-// addSplitPoll adds a poll whose auto-commit follows its read.
+// addSplitPoll adds separate search steps for a poll's read and for the auto-commit that follows.
 func (m *logModel) addSplitPoll(s search.Step) {
 	o, commit := &m.Ops[s.Op], m.step(s.Op)
 	s.Flags |= search.Observes

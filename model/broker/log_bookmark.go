@@ -192,7 +192,8 @@ func (x *logStep) bookmarkOutOfRange() bool {
 	return x.variant == belowStart && x.mark.narrow(span{absent + 1, max(x.start.hi, x.unsure) - 2}) && x.startFits(atLeast(x.mark.lo+2))
 }
 
-// resumesIn checks that a consumer resumes at an offset in a range.
+// resumesIn checks that the consumer's bookmark, or else its reset policy, can make the poll start
+// at an offset in the range from.
 func (x *logStep) resumesIn(from span) bool {
 	switch {
 	case x.variant == inRange:

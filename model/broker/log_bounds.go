@@ -117,7 +117,7 @@ func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	return need.lo > 0 && (o.Ask.Strategy == op.Next || !o.Ask.AutoCommit)
 }
 
-// highWater is an upper bound on the log's end as a function of time.
+// highWater is an upper bound on the log's end offset as a function of time.
 type highWater []timedEnd
 
 type timedEnd struct{ time, end int64 }

@@ -61,7 +61,7 @@ func generationOf(o *foreign.Op) int64 {
 	return int64(o.Ask.Intent)
 }
 
-// late reports whether a purge or a deletion may apply after its reply.
+// late reports whether o is a purge or a deletion that may take effect after its reply.
 func (p *Partition) late(o *foreign.Op) bool {
 	if refused(o) || o.Outcome == history.NoEffect {
 		return false

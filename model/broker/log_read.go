@@ -33,7 +33,8 @@ func (x *logStep) listOffsets() bool {
 	return x.startIn(atMost(at)) && x.firstAtTime(at)
 }
 
-// hasTimestamp checks the timestamp that a reply shows of a message.
+// hasTimestamp checks that the timestamp shown in a reply equals that of the stored message e, if
+// both are known.
 func (x *logStep) hasTimestamp(e entry, shown int64) bool {
 	return shown == unknown || e.stamp == unknown || shown == e.stamp ||
 		x.reject(WrongTimestamp, by(e.append, e.stampedBy), "%s has the timestamps %d and %d", e.message, e.stamp, shown)

@@ -39,7 +39,7 @@ func (x *logStep) admit() bool {
 	return x.execute()
 }
 
-// hasBounds reports whether a reply is a refusal that may report the start and the end.
+// hasBounds reports whether o's reply is an error that may carry the log's start and end offsets.
 func hasBounds(o *foreign.Op) bool { return answered(o) && history.HasBounds(o.Answer.Code) }
 
 // boundsHold checks the start and end offsets that an error reply reports.
@@ -124,7 +124,8 @@ func (m *logModel) checkReplies() {
 	}
 }
 
-// wellFormed checks the fields of a reply that no state influences.
+// wellFormed reports whether the fields of o's reply fit its request and its reply code, whatever
+// the log's state.
 func (m *logModel) wellFormed(o *foreign.Op) bool {
 	a := &o.Answer
 	switch at := offsetOf(a.Position); {

@@ -28,7 +28,7 @@ type requestNumber struct {
 	sequence op.Sequence
 }
 
-// session is a row of the session table.
+// session is the log model's state of one client session, which deduplicates retried requests.
 type session struct {
 	id   op.Session
 	last op.Sequence // 0 before its first request

@@ -134,7 +134,8 @@ func (x *logStep) execute() bool {
 	return x.deleteRecords()
 }
 
-// showsPosition reports whether a reply has a position that constrains the state.
+// showsPosition reports whether o's reply has a position that the model must compare with the log's
+// state.
 func showsPosition(o *foreign.Op) bool {
 	if o.Answer.Position == nil || refused(o) {
 		return o.Answer.Position != nil && hasBounds(o)
@@ -142,13 +143,13 @@ func showsPosition(o *foreign.Op) bool {
 	return !notFound(o) && o.F != foreign.Register && o.F != foreign.StoreBookmark && o.F != foreign.DeleteBookmark
 }
 
-// inIncarnation checks the incarnation that a reply shows.
+// inIncarnation checks that a position in a reply names the log's current incarnation.
 func (x *logStep) inIncarnation(at *foreign.Position) bool {
 	return !x.model.Protocol || !isTagged(at) || at.Incarnation == x.incarnation() ||
 		x.reject(StaleRead, by(x.incarnationBy()), "the operation shows incarnation %d, but the incarnation is %d", at.Incarnation, x.incarnation())
 }
 
-// inGeneration checks the generation that a reply shows.
+// inGeneration checks that the generation of a position in a reply can be the log's current one.
 func (x *logStep) inGeneration(at *foreign.Position) bool {
 	return !isTagged(at) || x.generation.narrow(exactly(int64(at.Generation))) || x.violation != nil && x.wrongGeneration(at)
 }

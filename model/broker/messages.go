@@ -365,7 +365,7 @@ func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s
 	return s, !p.Holes || p.Opaque
 }
 
-// entry is a stored message.
+// entry is a message as a model's state stores it, with its offset and timestamp.
 type entry struct {
 	offset int64
 	stamp  int64 // its timestamp in a log, or unknown
@@ -388,7 +388,7 @@ func extend[T comparable](list []T, element T) []T {
 	return append(list, element)
 }
 
-// mix hashes numbers.
+// mix folds values into the hash h.
 func mix(h uint64, values ...int64) uint64 {
 	for _, v := range values {
 		h = search.Mix(h, uint64(v))

@@ -80,7 +80,7 @@ func (s span) String() string {
 	return fmt.Sprintf("%d to %d", s.lo, s.hi)
 }
 
-// manyMessages exceeds the count of any purge.
+// manyMessages is larger than the number of messages that any purge can remove.
 const manyMessages = 1 << 32
 
 // initialEnds lists the end offsets that the log may have had when the recording began, the most likely

@@ -38,7 +38,8 @@ func (p *Partition) effective() []int32 {
 	return out
 }
 
-// Entries visits the operations of a log in the order in which they take effect.
+// Entries calls visit for each entry of a linearization, in the order in which the entries take
+// effect. The partition's model must be a log.
 func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 	index, listed := make([]int32, len(p.Ops)), make([]bool, len(p.Ops))
 	for n, i := range p.effective() {

@@ -47,7 +47,8 @@ type Partition struct {
 	copies      map[int32]*foreign.Op // see unanswered
 }
 
-// machine is a sequential model.
+// machine is the sequential model of a log, a stream or a queue, against which a history is
+// checked.
 type machine interface {
 	Initial() []search.State
 	// add adds the steps of an operation.
@@ -148,7 +149,7 @@ func (p *Partition) checkSupported() {
 	}
 }
 
-// Initial implements search.Model.
+// Initial lists the states in which the partition's history may begin. It implements search.Model.
 func (p *Partition) Initial() []search.State {
 	if !p.fenced {
 		return p.model.Initial()
@@ -160,7 +161,8 @@ func (p *Partition) Initial() []search.State {
 	return out
 }
 
-// Apply implements search.Model.
+// Apply appends to out every state to which step may lead from s, or none if s contradicts the
+// recorded reply. It implements search.Model.
 func (p *Partition) Apply(s search.State, step int32, out []search.State) []search.State {
 	if p.fenced {
 		return p.applyFenced(s.(*fencedState), step, out)
@@ -168,7 +170,8 @@ func (p *Partition) Apply(s search.State, step int32, out []search.State) []sear
 	return p.model.apply(s, p.execution(step), out)
 }
 
-// CanWait implements search.Postponer.
+// CanWait reports whether a step of unknown outcome that takes effect in s, before a required step,
+// could as well follow that required step. It implements search.Postponer.
 func (p *Partition) CanWait(s search.State, optional, required int32) bool {
 	return !p.parts[required].isInstant() && p.model.canWait(unfenced(s), optional, required)
 }
@@ -191,7 +194,7 @@ func (p *Partition) Explain(d search.DeadEnd) Violation {
 	return *x.violation
 }
 
-// Counts returns how many operations have a step, how many of those may not have taken
+// Counts returns how many operations take part in the search, how many of those may not have taken
 // effect, and how many have a reply.
 func (p *Partition) Counts() (checked, unknown, replies int) {
 	for n := range p.Steps {
@@ -250,7 +253,8 @@ func (p *Partition) class(description ...any) int32 {
 	return p.classes[name]
 }
 
-// report adds a violation that needs no search.
+// report records a violation that was found without a search, unless an earlier violation has the
+// same class or already cites the decisive operation.
 func (p *Partition) report(class Class, decisive int32, others cite, format string, args ...any) {
 	if !slices.ContainsFunc(p.Violations, func(v Violation) bool { return v.Class == class || slices.Contains(v.Ops, decisive) }) {
 		p.Violations = append(p.Violations, newViolation(class, decisive, others, format, args...))

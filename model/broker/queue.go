@@ -22,7 +22,7 @@ type queueModel struct {
 	lastDelivery map[string]int32
 }
 
-// queueState is a queue between two operations.
+// queueState is the state of the queue model between two operations.
 type queueState struct {
 	ready, returned pool
 	held            []item // delivered, and to be settled or returned later
@@ -229,7 +229,7 @@ func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest 
 // that asks for more may deliver any number of messages.
 const maxBlindDeliveries = 100
 
-// addPoll adds one step for each delivery.
+// addPoll adds one search step for each message that a poll delivers.
 func (m *queueModel) addPoll(s search.Step) {
 	o := &m.Ops[s.Op]
 	key := o.Ask.Key

@@ -99,7 +99,7 @@ func (p *pool) take(m *message) (it item, found bool) {
 	return it, true
 }
 
-// ahead returns an item that must leave before the given one.
+// ahead returns an item that must leave the queue before the given one, if there is any.
 func (p *pool) ahead(it item) (item, bool) {
 	if head, ok := p.head(); ok && head.done < it.call {
 		return head, true
@@ -114,7 +114,7 @@ func (p *pool) ahead(it item) (item, bool) {
 	return item{}, false
 }
 
-// drain removes the enqueued items.
+// drain removes and returns the items that are known to be enqueued. Those in flight remain.
 func (p *pool) drain() []item {
 	items := slices.Concat(p.front, p.back)
 	for _, it := range items {

@@ -251,7 +251,8 @@ func (x *queueStep) removable(p pool) []item {
 	return out
 }
 
-// purge removes the enqueued messages and some of those in flight.
+// purge appends to out each state that a purge may leave. A purge removes all enqueued messages,
+// and may remove some of those that are still in flight to the queue.
 func (x *queueStep) purge(out []search.State) []search.State {
 	enqueued := slices.Concat(x.returned.drain(), x.ready.drain())
 	before := len(out)

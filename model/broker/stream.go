@@ -34,7 +34,7 @@ type delivery struct {
 	*message
 }
 
-// streamState is a stream between two operations.
+// streamState is the state of the stream model between two operations.
 type streamState struct {
 	streamBounds
 	live    []entry

@@ -57,7 +57,7 @@ func (x *streamStep) change() *cursor {
 	return c
 }
 
-// advance acknowledges every message below a position.
+// advance moves the consumer's cursor up to a position, and acknowledges every message below it.
 func (x *streamStep) advance(to int64) {
 	c := x.change()
 	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
@@ -175,7 +175,7 @@ func (x *streamStep) blindPoll() {
 	}
 }
 
-// acknowledge is an ack or a nak of single messages.
+// acknowledge applies an ack or a nak of individual messages to the consumer's cursor.
 func (x *streamStep) acknowledge() {
 	if x.model.mayBeStale(x.index) {
 		if x.variants = 2; x.variant == 1 {

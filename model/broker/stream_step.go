@@ -82,7 +82,8 @@ func (x *streamStep) run() bool {
 	return true
 }
 
-// latestPurge is the operation that last removed messages.
+// latestPurge returns the index of the operation that last removed messages from the stream, or
+// noOp.
 func (x *streamStep) latestPurge() int32 {
 	if x.purges == nil {
 		return noOp

@@ -99,7 +99,7 @@ func (p *Partition) readAcrossPurges(polls []int32) bool {
 	})
 }
 
-// any reports whether a filter selects an operation.
+// any reports whether selects returns true for any operation of the partition.
 func (p *Partition) any(selects func(*foreign.Op) bool) bool {
 	for i := range p.Ops {
 		if selects(&p.Ops[i]) {

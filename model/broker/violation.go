@@ -17,7 +17,7 @@ type Violation struct {
 // Class names a kind of violation.
 type Class string
 
-// The classes. docs/checking.md describes them.
+// The classes of violation, which docs/checking.md describes.
 const (
 	LostAppend       Class = "lost append"
 	Duplicate        Class = "duplicate"
@@ -85,10 +85,10 @@ var promises = map[Class]string{
 	Oversized:        "a poll returns at most the requested number of messages",
 }
 
-// Promise states what the violation breaks.
+// Promise returns the text of the guarantee that the violation breaks.
 func (v *Violation) Promise() string { return promises[v.Class] }
 
-// noOp stands for no operation.
+// noOp is the operation index that means "no operation".
 const noOp = -1
 
 // cite lists the operations that help to show a violation, besides the one whose reply is rejected.

@@ -63,7 +63,7 @@ func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	return slices.DeleteFunc(slices.Clone(used), irrelevant)
 }
 
-// multiset is a sorted, immutable list.
+// multiset is a sorted, immutable list of step classes, in which a class may occur repeatedly.
 type multiset []int32
 
 func (m multiset) with(x int32) multiset {

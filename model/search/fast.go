@@ -78,7 +78,7 @@ func (f *fast) root(s State) *node {
 	return n
 }
 
-// run reports whether it ordered all steps.
+// run performs the fast search, and reports whether it found an order for all required steps.
 func (f *fast) run() bool {
 	f.order.Initial = f.Model.Initial()[0]
 	f.extend(f.root(f.order.Initial))

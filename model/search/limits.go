@@ -36,7 +36,8 @@ func (m *meter) apply(s State, step int32, out []State) []State {
 	return m.Model.Apply(s, step, out)
 }
 
-// count records one step of work.
+// count records one step of search work. It sets m.err if the step limit is exceeded, or if its
+// periodic check finds that the context has ended.
 func (m *meter) count() {
 	if m.err == nil && m.steps%contextInterval == 0 {
 		m.err = m.ctx.Err()
@@ -47,7 +48,7 @@ func (m *meter) count() {
 	}
 }
 
-// keep records memory that the search holds on to.
+// keep adds bytes to the memory that the search holds, and sets m.err if that exceeds the limit.
 func (m *meter) keep(bytes int) {
 	m.bytes += int64(bytes)
 	if m.err == nil && m.limits.Bytes > 0 && m.bytes > m.limits.Bytes {
@@ -57,7 +58,7 @@ func (m *meter) keep(bytes int) {
 
 func (m *meter) stopped() bool { return m.err != nil || m.steps > m.pauseAt }
 
-// Estimated memory of a state with its bookkeeping, and of one step of a chain.
+// Estimated bytes of a model state with its bookkeeping, and of one Taken step.
 const (
 	stateBytes = 512
 	takenBytes = 24

@@ -39,7 +39,7 @@ type Adapter struct {
 	followers map[int32][]int32 // the steps whose After names a step
 }
 
-// NewAdapter returns an adapter for one run of porcupine.
+// NewAdapter returns an Adapter that presents problem p to porcupine, for one run within limits.
 func NewAdapter(ctx context.Context, p *Problem, limits Limits) *Adapter {
 	c := newClasses(p.Steps, All)
 	a := &Adapter{followers: map[int32][]int32{}}
@@ -55,14 +55,15 @@ func NewAdapter(ctx context.Context, p *Problem, limits Limits) *Adapter {
 	return a
 }
 
-// Err names the limit that was met. After that the model rejects every step, so
-// porcupine's failure to find an order proves nothing.
+// Err names the search limit that was reached, if any. From then on the model rejects every step,
+// so porcupine's failure to find an order proves nothing.
 func (a *Adapter) Err() error { return a.supply.err }
 
-// Steps counts the calls of Apply.
+// Steps returns how many times this run of porcupine has called Model.Apply.
 func (a *Adapter) Steps() int64 { return a.supply.meter.steps }
 
-// Operations lists one operation for each step.
+// Operations returns the history to pass to porcupine: one operation for each element of
+// Problem.Steps, with that step's index as its input.
 func (a *Adapter) Operations() []porcupine.Operation {
 	out := make([]porcupine.Operation, len(a.supply.Steps))
 	for i := range out {

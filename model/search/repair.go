@@ -60,7 +60,8 @@ const (
 	lastLevel   = 12     // has no budget, and reaches the start of any history
 )
 
-// repair replaces the end of the order with a path past the dead end.
+// repair backtracks when no step can extend the order that is being built. It replaces the end of
+// that order with a path past the dead end, and reports whether it found one.
 func (f *fast) repair() bool {
 	stuck := int(f.tip().progress())
 	hasOptional := len(f.classes.calledIn(-Forever, f.deadlineAt(stuck))) > 0

@@ -129,7 +129,7 @@ type Problem struct {
 	Steps []Step
 }
 
-// Taken is a step in an order.
+// Taken is one element of an Order: a step, and which of its possible next states the search chose.
 type Taken struct {
 	Step int32
 	// Outcome indexes the states that Apply returns, or is unchanged.
@@ -145,7 +145,8 @@ type Order struct {
 	Taken   []Taken
 }
 
-// Walk executes an order and calls visit for each step.
+// Walk executes order o on the model, and calls visit with each step and the states before and
+// after it.
 func (p *Problem) Walk(o *Order, visit func(step int32, before, after State)) {
 	var outcomes []State
 	s := o.Initial
@@ -160,7 +161,7 @@ func (p *Problem) Walk(o *Order, visit func(step int32, before, after State)) {
 	}
 }
 
-// Result is the answer of a checker.
+// Result says whether Fast or Porcupine found a history linearizable, or which limit stopped it.
 type Result struct {
 	// Err names the limit that ended the search. If it is not nil, nothing is decided.
 	Err error

@@ -39,7 +39,8 @@ func (v view) key() Key {
 // maxCombined bounds the number of keys from which viewsOf forms pairs and triples.
 const maxCombined = 8
 
-// viewsOf lists the views of some keys, the smallest first.
+// viewsOf lists the views (parts of a problem) that hold one, two or three of the given keys, the
+// smallest first.
 func viewsOf(keys []Key) []view {
 	var singles, pairs, triples []view
 	for _, key := range keys {

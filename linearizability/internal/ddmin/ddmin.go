@@ -22,7 +22,7 @@ type Candidate interface {
 	Size() (ops, faults int)
 }
 
-// Progress reports the state of a search.
+// Progress reports how many candidates a search has tested, and how far the input has shrunk.
 type Progress struct {
 	Runs                int // candidates tested so far
 	Ops, Faults         int // size of the best candidate

@@ -48,7 +48,7 @@ func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allo
 	return nil
 }
 
-// linearize returns an error unless the fast search finds an order.
+// linearize returns an error unless the fast search finds a linearization of p's history.
 func linearize(ctx context.Context, p *broker.Partition) error {
 	problem := &p.Problem
 	found := Run(ctx, problem, Options{Checker: Fast})

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/search"
 )
 
-// The checkers that a caller can select.
+// The linearizability checkers that a caller can select in Options.Checker.
 const (
 	Auto      = "auto"
 	Porcupine = "porcupine"

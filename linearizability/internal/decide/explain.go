@@ -13,7 +13,7 @@ import (
 	"purgelab/model/search"
 )
 
-// maxRounds limits how often a history is searched for violations.
+// maxRounds limits how many times one failing history is searched for another violation to report.
 const maxRounds = 6
 
 // furtherLimits returns the limits for finding more violations after the first. All those searches

@@ -9,7 +9,8 @@ import (
 	"purgelab/model/search"
 )
 
-// Decision is the verdict on one partition, with what supports it.
+// Decision is the verdict on one partition's history, with the violations that explain a failure or
+// the evidence that supports a pass.
 type Decision struct {
 	Outcome
 	// Violations explain a failure.
@@ -37,7 +38,8 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 	return d
 }
 
-// solve applies the rules that need no search, and then the checkers.
+// solve decides whether p is linearizable. It runs the checkers only if p is supported and the
+// rules that need no search have found no violation.
 func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 	switch {
 	case len(p.Violations) > 0:

@@ -187,8 +187,8 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 	return obscured
 }
 
-// grow cites more and more of the operations before horizon, latest first, until they show the
-// violation. It then removes those that are not needed.
+// grow adds to the operations that a violation cites more and more of those called by time horizon,
+// latest first, until together they show the violation. It then drops the unneeded ones.
 func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {

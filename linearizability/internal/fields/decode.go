@@ -103,7 +103,7 @@ func OneOf(name string, v *form.Value, words []string) (int, error) {
 	return i, nil
 }
 
-// List reads a sequence.
+// List reads the sequence v into *to, decoding each item with element.
 func List[T any](v *form.Value, to *[]T, element func(*form.Value, *T) error) error {
 	if v.Kind != form.Seq {
 		return v.Errorf("expected a list, got %s", v.Kind)

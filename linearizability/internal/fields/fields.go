@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Set is a set of fields.
+// Set is a bit set of the request and reply fields that an event of a history can have.
 type Set uint64
 
 // The fields of a request, and then those of a reply.
@@ -116,7 +116,7 @@ type Record struct {
 	Timestamp op.Timestamp
 }
 
-// Decoder decodes the fields of one history.
+// Decoder decodes the request and reply fields of the events in one history file.
 type Decoder struct {
 	// Ignore receives the name of each field that is skipped. If it is nil, an unknown field
 	// is an error.
@@ -130,7 +130,7 @@ type Decoder struct {
 	texts    texts
 }
 
-// Decode sets one field.
+// Decode parses x as the value of the given field, and stores the result in v.
 func (d *Decoder) Decode(field Set, x *form.Value, v *Values) error {
 	v.Written |= field
 	switch field {

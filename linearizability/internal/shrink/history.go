@@ -42,7 +42,8 @@ type Recorded struct {
 	judgeExcerpt func(ctx context.Context, ops []int, until int64, kind broker.Excerpt) ([]check.Result, error)
 }
 
-// Call describes an operation.
+// Call is what the shrinker knows of an operation: its place in the history, and the messages that
+// it appends and reads.
 type Call struct {
 	Partition    op.Partition
 	Line         int
@@ -70,7 +71,7 @@ type HistoryResult struct {
 	excerpt broker.Excerpt
 }
 
-// NotWrongError reports that a history passes or is undecided.
+// NotWrongError reports that a history cannot be shrunk, because its check passes or is undecided.
 type NotWrongError struct{ Result verdict.Result }
 
 func (e *NotWrongError) Error() string {
@@ -199,7 +200,7 @@ func withoutCalls(l *left, from, to int) *left {
 	return &left{slices.Delete(slices.Clone(l.ops), from, to)}
 }
 
-// beginning returns the shortest prefix that fails as the whole history does.
+// beginning returns the shortest prefix of the history that fails in the same way as the whole.
 func (w *wrong) beginning(ctx context.Context) *left {
 	var ops []int
 	var instants []int64

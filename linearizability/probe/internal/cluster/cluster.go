@@ -105,7 +105,7 @@ func (n *Node) boot() error {
 	return os.WriteFile(n.BootIDFile, fmt.Appendf(nil, "%x\n", rand.Uint64()), 0o644)
 }
 
-// NodeName is the name of the node with an index.
+// NodeName returns the name of the node with index i: node-1 for index 0, and so on.
 func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
 
 // Addr returns a loopback address that is free. Its port lies below the ephemeral range,
@@ -129,7 +129,7 @@ func (c *Cluster) Addr() (string, error) {
 	return "", fmt.Errorf("no free port on 127.0.0.1: %w", err)
 }
 
-// Addrs returns n free addresses.
+// Addrs returns n free loopback addresses for the nodes to listen on.
 func (c *Cluster) Addrs(n int) (addrs []string, err error) {
 	addrs = make([]string, n)
 	for i := range addrs {

@@ -82,7 +82,7 @@ func (n *Network) Isolate(node int) {
 	n.isolated, n.healed, n.held = node, make(chan struct{}), 0
 }
 
-// Heal ends the partition and returns how many streams it blocked.
+// Heal ends the network partition and returns how many TCP streams that partition blocked.
 func (n *Network) Heal() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -2,7 +2,8 @@ package cluster
 
 import "syscall"
 
-// processAttributes also let the kernel end the child if the probe is killed.
+// processAttributes puts a child in its own process group, and makes the kernel kill the child if
+// the probe dies.
 func processAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

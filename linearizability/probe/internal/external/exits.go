@@ -69,7 +69,7 @@ func kindOf(o *foreign.Op) string {
 	return o.F
 }
 
-// exited returns the error of a request to which the program did not respond.
+// exited returns the error for a request on which the adapter program exited without responding.
 func (b *broker) exited(ctx context.Context, kind string) error {
 	err := fmt.Errorf("%w; see logs/%s%s", target.ErrExited, logFile, b.lastLogLine())
 	starting := kind == "create" && !(b.Local && b.listens(ctx))

@@ -27,10 +27,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Target is the exec target.
+// Target probes any broker through an adapter program that the user supplies.
 var Target = target.Target{Name: "exec", Nodes: []int{1, 2, 3, 4, 5}, Launch: launch, Open: open}
 
-// maxLine bounds one response, in bytes.
+// maxLine limits the length of one response line from the adapter program, in bytes.
 const maxLine = 16 << 20
 
 // silenceHint is how long the adapter program may take to answer the request "create" before the
@@ -113,7 +113,8 @@ func invalid(f string, err error) error {
 	return fmt.Errorf("%w to %s: %w", target.ErrProtocol, f, err)
 }
 
-// call sends one request and returns the value of an ok response.
+// call sends one request to the adapter program and, if the response has the type "ok", returns its
+// value.
 func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.RawMessage, error) {
 	defer context.AfterFunc(ctx, func() { c.stdout.Close() })()
 	if _, err := fmt.Fprintf(c.stdin, "{\"f\":%q,\"value\":%s}\n", f, value); err != nil || !c.lines.Scan() {
@@ -147,7 +148,7 @@ func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.R
 	return nil, err
 }
 
-// checkEnvelope warns of fields beside the type and the value of the current response.
+// checkEnvelope warns of unknown top-level fields in the adapter program's latest response.
 func (c *client) checkEnvelope(f string) {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(c.lines.Bytes(), &fields) // call has parsed the line

@@ -12,7 +12,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Target is one Iggy server.
+// Target probes a single Apache Iggy server.
 var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: open}
 
 // broker owns an Iggy stream with one topic of the same name. It cannot tell the checker when a
@@ -36,7 +36,8 @@ func open(config target.Config) (target.Broker, error) {
 
 func (b *broker) Connect(ctx context.Context, _ int) (target.Client, error) { return b.connect(ctx) }
 
-// connect logs in unless the last token is still valid. A restart invalidates it.
+// connect returns a client, after logging in unless the last access token is still valid. A server
+// restart invalidates the token.
 func (b *broker) connect(ctx context.Context) (*client, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

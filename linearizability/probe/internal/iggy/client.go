@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// client works on partition 0.
+// client sends requests to partition 0 of the probe's topic over Iggy's HTTP API.
 type client struct {
 	http     *target.HTTP
 	name     string // of the stream and of the topic
@@ -30,7 +30,8 @@ func (c *client) call(ctx context.Context, method, path string, in, out any) err
 	return c.http.Call(ctx, method, path, c.token, in, out)
 }
 
-// create succeeds if an earlier attempt has created the stream or the topic.
+// create posts a request that creates a stream or a topic. It also succeeds if that stream or topic
+// already exists.
 func (c *client) create(ctx context.Context, path string, request map[string]any) error {
 	err := c.call(ctx, http.MethodPost, path, request, nil)
 	if strings.HasSuffix(errorCode(err), "already_exists") {
@@ -54,8 +55,8 @@ func errorCode(err error) string {
 	return body.Code
 }
 
-// Do leaves the outcome of a server error unknown, because Iggy may commit a request after
-// it has answered 503 or 504.
+// Do sends operation o to Iggy. After a server error the outcome is unknown, because Iggy may
+// commit a request after it has answered 503 or 504.
 func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
 	consumer := slices.Index(target.Keys, o.Ask.Key) + 1
 	offsets := c.topic + "/consumer-offsets"

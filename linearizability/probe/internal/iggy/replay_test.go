@@ -47,7 +47,8 @@ func describe(t *testing.T, r *http.Request) string {
 	return strings.TrimSpace(r.Method + " " + r.RequestURI + " " + masked(body))
 }
 
-// replaying answers as the recorded server did, and requires the same requests.
+// replaying returns a handler that answers as a recorded Iggy server did, and requires the same
+// requests as in the recording.
 func replaying(t *testing.T) http.HandlerFunc {
 	var exchanges []exchange
 	text, err := os.ReadFile(exchangesFile)

@@ -13,7 +13,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// versionTimeout bounds "iggy-server --version".
+// versionTimeout limits how long "iggy-server --version" may run.
 const versionTimeout = 10 * time.Second
 
 func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) error {

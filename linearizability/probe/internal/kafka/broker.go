@@ -17,7 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Mechanisms are the SASL mechanisms; the first is the default.
+// Mechanisms lists the SASL mechanisms with which the probe can log in; the first is the default.
 var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
 
 // timeoutMillis is how long the broker may work on a request.

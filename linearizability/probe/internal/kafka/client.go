@@ -16,7 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// client works on partition 0. It keeps its leader and coordinators until it is closed.
+// client sends requests for partition 0 of the probe's topic. It uses the same partition leader and
+// group coordinators until it is closed.
 type client struct {
 	broker       *broker
 	kafka        *kgo.Client
@@ -67,8 +68,8 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	return c.bookmark(ctx, o)
 }
 
-// outcome maps the error code of a partition. Most errors leave the outcome unknown: a
-// broker that loses its leadership answers NOT_LEADER_OR_FOLLOWER also after it has written.
+// outcome converts a Kafka error code into an answer or an error. Most errors leave the request's
+// outcome unknown: a deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
 func outcome(answer foreign.Answer, code int16) (foreign.Answer, error) {
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.OffsetOutOfRange):

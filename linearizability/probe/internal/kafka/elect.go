@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ReplicaFiles implements target.Wiping. Each node is also a controller, and a controller that
-// loses its metadata log may not rejoin a static quorum.
+// ReplicaFiles limits the wipe fault to the topic's directories. Each node is also a controller,
+// and a controller that loses its metadata log may not rejoin a static quorum.
 func (b *broker) ReplicaFiles() string { return b.Topic + "-*" }
 
 // Elect implements target.Electing. It makes the node the preferred replica, and then asks for

@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Setup implements target.Explaining.
+// Setup describes, for a bug report, how to create the Kafka topic.
 func (b *broker) Setup() []string {
 	text := fmt.Sprintf("Create the topic `%s` with one partition and replication factor %d", b.Topic, b.Replicas)
 	config := b.topicConfig()
@@ -19,8 +19,8 @@ func (b *broker) Setup() []string {
 	return []string{text + ". Each request goes once to the leader or the group's coordinator."}
 }
 
-// Explain implements target.Explaining. It converts the probe's consumer offset (the last message
-// read) to Kafka's committed offset (the next one to read).
+// Explain describes request o in Kafka's terms, for a bug report. It converts the probe's consumer
+// offset (the last message read) to Kafka's committed offset (the next one to read).
 func (b *broker) Explain(o *foreign.Op) string {
 	switch ask := &o.Ask; o.F {
 	case foreign.Append:

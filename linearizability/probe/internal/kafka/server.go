@@ -29,8 +29,8 @@ var distribution = maven.Server{
 	Heap:      "512m",
 }
 
-// properties are the same on all nodes. Short sessions make a failover take seconds, and
-// small indexes and buffers keep a node's disk and heap small.
+// properties holds the Kafka settings common to all nodes. Short sessions make a failover take
+// seconds, and small indexes and buffers keep a node's disk and heap small.
 const properties = `process.roles=broker,controller
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL

@@ -31,7 +31,7 @@ var settings = []target.Setting{
 	target.RecreateSetting,
 }
 
-// promptCleanup deletes and compacts segments within a probe's short life.
+// promptCleanup holds Kafka settings that make it delete and compact segments within a short probe.
 const promptCleanup = `log.initial.task.delay.ms=0
 log.retention.check.interval.ms=100
 log.segment.delete.delay.ms=0

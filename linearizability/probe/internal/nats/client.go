@@ -81,7 +81,8 @@ func hasCode(err error, code int) bool {
 
 func (c *client) Close() { c.conn.Close() }
 
-// subject is the wire name of a subject of the workload, or of all if it is empty.
+// subject returns the NATS subject for the workload's subject s, or a wildcard for all the stream's
+// subjects if s is empty.
 func (c *client) subject(s string) string { return c.stream + "." + cmp.Or(s, ">") }
 
 func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {

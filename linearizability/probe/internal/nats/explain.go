@@ -10,7 +10,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Setup implements target.Explaining.
+// Setup lists, for a bug report, the JetStream API calls that create the stream and its consumers.
 func (b *broker) Setup() (lines []string) {
 	for _, r := range b.streamRequests() {
 		lines = append(lines, explainAPI(r.api, r.config))
@@ -21,7 +21,7 @@ func (b *broker) Setup() (lines []string) {
 	return lines
 }
 
-// Explain implements target.Explaining.
+// Explain describes request o as NATS publishes and JetStream API calls, for a bug report.
 func (b *broker) Explain(o *foreign.Op) string {
 	c := &client{stream: b.Topic}
 	switch ask := &o.Ask; {

@@ -14,7 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Target is NATS JetStream.
+// Target probes NATS JetStream, on one node or on a cluster.
 var Target = target.Target{Name: "nats", Nodes: []int{1, 3, 5}, Settings: settings, Check: check, Launch: launch, Open: open}
 
 // configVariable names the configuration file of a child process that is to be a server.

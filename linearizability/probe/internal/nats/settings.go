@@ -66,7 +66,7 @@ func (b *broker) describeSettings(p *target.Profile) {
 	}
 }
 
-// streamRequest is a request that configures the stream.
+// streamRequest is a JetStream API call that configures the probe's stream.
 type streamRequest struct {
 	api    string
 	config map[string]any

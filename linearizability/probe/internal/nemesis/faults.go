@@ -115,8 +115,8 @@ func (n *Nemesis) drawRole(fault string) Role {
 	return All
 }
 
-// aim times a fault: it waits until a client sends a suitable write, and returns while that write
-// is probably in flight. It returns false if stop is done first.
+// aim waits until a client sends the kind of write that fault e is to interrupt, and returns while
+// that write is probably in flight. It returns false if stop is done first.
 func (n *Nemesis) aim(stop context.Context, e *Event) bool {
 	aim := traffic.AnyWrite
 	switch {

@@ -79,7 +79,8 @@ func (n *Nemesis) awaitPurge(due context.Context) bool {
 	return true
 }
 
-// awaitTurn waits for Interval on average. It returns false if due is done first.
+// awaitTurn waits a random time before the next fault, n.Interval on average. It returns false if
+// due is done first.
 func (n *Nemesis) awaitTurn(due context.Context) bool {
 	if n.calm == 0 {
 		n.calm = time.Duration(n.Rand.Int64N(2*int64(n.Interval) + 1))

@@ -23,7 +23,7 @@ const label vfs.Label = "fuse"
 // ErrUnavailable marks the error of a machine that cannot mount the disk.
 var ErrUnavailable = errors.New("the power fault needs FUSE on Linux")
 
-// Disk is a mounted disk.
+// Disk is an in-memory file system, mounted with FUSE, that can simulate a power loss.
 type Disk struct {
 	dir     string
 	unmount func() error // nil while it is not mounted

@@ -50,7 +50,7 @@ func (d *Disk) mount() error {
 	return nil
 }
 
-// inode is what files and directories share.
+// inode holds the fields and methods common to the files and directories of a mounted Disk.
 type inode struct {
 	fs.Inode
 	disk *Disk

@@ -17,7 +17,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Target is Pulsar standalone.
+// Target probes a single Apache Pulsar server in standalone mode.
 var Target = target.Target{Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries, acks}, Launch: launch, Open: open}
 
 var ledgerEntries = target.Setting{
@@ -92,7 +92,7 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 	return nil
 }
 
-// broker owns a topic in the namespace public/default.
+// broker manages the probe's topic, in the Pulsar namespace public/default.
 type broker struct {
 	target.Config
 	path string // of the topic, below each API's root

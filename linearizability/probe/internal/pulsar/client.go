@@ -33,7 +33,7 @@ type client struct {
 	ids    map[op.Payload][]byte // of the messages that subscriptions have delivered
 }
 
-// Expect implements target.Streaming.
+// Expect names the newest message, so that a poll waits longer before it ends without that message.
 func (c *client) Expect(newest op.Payload) { c.newest, c.acked = newest, map[string]bool{} }
 
 // frame is a message of the WebSocket API: a publish result or a delivery.

@@ -9,13 +9,13 @@ import (
 	"purgelab/model/op"
 )
 
-// Setup implements target.Explaining.
+// Setup describes, for a bug report, how to create the Pulsar topic and its subscriptions.
 func (b *broker) Setup() []string {
 	return []string{fmt.Sprintf("Create the topic `%s` without partitions, and the subscriptions `%s` at its earliest position.",
 		b.path, strings.Join(target.Keys, "`, `"))}
 }
 
-// Explain implements target.Explaining.
+// Explain describes request o in Pulsar's terms, for a bug report.
 func (b *broker) Explain(o *foreign.Op) string {
 	switch ask := &o.Ask; {
 	case o.F == foreign.Append:

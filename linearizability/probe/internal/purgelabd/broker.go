@@ -146,7 +146,8 @@ func (b *broker) Delete(ctx context.Context) (err error) {
 	return err
 }
 
-// statuses asks all nodes at once. The status of a node that does not answer is zero.
+// statuses fetches the status of all nodes concurrently. A node that does not answer gets the zero
+// status.
 func (b *broker) statuses(ctx context.Context) []status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -171,7 +172,8 @@ func (b *broker) Leader(ctx context.Context) (int, error) {
 	return 0, errors.New("the topic has no leader")
 }
 
-// Transfers implements target.Transferring.
+// Transfers returns the number of state transfers that the nodes have reported so far, including
+// those from before a restart.
 func (b *broker) Transfers(ctx context.Context) (total int) {
 	all := b.statuses(ctx)
 	b.mu.Lock()

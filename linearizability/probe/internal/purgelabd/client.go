@@ -23,7 +23,7 @@ type client struct {
 	sessions *sessions
 }
 
-// request is the method, path and body of a call.
+// request is the method, path and JSON fields of an HTTP request to purgelabd.
 type request struct {
 	method, path string
 	fields       map[string]any

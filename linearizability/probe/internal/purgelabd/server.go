@@ -17,7 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Target is a purgelabd cluster.
+// Target probes purgelabd, on one node or on a cluster.
 var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, Launch: launch, Open: open}
 
 var settings = []target.Setting{
@@ -77,7 +77,7 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 	return nil
 }
 
-// findProgram looks for the server beside the running program, and then on PATH.
+// findProgram looks for the purgelabd binary beside the running program, and then on PATH.
 func findProgram() (string, error) {
 	if self, err := os.Executable(); err == nil {
 		if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "purgelabd")); err == nil {

@@ -30,8 +30,8 @@ func (b *broker) partitionPath(partition int, f string) string {
 	return fmt.Sprintf("%s/partitions/%d/%s", b.path, partition, f)
 }
 
-// stirSiblings sometimes sends a request to another partition, and ignores its outcome. It uses a
-// connection of its own, because that partition may have another leader.
+// stirSiblings sometimes appends to or purges a partition other than the probed one, and ignores
+// the outcome. It uses a connection of its own, because that partition may have another leader.
 func (c *client) stirSiblings(ctx context.Context) {
 	turn := int(c.appends.Add(1))
 	if c.probed() == 0 || turn%siblingShare != 0 {

@@ -71,7 +71,8 @@ func (b *broker) connect(ctx context.Context, node int) (c *client, err error) {
 	return c, nil
 }
 
-// closeWhenDone interrupts the library's calls, most of which take no context.
+// closeWhenDone closes the connection when ctx is done. That interrupts the AMQP library's calls,
+// most of which take no context.
 func (c *client) closeWhenDone(ctx context.Context) (stop func() bool) {
 	return context.AfterFunc(ctx, c.Close)
 }

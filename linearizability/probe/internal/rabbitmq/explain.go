@@ -6,12 +6,12 @@ import (
 	"purgelab/linearizability/foreign"
 )
 
-// Setup implements target.Explaining.
+// Setup describes, for a bug report, how to declare the quorum queue.
 func (b *broker) Setup() []string {
 	return []string{fmt.Sprintf("Declare the durable quorum queue `%s`. Each connection has one channel, in confirm mode.", b.Topic)}
 }
 
-// Explain implements target.Explaining.
+// Explain describes request o as an AMQP method, for a bug report.
 func (b *broker) Explain(o *foreign.Op) string {
 	switch o.F {
 	case foreign.Append:

@@ -14,7 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Target is one RabbitMQ server.
+// Target probes a quorum queue on a single RabbitMQ server.
 var Target = target.Target{Name: "rabbitmq", Nodes: []int{1}, SlowStart: true, Settings: settings, Launch: launch, Open: open}
 
 var settings = []target.Setting{

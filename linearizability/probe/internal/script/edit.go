@@ -10,10 +10,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Key implements ddmin.Candidate.
+// Key returns the script's text, by which the shrinker recognizes a script that it has tested.
 func (s *Script) Key() string { return s.String() }
 
-// Size implements ddmin.Candidate.
+// Size returns the number of steps and of distinct faults in the script.
 func (s *Script) Size() (steps, faults int) { return len(s.Steps), len(s.Faults()) }
 
 func (s *Script) clone() *Script {
@@ -22,7 +22,7 @@ func (s *Script) clone() *Script {
 	return &c
 }
 
-// filter keeps some of the steps.
+// filter returns a copy of the script with only the steps for which keep returns true.
 func (s *Script) filter(keep func(i int, step *Step) bool) *Script {
 	c := s.clone()
 	c.Steps = c.Steps[:0]

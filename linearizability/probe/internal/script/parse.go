@@ -246,7 +246,7 @@ func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {
 	return ops[0].Ask, nil
 }
 
-// message checks a message that a step appends or acknowledges.
+// message validates the name of a message that step s appends or acknowledges.
 func (p *parser) message(s *Step, name op.Payload) error {
 	switch {
 	case !messageName.MatchString(string(name)):

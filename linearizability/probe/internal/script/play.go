@@ -36,7 +36,8 @@ type Played struct {
 	Skipped string
 }
 
-// Check returns an error unless the broker supports every request.
+// Check returns an error unless the broker that profile describes supports every request in the
+// script.
 func (s *Script) Check(profile *target.Profile) error {
 	for i := range s.Steps {
 		step := &s.Steps[i]

@@ -23,7 +23,7 @@ import (
 // header is the first line of a script.
 const header = "purgelab script 1"
 
-// The limits of a script.
+// The upper limits on a script's steps, replay attempts, waits and concurrent steps.
 const (
 	MaxSteps    = 5000
 	maxAttempts = 10_000

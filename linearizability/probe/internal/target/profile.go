@@ -143,7 +143,7 @@ const (
 	ProducerTime Feature = "producer-time"
 )
 
-// Features of the target purgelabd.
+// Features that the adapter for purgelabd offers.
 const (
 	// Sessions means that clients number their mutations and retry them.
 	Sessions   Feature = "sessions"
@@ -167,7 +167,7 @@ var Requests = []Feature{
 	Sessions, TopicPurge, Recreate, DeleteConsumer, SeekConsumer,
 }
 
-// Keys are the consumers of the workload.
+// Keys lists the names of the consumers that the workload uses.
 var Keys = []string{"consumer-1", "consumer-2", "consumer-3"}
 
 // AllSubjects are the subjects of the workload's messages. Every consumer reads the first.

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Target is one kind of broker.
+// Target describes one kind of broker, such as Kafka, and how the probe starts and connects to it.
 type Target struct {
 	Name string
 	// Nodes lists the cluster sizes that Launch supports.
@@ -182,10 +182,12 @@ type Violation struct{ Promise, Reason string }
 
 func (v *Violation) Error() string { return v.Reason }
 
-// NoEffect marks err with ErrNoEffect and keeps its text.
+// NoEffect marks err with ErrNoEffect, which means that the failed request has no effect, now or
+// later. The error's text is unchanged.
 func NoEffect(err error) error { return marked{err, ErrNoEffect} }
 
-// Setup marks err with ErrSetup and keeps its text.
+// Setup marks err with ErrSetup, which means that waiting cannot cure it, as with a refused login.
+// The error's text is unchanged.
 func Setup(err error) error { return marked{err, ErrSetup} }
 
 type marked struct {

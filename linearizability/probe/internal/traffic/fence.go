@@ -39,7 +39,8 @@ type unknownWrite struct {
 
 func (f *fencer) invoked(o *foreign.Op) { f.inFlight[o.Process] = o.Call }
 
-// allDown notes that no node is running.
+// allDown records, for each request of unknown outcome, that all of the broker's nodes were down at
+// time now. A request that already has such a time keeps it.
 func (f *fencer) allDown(now int64) {
 	for i := range f.unknown {
 		if w := &f.unknown[i]; w.down == 0 {

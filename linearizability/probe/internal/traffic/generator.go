@@ -61,7 +61,7 @@ func (g *generator) drawMix() {
 	}
 }
 
-// next returns the next request.
+// next returns the next request of the workload for a client to send.
 func (g *generator) next() foreign.Op {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -140,7 +140,7 @@ func (g *generator) lastPurge() time.Time {
 	return g.purged
 }
 
-// chance returns true in one of n calls.
+// chance returns true with probability 1/n.
 func (g *generator) chance(n int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -68,7 +68,8 @@ func (c *client) readLog(ctx context.Context, all bool) (read []op.Payload, err 
 	return read, nil
 }
 
-// readBounds asks for the start and the end, or returns those that the clients saw last.
+// readBounds asks the broker for the log's start and end offsets. If the broker has no such
+// request, it returns the offsets that the clients saw last.
 func (c *client) readBounds(ctx context.Context) (start, end int64, err error) {
 	bounds := c.generator.bounds()
 	for which := range bounds {

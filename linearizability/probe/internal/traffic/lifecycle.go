@@ -65,7 +65,7 @@ func (g *generator) lifecycleRequest() (o foreign.Op, ok bool) {
 	return o, has(target.DeleteConsumer)
 }
 
-// anyPosition returns a position from a little below the start up to the end.
+// anyPosition returns a random position between a little below the log's start and the log's end.
 func (g *generator) anyPosition() *foreign.Position {
 	const below = 3
 	return foreign.At(max(g.end-g.rand.Int64N(max(g.end-g.start, 0)+below+1), 1))

@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// filler pads a payload.
+// filler is the character with which payloads are padded to the configured size.
 const filler = "."
 
 // send sends a request with its payloads padded, and removes the padding from the answer. A

@@ -30,7 +30,7 @@ func (t *Traffic) Player(reserved int) *Player {
 	return &Player{Traffic: t, period: settling{client: t.clients[0]}}
 }
 
-// Profile describes the broker.
+// Profile returns the version, contract and features of the broker that the script runs against.
 func (p *Player) Profile() *target.Profile { return p.profile }
 
 // Lines is the number of lines in the history so far.

@@ -23,10 +23,10 @@ import (
 // faults.
 const nemesis = `"nemesis"`
 
-// failureDelay bounds the time that AllDown waits for the clients.
+// failureDelay limits how long AllDown waits for the clients' requests in flight to end.
 const failureDelay = 100 * time.Millisecond
 
-// Counts summarize a recording.
+// Counts holds the numbers of operations and other events in a recorded history.
 type Counts struct {
 	Operations int `json:"operations"`
 	// Purges counts the acknowledged purge and delete-records requests.
@@ -62,7 +62,7 @@ func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
 // Micros converts a time to the clock of the history.
 func (r *Recorder) Micros(t time.Time) int64 { return t.Sub(r.start).Microseconds() }
 
-// Counts returns the counts so far.
+// Counts returns the numbers of operations and other events recorded so far.
 func (r *Recorder) Counts() Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()

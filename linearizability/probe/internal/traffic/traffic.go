@@ -17,7 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// Options describe the traffic.
+// Options configure the clients of a probe: their number, request rate, timeouts and workload.
 type Options struct {
 	Clients int
 	// Rate bounds the requests of all clients per second. 0 means no bound.
@@ -38,7 +38,7 @@ type Options struct {
 	MaxPurgeDelay time.Duration
 }
 
-// Traffic is a set of clients.
+// Traffic is the set of clients that send a probe's workload to the broker and record the history.
 type Traffic struct {
 	options   Options
 	broker    target.Broker
@@ -184,7 +184,7 @@ func (t *Traffic) AwaitCall(ctx context.Context, aim Aim) (call Call, ok bool) {
 	}
 }
 
-// announce wakes AwaitCall if it waits for this request.
+// announce wakes a caller of AwaitCall that is waiting for a write of the same kind as o.
 func (t *Traffic) announce(o *foreign.Op, now time.Time) {
 	a := t.waiter.Load()
 	if a == nil || !mutates(o) {

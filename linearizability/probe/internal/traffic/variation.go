@@ -46,7 +46,8 @@ func drawVariation(r *rand.Rand) variation {
 // send directly after a first.
 const maxRepeatDraws = 64
 
-// planFollowUps plans the requests that follow a purge.
+// planFollowUps plans the requests that may directly follow a purge: a read of the log's start, and
+// a second purge.
 func (g *generator) planFollowUps() {
 	switch {
 	case !g.looks:
