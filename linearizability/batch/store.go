@@ -111,7 +111,7 @@ func (s *Store[V]) Get(key string) (result V, ok bool) {
 	return result, ok
 }
 
-// Put stores a result.
+// Put stores a result under key.
 func (s *Store[V]) Put(key string, result V) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +123,8 @@ func (s *Store[V]) Put(key string, result V) error {
 }
 
 // Revision returns the commit that the program was built from, or "unknown". Callers include it in
-// the owner string of a Store, so that another build does not reuse the results.
+// the owner string of a Store, so that a program built from another commit does not reuse the
+// results.
 func Revision() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {

@@ -50,7 +50,7 @@ func (t *Table) Text() string {
 	return b.String()
 }
 
-// Markdown renders the table for a page. Cells may contain Markdown.
+// Markdown renders the table as Markdown. Cells may themselves contain Markdown.
 func (t *Table) Markdown() string {
 	var b strings.Builder
 	b.WriteString(MarkdownRow(t.Header) + "\n")
@@ -61,7 +61,7 @@ func (t *Table) Markdown() string {
 	return b.String()
 }
 
-// cellEscaper replaces the characters that would end a cell or a row.
+// cellEscaper replaces the characters that would end a cell or a row of a Markdown table.
 var cellEscaper = strings.NewReplacer("|", `\|`, "\n", " ")
 
 // MarkdownRow renders one row, without a line break.

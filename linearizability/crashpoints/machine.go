@@ -101,7 +101,7 @@ func (m *machine) keepCalls() {
 	m.Disk.LogCalls(true)
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It passes the replica's event to the invariant checker.
 func (m *machine) Observe(e observe.Event) {
 	e.Time, e.Replica = m.now, 1
 	m.watch.Observe(e)
@@ -183,7 +183,7 @@ func (m *machine) step(in replica.Input) {
 	m.watch.Stepped(m.now, 1, 0, m.Replica)
 }
 
-// settle does all pending work, and reports whether the replica is still up.
+// settle lets the replica do all pending work, and reports whether it is still up.
 func (m *machine) settle() bool {
 	if _, err := m.cluster.Drain(stepLimit, func() bool { return m.broken != nil }); err != nil {
 		m.broken = err

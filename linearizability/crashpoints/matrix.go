@@ -188,7 +188,8 @@ func (r *Report) add(o *Report) {
 	r.Reds = append(r.Reds, o.Reds...)
 }
 
-// Print writes the counts and the failing cases, single faults first.
+// Print writes the numbers of crash-point test cases, and then the failing cases, those with a
+// single fault first.
 func (r *Report) Print(w io.Writer) {
 	labels := map[string]bool{}
 	for _, c := range r.Calls {

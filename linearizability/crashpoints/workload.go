@@ -69,7 +69,8 @@ func (m *machine) readAll() {
 	}
 }
 
-// play runs one case to its end.
+// play runs one crash-point test case: the workload under the faults in points, then a power loss
+// and a read of all state.
 func play(o Options, points []*Point) *machine {
 	m := newMachine(o, points)
 	m.boot()

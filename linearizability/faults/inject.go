@@ -22,7 +22,8 @@ type repair struct {
 	done bool
 }
 
-// Inject schedules a plan. notify, if not nil, is called whenever a fault begins or ends.
+// Inject schedules the faults of plan p on cluster c. notify, if not nil, is called whenever a fault
+// begins or ends.
 func Inject(c *sim.Cluster, p *Plan, notify func()) *Injection {
 	in := &Injection{c: c, plan: p, effect: map[Kind]int{}, notify: notify, base: c.DiskSpeed()}
 	c.SetNetwork(p.Network)
@@ -180,7 +181,7 @@ func (in *Injection) crashAtCall(f *Fault, ids []int) {
 	})
 }
 
-// linksAcross returns the directed links between ids and all other replicas.
+// linksAcross returns the directed network links between the replicas ids and all other replicas.
 func (in *Injection) linksAcross(ids []int, oneWay string) [][2]int {
 	inside := map[int]bool{}
 	for _, id := range ids {

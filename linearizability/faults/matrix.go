@@ -135,8 +135,8 @@ func drawSyncError(n int, at int64, r *rand.Rand) Fault {
 	return onDisk(n, at, rule, r)
 }
 
-// onDisk generates a fault that fails one or two calls on one disk, half of the time during a
-// purge.
+// onDisk generates a fault that fails one or two disk calls of one machine, half of the time during
+// a purge.
 func onDisk(n int, at int64, rule faultfs.Rule, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 {
 		rule.Label = "purge"

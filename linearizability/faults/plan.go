@@ -149,7 +149,8 @@ type Shows struct {
 // runs of millions of operations write.
 const maxPlanMiB = 256
 
-// Parse reads a plan for a cluster of n replicas. Errors name file.
+// Parse reads a fault plan for a cluster of n replicas. The argument file is the name that appears
+// in errors.
 func Parse(file string, r io.Reader, n int) (*Plan, error) {
 	text, err := textfile.ReadAll(r, maxPlanMiB)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each kind of fault, and each pair, is present in many swarm plans and absent from many.
+// Each kind of fault, and each pair of kinds, is present in many plans of the fault class Swarm and
+// absent from many.
 func TestSwarmsDiffer(t *testing.T) {
 	const plans = 400
 	kinds := []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot}

@@ -112,7 +112,7 @@ func (s *rowScanner) cellEnd(at int, separator byte) int {
 	return at
 }
 
-// quoted reads a cell from after its opening quote to after its closing one.
+// quoted reads a quoted CSV cell, from after its opening quote to after its closing one.
 func (s *rowScanner) quoted(cell *form.Value, at int, multiline bool) (end int, err error) {
 	var b strings.Builder
 	for err == nil {

@@ -29,7 +29,8 @@ type Conditions struct {
 
 var noConditions = Conditions{history.Never, history.Never, history.Never, history.Never}
 
-// Under returns the times of the fault injector's events that bear on the operation.
+// Under returns the operation's Conditions: the times of the fault injector's events that matter for
+// checking it.
 func (o *Op) Under() Conditions {
 	if o.Conditions == nil {
 		return noConditions

@@ -87,7 +87,8 @@ func (t *table) findHeader() error {
 	return cmp.Or(cause, (&form.Value{Line: 1, Column: 1}).Errorf(want+", got none"))
 }
 
-// tryHeader takes the current line as the header and returns the columns it lacks.
+// tryHeader takes the current line as the CSV header, and returns the required columns that it
+// lacks.
 func (t *table) tryHeader() (missing []string) {
 	t.columns = nil
 	if t.rows.split(t.separator, false) == nil {

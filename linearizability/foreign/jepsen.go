@@ -151,7 +151,7 @@ func (w *workload) assign(s span) {
 	w.consumers[s.call.process] = next
 }
 
-// transaction adds the sends and polls of one operation.
+// transaction adds the sends and polls of one Jepsen operation to the history.
 func (w *workload) transaction(s span) error {
 	invoked, completed := w.event(s.call), &jepsenEvent{}
 	if s.end != nil {

@@ -117,7 +117,7 @@ func (r *Reader) key(v *form.Value) int {
 	return r.partitions.index(name, 0, math.MaxUint32)
 }
 
-// keys reads a collection of keys, which may be nil.
+// keys reads a collection of Jepsen keys (partitions), which may be nil.
 func (r *Reader) keys(v *form.Value) (keys []int) {
 	for i := range orZero(v).Items {
 		keys = append(keys, r.key(&v.Items[i]))
@@ -125,7 +125,8 @@ func (r *Reader) keys(v *form.Value) (keys []int) {
 	return keys
 }
 
-// rebalancedKeys reads [{:keys [k ...]} ...], which may be nil.
+// rebalancedKeys reads the Jepsen keys (partitions) in a log of consumer rebalances. The log has the
+// form [{:keys [k ...]} ...], or is nil.
 func (r *Reader) rebalancedKeys(log *form.Value) (keys []int) {
 	for i := range orZero(log).Items {
 		keys = append(keys, r.keys(log.Items[i].Get("keys"))...)

@@ -29,7 +29,7 @@ var (
 	abortedReads    = Note{"uncommitted polls of failed sends", "%d skipped"}
 )
 
-// maxListed limits how many ignored fields are named.
+// maxListed limits how many of the input's ignored fields the notes list by name.
 const maxListed = 20
 
 type notes struct {

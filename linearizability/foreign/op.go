@@ -170,7 +170,7 @@ func (p Position) Next() Position {
 	return p
 }
 
-// Compare orders the positions of one system.
+// Compare orders two positions that come from the same broker.
 func (p Position) Compare(q Position) int {
 	if p.Opaque() || q.Opaque() {
 		return compareOpaque(p.String(), q.String())

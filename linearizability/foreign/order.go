@@ -113,8 +113,8 @@ func useTimesAsInstants(marks []*mark) bool {
 // span pairs an invocation with its completion. end is nil if there is no completion.
 type span struct{ call, end *mark }
 
-// pair matches invocations with completions, and returns them in call order. function returns the
-// f of an event.
+// pair matches invocations with completions, and returns them in call order. The argument function
+// returns an event's operation name (its field f).
 func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error) {
 	spans := make([]span, 0, len(marks)/2)
 	open := make([]int, len(r.processes.all)) // 1 + index in spans; 0: idle

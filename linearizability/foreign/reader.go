@@ -155,7 +155,7 @@ func (r *Reader) fileLine(line int) int {
 	return inFile
 }
 
-// errorAt is an error at a line that is numbered across files.
+// errorAt returns an error at the given line, whose number is unique across all files.
 func (r *Reader) errorAt(line, column int, format string, args ...any) error {
 	file, inFile := r.source.Locate(line)
 	return &Error{file, inFile, column, fmt.Errorf(format, args...)}

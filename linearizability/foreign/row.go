@@ -14,7 +14,7 @@ import (
 // An empty cell says that the poll returned nothing.
 const unknownCell = "?"
 
-// operation reads a row that has a cell for every column.
+// operation reads one operation from a CSV row that has a cell for every column.
 func (t *table) operation(cells []form.Value) error {
 	f, err := fields.OneOf("f", &cells[t.f], Functions)
 	if err != nil {
@@ -122,7 +122,7 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 	return t.clock.parse(cell)
 }
 
-// set decodes a cell that is not empty, unless its column is ignored or read elsewhere.
+// set decodes a non-empty CSV cell into e or v, unless its column is ignored or read elsewhere.
 func (t *table) set(e *Op, v *fields.Values, column string, cell *form.Value) (err error) {
 	switch column {
 	case "process", "call", "return", "f":

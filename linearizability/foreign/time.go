@@ -19,7 +19,7 @@ const (
 	maxExponent    = 400
 )
 
-// stamp is a time in the file's unit; for ISO-8601, in seconds since 1970.
+// stamp is a time in a history file's own unit. An ISO-8601 time is in seconds since 1970.
 type stamp struct {
 	whole    int64
 	fraction int64 // 0 <= fraction < wholeUnit
@@ -33,7 +33,7 @@ func (s stamp) compare(t stamp) int {
 	return cmp.Compare(s.fraction, t.fraction)
 }
 
-// plus adds a delay that is not negative, and saturates.
+// plus returns s plus a non-negative delay, or the largest time if the sum would overflow.
 func (s stamp) plus(delay stamp) stamp {
 	if s.whole >= math.MaxInt64-delay.whole {
 		return stamp{whole: math.MaxInt64, fraction: wholeUnit - 1}

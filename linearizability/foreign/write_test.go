@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// Writing any sample and reading it back gives the same operations, apart from process numbers,
-// times and line numbers.
+// Writing any sample history and reading it back gives the same operations, apart from process
+// numbers, times and line numbers.
 func TestWrittenIsRead(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/*.*")
 	require.NoError(t, err)

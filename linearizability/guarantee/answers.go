@@ -44,7 +44,8 @@ const (
 	Nothing Loss = "nothing"
 )
 
-// checkLost returns an error if the runs contradict r.Lost.
+// checkLost returns an error if the simulated runs contradict r.Lost, a claim about the loss of
+// acknowledged operations.
 func (m *Matrix) checkLost(r Ref) error {
 	if n := m.lostIn(r.Subject, r.Classes); r.Lost != Any && (n > 0) != (r.Lost == Some) {
 		return fmt.Errorf("%s, %v: %d acknowledged operations were lost, but the answer claims %s", r.Subject.Name(), r.Classes, n, r.Lost)
@@ -118,7 +119,8 @@ func anchor(heading string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(heading, ",", ""), " ", "-")
 }
 
-// answers renders the answers. It fails at the first claim that the matrix contradicts.
+// answers renders the answers to the design questions in list. It fails at the first claim that the
+// guarantee matrix contradicts.
 func (p *page) answers(list []Question) error {
 	p.line("\n## Answers\n")
 	for _, q := range list {

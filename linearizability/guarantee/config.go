@@ -76,10 +76,11 @@ func (c *config) String() string {
 	return out
 }
 
-// all returns the invariants and properties.
+// all returns the names of the invariants and properties that the TLC configuration checks.
 func (c *config) all() []string { return append(slices.Clone(c.invariants), c.properties...) }
 
-// only returns a copy with the properties for which keep is true.
+// only returns a copy of the TLC configuration that checks only the properties for which keep is
+// true.
 func (c *config) only(keep func(string) bool) *config {
 	drop := func(p string) bool { return !keep(p) }
 	return &config{c.head, slices.DeleteFunc(slices.Clone(c.invariants), drop), slices.DeleteFunc(slices.Clone(c.properties), drop)}

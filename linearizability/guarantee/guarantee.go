@@ -21,7 +21,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Subject is one configuration of the system. An empty Variant is the unmodified design.
+// Subject is one configuration that the guarantee matrix covers: a purge design with its settings.
+// An empty Variant is the unmodified design.
 type Subject struct {
 	Design    string `json:"design"`
 	Variant   string `json:"variant,omitempty"`
@@ -32,7 +33,7 @@ type Subject struct {
 	Replicas int `json:"replicas,omitempty"`
 }
 
-// Name describes the subject, omitting default values.
+// Name describes the configuration, omitting default values.
 func (s Subject) Name() string {
 	name := s.Design
 	if s.Variant != "" {

@@ -171,7 +171,8 @@ func TestDataSayThingsOnce(t *testing.T) {
 	require.Error(t, err)
 }
 
-// Acknowledged data is lost only where the policy allows it.
+// The guarantee matrix reports a problem if runs lost acknowledged operations, unless the durability
+// policy allows that loss.
 func TestLost(t *testing.T) {
 	m := &Matrix{Blocks: []*Block{
 		{Subject: ordered, Class: faults.None, Simulated: &Simulated{Runs: 5, Met: 5}},

@@ -209,7 +209,8 @@ func advanceGroup(s Subject, class faults.Class) *level {
 	return l
 }
 
-// deletionProperties are the properties that a group model without purges can check.
+// deletionProperties are the properties that a TLC model of a replica group can check if it has
+// delete-records in place of purges.
 var deletionProperties = []string{
 	"HistoryAgreement", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "OffsetUnique", "BookmarkBound", "NextContract", "NoLateProgress",
 	"SessionOnce", "EarliestIsStart", "StartMonotone", "LatestMonotone", "CommittedPrefixSafe", "NoPhantomEmpty", "Linearizable",

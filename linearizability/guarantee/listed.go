@@ -7,7 +7,7 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Known returns the matrix that is embedded in the program.
+// Known returns the guarantee matrix that is embedded in the program.
 var Known = sync.OnceValue(func() *Matrix {
 	m, err := Decode(data)
 	if err != nil {

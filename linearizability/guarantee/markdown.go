@@ -85,7 +85,8 @@ type page struct {
 
 func (p *page) line(format string, args ...any) { fmt.Fprintf(&p.b, format+"\n", args...) }
 
-// subject writes the table of one configuration, and its evidence.
+// subject writes the table of one configuration's results by property and fault class, and the
+// evidence for its violations.
 func (p *page) subject(s Subject) {
 	p.line("\n## %s\n", s.Name())
 	p.line("Messages %s, bookmarks %s, positions %s.\n", s.Messages, s.Bookmarks, s.Positions)
@@ -159,8 +160,8 @@ func (c *Cell) word() string {
 	return "–"
 }
 
-// evidence renders the distinct violations of one property. If it is violated without
-// faults, the other classes are omitted.
+// evidence renders the distinct violations of one property. If the property is violated without
+// faults, the violations under other fault classes are omitted.
 func (p *page) evidence(property string, cells []Cell) []string {
 	out := []string{fmt.Sprintf("<a id=\"e%d\"></a>**%d** %s", p.n, p.n, property), ""}
 	said := map[string]bool{}

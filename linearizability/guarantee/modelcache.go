@@ -28,7 +28,7 @@ func (m *Models) cacheKey(l *level, c *config) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// openCache opens the cache in dir, or one in memory if dir is empty.
+// openCache opens the cache of TLC results in dir, or one in memory if dir is empty.
 func openCache(dir string) (*batch.Store[*Model], error) {
 	file := ""
 	if dir != "" {

@@ -31,7 +31,7 @@ func counting(t *testing.T, recorded string) (tlc.Tool, func() int) {
 	}
 }
 
-// A cached result is valid until one of TLC's inputs changes.
+// A cached TLC result is valid until one of TLC's inputs changes.
 func TestAnswersAreKept(t *testing.T) {
 	tool, started := counting(t, "pass.txt")
 	spec, keep := t.TempDir(), t.TempDir()

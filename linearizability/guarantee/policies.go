@@ -25,7 +25,7 @@ func (p policy) String() string {
 	return fmt.Sprintf("messages %s, bookmarks %s", p.Messages, p.Bookmarks)
 }
 
-// mayLose describes the acknowledged operations that a power loss may lose.
+// mayLose describes the acknowledged operations that a power loss may lose under policy p.
 func (p policy) mayLose() string {
 	switch p {
 	case policies[0]:
@@ -145,7 +145,8 @@ func (m *Matrix) lost(s Subject) string {
 	return strings.Join(out, ", ")
 }
 
-// lostIn counts the lost operations in the given classes, or in all if classes is nil.
+// lostIn counts the acknowledged operations that configuration s lost under the given fault classes,
+// or under all if classes is nil.
 func (m *Matrix) lostIn(s Subject, classes []faults.Class) int {
 	n := 0
 	for _, b := range m.Blocks {

@@ -15,7 +15,8 @@ import (
 // computation of the matrix. TLC results are cached separately; see modelcache.go.
 const stateFile = "runs.jsonl"
 
-// ErrOther marks saved results that come from another build or other settings.
+// ErrOther marks saved simulation results that come from another build of this program, or from
+// other settings.
 var ErrOther = errors.New("start over with --fresh, or choose another --state directory")
 
 func openState(o *Options) (*batch.Store[*Block], error) {

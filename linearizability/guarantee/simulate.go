@@ -80,8 +80,8 @@ type Sighting struct {
 	Reason string `json:"reason"`
 }
 
-// Simulate runs the seeds 1 to n, jobs at a time, and calls progress, if it is not nil,
-// after each. If ctx ends, it returns an error.
+// Simulate runs configuration s under a fault class with the seeds 1 to n, jobs at a time. It calls
+// progress, if that is not nil, after each run. If ctx ends, it returns an error.
 func Simulate(ctx context.Context, s Subject, class faults.Class, n, jobs int, progress func()) (*Simulated, error) {
 	out := &Simulated{Red: map[string]Sighting{}, Open: map[string]string{}}
 	err := batch.Run(ctx, jobs, batch.Range(n), func(ctx context.Context, i int) (*run.Result, error) {
@@ -137,7 +137,7 @@ var unchecked = map[string]string{
 	"InstallAtomic":   "runs check the state after an interrupted install through the other properties",
 }
 
-// finding returns the result for one property.
+// finding returns what the simulated runs showed about one property.
 func (m *Simulated) finding(s Subject, class faults.Class, property string) Finding {
 	out := Finding{Outcome: Holds, Runs: m.Runs}
 	switch {

@@ -79,7 +79,8 @@ func (s Subject) Properties() []string {
 // snapshot transfers.
 func (s Subject) transfers() bool { return Unasked(s, faults.Transfer) == "" }
 
-// checkedByRuns returns the invariants that runs check under a class, and linearizability.
+// checkedByRuns returns the properties that simulated runs check under a fault class: the invariants
+// and linearizability.
 func (s Subject) checkedByRuns(class faults.Class) []string {
 	d, err := replica.ParseDesign(s.Design)
 	if err != nil {

@@ -42,7 +42,8 @@ type ModelOptions struct {
 	Keep    string        // directory of the cache; empty means no cache on disk
 }
 
-// NewModels returns a Models that uses tool.
+// NewModels returns a Models, which checks the guarantee matrix's models with the given TLC and
+// caches the results.
 func NewModels(tool tlc.Tool, o ModelOptions) *Models {
 	return &Models{tool: tool, o: o, cache: sync.OnceValues(func() (*batch.Store[*Model], error) { return openCache(o.Keep) })}
 }
@@ -179,7 +180,8 @@ func (m *Models) check(ctx context.Context, l *level, c *config) (*Model, error)
 	}
 }
 
-// findViolated checks each property alone and returns the first result that is not a pass.
+// findViolated runs TLC on each property of c alone, and returns the first result that is not a
+// pass.
 func (m *Models) findViolated(ctx context.Context, l *level, c *config) (*tlc.Result, error) {
 	for _, p := range c.all() {
 		res, err := m.run(ctx, l, c.only(func(q string) bool { return p == q }))
@@ -196,7 +198,8 @@ func (m *Models) findViolated(ctx context.Context, l *level, c *config) (*tlc.Re
 	return &tlc.Result{Reason: "TLC reported a violation, but each property holds when checked alone"}, nil
 }
 
-// run checks one configuration, which it writes to a temporary directory.
+// run runs TLC once on model l with the TLC configuration c, which it writes to a temporary
+// directory.
 func (m *Models) run(ctx context.Context, l *level, c *config) (*tlc.Result, error) {
 	into, err := os.MkdirTemp("", "purgelab-matrix-")
 	if err != nil {

@@ -44,7 +44,7 @@ func findings(list []*Model) map[string]Finding {
 	return out
 }
 
-// outcomes returns the sorted names of the properties with an outcome.
+// outcomes returns the sorted names of the properties whose outcome is o.
 func outcomes(of map[string]Finding, o Outcome) []string {
 	var out []string
 	for p, f := range of {

@@ -111,7 +111,7 @@ func readWeakness(file string, text []byte) (*Weakness, error) {
 	return w, nil
 }
 
-// command returns the command that runs the plan on s.
+// command returns the command line that runs the stored fault plan on configuration s.
 func (w *Weakness) command(s Subject) string {
 	out := fmt.Sprintf("purgelab run --design %s --faults %s", s.Design, w.File)
 	if s.Variant != w.Subject.Variant {

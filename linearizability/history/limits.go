@@ -23,7 +23,7 @@ type Limits struct {
 	AckWait string `json:"ack_wait,omitempty"`
 }
 
-// limitField is a field of Limits: a count or a time.
+// limitField points to one field of Limits, which is a count or a duration.
 type limitField struct {
 	name  string
 	count *uint32

@@ -99,7 +99,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// limitedReader enforces the limits on a decompressor's output.
+// limitedReader enforces the size limits on the decompressed text of a history file.
 type limitedReader struct {
 	io.ReadCloser
 	compressed   *countingReader

@@ -95,7 +95,7 @@ func (r *Recorder) Settle(place int, intent op.Generation) {
 // Events returns the recorded events. The slice is shared with the recorder.
 func (r *Recorder) Events() []Event { return r.events }
 
-// Ops pairs the events recorded so far.
+// Ops returns the operations recorded so far, by pairing each invocation with its completion.
 func (r *Recorder) Ops() ([]Op, error) { return Pair("history", r.events) }
 
 func (r *Recorder) complete(now int64, e Event) {

@@ -27,7 +27,7 @@ type spill struct {
 // memory, because Settle may update them later. The method Events then returns only those.
 func (r *Recorder) Spill(f SpillFile) { r.spill = &spill{file: f, out: bufio.NewWriterSize(f, 64<<10)} }
 
-// SpillError returns the first error in writing the file.
+// SpillError returns the first error in writing events to the file that was passed to Spill.
 func (r *Recorder) SpillError() error {
 	if r.spill == nil || r.spill.err == nil {
 		return nil

@@ -117,7 +117,8 @@ func (a *Audit) follow(id int, part op.Partition, m Subject, v *replica.View) *o
 	return o
 }
 
-// Delivered implements sim.Auditor.
+// Delivered implements sim.Auditor. It records that replica id received request q and, if the
+// replica leads, usually that it owes a reply.
 func (a *Audit) Delivered(id int, part op.Partition, q *replica.Request, m Subject) {
 	a.requests[q.Token] = q.Op
 	if x := a.copiesOf(q.Op.Partition, q.Op); x != nil {
@@ -130,7 +131,7 @@ func (a *Audit) Delivered(id int, part op.Partition, q *replica.Request, m Subje
 	}
 }
 
-// Replied implements sim.Auditor.
+// Replied implements sim.Auditor. It checks a replica's reply against the request that it answers.
 func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Answer) {
 	c, p, r, code := a.c, a.c.parts[part], a.requests[answer.Token], answer.Reply.Code
 	c.now = at
@@ -183,7 +184,8 @@ func (a *Audit) wellFormed(r *op.Request) bool {
 	return (r.Session == 0) == (r.Sequence == 0)
 }
 
-// Ticked implements sim.Auditor.
+// Ticked implements sim.Auditor. It checks that an idle leader leaves no purge request unproposed
+// and no write unanswered.
 func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents []meta.Intent, hindered bool) {
 	c, p, v := a.c, a.c.parts[part], m.View()
 	c.now = at
@@ -254,5 +256,6 @@ func (a *Audit) Forced(part op.Partition) {
 	}
 }
 
-// Rebuilt implements sim.Auditor.
+// Rebuilt implements sim.Auditor. It makes the checker stop assuming that disks keep all synced
+// data.
 func (a *Audit) Rebuilt() { a.c.sound = false }

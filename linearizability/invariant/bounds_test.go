@@ -8,7 +8,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Every reply that reveals the log's bounds is compared with the earlier ones.
+// Every reply that reveals the log's start or end offset is compared with the earlier replies.
 func TestBoundsOfAllAnswers(t *testing.T) {
 	latest := func(p op.Position) (*op.Request, *op.Reply) {
 		return &op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}, &op.Reply{Found: true, Position: p}

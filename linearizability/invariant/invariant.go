@@ -193,7 +193,7 @@ type replicaState struct {
 	home     string        // directory of its files at the last boot or install
 }
 
-// New prepares a checker for a cluster.
+// New returns an invariant checker for a cluster of the given size.
 func New(replicas, partitions, clients int) *Checker {
 	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}, evicted: map[session]bool{}}
 	for p := 0; p < partitions; p++ {

@@ -7,7 +7,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It checks one trace event of a replica against the invariants.
 func (c *Checker) Observe(e observe.Event) {
 	p := c.referenceFor(&e)
 	if p == nil {
@@ -143,7 +143,7 @@ func (s state) plus(did effect) state {
 	return s
 }
 
-// compare reports a state that differs from the expected one.
+// compare reports a violation if a replica's state, got, differs from the expected state, want.
 func (c *Checker) compare(p *reference, e *observe.Event, want, got state, by string) {
 	if want != got {
 		c.report(p, e.Replica, difference(want, got), "after op %d the log has %v, but %s %v", e.Op, got, by, want)

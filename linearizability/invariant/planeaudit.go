@@ -66,7 +66,8 @@ func (a *Audit) reportPlane(id int, property, format string, args ...any) {
 	a.c.report(a.c.parts[0], id, property, "the metadata plane "+format, args...)
 }
 
-// PlaneCreated implements sim.Auditor.
+// PlaneCreated implements sim.Auditor. It starts the model against which the metadata plane is
+// checked.
 func (a *Audit) PlaneCreated(cfg *meta.Config) {
 	a.plane = planeAudit{
 		model: newPlaneModel(cfg), log: map[op.Number]loggedCommand{}, commands: map[commandID]*deliveredCommand{},
@@ -74,7 +75,8 @@ func (a *Audit) PlaneCreated(cfg *meta.Config) {
 	}
 }
 
-// PlaneInput implements sim.Auditor.
+// PlaneInput implements sim.Auditor. It records the command, if any, that a replica of the metadata
+// plane receives.
 func (a *Audit) PlaneInput(id int, call *meta.Call, m *meta.Machine) {
 	s := &a.plane
 	if s.changed[id] = false; call == nil {
@@ -89,7 +91,8 @@ func (a *Audit) PlaneInput(id int, call *meta.Call, m *meta.Machine) {
 	d.accepted, d.known = d.accepted+1, min(d.known, applied)
 }
 
-// PlaneExecuted implements sim.Auditor.
+// PlaneExecuted implements sim.Auditor. It compares the result of the metadata command in log entry
+// n with the result that the model gives.
 func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, reply meta.Reply, state *meta.State) {
 	s, key := &a.plane, idOf(r)
 	a.c.now = at
@@ -142,7 +145,8 @@ func sameCommandReply(a, b *meta.Reply) bool {
 	return a.Code == b.Code && a.Session == b.Session && slices.Equal(a.Results, b.Results)
 }
 
-// PlaneOutput implements sim.Auditor.
+// PlaneOutput implements sim.Auditor. It checks the replies of a replica of the metadata plane, and
+// that the replica tells its machine when a topic has changed.
 func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed bool) {
 	s := &a.plane
 	a.c.now = at
@@ -182,7 +186,7 @@ func (a *Audit) Rest(at int64, state *meta.State) {
 	}
 }
 
-// difference describes how a state differs from the model, or returns "".
+// difference describes how the metadata plane's state s differs from the model, or returns "".
 func (m *planeModel) difference(s *meta.State) string {
 	topics := s.Topics()
 	if len(topics) != len(m.topics) || s.NextPartition() != m.partitions || s.Room() != meta.MaxPartitions-m.count(false) {

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// remembering is a subject with a vote and a session table.
+// remembering is a fake replica with a vote and a session table.
 type remembering struct {
 	*subject
 	term, vote uint64

@@ -76,7 +76,7 @@ type resetReplica struct {
 	staged     bool          // a complete snapshot is staged, so a boot may find it installed
 }
 
-// Design selects the rules of a design. The default is ordered.
+// Design selects the purge design whose invariants are checked. The default is ordered.
 func (c *Checker) Design(d replica.Design) {
 	c.resets = nil
 	if d != replica.ResetRecord {
@@ -127,7 +127,7 @@ type change struct {
 
 func changeOf(e *observe.Event) change { return change{e.Kind, e.Key, e.Offset} }
 
-// String implements fmt.Stringer.
+// String describes the change, as in "store of group-1 at offset 3".
 func (c change) String() string {
 	if c.kind == "store" {
 		return fmt.Sprintf("store of %s at offset %d", c.key, c.at)

@@ -140,7 +140,8 @@ func predictBatch(b *op.Batch, count int, e *entry, known bool) *op.Reply {
 	return &op.Reply{Code: op.Mismatch}
 }
 
-// Executed implements sim.Auditor.
+// Executed implements sim.Auditor. It checks the request in log entry n, and that all replicas
+// compute the same reply to it.
 func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Number, r *op.Request, reply op.Reply) {
 	c, p := a.c, a.c.parts[part]
 	if p.incarnation != 0 && p.incarnation != i {

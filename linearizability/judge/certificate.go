@@ -135,7 +135,7 @@ func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map
 	return orders, in.Err()
 }
 
-// parseEntry parses the words of one entry.
+// parseEntry parses the words of one entry of a certificate, which is a saved linearization.
 func parseEntry(words []string, names map[string]int32) (x model.Placed, err error) {
 	i, ok := names[words[0]]
 	if !ok {

@@ -92,7 +92,7 @@ func (r *Reason) Promise() string { return (&broker.Violation{Class: broker.Clas
 // Decisive returns the index of the operation whose reply cannot be linearized.
 func (r *Reason) Decisive() int32 { return r.Ops[len(r.Ops)-1] }
 
-// Shown describes the cited operations.
+// Shown formats, for people to read, the operations that the reason cites.
 func (r *Reason) Shown(ops []model.Operation) []verdict.Shown {
 	var out []verdict.Shown
 	for _, i := range r.Ops {
@@ -106,7 +106,7 @@ func (r *Reason) Shown(ops []model.Operation) []verdict.Shown {
 	return out
 }
 
-// String prints the class and the note.
+// String returns the class of the violation and the note that explains it.
 func (r *Reason) String() string { return fmt.Sprintf("%s: %s", r.Class, r.Note) }
 
 // Text prints the reason and its operations in one line.

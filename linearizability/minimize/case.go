@@ -31,7 +31,7 @@ func caseOf(r *run.Result) *runCase {
 	return c
 }
 
-// settings returns settings that repeat the run.
+// settings returns the settings with which the simulator repeats run c.
 func (c *runCase) settings() run.Settings {
 	s := c.base
 	plan, script := c.plan, workload.Script{Steps: c.steps}
@@ -64,7 +64,8 @@ func (c *runCase) clients() []int {
 	return out
 }
 
-// withSteps replaces the steps and renumbers their clients from 0.
+// withSteps returns a copy of the run with the given workload steps, and renumbers their clients
+// from 0.
 func (c *runCase) withSteps(steps []workload.Step) *runCase {
 	d := *c
 	d.steps = steps

@@ -14,7 +14,7 @@ import (
 
 // This file is the public interface of package shrink, which probes use directly.
 
-// Recorded is a history whose subsets can be checked.
+// Recorded is a history prepared for minimization: any subset of its operations can be checked.
 type Recorded struct {
 	Name  string // of the file and the contract
 	Calls []Call // one for each operation
@@ -38,7 +38,7 @@ type HistoryOptions struct {
 // HistoryResult is the smallest failing history that was found.
 type HistoryResult shrink.HistoryResult
 
-// NotWrongError reports that a history passes or is undecided.
+// NotWrongError reports that a history has no violation to minimize: it passes or is undecided.
 type NotWrongError shrink.NotWrongError
 
 func (e *NotWrongError) Error() string { return (*shrink.NotWrongError)(e).Error() }

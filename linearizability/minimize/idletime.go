@@ -32,7 +32,8 @@ func (c *runCase) times() []int64 {
 	return slices.Compact(out)
 }
 
-// halveGap halves the gap before the i-th time, and moves everything after it accordingly.
+// halveGap halves the idle time before c.times()[i], and moves all later operations and faults
+// earlier by the same amount.
 func halveGap(c *runCase, i int) *runCase {
 	times := c.times()
 	from, last := times[i], int64(0)

@@ -45,7 +45,8 @@ type Options struct {
 	Progress func(Progress)
 }
 
-// Progress reports the number of candidates tested, and the current and original sizes.
+// Progress reports how many candidate runs the minimizer has tested, and the current and original
+// sizes of the failing run.
 type Progress ddmin.Progress
 
 func forwardProgress(report func(Progress)) func(ddmin.Progress) {
@@ -139,7 +140,7 @@ func newMinimizer(first *runCase, o Options) (*minimizer, error) {
 	return m, m.Start(first, o.State, o.Property)
 }
 
-// reduce applies all reductions until none succeeds.
+// reduce tries every way to make the failing run smaller, until none succeeds.
 func (m *minimizer) reduce(ctx context.Context) {
 	if !m.Try(ctx, func(c *runCase) *runCase { return c }) && m.Active(ctx) {
 		m.Err = &NotRedError{m.property, "the property is violated without the defect as well, or holds when the run is repeated from its files"}

@@ -12,10 +12,11 @@ import (
 	"purgelab/linearizability/teeth"
 )
 
-// failingRun fails because a purge loses the sessions.
+// failingRun is the settings of a run that fails, because its defect makes a purge lose the client
+// sessions.
 var failingRun = run.Settings{Seed: 4, Faults: "network", Defect: "sessions-lost-at-purge"}
 
-// small minimizes a run.
+// small minimizes the run with settings s, and fails the test on an error.
 func small(t testing.TB, s run.Settings, o Options) *Result {
 	r, err := Run(context.Background(), s, o)
 	require.NoError(t, err)

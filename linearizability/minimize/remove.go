@@ -30,8 +30,8 @@ func withoutClients(c *runCase, from, to int) *runCase {
 	return c.withSteps(slices.DeleteFunc(slices.Clone(c.steps), func(s workload.Step) bool { return slices.Contains(gone, s.Client) }))
 }
 
-// remove tries each kind of removal once. Operations come first, because they account for
-// most of the cost of a run.
+// remove tries once each way to remove parts of the failing run. Operations come first, because they
+// account for most of the cost of a run.
 func (m *minimizer) remove(ctx context.Context) {
 	m.Try(ctx, withoutNetwork)
 	m.Try(ctx, withoutPurges)

@@ -110,8 +110,8 @@ func (t *converter) write(name string, right, wrong []string) string {
 	return b.String()
 }
 
-// record plays the steps to learn their replies, and returns the complete scenario if it
-// shows the violation.
+// record plays the scenario's steps to learn their replies, and returns the scenario's complete text
+// if it reproduces the run's violation.
 func (t *converter) record(ctx context.Context, name string) (string, error) {
 	right, wrong := make([]string, len(t.steps)), make([]string, len(t.steps))
 	for i := range t.steps {

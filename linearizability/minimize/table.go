@@ -169,7 +169,8 @@ func Merge(old, now []Row) []Row {
 	return out
 }
 
-// Markdown renders the table, the number of rows that meet the goal, and the replay commands.
+// Markdown renders the table of minimized runs, the number of runs that reached the target size (see
+// Row.Small), and the replay commands.
 func Markdown(rows []Row) string {
 	table := batch.Table{Header: header}
 	small, scenarios := 0, 0

@@ -16,7 +16,8 @@ type Rows struct {
 	finished *batch.Store[Row]
 }
 
-// OpenRows opens or creates the directory. It refuses the progress of another revision.
+// OpenRows opens or creates dir, which holds the saved progress of minimizing one run per defect. It
+// refuses progress that was saved by a program built from another commit.
 func OpenRows(dir string) (*Rows, error) {
 	finished, err := batch.Open[Row](filepath.Join(dir, "made"), "revision "+batch.Revision())
 	switch {
@@ -28,7 +29,7 @@ func OpenRows(dir string) (*Rows, error) {
 	return &Rows{dir, finished}, nil
 }
 
-// Has reports whether the row of a defect is finished.
+// Has reports whether the minimization for a defect has finished and its result is saved.
 func (r *Rows) Has(defect string) bool {
 	_, ok := r.finished.Get(defect)
 	return ok
@@ -37,5 +38,5 @@ func (r *Rows) Has(defect string) bool {
 // stateFile returns the file in which the minimization of a defect saves its progress.
 func (r *Rows) stateFile(defect string) string { return filepath.Join(r.dir, defect+".tried") }
 
-// Done removes the directory.
+// Done removes the directory with the saved progress.
 func (r *Rows) Done() error { return os.RemoveAll(r.dir) }

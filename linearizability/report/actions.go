@@ -14,7 +14,7 @@ type action struct {
 	kind string
 }
 
-// Kinds of actions.
+// The kinds into which the page sorts the specification's actions.
 const (
 	routine  = ""
 	purging  = "purge"
@@ -87,7 +87,7 @@ var actions = map[string]action{
 	"Back to state":     {"the steps repeat forever", notable},
 }
 
-// eventFacts lists what an event says beyond the replica's state.
+// eventFacts lists the details of a trace event, other than the replica's state.
 func eventFacts(e *observe.Event) string {
 	var facts []string
 	add := func(present bool, format string, args ...any) {

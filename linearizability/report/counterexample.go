@@ -16,7 +16,7 @@ import (
 // maxRows limits how many replicas and variables of a counterexample the page shows.
 const maxRows = 64
 
-// ModelOf returns the row of a model that TLC has checked.
+// ModelOf converts TLC's result for one model into a row of the page's table of models.
 func ModelOf(o models.Outcome) Model {
 	m := Model{Name: o.Model.Name, Module: filepath.Base(o.Model.Module), Expected: o.Model.Expect, Got: o.Got(), Why: o.Model.Why, Verdict: o.Verdict.String()}
 	if o.Problem != "" {

@@ -88,7 +88,8 @@ type step struct {
 	Shared []string         `json:"shared,omitempty"`
 }
 
-// Estimated bytes of JSON, apart from variable text.
+// The estimated bytes of JSON for an operation, a trace event and a fault, apart from text of
+// variable length.
 const (
 	opOverhead    = 150
 	eventSize     = 230

@@ -99,7 +99,8 @@ func (n *nearest[T]) windows(a anchors) [][2]int64 {
 	return out
 }
 
-// farthestFirst implements heap.Interface.
+// farthestFirst is a heap of the items kept for a page. The item farthest in time from any point of
+// interest is on top.
 type farthestFirst[T any] []candidate[T]
 
 func (h farthestFirst[T]) Len() int      { return len(h) }

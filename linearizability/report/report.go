@@ -30,7 +30,7 @@ const (
 	Listed = "violated, as listed"
 )
 
-// Page is the content of one page. Empty parts are left out.
+// Page is the content of one HTML report. Empty parts are left out.
 type Page struct {
 	Title   string
 	Lead    string // a sentence or two under the title
@@ -74,20 +74,20 @@ type Counter struct {
 	N     int
 }
 
-// Comparison is a table with one column per design.
+// Comparison is a table in the report that compares purge designs, with one column for each.
 type Comparison struct {
 	Title, Note string
 	Columns     []string
 	Rows        []ComparisonRow
 }
 
-// ComparisonRow has one cell per column.
+// ComparisonRow is one row of a Comparison, with a cell for each design.
 type ComparisonRow struct {
 	Name, Note string
 	Cells      []Cell
 }
 
-// Cell is a text, coloured by its verdict if it has one.
+// Cell is one cell of a Comparison: a text, coloured by its verdict if it has one.
 type Cell struct{ Text, Verdict string }
 
 // Run is one simulated run, recorded history or counterexample.
@@ -111,10 +111,10 @@ type Run struct {
 	Counterexample []tlc.Step
 }
 
-// Setting is a named value.
+// Setting is a name and a value that the page lists for a run.
 type Setting struct{ Name, Value string }
 
-// Violation is one broken promise and its place on the timeline.
+// Violation is one violated property, and its place on the run's timeline.
 type Violation struct {
 	Property string
 	Class    string // the kind of a linearizability violation, if known

@@ -98,7 +98,7 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// pageView is a Page cut down to the size limits, ready for the template.
+// pageView is a Page cut down to the size limits, ready for the HTML template.
 type pageView struct {
 	Page
 	Runs    []runView
@@ -158,7 +158,7 @@ func newRunView(r Run, l limits) runView {
 	return v
 }
 
-// head returns the first n elements and notes how many it omits.
+// head returns the first n elements of list, and adds to omitted a note of how many it left out.
 func head[T any](list []T, n int, noun string, omitted *[]string) []T {
 	if len(list) <= n {
 		return list
@@ -167,7 +167,7 @@ func head[T any](list []T, n int, noun string, omitted *[]string) []T {
 	return list[:n]
 }
 
-// worstFirst returns a copy of list, ordered by verdict.
+// worstFirst returns a copy of list, ordered by verdict with the failures first.
 func worstFirst[T any](list []T, verdictOf func(T) string) []T {
 	rank := func(x T) int { return slices.Index([]string{Fail, "listed", Undecided, Pass}, class(verdictOf(x))) }
 	return slices.SortedStableFunc(slices.Values(list), func(a, b T) int { return rank(a) - rank(b) })

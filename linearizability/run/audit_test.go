@@ -48,7 +48,7 @@ func TestTopicCommandsRecreateAllPartitions(t *testing.T) {
 	require.True(t, slices.ContainsFunc(r.History, func(e history.Event) bool { return e.Partition == 5 && e.Type == history.OK }))
 }
 
-// someSeed requires that one of the first seeds gives a run with a property.
+// someSeed fails the test unless one of the seeds 1 to 20 gives a run for which has returns true.
 func someSeed(t *testing.T, s Settings, has func(*Result) bool) {
 	t.Helper()
 	for s.Seed = 1; s.Seed <= 20; s.Seed++ {

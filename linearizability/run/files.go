@@ -171,7 +171,7 @@ func (r *Result) writeWorkload(w io.Writer) error {
 	return err
 }
 
-// silent returns the kinds of silent disk fault that took effect.
+// silent returns the kinds of disk fault that damaged data in this run without returning an error.
 func (r *Result) silent() []string {
 	var out []string
 	for _, x := range []struct {

@@ -168,8 +168,8 @@ func (w *Sweep) writeLines() error {
 	return errors.Join(err, f.Close())
 }
 
-// dropLines removes the lines of runs that the saved state does not include, because those
-// runs will be repeated.
+// dropLines removes from RunsFile the lines of runs that the sweep's saved state does not include,
+// because those runs will be repeated.
 func (w *Sweep) dropLines(sum *Summary) error {
 	name := filepath.Join(w.Out, RunsFile)
 	text, err := os.ReadFile(name)

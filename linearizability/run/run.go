@@ -54,7 +54,7 @@ type Result struct {
 	spill *spill // nil unless the records are on disk; see Stream
 }
 
-// Bounds of simulated time.
+// Limits on the simulated time that the clients of a run may take.
 const (
 	// The clients may work for workLimit after the last planned fault, plus opLimit per
 	// operation.
@@ -74,7 +74,7 @@ func Run(ctx context.Context, s Settings) (*Result, error) {
 	return run(ctx, s, nil)
 }
 
-// run is Run with a function that opens replicas, for tests.
+// run is like Run, but opens each replica with the function open, which tests can replace.
 func run(ctx context.Context, s Settings, open func(replica.Config) (sim.Member, error)) (*Result, error) {
 	if err := s.Draw(); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// script gives the clients their operations and records the history.
+// script gives the simulated clients their operations, and records the client history.
 type script struct {
 	work        *workload.Workload
 	play        *workload.Player // replays a fixed workload; nil if work generates it
@@ -34,7 +34,7 @@ type abandonedPurge struct {
 	call  *sim.Call
 }
 
-// Next implements sim.Script.
+// Next implements sim.Script. It returns the client's next request, or false if it has none.
 func (s *script) Next(client int, at int64) (sim.Order, bool) {
 	if s.quiet {
 		if client != 0 || len(s.reads) == 0 {
@@ -72,7 +72,8 @@ func (s *script) choose(client int, at int64) (c workload.Choice, ok bool) {
 	return c, ok
 }
 
-// Invoked implements sim.Script.
+// Invoked implements sim.Script. It reports a client's request to the history and the invariant
+// checker.
 func (s *script) Invoked(at int64, c *sim.Call) {
 	if s.probing {
 		return
@@ -84,7 +85,7 @@ func (s *script) Invoked(at int64, c *sim.Call) {
 	s.rec.Invoke(c.Process, at/sim.Millisecond, c.Request)
 }
 
-// Returned implements sim.Script.
+// Returned implements sim.Script. It records the outcome of a client's request.
 func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) {
 	if s.probing {
 		s.probed(c, o, reply)
@@ -123,24 +124,27 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 	s.work.Learn(c.Request, learned, o != sim.Unknown, s.timeouts[c.Client])
 }
 
-// Moved implements sim.Mover.
+// Moved implements sim.Mover. It tells the workload that a partition was re-created under a new
+// number.
 func (s *script) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	s.work.Moved(from, to, incarnation)
 }
 
-// Again implements sim.Repeats.
+// Again implements sim.Repeats. It records in the history that a client resent its request.
 func (s *script) Again(c *sim.Call) {
 	if !s.probing {
 		s.rec.Again(c.Process)
 	}
 }
 
-// Ending implements sim.Incarnations.
+// Ending implements sim.Incarnations. It records in the history that the current incarnation of
+// partition p is ending, and what may be lost with it.
 func (s *script) Ending(at int64, p op.Partition, lose op.Losses) {
 	s.successions.End(&s.rec, at/sim.Millisecond, p, lose)
 }
 
-// Began implements sim.Incarnations.
+// Began implements sim.Incarnations. It records in the history that a new incarnation of partition p
+// has begun.
 func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 	s.successions.Begin(&s.rec, at/sim.Millisecond, p, reply)
 }

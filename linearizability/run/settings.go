@@ -264,7 +264,7 @@ func (s *Settings) loadPlan() error {
 	return err
 }
 
-// loadScript reads the script that Workload names.
+// loadScript reads the fixed workload from the file that s.Workload names.
 func (s *Settings) loadScript() error {
 	if s.Script == nil && s.Workload != "" {
 		f, err := os.Open(s.Workload)

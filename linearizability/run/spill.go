@@ -86,7 +86,8 @@ func (sp *spill) drain(m *simulation, events int) bool {
 	return sp.err == nil
 }
 
-// finish completes the files and makes r read from them.
+// finish completes the temporary files of a long run, and makes r read its history, trace and
+// workload from them.
 func (sp *spill) finish(m *simulation, r *Result) error {
 	if sp.drain(m, 0) {
 		sp.writeHistory, sp.err = m.script.rec.Spilled()

@@ -165,7 +165,7 @@ func (w *Sweep) RunDir(seed uint64) string {
 	return filepath.Join(w.Out, fmt.Sprintf("seed-%d", seed))
 }
 
-// add counts an outcome, unless its seed is counted already.
+// add adds the outcome of a run to the summary, unless its seed is counted already.
 func (w *Sweep) add(sum *Summary, o *Outcome) error {
 	if o.Seed < w.From || o.Seed > w.To {
 		return fmt.Errorf("sweep: received the outcome of seed %d, which is not in %d..%d", o.Seed, w.From, w.To)

@@ -17,7 +17,7 @@ type tracer struct {
 	in     []int         // current incarnation, by partition
 }
 
-// committed holds the fields of a commit on which all replicas must agree.
+// committed holds the fields of a committed log entry on which all replicas must agree.
 type committed struct {
 	term      uint64
 	kind, key string
@@ -25,7 +25,8 @@ type committed struct {
 	count     int
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It passes a replica's event to the invariant checker and, if
+// t.keep is set, records the run's trace.
 func (t *tracer) Observe(e observe.Event) {
 	t.check.Observe(e)
 	if !t.keep {

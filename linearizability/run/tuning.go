@@ -89,7 +89,7 @@ func (s *Settings) storeReplicas() (replicas []int) {
 	return replicas
 }
 
-// tuning holds the parameters that are set, by name.
+// tuning holds, by name, the values of the low-level parameters that Settings.Tune sets.
 type tuning map[string]int
 
 func parseTuning(text string) (tuning, error) {
@@ -118,7 +118,7 @@ func parseTuning(text string) (tuning, error) {
 	return t, nil
 }
 
-// tuning returns the parameters of settings that Complete has accepted.
+// tuning returns the low-level parameters in s.Tune, which Complete must have validated.
 func (s *Settings) tuning() tuning {
 	t, _ := parseTuning(s.Tune)
 	return t
@@ -135,7 +135,8 @@ func (t tuning) String() string {
 	return strings.Join(pairs, ",")
 }
 
-// drawn lets the seed choose the parameters that t does not set, and omits the defaults.
+// drawn lets the seed choose the low-level parameters that t does not set. The result omits
+// parameters that have their default value.
 func (t tuning) drawn(s *Settings) tuning {
 	out := tuning{}
 	for _, p := range parameters {
@@ -150,7 +151,8 @@ func (t tuning) drawn(s *Settings) tuning {
 	return out
 }
 
-// mayDraw reports whether a parameter suits the other settings.
+// mayDraw reports whether the seed may choose a value for the named low-level parameter. Some
+// parameters need faults or compaction to be enabled.
 func (s *Settings) mayDraw(name string) bool {
 	faulty := s.Faults != string(faults.None)
 	switch name {
@@ -172,7 +174,7 @@ func (t tuning) audited() bool {
 	return t["audit"]+t["producers"]+t["stray-requests"]+t["topic-commands"]+t["plane-sessions"]+t["plane-commands"]+t["repairs"] > 0
 }
 
-// apply overrides the options of the simulator.
+// apply overrides the simulator's options with the low-level parameters in t.
 func (t tuning) apply(o *sim.Options) {
 	o.SyncBeside, o.WriteBuffer, o.JournalRoom = t["async-fsync"] == 1, t["write-buffer"], t["preallocate"] == 1
 	o.Disk.MaxSync, o.Disk.Work = int64(t["fsync-ms"])*sim.Millisecond, int64(t["disk-work-ms"])*sim.Millisecond
@@ -195,7 +197,7 @@ func (t tuning) apply(o *sim.Options) {
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
 }
 
-// tuneWorkload overrides the options of the workload.
+// tuneWorkload overrides the workload's options with the low-level parameters in s.Tune.
 func (s *Settings) tuneWorkload(o workload.Options) workload.Options {
 	t := s.tuning()
 	o.Padding, o.Keys, o.StoreWeight = t["payload-bytes"], t["keys"], t["bookmark-weight"]

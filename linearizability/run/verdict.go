@@ -13,8 +13,8 @@ import (
 	"purgelab/model"
 )
 
-// evaluate returns the result with its verdicts. If the simulation ended early, a property
-// that was not violated is undecided.
+// evaluate returns the run's result, with a verdict for each property. If the simulation ended
+// early, a property that was not violated is undecided.
 func (m *simulation) evaluate(ctx context.Context) *Result {
 	r := m.seen
 	r.Violations = m.watch.Violations()
@@ -62,7 +62,7 @@ func (r *Result) operations() ([]history.Op, error) {
 	return history.Pair(HistoryFile, r.History)
 }
 
-// linearizable checks the history.
+// linearizable checks whether the run's client history is linearizable.
 func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	ops, err := r.operations()
 	if err != nil {

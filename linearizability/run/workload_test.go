@@ -39,7 +39,7 @@ func TestWorkloadOfAFile(t *testing.T) {
 	}
 }
 
-// A subset of a script is a valid workload.
+// Any subset of the steps of a recorded workload is itself a valid workload.
 func TestPartOfAWorkload(t *testing.T) {
 	first := mustRun(t, Settings{Seed: 3, Faults: "all"})
 	var few []workload.Step

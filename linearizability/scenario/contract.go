@@ -286,7 +286,8 @@ func (k *contractSteps) reply(q specRequest, r specReply) string {
 // specKey translates a bookmark key of the models: k1 becomes the consumer c1.
 func specKey(key string) string { return strings.Replace(key, "k", "c", 1) }
 
-// named returns the names of consecutive records that start at a position.
+// named returns the names that the scenario gives to the messages in list, which are consecutive and
+// start at the given generation and offset.
 func (k *contractSteps) named(gen, offset int, list []specRecord) (names []string) {
 	for i, r := range list {
 		names = append(names, cmp.Or(k.names[message{gen, offset + i, r.P}], fmt.Sprintf("(%d, not appended there)", r.P)))

@@ -64,7 +64,8 @@ type driven struct {
 	part  op.Partition // its partition number in the trace; changes on BeginSequence and Recreate
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It adds an event to the trace and passes it to the invariant
+// checker.
 func (d *driven) Observe(e observe.Event) {
 	if e.Time = d.now; e.Replica == 0 { // an event of the driver
 		e.Replica = 1
@@ -80,7 +81,8 @@ func (s *Scenario) leaderShown() bool {
 	return s.driven && slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.NeedsLeader(x.act) })
 }
 
-// drive runs the steps, lets the replica settle, and checks the result.
+// drive runs a scenario's "take" steps (actions of the specification) on a single replica, lets the
+// replica settle, and checks the result.
 func (r *Result) drive(on defect.Set) {
 	r.seen = 1
 	leader := r.Scenario.leaderShown()
@@ -129,7 +131,7 @@ func (r *Result) addViolation(property, reason string) {
 	}
 }
 
-// take performs an action and describes the resulting state.
+// take performs an action of the specification, and describes the replica's resulting state.
 func (d *driven) take(a *behaviours.Act) string {
 	err := d.Take(a)
 	switch {
@@ -172,7 +174,7 @@ func cause(err error) string {
 	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }
 
-// inspect shows the replica to the invariant checker.
+// inspect lets the invariant checker check the replica's current state, if the replica is up.
 func (d *driven) inspect() {
 	m := d.Member()
 	if m == nil {

@@ -56,7 +56,8 @@ type driveCall struct {
 	refused string
 }
 
-// Observe implements observe.Sink.
+// Observe implements observe.Sink. It adds an event to the trace and passes it to the invariant
+// checker. If the event begins an incarnation, it also records that in the client history.
 func (d *drivenGroup) Observe(e observe.Event) {
 	e.Time = d.now
 	if d.lineage.Begin(&e) {
@@ -69,7 +70,7 @@ func (d *drivenGroup) Observe(e observe.Event) {
 	d.watch.Observe(e)
 }
 
-// Booted implements replay.Watch.
+// Booted implements replay.Watch. It lets the invariant checker check a newly opened replica.
 func (d *drivenGroup) Booted(id int, r *replica.Replica) {
 	d.booted[id] = r.View()
 	d.watch.Booted(d.now, id, 0, r)
@@ -91,13 +92,15 @@ func (d *drivenGroup) Stepped(id int, r *replica.Replica, answers []replica.Answ
 	}
 }
 
-// Served implements replay.Watch.
+// Served implements replay.Watch. It lets the invariant checker check a snapshot chunk that replica
+// id sends.
 func (d *drivenGroup) Served(id int, chunk []byte) { d.watch.Served(d.now, id, 0, chunk) }
 
-// Promised implements replay.Watch.
+// Promised implements replay.Watch. It tells the invariant checker that replica id acknowledged its
+// log up to op n.
 func (d *drivenGroup) Promised(id int, n op.Number) { d.watch.Acknowledged(id, 0, n) }
 
-// Asked implements replay.Watch.
+// Asked implements replay.Watch. It records a client's request, or a retry of it, in the history.
 func (d *drivenGroup) Asked(token uint64, req *op.Request) {
 	c := &driveCall{process: d.processes, req: req, since: d.committed}
 	if was := d.sessions[req.Session]; req.Session != 0 && was != nil {
@@ -139,7 +142,8 @@ func (d *drivenGroup) answered(id int, a *replica.Answer, applied op.Number) {
 	d.watch.Returned(d.now, c.process, c.req, c.reply)
 }
 
-// Ending implements replay.Watch.
+// Ending implements replay.Watch. It records in the client history that the partition's incarnation
+// is ending.
 func (d *drivenGroup) Ending(i op.Incarnation) {
 	if i > d.lineage.Ended {
 		d.lineage.Ended = i
@@ -147,13 +151,15 @@ func (d *drivenGroup) Ending(i op.Incarnation) {
 	}
 }
 
-// Forced implements replay.Watch.
+// Forced implements replay.Watch. It records that an operator restarted the partition without
+// waiting for all replicas.
 func (d *drivenGroup) Forced() {
 	d.succession.Force(0)
 	d.watch.Forced(0)
 }
 
-// driveGroup runs the steps, lets the group settle, and checks the result.
+// driveGroup runs a scenario's "take" steps (actions of the specification) on a replica group, lets
+// the group settle, and checks the result.
 func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.seen = r.Scenario.Replicas
 	const more = 8 // clients in addition to one per step: the registration and the final requests
@@ -245,7 +251,8 @@ func (d *drivenGroup) holds(m *replica.Replica) string {
 	return fmt.Sprintf("%s, op %d, %s", words, d.Op(v.Facts.Applied), contents(m, &v))
 }
 
-// settle lets the group catch up and sends the final requests.
+// settle lets the replicas catch up. It then sends each session's last request again and its next
+// one, and reads the log's start offset, end offset and messages.
 func (d *drivenGroup) settle() error {
 	if err := d.Rest(); err != nil {
 		return err

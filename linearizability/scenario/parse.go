@@ -15,7 +15,7 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Names of the header fields.
+// The names of the fields in the header of a scenario file.
 var (
 	requiredFields = []string{"scenario", "says", "design"}
 	headerFields   = []string{

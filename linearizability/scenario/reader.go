@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// reader tokenizes one line.
+// reader splits one line of a scenario file into words.
 type reader struct {
 	file string
 	line int

@@ -39,7 +39,7 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Scenario is a parsed file.
+// Scenario is a parsed scenario file: a script of requests and faults, with the expected answers.
 type Scenario struct {
 	File string // the name used in errors
 	Name string
@@ -159,7 +159,7 @@ func (s *Scenario) Defects() defect.Set {
 // Reclaimed names the property that a disk holds no more files than a scenario's "files" step expects.
 const Reclaimed = "SpaceReclaimed"
 
-// Error is a syntax or validation error in a file.
+// Error is a syntax or validation error in a scenario file.
 type Error struct {
 	File         string
 	Line, Column int // from 1

@@ -75,7 +75,7 @@ func TestSameAgain(t *testing.T) {
 	}
 }
 
-// head is a valid header.
+// head is a valid header of a scenario file.
 const head = "scenario: x\nsays: y\ndesign: ordered\nreplicas: 1\n\n"
 
 // An unexpected reply is reported with its line, and so is a defect that does not have the

@@ -12,7 +12,7 @@ import (
 	"purgelab/model/op"
 )
 
-// A verb is the first word of a step.
+// A verb is the first word of a step in a scenario file.
 type verb struct {
 	answers bool
 	asks    bool // the answer is a reply to a client
@@ -172,7 +172,7 @@ func (w *partition) restart(n *node) string {
 	return ""
 }
 
-// readArm parses a crash at a disk call.
+// readArm parses an "arm" step, which schedules a crash at a disk call.
 func readArm(r *reader) (func(*partition, *node) string, error) {
 	var power, after bool
 	w, err := r.next("crash or power-loss")
@@ -208,7 +208,7 @@ func readArm(r *reader) (func(*partition, *node) string, error) {
 	}, nil
 }
 
-// readFault parses a rule of package faultfs.
+// readFault parses a "fault" step, whose argument is a disk fault rule of package faultfs.
 func readFault(r *reader) (func(*partition, *node) string, error) {
 	w, err := r.next("a rule")
 	if err != nil {

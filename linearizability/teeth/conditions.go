@@ -53,8 +53,8 @@ func compiled(list map[string]string) map[string]*regexp.Regexp {
 	return out
 }
 
-// condition returns the part of reason that names the defect's rule, or "" if the reason
-// does not match.
+// condition returns the part of reason, the explanation of a rejected trace, that names the rule
+// which the defect is expected to break. It returns "" if reason does not name that rule.
 func condition(defect, reason string) string {
 	r := conditions[defect]
 	if r == nil {

@@ -62,8 +62,8 @@ func (m *Matrix) Markdown(old string, some bool) string {
 	return page
 }
 
-// parseRows returns the rows of a page by defect, with their cells in the order of header.
-// A column that the page lacks reads as notRun.
+// parseRows returns the table rows of a Markdown page by defect, with their cells in the order of
+// header. A column that the page lacks reads as notRun.
 func parseRows(page string, header []string) map[string][]string {
 	rows := map[string][]string{}
 	for _, t := range batch.ParseTables(page) {

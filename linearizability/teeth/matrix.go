@@ -101,7 +101,7 @@ type builder struct {
 	done, all int // cells
 }
 
-// cellDone reports progress.
+// cellDone counts one more finished cell of the matrix, and reports the count to Options.Progress.
 func (m *builder) cellDone() {
 	m.done++
 	if m.o.Progress != nil {
@@ -109,7 +109,8 @@ func (m *builder) cellDone() {
 	}
 }
 
-// Make computes the matrix. If ctx ends, the remaining cells are undecided.
+// Make tests which checking methods catch which defects. If ctx ends, the remaining cells of the
+// matrix are undecided.
 func Make(ctx context.Context, o Options) *Matrix {
 	if o.Runs == 0 {
 		o.Runs = DefaultRuns

@@ -4,7 +4,8 @@ import (
 	"fmt"
 )
 
-// Short summarizes the outcome and the effort that it took.
+// Short says in a few words whether the checking method caught the defect, and how many runs, traces
+// or states that took.
 func (c *Cell) Short() string {
 	took := ""
 	switch {
@@ -38,7 +39,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// Header returns the column titles.
+// Header returns the column titles of the table that shows which methods caught which defects.
 func (m *Matrix) Header() []string {
 	h := []string{"defect", "design", "breaks"}
 	for _, l := range Layers {

@@ -10,7 +10,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// specLimit is the time limit for one model.
+// specLimit is the time that TLC may take to check one model.
 const specLimit = 10 * time.Minute
 
 // WithModels returns a copy of the defect table that also requires TLC to catch every defect that

@@ -50,7 +50,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// Layer is one method of finding bugs.
+// Layer is one method of finding bugs, such as model checking or trace validation.
 type Layer string
 
 // The checking methods, in the order in which the matrix shows them.

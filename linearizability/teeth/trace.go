@@ -30,7 +30,7 @@ func (m *builder) validator(ctx context.Context, tool tlc.Tool) validateFunc {
 	}
 }
 
-// traced repeats a run and returns its trace.
+// traced simulates the run with settings s and returns its trace.
 func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	s.NoTrace = false
 	r, err := run.Run(ctx, s)
@@ -49,7 +49,8 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 // disk and not the defect, so the trace is undecided and another run is used instead.
 func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
 
-// traceSearch chooses which traces to validate for one defect, one per round of validation.
+// traceSearch chooses the traces with which trace validation tries to catch one defect. Validation
+// proceeds in rounds, each with one trace for every defect that has no result yet.
 type traceSearch struct {
 	seedSearch    *seedSearch
 	failing       int    // the number of failingSeeds already used
@@ -58,7 +59,9 @@ type traceSearch struct {
 	skipCorrupted bool
 }
 
-// next returns the trace to validate in a round, or nil if no seed up to limit gives a suitable one.
+// next returns the trace of the next run with the defect for TLC to validate, or nil if no seed up
+// to limit is left. While round is below failingRounds it takes runs that failed another check, and
+// then the lowest seeds. If s.skipCorrupted is set, it skips runs with silent disk corruption.
 func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace, error) {
 	for h := s.seedSearch; ctx.Err() == nil; {
 		if round < failingRounds {

@@ -8,7 +8,7 @@ import (
 	"fmt"
 )
 
-// Verdict is the answer of a check. Worst orders verdicts.
+// Verdict is the result of a check: Pass, Fail or Undecided. Use Worst to combine verdicts.
 type Verdict uint8
 
 const (
@@ -22,7 +22,7 @@ var names = [...]string{"undecided", "pass", "fail"}
 
 func (v Verdict) String() string { return names[v] }
 
-// Parse reads what String prints.
+// Parse returns the verdict whose name, as String prints it, is s.
 func Parse(s string) (Verdict, error) {
 	for i, n := range names {
 		if n == s {

@@ -62,7 +62,7 @@ func (s *Script) Write(w io.Writer) error {
 	return b.Flush()
 }
 
-// Parse reads a script. Errors give file and the line number.
+// Parse reads a script, which is a fixed workload. Errors state the file name and the line number.
 func Parse(file string, r io.Reader) (*Script, error) {
 	in := strictjson.NewLines(r)
 	s := new(Script)
@@ -85,7 +85,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 // scriptKinds are the operations that a script may contain.
 var scriptKinds = []op.Kind{op.Append, op.Poll, op.StoreBookmark, op.DeleteBookmark, op.GetBookmark, op.ListOffsets, op.DeleteRecords, op.Purge}
 
-// maxCount limits the clients and the partitions of a script.
+// maxCount limits the number of clients, and that of partitions, in a script.
 const maxCount = 64
 
 func parseStep(text []byte) (Step, error) {

@@ -31,7 +31,8 @@ func samplePoll(w *Workload, p *partition) *op.Request {
 	return r
 }
 
-// timestamp usually returns a timestamp that was seen, or one adjacent to it.
+// timestamp chooses the time for a query by time: usually a message timestamp that a client has
+// seen, or one adjacent to it.
 func (w *Workload) timestamp(p *partition) op.Timestamp {
 	if len(p.times) == 0 || w.rand.IntN(8) == 0 {
 		return op.Timestamp(w.rand.IntN(1000))

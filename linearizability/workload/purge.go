@@ -23,8 +23,8 @@ func learnPurge(w *Workload, p *partition, reply *op.Reply) {
 	p.see(reply.Position, reply.Position.Offset, reply.Position.Offset)
 }
 
-// Quiet returns the final reads of a run: the bounds, all messages and every bookmark of
-// each partition. The caller may have to continue a poll from where it ended.
+// Quiet returns the final reads of a run: the start and end offsets, all messages and every bookmark
+// of each partition. The caller may have to continue a poll from where it ended.
 func (w *Workload) Quiet() []*op.Request {
 	var out []*op.Request
 	for i := range w.partitions {

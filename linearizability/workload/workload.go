@@ -59,7 +59,7 @@ type Options struct {
 	StoreWeight int
 }
 
-// Workload is the state of one run.
+// Workload generates the client requests of one run, and learns from their replies.
 type Workload struct {
 	o           Options
 	rand        *rand.Rand
@@ -88,7 +88,7 @@ type partition struct {
 
 const maxOld = 24
 
-// New prepares a workload.
+// New returns a workload that draws its random choices from r.
 func New(o Options, r *rand.Rand) *Workload {
 	o.Padding, o.Keys = cmp.Or(o.Padding, 40), cmp.Or(o.Keys, 5)
 	w := &Workload{o: o, rand: r, reread: make([]int, o.Clients)}
@@ -128,7 +128,7 @@ func (w *Workload) Fault() {
 	}
 }
 
-// family is one kind of operation, with its normal weight and its weight just after a
+// family is one kind of operation. Its weights say how often it is chosen, normally and just after a
 // purge.
 type family struct {
 	calm, race int
@@ -149,8 +149,8 @@ var families = []family{
 	{6, 4, samplePurge},
 }
 
-// drawMix chooses this run's weights: a third of the default, the default, or double.
-// Appends and polls never get less than the default.
+// drawMix chooses how often this run issues each kind of operation: with a third of its default
+// weight, the default, or double. Appends and polls never get less than the default.
 func (w *Workload) drawMix() {
 	for i, f := range families {
 		third := 1 + w.rand.IntN(6) // 1: a third, 2 to 4: usual, 5, 6: double
@@ -365,7 +365,7 @@ func (p *partition) current(at op.Position) bool {
 	return at.Generation == p.latest.Generation
 }
 
-// keep remembers a position for later reuse.
+// keep remembers a position so that a later request can name it, when it may be stale.
 func (w *Workload) keep(p *partition, at op.Position) {
 	if len(p.old) < maxOld {
 		p.old = append(p.old, at)

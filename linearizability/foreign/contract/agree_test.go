@@ -60,7 +60,7 @@ func exhaustive(p *search.Problem) bool {
 	return slices.ContainsFunc(p.Model.Initial(), func(s search.State) bool { return visit(s, make([]byte, len(p.Steps))) })
 }
 
-// damage changes one answer, or swaps the times of two operations.
+// damage corrupts a history: it changes one reply, or swaps the times of two operations.
 func damage(ops []foreign.Op, r *rand.Rand) {
 	o, other := &ops[r.IntN(len(ops))], &ops[r.IntN(len(ops))]
 	if o.Outcome != history.Answered {

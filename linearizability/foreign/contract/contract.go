@@ -157,7 +157,7 @@ var Contracts = []Contract{
 	},
 }
 
-// Names lists the contracts.
+// Names returns the names of the built-in contracts.
 func Names() []string {
 	var out []string
 	for _, c := range Contracts {

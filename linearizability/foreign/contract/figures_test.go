@@ -117,7 +117,7 @@ func simulated(t *testing.T, clients, ops int) string {
 	return file
 }
 
-// figure is the result and the cost of one check.
+// figure is the result of checking one history, with the time and memory that the check took.
 type figure struct {
 	check.Result
 	seconds float64

@@ -18,7 +18,7 @@ import (
 	"purgelab/model/search"
 )
 
-// Options of a check.
+// Options configure Contract.Judge, which checks a history.
 type Options struct {
 	Timeout time.Duration // per partition; 0: none but the context's
 	// HTML, if not nil, opens the file for the timeline of a partition's violation.
@@ -27,7 +27,7 @@ type Options struct {
 	Checker string
 }
 
-// Report is the result of a check.
+// Report is the result of checking a history against a contract.
 type Report struct {
 	Total      verdict.Result
 	Partitions []check.Result
@@ -67,8 +67,8 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 	return c.Judge(ctx, h, Options{})
 }
 
-// Judge checks a history. It returns a *foreign.Error if the contract cannot apply to an
-// operation, and another error if a page could not be written.
+// Judge checks a history against the contract. It returns a *foreign.Error if the contract cannot
+// apply to an operation, and another error if an HTML timeline could not be written.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
 	rules, ops, err := c.prepare(h)
 	if err != nil {

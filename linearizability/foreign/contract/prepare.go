@@ -63,7 +63,8 @@ func timesIncomplete(ops []foreign.Op) bool {
 	return timed && untimed
 }
 
-// Validate checks that the contract's settings apply to it and to a history.
+// Validate returns an error if one of the contract's settings does not suit this kind of contract or
+// the history h.
 func (c *Contract) Validate(h *History) error {
 	_, err := c.rules(h)
 	return err

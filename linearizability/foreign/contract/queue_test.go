@@ -44,7 +44,7 @@ func TestWhatNobodyNamesIsAlike(t *testing.T) {
 	require.Equal(t, verdict.Fail, judged(append(many, purge(11))).Verdict)
 }
 
-// fifo is a queue with an explicit order.
+// fifo is the state of a plain FIFO queue, which keeps its messages in one definite order.
 type fifo struct{ returned, ready, held []op.Payload }
 
 func (q fifo) step(o *foreign.Op) (bool, fifo) {

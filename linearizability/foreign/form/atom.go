@@ -13,7 +13,7 @@ import (
 // number matches an EDN number as Clojure prints it, including ratios.
 var number = regexp.MustCompile(`^[+-]?[0-9]+(N|x[0-9a-fA-F]+|/[0-9]+|(\.[0-9]*)?([eE][+-]?[0-9]+)?M?)$`)
 
-// symbol is a name, perhaps with a namespace.
+// symbol matches an EDN symbol: a name, perhaps with a namespace.
 var symbol = regexp.MustCompile(`^[^0-9:#'\x60~^@\\][^\x60~^@\\]*$`)
 
 // literal reads a JSON number, true, false or null.
@@ -34,7 +34,7 @@ func (r *Reader) literal(v *Value) error {
 	return nil
 }
 
-// natural recognizes the common number: digits without a leading zero.
+// natural reports whether s is the most common form of number: digits without a leading zero.
 func natural(s string) bool {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
@@ -94,7 +94,7 @@ func startsNumber(s string) bool {
 	return len(s) > 1 && (s[0] == '-' || s[0] == '+') && s[1] >= '0' && s[1] <= '9'
 }
 
-// dispatch reads a value that begins with #.
+// dispatch reads an EDN value that begins with #.
 func (r *Reader) dispatch(v Value) (Value, error) {
 	r.take()
 	c, err := r.peek()

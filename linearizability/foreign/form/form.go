@@ -72,7 +72,7 @@ func (v *Value) Get(name string) *Value {
 	return nil
 }
 
-// String prints the value as EDN, for messages.
+// String prints the value as EDN, for use in error messages.
 func (v *Value) String() string {
 	switch v.Kind {
 	case Nil:

@@ -34,10 +34,10 @@ type Reader struct {
 	deepest int // highest index of levels in use
 }
 
-// NewEDN reads EDN.
+// NewEDN returns a Reader of the EDN values in r.
 func NewEDN(r io.Reader) *Reader { return newReader(r, false) }
 
-// NewJSON reads JSON: values one after the other.
+// NewJSON returns a Reader of the consecutive JSON values in r.
 func NewJSON(r io.Reader) *Reader { return newReader(r, true) }
 
 func newReader(r io.Reader, json bool) *Reader {
