@@ -72,6 +72,7 @@ func (m *member) written() (all []agreedEntry, stable int, err error) {
 
 // agreedState is a state of AgreedLog.tla, decoded from a behaviour.
 type agreedState struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Journal       map[string][]agreedEntry
 	Stable, Acked map[string]int

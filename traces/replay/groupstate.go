@@ -17,6 +17,7 @@ import (
 // A groupAct is an action of a replica group. Most of its parameters come from the specification's
 // variable "last", which records the latest action. groupState.completeParameters adds the others.
 type groupAct struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
 	Action  observe.Action `tla:"-"`
 	Replica int            `tla:"-"`

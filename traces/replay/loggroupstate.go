@@ -10,6 +10,7 @@ import (
 
 // logGroupState is a state of OrderedGroup.tla or of a module that extends it.
 type logGroupState struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Log    []operation
 	Commit int

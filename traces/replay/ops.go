@@ -24,6 +24,7 @@ func keyOf(name string) op.Key {
 
 // An operation is an op of the specification's log. opWords lists the fields of each kind.
 type operation struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
 	Kind       string `tla:"k"`
 	N          int    // the number of messages
@@ -92,6 +93,7 @@ func Bare(a *behaviours.Act) bool {
 
 // A query is a read of the specification. readWords lists the fields of each kind.
 type query struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
 	Kind                        string `tla:"f"`
 	Key, Strategy, Reset, Which string
@@ -160,6 +162,7 @@ type reply struct {
 }
 
 type replyRecord struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Payload payload `tla:"p"`
 }

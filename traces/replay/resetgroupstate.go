@@ -11,6 +11,7 @@ import (
 
 // resetGroupState is a state of ResetRecordGroup.tla or TransferResetGroup.tla.
 type resetGroupState struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Log    []resetEntry
 	Commit int
@@ -26,6 +27,7 @@ type resetGroupState struct {
 // A resetEntry is an op of the log: an append of message ID, a store of an offset, or a deletion
 // of all records.
 type resetEntry struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
 	Kind       string `tla:"k"`
 	ID         int    `tla:"id"`
@@ -35,6 +37,7 @@ type resetEntry struct {
 
 // resetReplica is the state of one replica in ResetRecordGroup.tla.
 type resetReplica struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Up                               bool
 	Applied, Gen, Floor, Start, Held int
@@ -45,6 +48,7 @@ type resetReplica struct {
 
 // resetBookmark is the consumer's bookmark. Offset -1 means that there is none.
 type resetBookmark struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Generation int `tla:"era"`
 	Offset     int `tla:"o"`

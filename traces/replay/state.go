@@ -15,6 +15,7 @@ import (
 // A localAct is an action of a single replica. Its parameters are named as in the specification's
 // variable "last", which records the latest action.
 type localAct struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
 	Action observe.Action `tla:"-"`
 	// The specification's states around the action. Both are nil in a scenario.
@@ -53,6 +54,7 @@ type localState interface {
 
 // commonState holds the variables that the single-replica modules of all designs share.
 type commonState struct {
+	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
 	Log []operation
 	Up  string  // down, replay or serve
