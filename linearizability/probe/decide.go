@@ -77,7 +77,7 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return "no message was read back"
 	case evidence != nil && evidence.Expiries == 0 && p.refusesPurges && p.script == nil:
 		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
-	case evidence != nil && evidence.PurgesSeen+evidence.Expiries == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
+	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
 		return "no reply shows that a purge took effect"
 	}
 	return ""
