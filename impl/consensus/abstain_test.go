@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A leader that is told to give up leadership (Abstain) stops sending to its followers and steps
+// A leader that is asked to give up leadership (Abstain) stops sending to its followers and steps
 // down, although they are reachable. It votes for the next leader and never campaigns.
 func TestAbstain(t *testing.T) {
 	g := newGroup(t, 3)

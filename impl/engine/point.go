@@ -63,7 +63,7 @@ type Import interface {
 
 // ImportOptions say where a snapshot is imported.
 type ImportOptions struct {
-	Options // of the engine that will be opened; Dir is the folder
+	Options // of the engine that will be opened; Dir is the new data directory
 	// Own is the receiver's current state.
 	Own Facts
 }

@@ -74,7 +74,7 @@ func TestDrainReportsLivelocksAndPanics(t *testing.T) {
 }
 
 // After each boot, a replica is given every committed purge request (intent) exactly once. It is
-// also told once to stop (seal), but only if its own incarnation of the partition has ended.
+// also asked once to stop (seal), but only if its own incarnation of the partition has ended.
 func TestNodeFollowsThePlane(t *testing.T) {
 	var got []string
 	_, g := fakeGroup(t, func(_ int, in replica.Input) replica.Output {

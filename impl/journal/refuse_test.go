@@ -51,7 +51,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 				break
 			}
 			if call == "list" && err == nil {
-				continue // whether a folder is there can be told otherwise
+				continue // there is another way to find out whether a directory exists
 			}
 			failed++
 			require.ErrorIs(t, err, faultfs.ErrInjected, "%s %d", call, nth)
@@ -63,7 +63,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 				require.EqualValues(t, 11, j.Last())
 			}
 		}
-		if call != "mkdir" { // the folder is there
+		if call != "mkdir" { // the directory exists
 			require.Positive(t, failed, call)
 		}
 	}

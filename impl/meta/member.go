@@ -44,13 +44,14 @@ type memberID = uint64
 // machine's first member is the machine's number.
 func machineOf(id memberID) int { return int(id & 0xff) }
 
-const ownHome = "." // of the first member: the directory itself
+// rootDataDir is the data directory of a machine's first member: Config.Dir itself.
+const rootDataDir = "."
 
 // memberRecord is the contents of the file "member".
 type memberRecord struct {
 	_       struct{} `cbor:",toarray"`
 	ID      memberID
-	Home    string // of its files; relative to the directory
+	DataDir string // holds its files; relative to Config.Dir
 	Joining bool   // it is no voter yet
 }
 
@@ -64,7 +65,7 @@ func (e *LostError) Error() string {
 // Format initializes a replica's disk when the metadata plane is created. Call it once for each
 // replica, before any is opened.
 func Format(cfg Config) error {
-	cfg.member = memberRecord{ID: memberID(cfg.ID), Home: ownHome}
+	cfg.member = memberRecord{ID: memberID(cfg.ID), DataDir: rootDataDir}
 	if err := cfg.writeMember(); err != nil {
 		return fmt.Errorf("meta %d: format: %w", cfg.ID, err)
 	}
@@ -75,17 +76,17 @@ func (c *Config) identity() record.Identity {
 	return record.Identity{Cluster: c.Cluster, Partition: OwnPartition, Replica: uint32(c.ID), Incarnation: 1}
 }
 
-// home returns the directory that holds this replica's files under its current member ID.
-func (c *Config) home() string {
-	if c.member.Home == ownHome {
+// dataDir returns the directory that holds this replica's files under its current member ID.
+func (c *Config) dataDir() string {
+	if c.member.DataDir == rootDataDir {
 		return c.Dir
 	}
-	return c.Dir + "/" + c.member.Home
+	return c.Dir + "/" + c.member.DataDir
 }
 
 // findMember reads the file "member", which holds this replica's current Raft ID.
 func (c *Config) findMember() error {
-	c.member = memberRecord{ID: memberID(c.ID), Home: ownHome}
+	c.member = memberRecord{ID: memberID(c.ID), DataDir: rootDataDir}
 	file := c.Dir + "/member"
 	b, answer, err := record.Read(c.FS, file, c.identity())
 	switch {
@@ -135,8 +136,8 @@ func (c *Config) renounce() error {
 	for c.member.ID == was {
 		c.member.ID = memberID(c.Rand.Uint32()>>8)<<8 | memberID(c.ID)
 	}
-	c.member.Home, c.member.Joining = fmt.Sprintf("m%x", c.member.ID), true
-	if err := c.FS.Mkdir("meta.member.mkdir", c.home()); err != nil {
+	c.member.DataDir, c.member.Joining = fmt.Sprintf("m%x", c.member.ID), true
+	if err := c.FS.Mkdir("meta.member.mkdir", c.dataDir()); err != nil {
 		return err
 	}
 	if err := c.FS.SyncDir("meta.member.mkdir.dirsync", c.Dir); err != nil {
@@ -163,7 +164,7 @@ func (c *Config) removeOthers() error {
 		return err
 	}
 	for _, name := range names {
-		own := name == c.member.Home+"/" || c.member.Home == ownHome && name == "journal/" || strings.HasPrefix(name, "member")
+		own := name == c.member.DataDir+"/" || c.member.DataDir == rootDataDir && name == "journal/" || strings.HasPrefix(name, "member")
 		if own {
 			continue
 		}
@@ -276,5 +277,5 @@ func Proved(cfg Config) ([]corrupt.Span, error) {
 	if err := cfg.findMember(); err != nil {
 		return nil, err
 	}
-	return journal.Proved(cfg.FS, cfg.home()+"/journal", cfg.identity())
+	return journal.Proved(cfg.FS, cfg.dataDir()+"/journal", cfg.identity())
 }

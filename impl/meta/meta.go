@@ -192,7 +192,7 @@ func openMember(cfg Config) (*Machine, error) {
 		m.state.topics[0].Name = cfg.InitialName
 	}
 	var err error
-	if m.jr, _, err = journal.Open(journal.Options{FS: cfg.FS, Dir: cfg.home() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes}); err != nil {
+	if m.jr, _, err = journal.Open(journal.Options{FS: cfg.FS, Dir: cfg.dataDir() + "/journal", Identity: cfg.identity(), FileBytes: cfg.JournalBytes}); err != nil {
 		return nil, err
 	}
 	members := make([]uint64, len(cfg.Members))

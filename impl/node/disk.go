@@ -38,7 +38,7 @@ type Disk struct {
 // OpenDisk creates root if its parent exists, and locks it. boot is the ID of the machine's
 // boot. wrap, if not nil, wraps the real file system.
 func OpenDisk(root string, boot uint64, wrap func(vfs.FS) vfs.FS) (*Disk, error) {
-	if err := makeFolder(root); err != nil {
+	if err := makeDir(root); err != nil {
 		return nil, err
 	}
 	fs, err := osfs.New(root)
@@ -128,10 +128,10 @@ func (f *diskFile) Close() error {
 	return f.File.Close()
 }
 
-// makeFolder creates the directory root and fsyncs its parent. It does the fsync even if root
+// makeDir creates the directory root and fsyncs its parent. It does the fsync even if root
 // exists, because an earlier call may have crashed between the two steps. If root exists and the
 // parent is unreadable, it skips the fsync and assumes that someone else created root.
-func makeFolder(root string) error {
+func makeDir(root string) error {
 	err := os.Mkdir(root, 0o755)
 	existed := errors.Is(err, os.ErrExist)
 	if err != nil && !existed {

@@ -49,8 +49,8 @@ const gatherBytes = 64 << 10
 // DefaultTick is the time between two ticks of the replica.
 const DefaultTick = 10 * time.Millisecond
 
-// dataFolder is the default of Options.Dir.
-const dataFolder = "data"
+// defaultDir is the default of Options.Dir.
+const defaultDir = "data"
 
 // Options configures a node for Open and Format.
 type Options struct {
@@ -184,7 +184,7 @@ func (o *Options) prepare() (*Disk, replica.Config, error) {
 	if err != nil {
 		return nil, c, err
 	}
-	c.FS, c.Dir = gatherfs.New(disk, gatherBytes, stored), cmp.Or(o.Dir, dataFolder)
+	c.FS, c.Dir = gatherfs.New(disk, gatherBytes, stored), cmp.Or(o.Dir, defaultDir)
 	c.Rand, c.SyncBeside, c.JournalRoom = NewRand(), true, true
 	if err = replica.CheckVersions(disk, c.Dir); err == nil || errors.Is(err, vfs.ErrNotExist) {
 		err = durable.Mkdir(disk, "node", c.Dir)
@@ -243,7 +243,7 @@ func (n *Node) look(f func(*replica.Replica)) bool {
 	return !n.ended
 }
 
-// Done is closed when the node has stopped, by itself or because it was told to.
+// Done is closed when the node has stopped, by itself or on request.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
 // why returns the reason why the node stopped.

@@ -32,7 +32,7 @@ type Partition struct {
 func OpenPartition(o Options, replicas int) (*Partition, error) {
 	p := &Partition{o: o, nodes: make([]*Node, replicas), guess: 1}
 	p.o.Replica.Members = host.Members(replicas)
-	if err := makeFolder(o.Root); err != nil {
+	if err := makeDir(o.Root); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	if err := p.create(replicas); err != nil {

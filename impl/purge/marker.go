@@ -160,20 +160,20 @@ func Folders(fs vfs.FS, dir string) ([]op.Generation, error) {
 // MakeFolder durably creates the empty directory of generation g, after removing any files of an
 // earlier attempt.
 func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
-	folder := Folder(dir, g)
-	if err := fs.Mkdir("purge.switch.mkdir", folder); err != nil {
+	generationDir := Folder(dir, g)
+	if err := fs.Mkdir("purge.switch.mkdir", generationDir); err != nil {
 		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
-	names, err := fs.List(folder)
+	names, err := fs.List(generationDir)
 	if err != nil {
 		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	for _, name := range names {
-		if err := fs.Remove("purge.switch.clear", folder+"/"+name); err != nil {
+		if err := fs.Remove("purge.switch.clear", generationDir+"/"+name); err != nil {
 			return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 		}
 	}
-	if err := fs.SyncDir("purge.switch.clear-sync", folder); err != nil {
+	if err := fs.SyncDir("purge.switch.clear-sync", generationDir); err != nil {
 		return fmt.Errorf("purge: switch to generation %d: %w", g, err)
 	}
 	if err := fs.SyncDir("purge.switch.dirsync", dir); err != nil {
@@ -185,15 +185,15 @@ func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
 // RemoveSome removes one file of generation g, or the directory once it is empty. gone reports
 // the latter.
 func RemoveSome(fs vfs.FS, dir string, g op.Generation) (gone bool, err error) {
-	folder := Folder(dir, g)
-	names, err := fs.List(folder)
+	generationDir := Folder(dir, g)
+	names, err := fs.List(generationDir)
 	if err != nil {
 		return false, fmt.Errorf("purge: reclaim generation %d: %w", g, err)
 	}
 	if len(names) > 0 {
-		err = fs.Remove("purge.reclaim.file", folder+"/"+names[0])
+		err = fs.Remove("purge.reclaim.file", generationDir+"/"+names[0])
 	} else {
-		err = fs.Remove("purge.reclaim.folder", folder)
+		err = fs.Remove("purge.reclaim.folder", generationDir)
 	}
 	if err != nil {
 		return false, fmt.Errorf("purge: reclaim generation %d: %w", g, err)

@@ -74,7 +74,7 @@ func TestDamageOneByte(t *testing.T) {
 }
 
 // Files that MakeFolder removed from an earlier attempt do not return after a power loss.
-func TestMakeFolderIsEmptyAfterPowerLoss(t *testing.T) {
+func TestNewGenerationDirectoryIsEmptyAfterPowerLoss(t *testing.T) {
 	for seed := range uint64(40) {
 		d := crashfs.New()
 		fs := d.FS()
@@ -95,7 +95,7 @@ func TestMakeFolderIsEmptyAfterPowerLoss(t *testing.T) {
 	}
 }
 
-func TestFolders(t *testing.T) {
+func TestListGenerations(t *testing.T) {
 	fs := crashfs.New().FS()
 	require.NoError(t, fs.Mkdir("t", "p0"))
 	for _, name := range []string{"gen-10", "gen-9", "gen-0", "gen-x", "gen-1x", "journal", "gen-"} {

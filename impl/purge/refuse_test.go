@@ -17,7 +17,7 @@ func TestEveryCallFails(t *testing.T) {
 	steps := map[string]func(vfs.FS) error{
 		"read":       func(fs vfs.FS) error { _, err := Read(fs, "p0", me); return err },
 		"write":      func(fs vfs.FS) error { return Write(fs, "p0", me, Marker{State: Begun, Generation: 1, Incarnation: 1}) },
-		"folders":    func(fs vfs.FS) error { _, err := Folders(fs, "p0"); return err },
+		"list":       func(fs vfs.FS) error { _, err := Folders(fs, "p0"); return err },
 		"make":       func(fs vfs.FS) error { return MakeFolder(fs, "p0", 1) },
 		"removeFile": func(fs vfs.FS) error { _, err := RemoveSome(fs, "p0", 0); return err },
 	}
@@ -50,7 +50,7 @@ func TestEveryCallFails(t *testing.T) {
 }
 
 // Directories whose names are not those of a generation are ignored.
-func TestFoldersOfOthers(t *testing.T) {
+func TestListGenerationsIgnoresOtherNames(t *testing.T) {
 	fs := crashfs.New().FS()
 	for _, dir := range []string{"p0", "p0/gen-3", "p0/gen-03", "p0/gen-x", "p0/journal"} {
 		require.NoError(t, fs.Mkdir("t", dir))

@@ -22,8 +22,8 @@ func (c *cluster) logBytes(id int) (base, all int64) {
 		require.NoError(c.t, err)
 		for _, name := range names {
 			path := d + "/" + name
-			if folder, ok := strings.CutSuffix(path, "/"); ok {
-				walk(folder)
+			if sub, ok := strings.CutSuffix(path, "/"); ok {
+				walk(sub)
 			} else if strings.HasSuffix(name, ".log") && !strings.HasPrefix(name, "seg-") && !strings.HasPrefix(name, "bookmarks-") {
 				f, err := fs.Open(path)
 				require.NoError(c.t, err)

@@ -77,17 +77,17 @@ func TestNewIncarnationGoesOn(t *testing.T) {
 			c := newClusterOf(t, n, func(cfg *Config) { cfg.Policy, cfg.CheckpointOps, cfg.JournalBytes = p, 8, 1<<10 })
 			c.elect()
 			key := op.Key{ID: 1}
-			var told, bookmarked []string
+			var acked, bookmarked []string
 			for i := range op.Incarnation(4) {
 				at := op.Position{Incarnation: i + 1}
 				for k := range 12 {
 					s := fmt.Sprintf("%d-%d", i, k)
 					require.Equal(t, i+1, c.append(s).Position.Incarnation)
-					told = append(told, s)
+					acked = append(acked, s)
 					if k == 4 && p.Bookmarks == Persisted {
-						at.Offset = op.Offset(len(told) - 1)
+						at.Offset = op.Offset(len(acked) - 1)
 						require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, Key: key, At: at}).Code)
-						bookmarked = slices.Clone(told)
+						bookmarked = slices.Clone(acked)
 					}
 				}
 				c.powerLoss()
@@ -98,22 +98,22 @@ func TestNewIncarnationGoesOn(t *testing.T) {
 					return !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r.View().Copying })
 				})
 				got := c.records()
-				require.Equal(t, told[:len(got)], got, "a prefix")
+				require.Equal(t, acked[:len(got)], got, "a prefix")
 				if p.Messages == Persisted {
-					require.Equal(t, told, got)
+					require.Equal(t, acked, got)
 				}
 				require.GreaterOrEqual(t, len(got), len(bookmarked), "what a persisted bookmark makes so is there")
 				if len(bookmarked) > 0 {
 					require.Equal(t, op.Position{Incarnation: i + 2, Offset: op.Offset(len(bookmarked) - 1)}, c.do(&op.Request{Kind: op.GetBookmark, Key: key}).Position)
 				}
-				told = got
+				acked = got
 			}
 			for id := range c.disks { // nothing of it is lost by a restart
 				c.crash(id+1, false)
 				require.NoError(t, c.boot(id+1))
 			}
 			c.elect()
-			require.Equal(t, told, c.records())
+			require.Equal(t, acked, c.records())
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestRottenPartOfABase(t *testing.T) {
 				for i := range 8 {
 					c.append(fmt.Sprintf("%d%030000d", i, 0))
 				}
-				told := c.records()
+				acked := c.records()
 				for _, r := range c.replicas {
 					require.NoError(t, r.jr.Sync())
 				}
@@ -75,7 +75,7 @@ func TestRottenPartOfABase(t *testing.T) {
 				c.reach("a base everywhere", c.copied)
 				c.elect()
 				c.reach("everything is everywhere", c.rejoined)
-				require.Equal(t, told, c.records())
+				require.Equal(t, acked, c.records())
 				c.same()
 				if !hit {
 					require.Greater(t, nth, 5)

@@ -52,14 +52,14 @@ func TestLostBase(t *testing.T) {
 			dir := cfg.directory()
 			was := dir.Past(datadir.Past(cfg.Base.Past[len(cfg.Base.Past)-1]))
 			require.NoError(c.t, was.Load())
-			home := was.ActivePath()
+			dataDir := was.ActivePath()
 			if was.Member.Kept == datadir.Root {
-				home = was.Path
+				dataDir = was.Path
 			}
-			names, err := was.FS.List(home + "/journal")
+			names, err := was.FS.List(dataDir + "/journal")
 			require.NoError(c.t, err)
 			for _, name := range names {
-				require.NoError(c.t, c.disks[id-1].Rot(home+"/journal/"+name, 10, 0xff))
+				require.NoError(c.t, c.disks[id-1].Rot(dataDir+"/journal/"+name, 10, 0xff))
 			}
 		},
 	} {
@@ -73,7 +73,7 @@ func TestLostBase(t *testing.T) {
 				})
 				c.elect()
 				c.history(20, 3)
-				told := c.records()
+				acked := c.records()
 				for _, r := range c.replicas {
 					require.NoError(t, r.jr.Sync())
 				}
@@ -97,7 +97,7 @@ func TestLostBase(t *testing.T) {
 				require.False(t, lost[last])
 				c.reach("a base everywhere", c.copied)
 				c.elect()
-				require.Equal(t, told, c.records())
+				require.Equal(t, acked, c.records())
 				require.EqualValues(t, 4, c.append("fresh").Position.Incarnation)
 				c.reach("everything is everywhere", c.whole)
 				c.same()
@@ -136,7 +136,7 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 			}
 			c.reach("up to date", c.rejoined)
 		}
-		told := c.records()
+		acked := c.records()
 		for _, r := range c.replicas {
 			require.NoError(t, r.jr.Sync())
 		}
@@ -162,7 +162,7 @@ func TestLostBaseThatWasCopied(t *testing.T) {
 		})
 		c.elect()
 		c.reach("everything is everywhere", c.rejoined)
-		require.Equal(t, told, c.records())
+		require.Equal(t, acked, c.records())
 	}
 }
 

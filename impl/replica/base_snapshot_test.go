@@ -26,26 +26,26 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 			c := newClusterOf(t, n, func(cfg *Config) { moving(cfg); cfg.Policy = p })
 			c.elect()
 			key := op.Key{Kind: op.Group, ID: 1}
-			var told []string
+			var acked []string
 			for i := range op.Incarnation(4) {
 				for k := range 25 {
 					s := fmt.Sprintf("%d-%d", i, k)
 					require.Equal(t, i+1, c.append(s).Position.Incarnation)
-					told = append(told, s)
+					acked = append(acked, s)
 					if k == 3 {
-						at := op.Position{Incarnation: i + 1, Offset: op.Offset(len(told) - 1)}
+						at := op.Position{Incarnation: i + 1, Offset: op.Offset(len(acked) - 1)}
 						require.Equal(t, op.OK, c.do(&op.Request{Kind: op.StoreBookmark, Key: key, At: at}).Code)
 					}
 				}
-				marked := op.Offset(len(told) - 22)
+				marked := op.Offset(len(acked) - 22)
 				c.powerLoss()
 				require.NotZero(t, c.begin())
 				c.reach("a base everywhere", c.copied)
 				c.elect()
 				c.reach("everything is everywhere", c.rejoined)
 				got := c.records()
-				require.Equal(t, told[:len(got)], got, "a prefix")
-				require.GreaterOrEqual(t, len(got), len(told)-8, "a checkpoint is durable, and the log that ends in it")
+				require.Equal(t, acked[:len(got)], got, "a prefix")
+				require.GreaterOrEqual(t, len(got), len(acked)-8, "a checkpoint is durable, and the log that ends in it")
 				for _, r := range c.replicas {
 					require.Greater(t, r.lineage.base.First(), op.Number(15))
 				}
@@ -53,19 +53,19 @@ func TestNewIncarnationGoesOnFromAState(t *testing.T) {
 				require.Equal(t, op.Position{Incarnation: i + 2, Offset: marked}, c.do(&op.Request{Kind: op.GetBookmark, Key: key}).Position)
 				old := op.Position{Incarnation: i + 1, Offset: 2}
 				require.Equal(t, op.OK, c.do(&op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: old, Max: 1}).Code)
-				told = got
+				acked = got
 			}
 			for id := range c.disks { // nothing of it is lost by a restart
 				c.crash(id+1, false)
 				require.NoError(t, c.boot(id+1))
 			}
 			c.elect()
-			require.Equal(t, told, c.records())
+			require.Equal(t, acked, c.records())
 		}
 	}
 }
 
-// A replica must tolerate being told to do disk work (Input.Work) when the work that it had
+// A replica must tolerate a request for disk work (Input.Work) when the work that it had
 // announced is no longer needed.
 func TestWorkWhileChunksAreMissing(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
@@ -134,7 +134,7 @@ func TestCrashAtEveryCallOfAStateCopied(t *testing.T) {
 // A replica normally emits the NewIncarnation trace event when the incarnation commits its first
 // op. This test ends an incarnation before it commits any. The event must still be emitted, even if
 // the replicas later start from a snapshot taken exactly where that incarnation began.
-func TestIncarnationWithoutAnOpOfItsOwnIsTold(t *testing.T) {
+func TestIncarnationWithoutAnOpOfItsOwnIsTraced(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
 	c.history(12, 0)
@@ -158,11 +158,11 @@ func TestIncarnationWithoutAnOpOfItsOwnIsTold(t *testing.T) {
 	c.reach("a base everywhere", c.copied)
 	c.elect()
 	c.append("a")
-	var told []int
+	var reported []int
 	for _, e := range c.events {
-		if e.Action == "NewIncarnation" && !slices.Contains(told, e.Count) {
-			told = append(told, e.Count)
+		if e.Action == "NewIncarnation" && !slices.Contains(reported, e.Count) {
+			reported = append(reported, e.Count)
 		}
 	}
-	require.Equal(t, []int{2, 3}, told)
+	require.Equal(t, []int{2, 3}, reported)
 }

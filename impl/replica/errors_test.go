@@ -159,7 +159,7 @@ func TestFailedSyncOfADirectoryStops(t *testing.T) {
 			c.elect()
 			c.settle()
 			got, purged := c.first(), fmt.Sprintf("ok i1:g%d:0 ", gen)
-			if gen == 0 && strings.HasPrefix(got, "ok i1:g1:0") { // nobody was told
+			if gen == 0 && strings.HasPrefix(got, "ok i1:g1:0") { // the purge took effect but was not acknowledged
 				acked, purged = nil, "ok i1:g1:0"
 			}
 			require.True(t, strings.HasPrefix(got, purged+strings.Join(acked, " ")), "%s: %q, acknowledged %q in g%d", r, got, acked, gen)

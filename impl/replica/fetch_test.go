@@ -113,7 +113,7 @@ func TestCatchesUpByTransfer(t *testing.T) {
 			c.history(3, 0)
 			c.reach("everything is everywhere", c.whole)
 			c.same()
-			// Nothing of the old home is left, nor does the leader hold anything.
+			// Nothing of the old data directory is left, nor does the leader hold anything.
 			c.reach("reclaimed", func() bool { return c.count(id, "ReclaimOld", "") > 0 })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
@@ -227,13 +227,13 @@ func TestCrashAtEveryCallOfATransfer(t *testing.T) {
 			c.reach("reclaimed", func() bool { return !c.replicas[id-1].upkeep.oldDirs })
 			names, err := c.disks[id-1].FS().List("p0")
 			require.NoError(t, err)
-			homes := 0
+			dataDirs := 0
 			for _, n := range names {
 				if strings.HasPrefix(n, "h") || n == "journal/" {
-					homes++
+					dataDirs++
 				}
 			}
-			require.Equal(t, 1, homes, "%s: %v", *hit, names)
+			require.Equal(t, 1, dataDirs, "%s: %v", *hit, names)
 		}
 	}
 	t.Logf("%d cases, %d installs, %d resumed", cases, installed, resumed)

@@ -122,12 +122,12 @@ func newBehind(t *testing.T, d Design, p Policy) *behind {
 // life is one test run of the member that needs a snapshot, on copies of the cluster's disks.
 type life struct {
 	*cluster
-	of    *behind
-	sure  bool // it told that the install is made
-	news  bool // a boot found the new home
-	calls []crashfs.Call
-	lost  bool // it lost power since the last boot that came to its end
-	other bool // it did before, and that made it a suspect
+	of        *behind
+	committed bool // it emitted CommitInstall
+	switched  bool // a boot found the new data directory
+	calls     []crashfs.Call
+	lost      bool // it lost power since the last boot that came to its end
+	other     bool // it did before, and that made it a suspect
 }
 
 func (b *behind) life() *life {
@@ -175,7 +175,7 @@ func (l *life) lives(name string, s *strike) (at vfs.Label, struck bool) {
 	disk.Arm(nil)
 	l.calls = slices.Clone(disk.Calls())
 	for _, e := range l.events[seen:] {
-		l.sure = l.sure || e.Replica == id && e.Action == "CommitInstall"
+		l.committed = l.committed || e.Replica == id && e.Action == "CommitInstall"
 	}
 	if at == "" {
 		return "", false
@@ -196,18 +196,18 @@ func (l *life) judge(name string) {
 		return
 	}
 	moved := datadir.FromTransfer(r.View().Home)
-	// All of the new home is synced, and nothing was promised from there yet.
+	// All of the new data directory is synced, and nothing was promised from there yet.
 	require.True(l.t, !forgot || moved && r.Report().Journal.Frames == 0, "%s: no suspect", name)
 	l.lost = false
 	if moved {
 		require.Greater(l.t, r.applied, l.of.was, name)
 		require.Greater(l.t, r.jr.First(), l.of.was, name)
-		l.news = true
+		l.switched = true
 		return
 	}
 	require.LessOrEqual(l.t, r.applied, l.of.was, name)
-	require.False(l.t, l.sure, "%s: the old state is back after the install was told of", name)
-	require.False(l.t, l.news, "%s: the old state is back after the new one was seen", name)
+	require.False(l.t, l.committed, "%s: the old state is back after the install was committed", name)
+	require.False(l.t, l.switched, "%s: the old state is back after the new one was seen", name)
 }
 
 // judgeOther checks a member that lost power during a snapshot install. The member must rejoin
@@ -230,7 +230,7 @@ func (l *life) judgeOther(name string, r *Replica) {
 		moved := datadir.FromTransfer(kept.Kept)
 		require.Equal(l.t, moved, kept.Evidence.Last > l.of.was, "%s: %q holds op %d", name, kept.Kept, kept.Evidence.Last)
 		require.True(l.t, kept.Evidence.Intact, name)
-		require.True(l.t, moved || !l.sure && !l.news, "%s: what is kept is from before the install", name)
+		require.True(l.t, moved || !l.committed && !l.switched, "%s: what is kept is from before the install", name)
 	}
 	l.lost, l.other = false, true
 }
@@ -244,7 +244,7 @@ func (l *life) rest(name string) {
 	l.disks[l.of.id-1].PowerLossAs(nil)
 	l.lost = true
 	l.lives(name, nil)
-	require.True(l.t, l.news || l.other, name)
+	require.True(l.t, l.switched || l.other, name)
 	if l.cfg.Design == ResetRecord {
 		l.alike()
 	} else {
@@ -252,7 +252,7 @@ func (l *life) rest(name string) {
 	}
 	names, err := l.disks[l.of.id-1].FS().List("p0")
 	require.NoError(l.t, err)
-	require.Len(l.t, names, 2, "%s: the record and one home are left: %v", name, names)
+	require.Len(l.t, names, 2, "%s: the record and one data directory are left: %v", name, names)
 }
 
 func TestInstallCrashPoints(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A joining member that is told of its removal normally takes a new ID and a new journal. While an
+// A joining member that learns of its removal normally takes a new ID and a new journal. While an
 // fsync of its journal is running, it must ignore that message and wait for a repeat. Otherwise it
 // would mistake the old journal's fsync for one of the new journal.
 func TestJoinBackDuringSync(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"purgelab/impl/replica/internal/datadir"
 )
 
-// movesHome maps the name prefix of a data directory to a function that makes a replica switch to
+// switchDataDir maps the name prefix of a data directory to a function that makes a replica switch to
 // such a directory: a rejoin creates "m<id>", and a snapshot transfer creates "h<n>".
-var movesHome = map[string]func(c *cluster, id int){
+var switchDataDir = map[string]func(c *cluster, id int){
 	"m": func(c *cluster, id int) {
 		c.crash(id, true)
 		require.NoError(c.t, c.boot(id))
@@ -33,7 +33,7 @@ func moved(t *testing.T, name string) (c *cluster, id int) {
 	c.elect()
 	c.append("a")
 	id = c.leader()%3 + 1
-	movesHome[name](c, id)
+	switchDataDir[name](c, id)
 	c.reach("whole", c.whole)
 	return c, id
 }
@@ -42,14 +42,14 @@ func moved(t *testing.T, name string) (c *cluster, id int) {
 // power, the log is still found in whichever directory holds it. The next incarnation can start
 // from that log.
 func TestRottenMemberRecord(t *testing.T) {
-	for name := range movesHome {
+	for name := range switchDataDir {
 		t.Run(name, func(t *testing.T) {
 			c, id := moved(t, name)
-			home := c.replicas[id-1].dir.Member.DataDir
-			require.Equal(t, name, home[:1])
+			dataDir := c.replicas[id-1].dir.Member.DataDir
+			require.Equal(t, name, dataDir[:1])
 			c.append("b", "c")
 			c.append("d")
-			told := c.records()
+			acked := c.records()
 			require.NoError(t, c.replicas[id-1].jr.Sync())
 			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
 			for i := range c.disks {
@@ -62,11 +62,11 @@ func TestRottenMemberRecord(t *testing.T) {
 			r := c.replicas[id-1]
 			require.ErrorContains(t, r.Report().Suspect, "p0/member")
 			require.Equal(t, last, r.Standing().Evidence)
-			require.Equal(t, home, r.dir.Member.Kept)
+			require.Equal(t, dataDir, r.dir.Member.Kept)
 			require.Equal(t, id, c.begin(), "nobody else has all of it")
 			c.reach("a base everywhere", c.copied)
 			c.elect()
-			require.Equal(t, told, c.records())
+			require.Equal(t, acked, c.records())
 		})
 	}
 }
@@ -75,11 +75,11 @@ func TestRottenMemberRecord(t *testing.T) {
 // "member", which names the active data directory, is corrupt. The next incarnation starts from
 // that log if it is the most up to date.
 func TestRottenMemberRecordOfOneSealed(t *testing.T) {
-	for name := range movesHome {
+	for name := range switchDataDir {
 		t.Run(name, func(t *testing.T) {
 			c, id := moved(t, name)
 			require.Equal(t, name, c.replicas[id-1].dir.Member.DataDir[:1])
-			told := c.records()
+			acked := c.records()
 			last := publicEvidence(datadir.EvidenceOf(c.replicas[id-1].jr))
 			for i := range c.replicas {
 				c.step(i+1, Input{Seal: true})
@@ -98,7 +98,7 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 			require.Equal(t, id, c.begin())
 			c.reach("a base everywhere", c.copied)
 			c.elect()
-			require.Equal(t, told, c.records())
+			require.Equal(t, acked, c.records())
 		})
 	}
 }

@@ -39,7 +39,7 @@ func (r *Replica) learnIntents(intents []Intent) {
 
 // awaitPurge makes a client wait for the outcome of its purge request q, which the metadata plane
 // has already committed. q normally also tells the replica to carry out the purge. If Config.Plane
-// is set and the purge is conditional, the replica waits to be told by the metadata plane instead.
+// is set and the purge is conditional, the replica waits for the metadata plane's intent instead.
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
 		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})

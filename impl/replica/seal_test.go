@@ -94,19 +94,19 @@ func TestRenounceKeepsTheBetterLog(t *testing.T) {
 	dir, rng := c.replicas[0].dir, c.replicas[0].cfg.Rand
 	require.NoError(t, dir.Renounce(rng, datadir.Evidence{Intact: true, Term: 2, Last: 7}, "m1"))
 	for _, step := range []struct {
-		shows datadir.Evidence
-		home  string
-		kept  string
+		shows   datadir.Evidence
+		dataDir string
+		kept    string
 	}{
 		{datadir.Evidence{Intact: true, Term: 1, Last: 9}, "m2", "m1"},
 		{datadir.Evidence{}, "m3", "m1"},
 		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m4", "m4"},
 		{datadir.Evidence{Intact: true, Term: 2, Last: 8}, "m5", "m4"},
 	} {
-		require.NoError(t, dir.Renounce(rng, step.shows, step.home))
+		require.NoError(t, dir.Renounce(rng, step.shows, step.dataDir))
 		again := dir
 		require.NoError(t, again.Load())
-		require.Equal(t, step.kept, again.Member.Kept, step.home)
+		require.Equal(t, step.kept, again.Member.Kept, step.dataDir)
 	}
 	require.Equal(t, datadir.Evidence{Intact: true, Term: 2, Last: 8}, dir.Member.Evidence)
 	_, err := c.disks[0].FS().List("p0/" + dir.Member.DataDir)

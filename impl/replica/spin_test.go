@@ -41,7 +41,7 @@ func TestReconcilerDoesNotSpin(t *testing.T) {
 				k.inbox = nil
 				k.now += 10
 				k.step(l, Input{Tick: true})
-				k.step(l, Input{Intents: []Intent{c.in}}) // told again
+				k.step(l, Input{Intents: []Intent{c.in}}) // the same intent again
 			}
 			require.True(t, r.raft.leading)
 			require.EqualValues(t, c.proposed, r.jr.Last()-last)

@@ -14,7 +14,7 @@ import (
 
 // A snapshot transfer may reuse a former data directory. The old journal and boot record in that
 // directory must not affect the installed state.
-func TestStagingThatWasAHome(t *testing.T) {
+func TestStagingInAFormerDataDirectory(t *testing.T) {
 	c := newClusterOf(t, 3, func(cfg *Config) { moving(cfg); cfg.Policy = allReplicated })
 	c.elect()
 	c.history(5, 0)
@@ -50,7 +50,7 @@ func TestStagingThatWasAHome(t *testing.T) {
 
 // A replica with compaction turned off crashes during several snapshot downloads in a row. It must
 // reuse one download directory, instead of leaving one behind for each attempt.
-func TestHomesWithoutCompaction(t *testing.T) {
+func TestStagingDirectoryIsReusedWithoutCompaction(t *testing.T) {
 	c := newClusterOf(t, 3, moving)
 	c.elect()
 	c.history(5, 0)

@@ -89,7 +89,7 @@ func (c *Cluster) mayLosePlane(m *machine) bool {
 }
 
 // ReplacePlaneDisk powers a machine off and erases its system disk, which holds the metadata replica
-// and the markers of deleted partitions. The metadata replica is not told, and must detect the loss
+// and the markers of deleted partitions. The metadata replica is not notified, and must detect the loss
 // itself. The result reports whether the fault was allowed.
 func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	m := &c.machines[id]

@@ -64,16 +64,16 @@ func (c *Cluster) leftover(m *machine, dir string, v *replica.View) string {
 			return path.Join(dir, name)
 		}
 	}
-	home, current := path.Join(dir, v.Home), fmt.Sprintf("gen-%d/", v.Facts.Generation)
-	for _, name := range m.list(home, "gen-") {
+	dataDir, current := path.Join(dir, v.Home), fmt.Sprintf("gen-%d/", v.Facts.Generation)
+	for _, name := range m.list(dataDir, "gen-") {
 		if name != current {
-			return path.Join(home, name)
+			return path.Join(dataDir, name)
 		}
 	}
-	if files := m.list(path.Join(home, "journal"), "0"); len(files) > 0 && files[0] < fmt.Sprintf("%08d.log", v.JournalFile) {
-		return path.Join(home, "journal", files[0])
+	if files := m.list(path.Join(dataDir, "journal"), "0"); len(files) > 0 && files[0] < fmt.Sprintf("%08d.log", v.JournalFile) {
+		return path.Join(dataDir, "journal", files[0])
 	}
-	generation := path.Join(home, current)
+	generation := path.Join(dataDir, current)
 	if logs := m.list(generation, "bookmarks-"); len(logs) > 1 {
 		return path.Join(generation, logs[0])
 	}

@@ -147,7 +147,7 @@ func removeAll(b *testing.B, fs vfs.FS, dir string) {
 	names, err := fs.List(dir)
 	require.NoError(b, err)
 	for _, name := range names {
-		if sub, folder := strings.CutSuffix(name, "/"); folder {
+		if sub, isDir := strings.CutSuffix(name, "/"); isDir {
 			removeAll(b, fs, dir+"/"+sub)
 			continue
 		}

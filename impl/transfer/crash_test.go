@@ -89,7 +89,7 @@ func newMachine(t require.TestingT, l layout, b before, s *Sender, m *Manifest, 
 	x.old = shown(t, e)
 	e.Close()
 	x.disk.PowerLossAs(nil)
-	e, err = l.open(on(x.disk.FS(), other, dir, 0)) // names of folders that a boot makes
+	e, err = l.open(on(x.disk.FS(), other, dir, 0)) // creates the directories that startup creates
 	require.NoError(t, err)
 	e.Close()
 	return x
@@ -233,7 +233,7 @@ func (x *machine) rest(t require.TestingT) {
 	require.True(t, x.news)
 	names, err := x.disk.FS().List(dir)
 	require.NoError(t, err)
-	require.Len(t, names, 2, "the record and one home are left: %v", names)
+	require.Len(t, names, 2, "the record and one data directory are left: %v", names)
 }
 
 // matrix runs and counts the cases of the crash-point test.
@@ -242,7 +242,7 @@ type matrix struct {
 	calls          int
 	first, second  map[kind]int
 	pairs          int // of crashes
-	reds           []string
+	failures       []string
 	every, crashes int
 	limit          int
 	before         before
@@ -253,14 +253,14 @@ type matrix struct {
 	result         string
 }
 
-// red runs one test case and records its first failed assertion, if any.
-func (m *matrix) red(name string, run func(t require.TestingT)) {
+// runCase runs one test case and records its first failed assertion, if any.
+func (m *matrix) runCase(name string, run func(t require.TestingT)) {
 	defer func() {
 		if r := recover(); r != nil {
 			if _, ok := r.(failed); !ok {
 				panic(r)
 			}
-			m.reds = append(m.reds, fmt.Sprintf("%s: %v", name, r))
+			m.failures = append(m.failures, fmt.Sprintf("%s: %v", name, r))
 		}
 	}()
 	run(thrower{})
@@ -268,7 +268,7 @@ func (m *matrix) red(name string, run func(t require.TestingT)) {
 
 type failed string
 
-// thrower turns a failed assertion into a panic, which the method matrix.red recovers.
+// thrower turns a failed assertion into a panic, which the method matrix.runCase recovers.
 type thrower struct{}
 
 func (thrower) Errorf(format string, args ...any) { panic(failed(fmt.Sprintf(format, args...))) }
@@ -296,7 +296,7 @@ func (m *matrix) run(t *testing.T) {
 		}
 		images := []crashfs.Image{nil}
 		for i := 0; i < len(images); i++ {
-			if m.limit > 0 && len(m.reds) >= m.limit {
+			if m.limit > 0 && len(m.failures) >= m.limit {
 				return
 			}
 			image := images[i]
@@ -311,7 +311,7 @@ func (m *matrix) run(t *testing.T) {
 			}
 			m.first[p.kind]++
 			var again []crashfs.Call
-			m.red(name, func(t require.TestingT) {
+			m.runCase(name, func(t require.TestingT) {
 				x := once(t)
 				x.disk.LogCalls(true)
 				require.NoError(t, x.life(t))
@@ -331,7 +331,7 @@ func (m *matrix) run(t *testing.T) {
 					continue
 				}
 				m.second[q.kind]++
-				m.red(name+", then "+q.String(), func(t require.TestingT) {
+				m.runCase(name+", then "+q.String(), func(t require.TestingT) {
 					x := once(t)
 					x.broken(t, q, nil, rand.New(rand.NewPCG(uint64(q.call), uint64(p.call))))
 					x.rest(t)
@@ -362,13 +362,13 @@ func everyCrashPoint(t *testing.T, l layout, b before) {
 		m.stride, m.every, m.crashes = 5, min(m.every, 101), min(m.crashes, 101)
 	}
 	m.run(t)
-	t.Logf("onto %s: %d disk calls; %d cases of one fault, %d of two; of these two crashes %d, one in %d; red %d", b, m.calls, total(m.first), total(m.second), m.pairs, m.crashes, len(m.reds))
+	t.Logf("onto %s: %d disk calls; %d cases of one fault, %d of two; of these two crashes %d, one in %d; failed %d", b, m.calls, total(m.first), total(m.second), m.pairs, m.crashes, len(m.failures))
 	for _, k := range kinds {
 		t.Logf("  %-22s first %5d, second %6d", k, m.first[k], m.second[k])
 		require.Positive(t, m.first[k])
 		require.Positive(t, m.second[k])
 	}
-	for _, r := range m.reds {
+	for _, r := range m.failures {
 		t.Error(r)
 	}
 	require.Greater(t, m.calls, 40)

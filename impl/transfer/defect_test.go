@@ -17,7 +17,7 @@ func TestNotDurableBeforeTheRecord(t *testing.T) {
 		for _, d := range []defect.Set{defect.InstallBeforeSync, defect.StagedRenameWithoutSync} {
 			m := &matrix{l: l, before: older, every: 1 << 30, crashes: 1 << 30, limit: 1, defects: d}
 			m.run(t)
-			require.NotEmpty(t, m.reds, "%b", d)
+			require.NotEmpty(t, m.failures, "%b", d)
 		}
 	})
 }

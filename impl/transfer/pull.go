@@ -26,20 +26,20 @@ type PullOptions struct {
 // Pull downloads a snapshot into a new data directory. It keeps only the manifest in memory, and
 // one chunk during a call.
 type Pull struct {
-	o      PullOptions
-	m      *Manifest
-	id     uint64
-	in     *segment.Intake
-	imp    engine.Import
-	seal   engine.Task
-	coming int // chunks asked for that may still come
-	wrong  int // chunks in a row that did not fit where they belong
-	sealed bool
-	failed error // of the disk; nothing more is done
+	o        PullOptions
+	m        *Manifest
+	id       uint64
+	in       *segment.Intake
+	imp      engine.Import
+	seal     engine.Task
+	inflight int // chunks requested and not yet received
+	wrong    int // chunks in a row that did not fit where they belong
+	sealed   bool
+	failed   error // of the disk; nothing more is done
 }
 
 // offerFile returns the path of the staged manifest in a data directory.
-func offerFile(home string) string { return home + "/offer" }
+func offerFile(dataDir string) string { return dataDir + "/offer" }
 
 // Begin starts a snapshot download. It saves the manifest in a data directory, which it creates if
 // necessary, and resumes from the messages that are already there. A manifest that is inconsistent,
@@ -58,15 +58,15 @@ func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	p := &Pull{o: o, m: m, id: m.ID()}
 	p.imp = o.Import(engine.ImportOptions{Options: o.Engine, Own: own.Facts}, &m.Point)
 	fail := func(err error) (*Pull, error) { return nil, fmt.Errorf("transfer: begin: %w", err) }
-	home := o.Engine.Dir
-	if err := durable.Mkdir(o.Engine.FS, "transfer.home", home); err != nil {
+	dataDir := o.Engine.Dir
+	if err := durable.Mkdir(o.Engine.FS, "transfer.home", dataDir); err != nil {
 		return fail(err)
 	}
 	if err := p.imp.Begin(); err != nil {
 		return fail(err)
 	}
-	if was, err := Staged(o.Engine.FS, home, o.Engine.Identity); err != nil || was == nil || was.ID() != p.id {
-		if err := record.Write(o.Engine.FS, "transfer.offer", offerFile(home), o.Engine.Identity, m.Encode()); err != nil {
+	if was, err := Staged(o.Engine.FS, dataDir, o.Engine.Identity); err != nil || was == nil || was.ID() != p.id {
+		if err := record.Write(o.Engine.FS, "transfer.offer", offerFile(dataDir), o.Engine.Identity, m.Encode()); err != nil {
 			return fail(err)
 		}
 	}
@@ -100,10 +100,10 @@ func (p *Pull) Left() int64 {
 // is set to repeat the request. Any replica that offers the same snapshot can serve the request.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
-	if !more || p.coming > 0 && !again || p.in.Full() {
+	if !more || p.inflight > 0 && !again || p.in.Full() {
 		return nil
 	}
-	p.coming = p.o.Window
+	p.inflight = p.o.Window
 	return &Request{Offer: p.id, Piece: piece, At: at, Chunks: p.o.Window}
 }
 
@@ -118,7 +118,7 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	if err := c.check(p.id); err != nil {
 		return false, err
 	}
-	p.coming = max(0, p.coming-1)
+	p.inflight = max(0, p.inflight-1)
 	piece, at, more := p.in.Want()
 	if !more || c.Piece != piece || c.At != at {
 		return false, nil
@@ -174,15 +174,15 @@ func (p *Pull) Close() {
 // Staged returns the snapshot manifest that an earlier download saved in a data directory, or nil if
 // there is none. An unusable manifest also gives nil and no error, because it serves only to resume
 // that download.
-func Staged(fs vfs.FS, home string, id record.Identity) (*Manifest, error) {
-	b, answer, err := record.Read(fs, offerFile(home), id)
+func Staged(fs vfs.FS, dataDir string, id record.Identity) (*Manifest, error) {
+	b, answer, err := record.Read(fs, offerFile(dataDir), id)
 	if answer != record.Value {
 		if answer == record.Damaged || answer == record.Foreign {
 			err = nil
 		}
 		return nil, err
 	}
-	m, err := DecodeManifest(offerFile(home), b)
+	m, err := DecodeManifest(offerFile(dataDir), b)
 	if err != nil {
 		return nil, nil
 	}

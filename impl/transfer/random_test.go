@@ -182,8 +182,8 @@ func TestStagedIsAHint(t *testing.T) {
 	require.NoError(t, err)
 	p.Close()
 	id := on(nil, other, dir, 0).Identity
-	staged := func(id record.Identity, home string) *Manifest {
-		m, err := Staged(d.FS(), home, id)
+	staged := func(id record.Identity, dataDir string) *Manifest {
+		m, err := Staged(d.FS(), dataDir, id)
 		require.NoError(t, err)
 		return m
 	}

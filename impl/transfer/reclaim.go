@@ -10,8 +10,8 @@ import (
 // ReclaimOne removes a file. If path ends in a slash, it removes the directory's first entry, or
 // the directory itself once it is empty.
 func ReclaimOne(fs vfs.FS, path string) error {
-	plain, folder := strings.CutSuffix(path, "/")
-	if folder {
+	plain, isDir := strings.CutSuffix(path, "/")
+	if isDir {
 		names, err := fs.List(plain)
 		if err != nil {
 			return err

@@ -21,8 +21,8 @@ func begin(t *testing.T, l layout, fs vfs.FS, m *Manifest) *Pull {
 	return p
 }
 
-// openHome opens the engine in the directory into which a snapshot was installed.
-func openHome(t *testing.T, l layout, fs vfs.FS, p *Pull) engine.Engine {
+// openInstalled opens the engine in the directory into which a snapshot was installed.
+func openInstalled(t *testing.T, l layout, fs vfs.FS, p *Pull) engine.Engine {
 	require.NoError(t, install(p, fs, "h1"))
 	e, err := l.open(on(fs, other, dir+"/h1", 0))
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestBudget(t *testing.T) {
 			s.Tick()
 		}
 		require.Greater(t, ticks, 3)
-		require.Equal(t, shown(t, e), shown(t, openHome(t, l, fs, p)))
+		require.Equal(t, shown(t, e), shown(t, openInstalled(t, l, fs, p)))
 	})
 }
 
@@ -124,7 +124,7 @@ func TestBadNetwork(t *testing.T) {
 					}
 				}
 			}
-			require.Equal(t, shown(t, e), shown(t, openHome(t, l, fs, p)))
+			require.Equal(t, shown(t, e), shown(t, openInstalled(t, l, fs, p)))
 			s.Close()
 		}
 	})
@@ -155,7 +155,7 @@ func purgeEndsTheOffer(t *testing.T, l layout) {
 	whole, err := move(s, p, 1<<20)
 	require.NoError(t, err)
 	require.True(t, whole)
-	require.Equal(t, shown(t, e), shown(t, openHome(t, l, fs, p)))
+	require.Equal(t, shown(t, e), shown(t, openInstalled(t, l, fs, p)))
 	if l.name == "tagged" {
 		return
 	}
@@ -186,7 +186,7 @@ func TestFloorAboveTheState(t *testing.T) {
 	whole, err := move(s, p, 1<<20)
 	require.NoError(t, err)
 	require.True(t, whole)
-	got := openHome(t, l, fs, p)
+	got := openInstalled(t, l, fs, p)
 	for n := op.Number(newerOp + 1); n < newerOp+6; n++ {
 		for _, x := range []engine.Engine{e, got} {
 			require.NoError(t, x.Apply(n, engine.Effect{Kind: engine.Append, Payloads: []op.Payload{"one"}, Timestamp: 900}))
@@ -220,7 +220,7 @@ func TestDeletionAtTheSender(t *testing.T) {
 			if !c.drops {
 				require.NoError(t, err)
 				require.True(t, whole)
-				require.EqualValues(t, 9, openHome(t, l, fs, p).Facts().Start, "as of then")
+				require.EqualValues(t, 9, openInstalled(t, l, fs, p).Facts().Start, "as of then")
 				continue
 			}
 			require.ErrorIs(t, err, errDropped)
@@ -236,7 +236,7 @@ func TestDeletionAtTheSender(t *testing.T) {
 			whole, err = move(s, p, 1<<20)
 			require.NoError(t, err)
 			require.True(t, whole)
-			require.Equal(t, shown(t, e), shown(t, openHome(t, l, fs, p)))
+			require.Equal(t, shown(t, e), shown(t, openInstalled(t, l, fs, p)))
 		}
 	})
 }
@@ -303,6 +303,6 @@ func TestAnotherPeer(t *testing.T) {
 		whole, err := move(s, p, 1<<20)
 		require.NoError(t, err)
 		require.True(t, whole)
-		require.Equal(t, shown(t, peer), shown(t, openHome(t, l, d.FS(), p)))
+		require.Equal(t, shown(t, peer), shown(t, openInstalled(t, l, d.FS(), p)))
 	})
 }

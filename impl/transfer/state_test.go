@@ -198,7 +198,7 @@ func move(s *Sender, p *Pull, limit int) (bool, error) {
 }
 
 // install finishes a snapshot download and commits the install.
-func install(p *Pull, fs vfs.FS, h home) error {
+func install(p *Pull, fs vfs.FS, h dataDir) error {
 	for done := false; !done; {
 		var err error
 		if done, _, err = p.Step(); err != nil {

@@ -18,12 +18,11 @@
 //
 // # Data directories
 //
-// A replica's member record, a small file that is replaced atomically, names its data directory
-// (called home in this package). An install builds another directory beside it, and then
-// replaces that record:
+// A replica's member record, a small file that is replaced atomically, names its data directory.
+// An install builds another directory beside it, and then replaces that record:
 //
-//	<home>/           the engine's files, and a journal that begins after the snapshot
-//	<home>/offer      the manifest of the snapshot that is, or was, downloaded into it
+//	<dir>/           the engine's files, and a journal that begins after the snapshot
+//	<dir>/offer      the manifest of the snapshot that is, or was, downloaded into it
 //
 // The replica therefore has exactly the old state before that write, and exactly the new one
 // after it. Any other data directory that startup finds is removed, unless it holds an

@@ -185,8 +185,8 @@ func (m *logModel) generationsAbove(settled int64) []int64 {
 }
 
 func (x *logStep) restart() bool {
-	g, told := generationOf(x.Op), answered(x.Op) && !x.model.late(x.Op)
-	if told && !x.inIncarnation(x.Answer.Position) {
+	g, acknowledged := generationOf(x.Op), answered(x.Op) && !x.model.late(x.Op)
+	if acknowledged && !x.inIncarnation(x.Answer.Position) {
 		return false
 	}
 	if g == 0 && x.model.Complete {
@@ -198,13 +198,13 @@ func (x *logStep) restart() bool {
 	case g == 0:
 	case g <= x.generation.lo:
 		// An intent that a later one has overtaken succeeds and changes nothing.
-		return x.Ask.Intent != 0 || !told || x.reject(StaleRead, by(x.purgeBy), "the purge begins generation %d, but the generation is %s", g, x.generation)
+		return x.Ask.Intent != 0 || !acknowledged || x.reject(StaleRead, by(x.purgeBy), "the purge begins generation %d, but the generation is %s", g, x.generation)
 	case g <= x.settled:
 		return x.reject(WrongAcceptance, by(x.settledBy), "the purge succeeded, although the higher intent %d had been refused", x.settled)
 	}
 	if x.model.Protocol && g != 0 {
 		x.settled, x.settledBy = g, x.index
-		if !told && x.unexpected() {
+		if !acknowledged && x.unexpected() {
 			return true
 		}
 	}

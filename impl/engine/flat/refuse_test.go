@@ -35,7 +35,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 				break
 			}
 			if call == "list" && err == nil {
-				continue // whether a folder is there can be told otherwise
+				continue // there is another way to find out whether a directory exists
 			}
 			failed++
 			require.ErrorIs(t, err, faultfs.ErrInjected, "%s %d", call, nth)

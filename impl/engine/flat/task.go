@@ -109,7 +109,7 @@ type wipe struct {
 	o     *Options // fenced, unless syncs are tried again
 	reset reset
 	cp    checkpoint
-	kind  op.ConsumerKind // whose folder is synced next
+	kind  op.ConsumerKind // whose directory is synced next
 }
 
 // Purge implements engine.Engine. It starts generation g and covers all ops up to n, the floor: they

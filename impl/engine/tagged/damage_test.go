@@ -214,7 +214,7 @@ func TestEveryCallOfAnOpenFails(t *testing.T) {
 				break
 			}
 			if call == "list" && err == nil {
-				continue // whether a folder is there can be told otherwise
+				continue // there is another way to find out whether a directory exists
 			}
 			failed++
 			require.ErrorIs(t, err, faultfs.ErrInjected, "%s %d", call, nth)
@@ -239,7 +239,7 @@ func TestRecordsThatAreTooShort(t *testing.T) {
 }
 
 // A purge or reclaim step that fails to list its directory can be retried.
-func TestFoldersThatCannotBeRead(t *testing.T) {
+func TestUnreadableDirectories(t *testing.T) {
 	v := stopped(t)
 	r := faultfs.New(faultfs.FailBefore)
 	r.Op, r.Times = "list", 1

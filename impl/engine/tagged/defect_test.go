@@ -102,7 +102,7 @@ func TestMarkerNoDirSyncTakesTheCompletionBack(t *testing.T) {
 
 // With the injected bug, a crash can leave a purge marked as complete although the new generation's
 // directory does not exist, so Open fails.
-func TestCompleteEarlyNamesNoFolder(t *testing.T) {
+func TestCompleteEarlyLeavesNoDirectory(t *testing.T) {
 	for _, defects := range []defect.Set{0, defect.CompleteEarly} {
 		d := crashfs.New()
 		task := reopen(t, d, defects).Purge(2, 3, nil)

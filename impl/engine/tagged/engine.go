@@ -210,7 +210,7 @@ func (e *Engine) Close() {
 	e.marks.Close()
 }
 
-func (e *Engine) folder() string { return purge.Folder(e.o.Dir, e.facts.Generation) }
+func (e *Engine) generationDir() string { return purge.Folder(e.o.Dir, e.facts.Generation) }
 
 func mismatch(file, what string, want, got any) error {
 	return &corrupt.Error{File: file, What: what, Want: want, Got: got}

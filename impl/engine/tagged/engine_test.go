@@ -60,7 +60,7 @@ func TestScriptWithoutCrash(t *testing.T) {
 			require.NoError(t, err)
 		}
 		v.check()
-		require.Equal(t, []op.Generation{5}, v.folders())
+		require.Equal(t, []op.Generation{5}, v.generations())
 		v.d.ProcessCrash()
 		require.NoError(t, v.open())
 		v.check()
@@ -160,7 +160,7 @@ func crashRun(t *testing.T, c crash) (calls int) {
 		require.NoError(t, err)
 	}
 	v.check()
-	require.Equal(t, []op.Generation{5}, v.folders())
+	require.Equal(t, []op.Generation{5}, v.generations())
 	v.d.PowerLoss(r)
 	require.NoError(t, v.open(), "%+v", c)
 	v.check()

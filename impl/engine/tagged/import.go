@@ -45,21 +45,21 @@ func newImport(f Factory, o engine.ImportOptions, p *engine.Point) engine.Import
 	}}
 }
 
-func (m *imported) folder() string { return purge.Folder(m.o.Dir, m.p.Generation) }
+func (m *imported) generationDir() string { return purge.Folder(m.o.Dir, m.p.Generation) }
 
 // Begin implements engine.Import. It prepares the directory that will receive the snapshot.
 func (m *imported) Begin() error {
-	if err := durable.Mkdir(m.o.FS, "transfer.home", m.folder()); err != nil {
+	if err := durable.Mkdir(m.o.FS, "transfer.home", m.generationDir()); err != nil {
 		return fmt.Errorf("engine: import: %w", err)
 	}
-	present := strings.TrimPrefix(m.folder(), m.o.Dir+"/") + "/"
+	present := strings.TrimPrefix(m.generationDir(), m.o.Dir+"/") + "/"
 	not := func(name string) bool {
 		return name == present || !strings.HasPrefix(name, "gen-") && !strings.HasPrefix(name, "marker")
 	}
 	messages := func(name string) bool { return strings.HasPrefix(name, "seg-") }
 	err := engine.Clear(m.o.FS, "transfer.discard", m.o.Dir, not)
 	if err == nil {
-		err = engine.Clear(m.o.FS, "transfer.discard", m.folder(), messages)
+		err = engine.Clear(m.o.FS, "transfer.discard", m.generationDir(), messages)
 	}
 	if err != nil {
 		return fmt.Errorf("engine: import: %w", err)
@@ -128,7 +128,7 @@ func (m *imported) bookmarks() (bool, error) {
 // used until the install commits.
 func (m *imported) names() (bool, error) {
 	if !m.defectSkipDirSyncs() {
-		if err := m.o.FS.SyncDir("transfer.names", m.folder()); err != nil {
+		if err := m.o.FS.SyncDir("transfer.names", m.generationDir()); err != nil {
 			return false, err
 		}
 	}

@@ -275,8 +275,8 @@ func (v *driver) finishTask() error {
 	return nil
 }
 
-// folders lists the generations that have a directory on the disk.
-func (v *driver) folders() []op.Generation {
+// generations lists the generations that have a directory on the disk.
+func (v *driver) generations() []op.Generation {
 	g, err := purge.Folders(v.d.FS(), "p0")
 	require.NoError(v.t, err)
 	return g

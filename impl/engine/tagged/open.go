@@ -73,9 +73,9 @@ func (f Factory) open(o engine.Options) (*Engine, engine.Report, error) {
 // Only generation 0 may lack one.
 func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, error) {
 	o := e.o
-	folder := purge.Folder(o.Dir, g)
+	generationDir := purge.Folder(o.Dir, g)
 	if g == 0 {
-		if err := durable.Mkdir(o.FS, "engine.open", folder); err != nil {
+		if err := durable.Mkdir(o.FS, "engine.open", generationDir); err != nil {
 			return checkpoint{}, err
 		}
 	}
@@ -90,7 +90,7 @@ func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, e
 	case m.State == purge.Complete && cp.Boundary != m.Boundary:
 		return cp, mismatch(checkpointFile(o.Dir, g), "boundary of the generation", m.Boundary, cp.Boundary)
 	}
-	if err := o.FS.SyncDir("engine.open.dirsync", folder); err != nil {
+	if err := o.FS.SyncDir("engine.open.dirsync", generationDir); err != nil {
 		return cp, err
 	}
 	if e.directory, err = e.factory.bind(o, &cp, found); err != nil {

@@ -90,7 +90,7 @@ func (t *Task) syncNames() (bool, observe.Action, error) {
 	if (e.msgs.segs == nil || !e.msgs.segs.NewNames()) && !e.marks.NewNames() {
 		return t.record()
 	}
-	if err := e.o.FS.SyncDir("checkpoint.names", e.folder()); err != nil {
+	if err := e.o.FS.SyncDir("checkpoint.names", e.generationDir()); err != nil {
 		return false, "", fmt.Errorf("engine: checkpoint of op %d: %w", t.cp.Applied, err)
 	}
 	if e.msgs.segs != nil {

@@ -24,7 +24,7 @@ const (
 	Bootstrap = engine.Bootstrap
 )
 
-func reclaim(e *Engine) (more, folder bool, err error) {
+func reclaim(e *Engine) (more, removedDir bool, err error) {
 	r, err := e.Reclaim()
 	return r.More, r.Folder, err
 }

@@ -50,7 +50,7 @@ func (n *node) syncRest() {
 	}
 }
 
-// Forgetter is a vfs.File that can be told to lose its unsynced changes, as after a failed fsync.
+// Forgetter is a vfs.File that can be made to lose its unsynced changes, as after a failed fsync.
 type Forgetter interface {
 	vfs.File
 	// Forget makes the next power loss drop the unsynced changes. Evict drops them at once.

@@ -23,8 +23,8 @@ import (
 //
 // A purge first resets the messages and then cleans up the bookmarks. Appends
 // continue during the cleanup; changes of bookmarks wait for it. A purge that fails
-// is restarted from its beginning, and the engine skips what is already done. A
-// client is told that the purge is applied when the leader has completed its own.
+// is restarted from its beginning, and the engine skips what is already done. The
+// leader acknowledges the purge to the client when it has completed its own.
 //
 // taggedBookmarks and retrySync select the variants of flat.Options.
 func ResetRecord(taggedBookmarks, retrySync bool) Design {

@@ -9,15 +9,15 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// This file is a minimal stand-in for a replica's directory handling. The data directory (home)
+// This file is a minimal stand-in for a replica's directory handling. The data directory
 // is the partition's directory or h<n> within it, and the record "present" names it. Any other
 // directory holds a download to resume, or is removed.
 
 const presentFile = dir + "/present"
 
-type home string // empty: the first one
+type dataDir string // empty: the first one
 
-func (h home) path() string {
+func (h dataDir) path() string {
 	if h == "" {
 		return dir
 	}
@@ -25,13 +25,13 @@ func (h home) path() string {
 }
 
 // present reads which data directory is current.
-func present(fs vfs.FS, id record.Identity) (home, error) {
+func present(fs vfs.FS, id record.Identity) (dataDir, error) {
 	b, _, err := record.Read(fs, presentFile, id)
-	return home(b), err
+	return dataDir(b), err
 }
 
 // commit makes a data directory the current one, which commits the install.
-func commit(fs vfs.FS, id record.Identity, h home) error {
+func commit(fs vfs.FS, id record.Identity, h dataDir) error {
 	return record.Write(fs, "transfer.commit", presentFile, id, []byte(h))
 }
 
@@ -39,38 +39,38 @@ func commit(fs vfs.FS, id record.Identity, h home) error {
 func latest(fs vfs.FS) (n uint64, err error) {
 	names, err := fs.List(dir)
 	for _, name := range names {
-		if k, e := strconv.ParseUint(strings.Trim(name, "h/"), 10, 64); e == nil && isHome(name) {
+		if k, e := strconv.ParseUint(strings.Trim(name, "h/"), 10, 64); e == nil && isDataDir(name) {
 			n = max(n, k)
 		}
 	}
 	return n, err
 }
 
-func isHome(name string) bool { return name[0] == 'h' && name[len(name)-1] == '/' }
+func isDataDir(name string) bool { return name[0] == 'h' && name[len(name)-1] == '/' }
 
 // stagingFor returns the data directory into which to download snapshot m: the one that already
 // holds part of it, or a new one.
-func stagingFor(fs vfs.FS, id record.Identity, m *Manifest) (home, error) {
+func stagingFor(fs vfs.FS, id record.Identity, m *Manifest) (dataDir, error) {
 	n, err := latest(fs)
 	if err != nil {
 		return "", err
 	}
-	last := home(fmt.Sprintf("h%d", n))
+	last := dataDir(fmt.Sprintf("h%d", n))
 	was, err := Staged(fs, last.path(), id)
 	if err != nil || was != nil && was.ID() == m.ID() {
 		return last, err
 	}
-	return home(fmt.Sprintf("h%d", n+1)), nil
+	return dataDir(fmt.Sprintf("h%d", n+1)), nil
 }
 
 // reclaim removes one file or directory that does not belong to the current data directory.
-func reclaim(fs vfs.FS, now home) (bool, error) {
+func reclaim(fs vfs.FS, now dataDir) (bool, error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return false, err
 	}
 	for _, name := range names {
-		if dir+"/"+name == presentFile || home(strings.TrimSuffix(name, "/")) == now || !isHome(name) && now == "" {
+		if dir+"/"+name == presentFile || dataDir(strings.TrimSuffix(name, "/")) == now || !isDataDir(name) && now == "" {
 			continue
 		}
 		return true, ReclaimOne(fs, dir+"/"+name)

@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-func roomy(t *testing.T, d *crashfs.Disk) (*Journal, Report) {
+func openPreallocated(t *testing.T, d *crashfs.Disk) (*Journal, Report) {
 	j, r, err := Open(Options{FS: d.FS(), Dir: "p0/journal", Identity: me, FileBytes: 300, Room: true})
 	require.NoError(t, err)
 	return j, r
@@ -27,9 +27,9 @@ func length(t *testing.T, fs vfs.FS, name string) int64 {
 
 // With preallocation, the last file has its full size and earlier files are trimmed to their
 // contents. After a clean close, Open finds no torn tail and keeps the preallocated space.
-func TestRoom(t *testing.T) {
+func TestPreallocation(t *testing.T) {
 	d := crashfs.New()
-	j, _ := roomy(t, d)
+	j, _ := openPreallocated(t, d)
 	for n := op.Number(2); n < 12; n++ {
 		require.NoError(t, j.Append(nil, []raftlog.Entry{entry(n, 1)}))
 	}
@@ -40,7 +40,7 @@ func TestRoom(t *testing.T) {
 	require.EqualValues(t, 300, length(t, d.FS(), j.name(j.number)[len("p0/journal/"):]))
 
 	before := all(t, j)
-	j, r := roomy(t, d)
+	j, r := openPreallocated(t, d)
 	require.Nil(t, r.Torn)
 	require.True(t, j.room)
 	require.Equal(t, before, all(t, j))
@@ -49,21 +49,21 @@ func TestRoom(t *testing.T) {
 	// Without the option zeros are a torn tail like any other.
 	_, r = open(t, d, 300)
 	require.NotNil(t, r.Torn)
-	j, r = roomy(t, d)
+	j, r = openPreallocated(t, d)
 	require.Nil(t, r.Torn)
 	require.False(t, j.room)
 	require.EqualValues(t, 12, j.Last())
 }
 
 // A torn frame in a preallocated file is truncated, together with the preallocated space.
-func TestTornInRoom(t *testing.T) {
+func TestTornWriteInPreallocatedSpace(t *testing.T) {
 	d := crashfs.New()
-	j, _ := roomy(t, d)
+	j, _ := openPreallocated(t, d)
 	require.NoError(t, j.Append(nil, []raftlog.Entry{entry(2, 1)}))
 	require.NoError(t, j.Sync())
 	_, err := j.file.WriteAt("t", []byte("JP"), j.size)
 	require.NoError(t, err)
-	j, r := roomy(t, d)
+	j, r := openPreallocated(t, d)
 	require.NotNil(t, r.Torn)
 	require.EqualValues(t, 300-(j.size-frameHeader-5), r.Cut) // a frame that proves it followed
 	require.False(t, j.room)
