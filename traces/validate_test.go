@@ -99,16 +99,16 @@ func TestInterruptedBetweenParts(t *testing.T) {
 	if testing.Short() {
 		want = want[:2]
 	}
-	var told []int
+	var reported []int
 	out, err := Validate(ctx, tool, Options{Spec: "../spec", Part: 20, Batch: 1, Progress: func(done, all int) {
-		if told = append(told, done); len(told) == len(want) {
+		if reported = append(reported, done); len(reported) == len(want) {
 			stop()
 		}
 	}}, []*Trace{readSample(t, "testdata/accepted/one-replica.ndjson")})
 	require.NoError(t, err)
-	require.Equal(t, want, told[:len(want)])
+	require.Equal(t, want, reported[:len(want)])
 	require.Equal(t, tlc.Undecided, out[0].Verdict)
 	require.Regexp(t, `partition 0, all replicas: .*context canceled.* \(\d+ of its \d+ steps were accepted\)`, out[0].Reason)
-	require.Equal(t, out[0].Steps, told[len(told)-1]) // interrupted steps count as finished
+	require.Equal(t, out[0].Steps, reported[len(reported)-1]) // interrupted steps count as finished
 	require.Equal(t, want[len(want)-1], out[0].Judged)
 }

@@ -28,10 +28,11 @@ type roundTrip struct {
 	Actions  int    `json:"actions"`
 	// Defect is the implementation's defect of the same name. Follows is the number of actions
 	// for which the defective implementation matches the counterexample's states.
-	Defect  string   `json:"defect,omitempty"`
-	Follows int      `json:"follows"`
-	Red     []string `json:"red,omitempty"`  // violated by the implementation with it
-	Calm    []string `json:"calm,omitempty"` // and without it
+	Defect  string `json:"defect,omitempty"`
+	Follows int    `json:"follows"`
+	// WithDefect and WithoutDefect are the properties that the implementation violates in each case.
+	WithDefect    []string `json:"red,omitempty"`
+	WithoutDefect []string `json:"calm,omitempty"`
 	// Trace is TLC's verdict on the trace without the defect, and Defective that on the trace
 	// with it.
 	Trace     tlc.Verdict `json:"trace"`
@@ -58,7 +59,7 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 	} else if err != nil {
 		return err
 	}
-	t := roundTrip{File: filepath.Join(dir, c.Name+".txt"), Model: m.Name, Property: property, Actions: len(b.Acts) - 1, Defect: c.Defect, Calm: properties(c.Calm)}
+	t := roundTrip{File: filepath.Join(dir, c.Name+".txt"), Model: m.Name, Property: property, Actions: len(b.Acts) - 1, Defect: c.Defect, WithoutDefect: properties(c.Calm)}
 	if t.Follows = t.Actions; c.Difference != nil {
 		t.Follows = max(c.Difference.Act-1, 0)
 	}
@@ -74,7 +75,7 @@ func writeCounterexample(cmd *cobra.Command, tool tlc.Tool, spec string, m model
 		list = append(list, trace)
 	}
 	if c.Red != nil {
-		t.Red = properties(c.Red)
+		t.WithDefect = properties(c.Red)
 	}
 	reports, err := traces.Validate(cmd.Context(), tool, traces.Options{Spec: spec, Timeout: traces.Limit}, list)
 	if err != nil {
@@ -132,9 +133,9 @@ func (t *roundTrip) print(w io.Writer) error {
 	}
 	fmt.Fprintf(w, "%s  %s, %s violated by the specification\n", t.File, plural(t.Actions, "action"), t.Property)
 	if t.Defect != "" {
-		fmt.Fprintf(w, "  with %s: %s violated, trace %s, %d of %d actions lead to the same state\n", t.Defect, nothing(t.Red), words[t.Defective], t.Follows, t.Actions)
+		fmt.Fprintf(w, "  with %s: %s violated, trace %s, %d of %d actions lead to the same state\n", t.Defect, nothing(t.WithDefect), words[t.Defective], t.Follows, t.Actions)
 	}
-	fmt.Fprintf(w, "  without defects: %s violated, trace %s\n", nothing(t.Calm), words[t.Trace])
+	fmt.Fprintf(w, "  without defects: %s violated, trace %s\n", nothing(t.WithoutDefect), words[t.Trace])
 	for _, x := range t.Reasons {
 		fmt.Fprintf(w, "    %s\n", x)
 	}

@@ -51,7 +51,7 @@ func runDemo(cmd *cobra.Command, o demo.Options) (err error) {
 	if o.Runs < 1 {
 		return usageError("--runs %d: must be at least 1", o.Runs)
 	}
-	if err := makeFolder("out", o.Out); err != nil {
+	if err := makeDir("out", o.Out); err != nil {
 		return err
 	}
 	if o.Spec, o.Models, err = loadSpec(cmd); err != nil {

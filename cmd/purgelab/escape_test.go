@@ -19,7 +19,7 @@ func TestEscapingAcrossWrites(t *testing.T) {
 }
 
 func TestEscapingInCommands(t *testing.T) {
-	enterInputFolder(t)
+	enterInputDir(t)
 	editFile(t, "scenario.txt", strings.NewReplacer("example", "a\x1b\u009bz").Replace)
 	require.Contains(t, outputOf(t, exitPass, "scenario scenario.txt"), `a\u001b\u009bz`)
 	require.Contains(t, outputOf(t, exitPass, "scenario --json scenario.txt"), `"scenario":"a\u001b\u009bz"`)

@@ -41,8 +41,8 @@ func readEvidence(page string) (out []evidence) {
 	return out
 }
 
-// red runs the command and reports whether it violates the property.
-func (e evidence) red(t *testing.T) bool {
+// reproduces runs the command and reports whether it violates the property.
+func (e evidence) reproduces(t *testing.T) bool {
 	var out bytes.Buffer
 	execute(context.Background(), append(strings.Fields(e.command), "--json"), &out, io.Discard)
 	var rec run.Record
@@ -73,7 +73,7 @@ func TestEvidence(t *testing.T) {
 	}
 	for i := range n {
 		e := list[i*len(list)/n]
-		require.True(t, e.red(t), "purgelab %s does not violate %s: the embedded matrix is stale, run make matrix", e.command, e.property)
+		require.True(t, e.reproduces(t), "purgelab %s does not violate %s: the embedded matrix is stale, run make matrix", e.command, e.property)
 	}
-	require.False(t, evidence{list[0].property, "run --seed 1 --ops 40"}.red(t), "a run in which it holds")
+	require.False(t, evidence{list[0].property, "run --seed 1 --ops 40"}.reproduces(t), "a run in which it holds")
 }

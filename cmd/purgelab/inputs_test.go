@@ -13,9 +13,9 @@ import (
 
 const smallRun = "run --seed 1 --replicas 1 --clients 1 --ops 4"
 
-// enterInputFolder changes to a temporary folder with one input of each kind. The
+// enterInputDir changes to a temporary directory with one input of each kind. The
 // run files were written by revision 30ce5cb; do not regenerate them.
-func enterInputFolder(t *testing.T) {
+func enterInputDir(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/stored-run")))
 	behaviour := fileText(t, "../../traces/replay/testdata/example.ndjson")
@@ -61,7 +61,7 @@ func TestInputFiles(t *testing.T) {
 		{"run.json", report, ": line 392: the JSON value is cut off", "16 MiB"},
 	} {
 		t.Run(c.file, func(t *testing.T) {
-			enterInputFolder(t)
+			enterInputDir(t)
 			result := func() string {
 				output := outputOf(t, exitPass, c.command)
 				if c.command == report {
@@ -85,7 +85,7 @@ func TestInputFiles(t *testing.T) {
 }
 
 func TestInputBehaviourErrorCountsBlankLines(t *testing.T) {
-	enterInputFolder(t)
+	enterInputDir(t)
 	editFile(t, "behaviour.ndjson", strings.NewReplacer(`"PurgeComplete"`, `"No\nSuch"`).Replace)
 	editFile(t, "behaviour.ndjson", withWindowsLayout)
 	output := outputOf(t, exitUsage, "trace replay behaviour.ndjson")
@@ -94,7 +94,7 @@ func TestInputBehaviourErrorCountsBlankLines(t *testing.T) {
 }
 
 func TestInputNamesDoNotChangeTheDigest(t *testing.T) {
-	enterInputFolder(t)
+	enterInputDir(t)
 	digest := func(files string) string {
 		var record run.Record
 		output := outputOf(t, exitPass, "run --json --seed 1 --replicas 1 "+files)
@@ -110,8 +110,8 @@ func TestInputNamesDoNotChangeTheDigest(t *testing.T) {
 	require.NotEqual(t, want, digest("--workload a.jsonl --faults b.json"))
 }
 
-func TestInputFolderOfAnEarlierRevision(t *testing.T) {
-	enterInputFolder(t)
+func TestInputDirectoryOfAnEarlierRevision(t *testing.T) {
+	enterInputDir(t)
 	outputOf(t, exitPass, "report . --out page.html")
 	require.Contains(t, fileText(t, "page.html"), "e34712ecd068c678")
 

@@ -34,10 +34,10 @@ func listings(s *run.Settings, properties []string) map[string]string {
 }
 
 // byProperty counts the failing runs that violate each property.
-func byProperty(s *run.Settings, reds []run.Red) *table {
+func byProperty(s *run.Settings, failures []run.Red) *table {
 	count, first := map[string]int{}, map[string]uint64{}
 	var names []string
-	for _, r := range reds {
+	for _, r := range failures {
 		for _, p := range r.Violated {
 			if count[p]++; count[p] == 1 {
 				names = append(names, p)

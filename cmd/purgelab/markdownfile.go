@@ -29,7 +29,7 @@ func prepareOutputFile(flag, name string) error {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return usageError("--%s %s: is a directory; name a file", flag, name)
 	}
-	return makeFolder(flag, filepath.Dir(name))
+	return makeDir(flag, filepath.Dir(name))
 }
 
 // writeBetween replaces the section that starts at the line with the prefix begin, or the

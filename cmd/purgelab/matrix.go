@@ -91,7 +91,7 @@ Exit codes: 0 TLC and the simulator agree, 1 they disagree, 2 undecided, 3 bad u
 // computeMatrix computes, writes and reports the guarantee matrix. Without TLC it makes only the
 // simulated runs, and the verdict is undecided at best.
 func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output matrixOutput) error {
-	if err := makeFolder("state", o.State); err != nil {
+	if err := makeDir("state", o.State); err != nil {
 		return err
 	}
 	if fresh {

@@ -38,7 +38,7 @@ func prepareMatrixOutput(page string) (matrixOutput, error) {
 	if out.data == page {
 		return matrixOutput{}, usageError("--out %s: must name the Markdown file; the JSON data is written beside it", page)
 	}
-	return out, makeFolder("out", filepath.Dir(page))
+	return out, makeDir("out", filepath.Dir(page))
 }
 
 // write writes the guarantee matrix as a Markdown page and as data. It writes nothing if the matrix

@@ -161,7 +161,7 @@ func (f *minimizeFlags) claim(out, dir string) error {
 	if filepath.Clean(out) == filepath.Clean(dir) {
 		return usageError("--out %s: must differ from the directory of the run", out)
 	}
-	if err := makeFolder("out", out); err != nil {
+	if err := makeDir("out", out); err != nil {
 		return err
 	}
 	if fileExists(filepath.Join(out, triedFile)) && !f.force {

@@ -20,8 +20,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// isRed executes a "purgelab run" command and reports whether it violates the property.
-func isRed(t *testing.T, command, property string) bool {
+// violates executes a "purgelab run" command and reports whether it violates the property.
+func violates(t *testing.T, command, property string) bool {
 	args, ok := strings.CutPrefix(command, "purgelab ")
 	require.True(t, ok, command)
 	var out bytes.Buffer
@@ -52,9 +52,9 @@ func TestSmallRuns(t *testing.T) {
 			t.Parallel()
 			anew := "to regenerate it: purgelab minimize --defects " + minimizedRuns + ".md " + r.Defect
 			require.Contains(t, r.Replay, " --defect "+r.Defect)
-			require.True(t, isRed(t, r.Replay, r.Property), "%s: %s holds: %s", r.Replay, r.Property, anew)
+			require.True(t, violates(t, r.Replay, r.Property), "%s: %s holds: %s", r.Replay, r.Property, anew)
 			right := strings.Replace(r.Replay, " --defect "+r.Defect, "", 1)
-			require.False(t, isRed(t, right, r.Property), "%s: %s is violated without the defect: %s", right, r.Property, anew)
+			require.False(t, violates(t, right, r.Property), "%s: %s is violated without the defect: %s", right, r.Property, anew)
 
 			dir := filepath.Join(minimizedRuns, r.Defect)
 			script, err := os.ReadFile(filepath.Join(dir, run.ScriptFile))
@@ -63,9 +63,9 @@ func TestSmallRuns(t *testing.T) {
 			require.Equal(t, r.Faults, strike(t, filepath.Join(dir, run.PlanFile)))
 		})
 	}
-	folders, err := os.ReadDir(minimizedRuns)
+	dirs, err := os.ReadDir(minimizedRuns)
 	require.NoError(t, err)
-	require.Len(t, folders, len(rows), "one folder a command")
+	require.Len(t, dirs, len(rows), "one directory per command")
 }
 
 // strike counts the faults in a plan file. A permanently lossy network counts as one, and a
@@ -96,7 +96,7 @@ func TestTableKeepsSmallRuns(t *testing.T) {
 	require.Len(t, rows, 2)
 	for _, r := range rows {
 		require.FileExists(t, filepath.Join("new", "table", r.Defect, run.ScriptFile))
-		require.True(t, isRed(t, r.Replay, r.Property), r.Replay)
+		require.True(t, violates(t, r.Replay, r.Property), r.Replay)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestInterruptedTable(t *testing.T) {
 	before, err := os.ReadFile(tried)
 	require.NoError(t, err)
 
-	// What the folder remembers is believed, so it is not made again.
+	// A result saved in the state directory is trusted, and is not computed again.
 	name := filepath.Join("table.tried", "made")
 	made, err := os.ReadFile(name)
 	require.NoError(t, err)

@@ -7,8 +7,8 @@ import (
 	"purgelab/cmd/internal/atomicfile"
 )
 
-// makeFolder creates the directory that a flag names. Failure is a usage error.
-func makeFolder(flag, dir string) error {
+// makeDir creates the directory that a flag names. Failure is a usage error.
+func makeDir(flag, dir string) error {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return usageError("--%s %s: not a directory", flag, dir)
 	}

@@ -48,7 +48,7 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 			if partitions < 1 || ops < 1 {
 				return usageError("--partitions %d, --ops %d: both must be at least 1", partitions, ops)
 			}
-			if err := makeFolder("out", out); err != nil {
+			if err := makeDir("out", out); err != nil {
 				return err
 			}
 			if err := p.Clear(fresh); err != nil {

@@ -33,7 +33,7 @@ manual, docs/checking.md#the-failure-page describes the page.`,
 			if err != nil {
 				return &exitError{exitUsage, err}
 			}
-			if err := makeFolder("out", filepath.Dir(out)); err != nil {
+			if err := makeDir("out", filepath.Dir(out)); err != nil {
 				return err
 			}
 			if err := rundir.WritePage(out, page); errors.As(err, &rundir.ReadError{}) {
@@ -57,7 +57,7 @@ manual, docs/checking.md#the-failure-page describes the page.`,
 func prepareHTML(file string, inputs []string) error {
 	page, err := os.Stat(file)
 	if err != nil {
-		return makeFolder("html", filepath.Dir(file))
+		return makeDir("html", filepath.Dir(file))
 	}
 	if !page.Mode().IsRegular() {
 		return usageError("--html %s: not a regular file", file)

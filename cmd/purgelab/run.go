@@ -103,7 +103,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 // claimRunDir empties dir of run files. Unless force is set, they must belong to the
 // run that s describes.
 func claimRunDir(dir string, s *run.Settings, force bool) error {
-	if err := makeFolder("out", dir); err != nil {
+	if err := makeDir("out", dir); err != nil {
 		return err
 	}
 	if !force {

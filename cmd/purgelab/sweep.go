@@ -78,7 +78,7 @@ was not executed, 3 bad usage.`,
 			if out == "" {
 				out = sweeps.DefaultDir(&s, from, to, withTraces)
 			}
-			if err := makeFolder("out", out); err != nil {
+			if err := makeDir("out", out); err != nil {
 				return err
 			}
 			if err := sweeps.Prepare(out, fresh); err != nil {

@@ -17,14 +17,14 @@ import (
 
 // A sweep prints similar failures as one group with a representative seed, and shortens a long
 // list of other seeds.
-func TestGroupsAreTold(t *testing.T) {
-	var reds []run.Red
+func TestFailureGroupsArePrinted(t *testing.T) {
+	var failures []run.Red
 	for seed := uint64(1); seed <= 30; seed++ {
-		reds = append(reds, run.Red{Seed: seed, Verdict: verdict.Fail, Property: "OffsetUnique", Reason: "OffsetUnique: op 7", Steps: 100 - seed, Replay: "purgelab run"})
+		failures = append(failures, run.Red{Seed: seed, Verdict: verdict.Fail, Property: "OffsetUnique", Reason: "OffsetUnique: op 7", Steps: 100 - seed, Replay: "purgelab run"})
 	}
-	reds = append(reds, run.Red{Seed: 31, Verdict: verdict.Fail, Property: "AckDurable", Reason: "op 9 is gone", Steps: 1, Replay: "purgelab run --seed 31", Dir: "out/seed-31"})
+	failures = append(failures, run.Red{Seed: 31, Verdict: verdict.Fail, Property: "AckDurable", Reason: "op 9 is gone", Steps: 1, Replay: "purgelab run --seed 31", Dir: "out/seed-31"})
 	var b bytes.Buffer
-	printGroups(&b, run.Groups(reds))
+	printGroups(&b, run.Groups(failures))
 	require.Equal(t, `
 1 run: fail AckDurable, shortest is seed 31
   op 9 is gone
@@ -39,8 +39,8 @@ func TestGroupsAreTold(t *testing.T) {
 	require.Equal(t, 2, strings.Count(b.String(), "shortest"))
 
 	all := []run.PolicySweep{
-		{Settings: run.Settings{Design: "ordered"}, Summary: &run.Summary{Reds: reds[:2]}},
-		{Settings: run.Settings{Design: "advance"}, Summary: &run.Summary{Reds: reds[2:]}},
+		{Settings: run.Settings{Design: "ordered"}, Summary: &run.Summary{Reds: failures[:2]}},
+		{Settings: run.Settings{Design: "advance"}, Summary: &run.Summary{Reds: failures[2:]}},
 	}
 	b.Reset()
 	require.NoError(t, printPolicies(&b, all))

@@ -49,7 +49,7 @@ interrupt keeps the traces that are already complete.`,
 			if err != nil {
 				return err
 			}
-			if err := makeFolder("out", out); err != nil {
+			if err := makeDir("out", out); err != nil {
 				return err
 			}
 			for made := range count {

@@ -80,7 +80,7 @@ func writeBehaviours(cmd *cobra.Command, o behavioursFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := makeFolder("out", o.out); err != nil {
+	if err := makeDir("out", o.out); err != nil {
 		return err
 	}
 	if o.counterexample {

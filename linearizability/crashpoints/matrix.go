@@ -66,7 +66,8 @@ type Report struct {
 	// Losses counts the power-loss points, and Whole those for which every image was
 	// tried. Most is the largest number of images at one point.
 	Losses, Whole, Most int
-	Reds                []Red
+	// Reds are the cases that failed.
+	Reds []Red
 }
 
 // Run runs every crash-point case, on all cores.

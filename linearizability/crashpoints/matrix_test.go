@@ -106,7 +106,7 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 // The design variant retry-sync brings purged consumer offsets back. A failed directory fsync loses
 // the deletion of their files, but the retried fsync succeeds, so the purge completes. The files
 // then reappear after a power loss.
-func TestTriedSyncOfAFolder(t *testing.T) {
+func TestRetriedDirectorySync(t *testing.T) {
 	for _, retry := range []bool{false, true} {
 		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}
 		if testing.Short() && !retry {

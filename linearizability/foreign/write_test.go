@@ -31,13 +31,13 @@ func TestWrittenIsRead(t *testing.T) {
 		require.NoError(t, Write(&b, ops))
 		got, err := Read("written", Purgelab, bufio.NewReader(&b))
 		require.NoError(t, err, "%s\n%s", name, b.String())
-		require.Equal(t, told(ops), told(got), name)
+		require.Equal(t, normalized(ops), normalized(got), name)
 	}
 }
 
-// told returns a comparable form of operations: their contents in call order, each with the
+// normalized returns a comparable form of operations: their contents in call order, each with the
 // operations that had returned before it began.
-func told(ops []Op) (out []any) {
+func normalized(ops []Op) (out []any) {
 	type one struct {
 		op   Op
 		over []string
@@ -78,5 +78,5 @@ func TestWriteKeepsEveryField(t *testing.T) {
 	require.NoError(t, Write(&b, ops))
 	got, err := read(t, Purgelab, b.String())
 	require.NoError(t, err)
-	require.Equal(t, told(ops), told(got))
+	require.Equal(t, normalized(ops), normalized(got))
 }

@@ -42,12 +42,12 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 		c.checkRejoinedLog(p, r, id, &v)
 		*r = replicaState{} // a new member inherits no promises
 	}
-	if r.home != "" && v.Home != r.home || another && f.Applied > 1 {
+	if r.dataDir != "" && v.Home != r.dataDir || another && f.Applied > 1 {
 		// The replica crashed after an install or a state copy, before it reported the
 		// event.
 		c.adoptState(p, r, &observe.Event{Replica: id, Op: f.Applied, Generation: f.Generation, Start: f.Start, End: f.End})
 	}
-	r.member, r.copied, r.home = v.Member, false, v.Home
+	r.member, r.copied, r.dataDir = v.Member, false, v.Home
 	r.up, r.last = true, f.Applied
 	if promised := min(r.acked, p.committed); v.Last < promised {
 		c.report(p, id, "AckDurable", "the journal ends at op %d after a restart, but this replica had acknowledged committed op %d", v.Last, promised)

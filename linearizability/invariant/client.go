@@ -4,7 +4,7 @@ import (
 	"purgelab/model/op"
 )
 
-// clientView is what the clients of one partition have been told.
+// clientView is what the clients of one partition have seen in replies.
 type clientView struct {
 	// at holds the payload known at each position, by generation.
 	at []known

@@ -14,10 +14,10 @@ import (
 // the durability policy allows the loss. What clients knew of a lost entry is discarded.
 func TestWhatAnIncarnationMayLack(t *testing.T) {
 	for _, tc := range []struct {
-		name   string
-		policy replica.Policy
-		again  []observe.Event // what the base of the next one holds
-		red    bool
+		name     string
+		policy   replica.Policy
+		again    []observe.Event // what the base of the next one holds
+		violated bool
 	}{
 		{"nothing lacks", replica.Policy{}, []observe.Event{{Op: 2, Term: 3, Kind: "append", Asks: op.Append, Count: 1}, {Op: 3, Term: 3, Kind: "store", Asks: op.StoreBookmark, Key: "consumer-1"}}, false},
 		{"a store, persisted", replica.Policy{Messages: replica.Replicated}, []observe.Event{{Op: 2, Term: 3, Kind: "append", Asks: op.Append, Count: 1}}, true},
@@ -40,8 +40,8 @@ func TestWhatAnIncarnationMayLack(t *testing.T) {
 			last = e.Op
 		}
 		c.Observe(observe.Event{Action: "NewIncarnation", Replica: 2, Incarnation: 2, Op: last, Count: 2, Key: "i1:g0:0"})
-		require.Equal(t, tc.red, len(c.Violations()) > 0, "%s: %v", tc.name, c.Violations())
-		if tc.red {
+		require.Equal(t, tc.violated, len(c.Violations()) > 0, "%s: %v", tc.name, c.Violations())
+		if tc.violated {
 			require.Equal(t, "AckDurable", c.Violations()[0].Property)
 			continue
 		}

@@ -27,7 +27,7 @@ func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 		c.report(p, e.Replica, "NoRewindInstall", "a snapshot moved the log back to %v at op %d, from %v at op %d", got, e.Op, before, r.last)
 	}
 	c.adoptState(p, r, e)
-	r.home = e.Key
+	r.dataDir = e.Key
 }
 
 // copied checks the state that a replica copied when its partition restarted after data loss. Some

@@ -190,7 +190,7 @@ type replicaState struct {
 	acked    op.Number     // last op that it acknowledged
 	voted    uint64        // term of its last vote
 	copied   bool          // it copied a state and has not booted since
-	home     string        // directory of its files at the last boot or install
+	dataDir  string        // directory of its files at the last boot or install
 }
 
 // New returns an invariant checker for a cluster of the given size.

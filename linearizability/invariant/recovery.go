@@ -180,7 +180,7 @@ func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.N
 		case got.sequence < want.sequence:
 			c.report(p, id, "SessionOnce", "recovered at op %d with session %d at sequence %d, but sequence %d had been answered", applied, s, got.sequence, want.sequence)
 		case got.sequence == want.sequence && got.position != want.position:
-			c.report(p, id, "SessionOnce", "recovered at op %d with the reply %v to sequence %d of session %d, but the client was told %v", applied, got.position, got.sequence, s, want.position)
+			c.report(p, id, "SessionOnce", "recovered at op %d with the reply %v to sequence %d of session %d, but the client received %v", applied, got.position, got.sequence, s, want.position)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestPromisesOutliveRecovery(t *testing.T) {
 		{"evicted session", func(r *remembering) { r.sessions[0].id, r.sessions[0].used, r.full = 6, 6, true }, ""},
 		{"wrong session evicted", func(r *remembering) { r.sessions[0].id, r.sessions[0].used, r.full = 3, 3, true }, "without session 2"},
 		{"sequence", func(r *remembering) { r.sessions[0].last = 2 }, "at sequence 2"},
-		{"reply", func(r *remembering) { r.sessions[0].reply.Position.Offset = 1 }, "but the client was told"},
+		{"reply", func(r *remembering) { r.sessions[0].reply.Position.Offset = 1 }, "but the client received"},
 	} {
 		for how, recovery := range recoveries {
 			t.Run(x.name+" at "+how, func(t *testing.T) {

@@ -97,11 +97,11 @@ func TestFloorsThatDiffer(t *testing.T) {
 			r.purges(1, 1, 1)
 			r.appends(1, 2, 1, 0)
 		}, []string{"BoundaryAgreement", "NoHiddenFresh"}},
-		{"a message told of the old era is in the new one", func(r resets) {
+		{"a message seen in the old era is in the new one", func(r resets) {
 			r.seen("a", at(0, 0))
 			r.seen("a", at(1, 0))
 		}, []string{"NoResurrectedMessage"}},
-		{"a message told of the new era is in the old one", func(r resets) {
+		{"a message seen in the new era is in the old one", func(r resets) {
 			r.seen("a", at(1, 0))
 			r.seen("a", at(0, 0))
 		}, []string{"NoResurrectedMessage"}},
@@ -166,13 +166,13 @@ func TestGenerationThatNoStepReached(t *testing.T) {
 // When a consumer resumes at its stored offset, the checker compares the skipped messages with
 // those that clients saw at the same offsets. If the leader holds a different message there, the
 // consumer skips a message that it never read, which is a violation.
-func TestNextPassesOverWhatNobodyWasToldOf(t *testing.T) {
+func TestNextSkipsAnUnreadMessage(t *testing.T) {
 	next := &op.Request{Kind: op.Poll, Strategy: op.Next, Key: op.Key{ID: 1}}
 	for _, tc := range []struct {
 		name string
-		also bool // a client was told of the other message, too
+		also bool // a client saw the other message, too
 		want []string
-	}{{"nobody was told", false, []string{"NextContract"}}, {"a client was told", true, []string{"OffsetUnique"}}} {
+	}{{"no client saw it", false, []string{"NextContract"}}, {"a client saw it", true, []string{"OffsetUnique"}}} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := newResets()
 			r.seen("a", at(0, 0))

@@ -49,9 +49,9 @@ func TestRunBecomesSmall(t *testing.T) {
 	require.NoError(t, err)
 	for i := range m.Best.steps {
 		if len(m.Best.steps) > 1 {
-			isRed, err := m.Fails(context.Background(), withoutSteps(m.Best, i, i+1))
+			fails, err := m.Fails(context.Background(), withoutSteps(m.Best, i, i+1))
 			require.NoError(t, err)
-			require.False(t, isRed, "without operation %d", i)
+			require.False(t, fails, "without operation %d", i)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestInterruptLosesNothing(t *testing.T) {
 	require.ErrorContains(t, err, "left by a different minimization")
 }
 
-func TestWhatIsNotRedStaysAsItIs(t *testing.T) {
+func TestRunWithoutAViolationIsNotMinimized(t *testing.T) {
 	var e *NotRedError
 	_, err := Run(context.Background(), run.Settings{Seed: 1, Ops: 40}, Options{})
 	require.ErrorAs(t, err, &e)

@@ -16,7 +16,7 @@ var promises = map[string]string{
 	"CommittedOnlyDurable":   "A bookmark on disk holds only a value that was committed.",
 	"CommittedPrefixSafe":    "A committed op is never dropped or replaced within an incarnation.",
 	"CompletionLast":         "A purge is recorded as complete only after its effects are durable.",
-	"EarliestIsStart":        "The earliest offset that a client is told is the start offset, even in an empty log.",
+	"EarliestIsStart":        "The earliest offset reported to a client is the start offset, even in an empty log.",
 	"GenerationMonotone":     "A completed purge is never undone: the generation does not decrease.",
 	"HeldCommits":            "Bookmark changes that wait for a purge are executed afterwards, once and in order.",
 	"HistoryAgreement":       "A serving replica's messages, bookmarks and purge record belong to the same generation of the agreed log.",

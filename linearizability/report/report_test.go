@@ -267,7 +267,7 @@ func TestGroupsHaveScalesOfTheirOwn(t *testing.T) {
 
 func TestModelsOfEachVerdict(t *testing.T) {
 	p := sample()
-	p.Models = append(p.Models, Model{Name: "red", Verdict: Fail}, Model{Name: "open"})
+	p.Models = append(p.Models, Model{Name: "failing", Verdict: Fail}, Model{Name: "open"})
 	html := render(t, p)
 	require.Equal(t, 1, strings.Count(html, "not as expected"))
 	require.Equal(t, 1, strings.Count(html, "no verdict"))

@@ -94,8 +94,8 @@ func TestResetRecordIsNotAgreed(t *testing.T) {
 	sum, err := (&Sweep{Settings: Settings{Design: "reset-record"}, From: 1, To: seeds.OrShort(uint64(4), 2)}).Run(context.Background())
 	require.NoError(t, err)
 	require.NotEmpty(t, sum.Reds)
-	for _, red := range sum.Reds {
-		require.Equal(t, "BoundaryAgreement", red.Property, red.Replay)
+	for _, failure := range sum.Reds {
+		require.Equal(t, "BoundaryAgreement", failure.Property, failure.Replay)
 	}
 }
 

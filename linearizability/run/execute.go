@@ -28,7 +28,8 @@ type Outcome struct {
 	Rested     int64               `json:"restedTicks"`
 	Served     int64               `json:"servedTicks"`
 	Checker    string              `json:"checker,omitempty"`
-	// Red is nil if the run passed. The sweep that receives the outcome sets its Dir.
+	// Red describes a failed or undecided run, and is nil if the run passed. The sweep that
+	// receives the outcome sets its Dir.
 	Red *Red `json:"red,omitempty"`
 }
 

@@ -36,8 +36,8 @@ func TestSweepKeepsTheTracesOfFailingRuns(t *testing.T) {
 	sum, err := w.Run(t.Context())
 	require.NoError(t, err)
 	require.Len(t, sum.Reds, 2)
-	for _, red := range sum.Reds {
-		kept, err := ReadRecord(red.Dir)
+	for _, failure := range sum.Reds {
+		kept, err := ReadRecord(failure.Dir)
 		require.NoError(t, err)
 		want, err := mustRun(t, kept.Settings).Digest()
 		require.NoError(t, err)

@@ -24,12 +24,12 @@ func TestShape(t *testing.T) {
 }
 
 func TestRunsThatLookAlikeAreOne(t *testing.T) {
-	red := func(seed, steps uint64, property, reason string) Red {
+	failure := func(seed, steps uint64, property, reason string) Red {
 		return Red{Seed: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Steps: steps}
 	}
 	groups := Groups([]Red{
-		red(1, 900, "A", "op 7 is gone"), red(2, 500, "B", "op 7 is gone"), red(3, 300, "A", "op 12 is gone"),
-		red(4, 300, "A", "op 9 is gone"), red(5, 400, "A", "op 9 is there twice"),
+		failure(1, 900, "A", "op 7 is gone"), failure(2, 500, "B", "op 7 is gone"), failure(3, 300, "A", "op 12 is gone"),
+		failure(4, 300, "A", "op 9 is gone"), failure(5, 400, "A", "op 9 is there twice"),
 	})
 	require.Len(t, groups, 3)
 	require.Equal(t, []uint64{1, 3, 4}, groups[0].Seeds)
@@ -39,15 +39,15 @@ func TestRunsThatLookAlikeAreOne(t *testing.T) {
 }
 
 func TestGroupsJoinSymptomsThatOccurTogether(t *testing.T) {
-	red := func(seed uint64, property, reason string, symptoms ...string) Red {
+	failure := func(seed uint64, property, reason string, symptoms ...string) Red {
 		return Red{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Symptoms: symptoms}
 	}
 	groups := Groups([]Red{
-		red(1, "A", "A: replica 1, partition 0, at 5 ms: op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
-		red(2, "A", "A: replica 3, partition 1, at 9 ms: after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
-		red(3, "B", "the log is short", symptom("A", "op 1, poll, is gone from p0/x")),
-		red(4, "B", "the log is short"),
-		red(5, "D", "the log is long", "C: seen by no run first"),
+		failure(1, "A", "A: replica 1, partition 0, at 5 ms: op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
+		failure(2, "A", "A: replica 3, partition 1, at 9 ms: after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
+		failure(3, "B", "the log is short", symptom("A", "op 1, poll, is gone from p0/x")),
+		failure(4, "B", "the log is short"),
+		failure(5, "D", "the log is long", "C: seen by no run first"),
 	})
 	require.Len(t, groups, 2)
 	require.Equal(t, []uint64{1, 2, 3, 4}, groups[0].Seeds)

@@ -32,8 +32,8 @@ func TestBoundedLiveness(t *testing.T) {
 	s := Settings{Seed: 1, Plan: &faults.Plan{Faults: []faults.Fault{{At: 900, For: 100, Kind: faults.ReplaceDisk, Replicas: []int{2}}}}}
 	require.Equal(t, "pass", mustRun(t, s).Verdict.String())
 	s.Defect = "join-not-retried"
-	reason, red := mustRun(t, s).Violates("NoStuckReplica")
-	require.True(t, red)
+	reason, violated := mustRun(t, s).Violates("NoStuckReplica")
+	require.True(t, violated)
 	require.Contains(t, reason, "replica 2 of partition 0 has not rejoined its group")
 }
 
@@ -42,7 +42,7 @@ func TestBoundedLiveness(t *testing.T) {
 type stale struct {
 	*replica.Replica
 	refuses op.Kind
-	given   *int // that it was told of
+	given   *int // counts the requests of that kind
 	after   int
 }
 
@@ -79,8 +79,8 @@ func TestProbesAreNeeded(t *testing.T) {
 			given = 0
 			r, err := run(context.Background(), s, open(last-probe))
 			require.NoError(t, err)
-			reason, red := r.Violates("NoStuckReplica")
-			require.True(t, red, "%v of partition %d", kind, partition)
+			reason, violated := r.Violates("NoStuckReplica")
+			require.True(t, violated, "%v of partition %d", kind, partition)
 			require.Equal(t, "an append or a purge sent after the last fault got no reply", reason)
 		}
 	}
@@ -100,8 +100,8 @@ func TestMinorityLeaves(t *testing.T) {
 			return replica.Open(c)
 		})
 		require.NoError(t, err)
-		reason, red := r.Violates("NoStuckReplica")
-		require.Equal(t, lead == leaves, red, "%d leads, %d leaves: %s", lead, leaves, reason)
+		reason, violated := r.Violates("NoStuckReplica")
+		require.Equal(t, lead == leaves, violated, "%d leads, %d leaves: %s", lead, leaves, reason)
 	}
 }
 

@@ -49,8 +49,8 @@ func TestForeignDiskIsNoticed(t *testing.T) {
 		return m, nil
 	})
 	require.NoError(t, err)
-	reason, red := r.Violates("NoStuckReplica")
-	require.True(t, red)
+	reason, violated := r.Violates("NoStuckReplica")
+	require.True(t, violated)
 	require.Contains(t, reason, "started on another replica's disk")
 }
 

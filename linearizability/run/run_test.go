@@ -193,7 +193,7 @@ func TestInterruptIsUndecided(t *testing.T) {
 	require.Equal(t, verdict.Undecided, r.Verdict)
 }
 
-func TestFolderOfARun(t *testing.T) {
+func TestRunDirectory(t *testing.T) {
 	dir := t.TempDir()
 	r := mustRun(t, Settings{Seed: 3, Faults: "all"})
 	require.NoError(t, r.Write(dir))

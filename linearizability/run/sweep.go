@@ -45,7 +45,7 @@ type Sweep struct {
 	lines []runLine // not yet written
 }
 
-// Red is a run that did not pass.
+// Red describes a run that failed or is undecided.
 type Red struct {
 	Seed     uint64          `json:"seed"`
 	Verdict  verdict.Verdict `json:"verdict"`

@@ -81,7 +81,7 @@ func TestUndecidedTraces(t *testing.T) {
 
 // The command that replays a failed or undecided run includes trace validation only if the verdict
 // comes from trace validation alone. This holds in the sweep's summary and in run.json.
-func TestReplayOfARedTrace(t *testing.T) {
+func TestReplayOfARejectedTrace(t *testing.T) {
 	const traced, plain = "purgelab sweep --seeds 7..7 --traces --ops 20", "purgelab run --seed 7 --ops 20"
 	r := mustRun(t, Settings{Seed: 7, Ops: 20})
 	require.Equal(t, plain, r.replay())
@@ -125,11 +125,11 @@ func TestInterruptedTraces(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	stop()
 	nobody := &TraceJudge{Tool: tlc.Tool{Java: "/nowhere/java"}}
-	red, green := &Result{Verdict: verdict.Fail}, &Result{Verdict: verdict.Pass}
-	decided, err := nobody.decide(ctx, 1, []*Result{green, red})
+	failing, passing := &Result{Verdict: verdict.Fail}, &Result{Verdict: verdict.Pass}
+	decided, err := nobody.decide(ctx, 1, []*Result{passing, failing})
 	require.NoError(t, err)
-	require.Equal(t, []*Result{red}, decided)
-	require.Empty(t, red.Results) // nothing is said of its trace
+	require.Equal(t, []*Result{failing}, decided)
+	require.Empty(t, failing.Results) // nothing is said of its trace
 
 	ctx, stop = context.WithCancel(context.Background())
 	w := &Sweep{Settings: Settings{Ops: 40, Faults: "all", Defect: "local-boundary"}, From: 1, To: 3, Jobs: 1, Traces: nobody, Observe: func(r *Result) {

@@ -26,7 +26,7 @@ func volatileSeeds() int { return seeds.OrShort(fullVolatileSeeds, 5) }
 
 // violatedIn counts the runs that violate each property.
 func violatedIn(t *testing.T, s Settings) map[string]int {
-	red, n := map[string]int{}, uint64(volatileSeeds())
+	violations, n := map[string]int{}, uint64(volatileSeeds())
 	sequences := 0
 	for s.Seed = 1; s.Seed <= n || sequences == 0 && s.Seed <= fullVolatileSeeds; s.Seed++ {
 		r, err := Run(context.Background(), s)
@@ -35,12 +35,12 @@ func violatedIn(t *testing.T, s Settings) map[string]int {
 		for _, x := range r.Results {
 			require.NotEqual(t, verdict.Undecided, x.Verdict, x)
 			if x.Verdict == verdict.Fail {
-				red[x.Property]++
+				violations[x.Property]++
 			}
 		}
 	}
 	require.Positive(t, sequences)
-	return red
+	return violations
 }
 
 // A single replica of the reset-record design violates nothing when a power loss restarts its log
@@ -62,10 +62,10 @@ func TestKeptFloorHidesFreshMessages(t *testing.T) {
 		if s.Variant == "" {
 			s.Defect = "floor-kept-across-sequences"
 		}
-		red := violatedIn(t, s)
-		require.Greater(t, red["NoHiddenFresh"], volatileSeeds()/4)
-		require.Greater(t, red[check.Property], volatileSeeds()/4)
-		for property := range red { // what is hidden is answered as of the generation before
+		violations := violatedIn(t, s)
+		require.Greater(t, violations["NoHiddenFresh"], volatileSeeds()/4)
+		require.Greater(t, violations[check.Property], volatileSeeds()/4)
+		for property := range violations { // what is hidden is answered as of the generation before
 			require.Contains(t, []string{"NoHiddenFresh", check.Property, "GenerationMonotone"}, property)
 		}
 	}
@@ -82,10 +82,10 @@ func TestOneOfTwoIsPersisted(t *testing.T) {
 		} else {
 			s.Bookmarks = "persisted"
 		}
-		red := violatedIn(t, s)
-		require.Greater(t, red["AckDurable"], volatileSeeds()/4)
-		delete(red, "AckDurable")
-		require.Empty(t, red)
+		violations := violatedIn(t, s)
+		require.Greater(t, violations["AckDurable"], volatileSeeds()/4)
+		delete(violations, "AckDurable")
+		require.Empty(t, violations)
 	}
 }
 
@@ -95,12 +95,12 @@ func TestVolatileGroup(t *testing.T) {
 	for _, class := range []faults.Class{faults.PowerAll, faults.All} {
 		s := volatile(3, "")
 		s.Faults = string(class)
-		red := violatedIn(t, s)
+		violations := violatedIn(t, s)
 		for _, property := range []string{
 			"CommittedPrefixSafe", "CompletionLast", "NoErrorNoAdvance", "RetryIdempotent", "CommittedOnlyDurable",
 			"NoPhantomEmpty", "PurgeEventuallyApplied", "NoStuckReplica",
 		} {
-			require.Zero(t, red[property], property)
+			require.Zero(t, violations[property], property)
 		}
 	}
 }

@@ -170,11 +170,11 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 	}
 	if c.Red != nil {
 		if c.Reproduced() {
-			red := c.Red.unlisted()[0].Property
+			violated := c.Red.unlisted()[0].Property
 			if c.Red.violates(property) {
-				red = property
+				violated = property
 			}
-			head += fmt.Sprintf("defect: %s\nred: %s\n", c.Defect, red)
+			head += fmt.Sprintf("defect: %s\nred: %s\n", c.Defect, violated)
 		} else {
 			wrong = answers
 		}

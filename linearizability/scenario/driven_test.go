@@ -119,12 +119,12 @@ func TestRoundTrips(t *testing.T) {
 			continue
 		}
 		require.NotEqual(t, tlc.Undecided, reports[i].Verdict, "%s: %s", r.Scenario.Name, reports[i].Reason)
-		var red []string
+		var violated []string
 		for _, x := range r.Red {
-			red = append(red, x.Property)
+			violated = append(violated, x.Property)
 		}
-		slices.Sort(red)
-		rows[len(rows)-1] += fmt.Sprintf(" %s | %s |\n", strings.Join(red, ", "), map[bool]string{true: "accepted", false: "rejected"}[reports[i].Verdict == tlc.Pass])
+		slices.Sort(violated)
+		rows[len(rows)-1] += fmt.Sprintf(" %s | %s |\n", strings.Join(violated, ", "), map[bool]string{true: "accepted", false: "rejected"}[reports[i].Verdict == tlc.Pass])
 	}
 	slices.Sort(rows)
 	table := "| scenario | steps | violated in the model | violated with the defect | trace with the defect |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
@@ -191,30 +191,30 @@ func TestFoundAgain(t *testing.T) {
 // and that the replicas follow a behaviour that only shows a reachable state.
 func TestReproduced(t *testing.T) {
 	of := &Scenario{Listed: []string{"A"}}
-	calm := &Result{Scenario: of, Red: []verdict.Result{{Verdict: verdict.Fail, Property: "A"}}}
-	red := &Result{Scenario: of, Red: []verdict.Result{{Verdict: verdict.Fail, Property: "B"}}}
-	undecided := &Result{Scenario: of, Red: red.Red, Undecided: "interrupted"}
-	calmUndecided := &Result{Scenario: of, Red: calm.Red, Undecided: "interrupted"}
+	correct := &Result{Scenario: of, Red: []verdict.Result{{Verdict: verdict.Fail, Property: "A"}}}
+	defective := &Result{Scenario: of, Red: []verdict.Result{{Verdict: verdict.Fail, Property: "B"}}}
+	undecided := &Result{Scenario: of, Red: defective.Red, Undecided: "interrupted"}
+	correctUndecided := &Result{Scenario: of, Red: correct.Red, Undecided: "interrupted"}
 	differs := &replay.Difference{}
 	for _, c := range []struct {
 		is   Counterexample
 		want bool
 	}{
-		{Counterexample{Calm: calm, Red: red, Difference: differs}, true},
-		{Counterexample{Calm: calm, Red: calm}, false},
-		{Counterexample{Calm: red, Red: red}, false},
-		{Counterexample{Calm: calm, Red: undecided, Difference: differs}, false},
-		{Counterexample{Calm: calmUndecided, Red: red, Difference: differs}, false},
-		{Counterexample{Calm: calm, Difference: differs}, true}, // the implementation has no such defect
-		{Counterexample{Calm: calm}, false},                     // and what it lets happen is seen by nobody
-		{Counterexample{Calm: calmUndecided, Difference: differs}, false},
-		{Counterexample{Calm: calmUndecided, Shows: true}, false},
-		{Counterexample{Calm: calm, Shows: true}, true},
-		{Counterexample{Calm: calm, Shows: true, Difference: differs}, false},
-		{Counterexample{Calm: calm, Limit: "A"}, true},
-		{Counterexample{Calm: calm, Limit: "A", Difference: differs}, false},
-		{Counterexample{Calm: calm, Limit: "B"}, false},
-		{Counterexample{Calm: red, Limit: "B"}, false},
+		{Counterexample{Calm: correct, Red: defective, Difference: differs}, true},
+		{Counterexample{Calm: correct, Red: correct}, false},
+		{Counterexample{Calm: defective, Red: defective}, false},
+		{Counterexample{Calm: correct, Red: undecided, Difference: differs}, false},
+		{Counterexample{Calm: correctUndecided, Red: defective, Difference: differs}, false},
+		{Counterexample{Calm: correct, Difference: differs}, true}, // the implementation has no such defect
+		{Counterexample{Calm: correct}, false},                     // and what it lets happen is seen by nobody
+		{Counterexample{Calm: correctUndecided, Difference: differs}, false},
+		{Counterexample{Calm: correctUndecided, Shows: true}, false},
+		{Counterexample{Calm: correct, Shows: true}, true},
+		{Counterexample{Calm: correct, Shows: true, Difference: differs}, false},
+		{Counterexample{Calm: correct, Limit: "A"}, true},
+		{Counterexample{Calm: correct, Limit: "A", Difference: differs}, false},
+		{Counterexample{Calm: correct, Limit: "B"}, false},
+		{Counterexample{Calm: defective, Limit: "B"}, false},
 	} {
 		require.Equal(t, c.want, c.is.Reproduced(), "%+v", c.is)
 	}

@@ -49,8 +49,10 @@ type Control struct {
 
 // Outcomes of a control, which is a check with no defect enabled.
 const (
+	// Holds means that the check passed.
 	Holds Outcome = "holds"
-	Red   Outcome = "red without a defect"
+	// Red means that the check failed.
+	Red Outcome = "red without a defect"
 )
 
 func (c *Control) violated(reason, replay string) {

@@ -89,7 +89,7 @@ func TestScenarios(t *testing.T) {
 	wrong := *scenariosOf(own, "sync-retried")[0]
 	wrong.Red = "SessionOnce"
 	m = Make(context.Background(), Options{Teeth: []Tooth{{Name: "sync-retried", Must: onlyScenario}}, Layers: []Layer{Scenario}, Scenarios: []*scenario.Scenario{&wrong}})
-	require.Equal(t, Missed, m.Rows[0].Cells[4].Outcome, "red by another property")
+	require.Equal(t, Missed, m.Rows[0].Cells[4].Outcome, "another property is violated")
 	ended, end := context.WithCancel(context.Background())
 	end()
 	m = Make(ended, Options{Teeth: table, Layers: []Layer{Scenario}, Scenarios: own})

@@ -19,9 +19,9 @@ import (
 )
 
 var (
-	which      = flag.String("guards", "few", "guards to mutate: few (one per kind of check), each (per module, until one is detected), all, or module names")
-	pageFile   = flag.String("guards-page", "", "file for the table")
-	keptFolder = flag.String("guards-kept", "", "directory for cached results")
+	which    = flag.String("guards", "few", "guards to mutate: few (one per kind of check), each (per module, until one is detected), all, or module names")
+	pageFile = flag.String("guards-page", "", "file for the table")
+	cacheDir = flag.String("guards-kept", "", "directory for cached results")
 )
 
 // asker returns an Asker for the project's specification, and the guards that it can mutate.
@@ -44,7 +44,7 @@ func TestGuards(t *testing.T) {
 	if *which == "few" {
 		t.Skip("TestKinds asks for few")
 	}
-	a, of := asker(t, *keptFolder)
+	a, of := asker(t, *cacheDir)
 	ctx := context.Background()
 	if end, ok := t.Deadline(); ok {
 		var cancel context.CancelFunc

@@ -21,7 +21,7 @@ type failure struct {
 
 // toy returns an Asker for a TLA+ module with five guards, and the guards. The Asker has one fake
 // check for each of words.
-func toy(t *testing.T, folder string, others map[string]string, words ...failure) (*Asker, []Guard) {
+func toy(t *testing.T, cache string, others map[string]string, words ...failure) (*Asker, []Guard) {
 	root := t.TempDir()
 	for _, d := range []string{"spec", traceModules, samples, filepath.Join("traces", "replay", "testdata"), ".tools"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, d), 0o777))
@@ -41,7 +41,7 @@ func toy(t *testing.T, folder string, others map[string]string, words ...failure
 				return w.text + " is not there", nil
 			}})
 	}
-	require.NoError(t, a.open(folder, checks))
+	require.NoError(t, a.open(cache, checks))
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	of, err := a.Guards()
 	require.NoError(t, err)
@@ -75,14 +75,14 @@ func asked(t *testing.T, a *Asker, list []Guard, all bool) (out []string) {
 // Checks run until one detects a mutation, and that check then runs on the unmutated specification.
 // Cached results are not computed again.
 func TestWalk(t *testing.T) {
-	folder := t.TempDir()
+	cache := t.TempDir()
 	words := []failure{{Tie, "three"}, {Model, "two"}}
-	a, list := toy(t, folder, nil, words...)
+	a, list := toy(t, cache, nil, words...)
 	want := []string{"check of three: one", "check of three: two", "check of three: three", "check of three: nothing"}
 	require.Equal(t, want, asked(t, a, list, false))
 	require.Empty(t, asked(t, a, list, false))
 
-	b, list := toy(t, folder, nil, words...)
+	b, list := toy(t, cache, nil, words...)
 	require.Empty(t, asked(t, b, list, false), "answers are kept")
 	require.Equal(t, []string{"check of two: one", "check of two: two", "check of two: nothing", "check of three: four", "check of two: four", "check of three: five", "check of two: five"}, asked(t, b, list, true))
 	require.Contains(t, b.Page(map[string][]Guard{"Toy": list}), "| Toy | 5 | 5 | 1 | 1 | 0 | 3 |")
@@ -96,21 +96,21 @@ func TestWalk(t *testing.T) {
 
 // A cached result is valid until an input of the check changes.
 func TestAnswersHold(t *testing.T) {
-	folder := t.TempDir()
-	a, list := toy(t, folder, nil, failure{Tie, "one"})
+	cache := t.TempDir()
+	a, list := toy(t, cache, nil, failure{Tie, "one"})
 	require.NotEmpty(t, asked(t, a, list, false))
-	a, list = toy(t, folder, map[string]string{"Other": "A == TRUE\n"}, failure{Tie, "one"})
+	a, list = toy(t, cache, map[string]string{"Other": "A == TRUE\n"}, failure{Tie, "one"})
 	require.Empty(t, asked(t, a, list, false))
-	a, list = toy(t, folder, map[string]string{"More": "A == TRUE\n"}, failure{Tie, "one"})
+	a, list = toy(t, cache, map[string]string{"More": "A == TRUE\n"}, failure{Tie, "one"})
 	require.NotEmpty(t, asked(t, a, list, false))
 }
 
 // After the inputs of the checks change, the check that last detected a mutation runs first.
 func TestWhoNoticedIsAskedAgain(t *testing.T) {
-	folder := t.TempDir()
-	a, list := toy(t, folder, nil, failure{Tie, "five"}, failure{Tie, "three"})
+	cache := t.TempDir()
+	a, list := toy(t, cache, nil, failure{Tie, "five"}, failure{Tie, "three"})
 	require.Len(t, asked(t, a, list, false), 4+3+1)
-	a, list = toy(t, folder, map[string]string{"More": "A == TRUE\n"}, failure{Tie, "five"}, failure{Tie, "three"})
+	a, list = toy(t, cache, map[string]string{"More": "A == TRUE\n"}, failure{Tie, "five"}, failure{Tie, "three"})
 	require.Equal(t, []string{"check of three: three", "check of three: nothing"}, asked(t, a, list, false))
 }
 
@@ -141,7 +141,7 @@ func TestModelsComeLast(t *testing.T) {
 }
 
 // A check that also fails on the unmutated specification does not count as detecting a mutation.
-func TestRedWithoutAChange(t *testing.T) {
+func TestCheckThatFailsWithoutAMutation(t *testing.T) {
 	a, list := toy(t, t.TempDir(), nil, failure{Model, "six"})
 	err := a.Walk(context.Background(), [][]Guard{list}, false, 1, func(*Guard, Answer) {})
 	require.ErrorContains(t, err, "check of six: fails without a mutation: six is not there")

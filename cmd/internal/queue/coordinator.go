@@ -96,7 +96,7 @@ func (c *coordinator) run(ctx context.Context, job []byte) error {
 			return err
 		}
 		if !c.conn.IsConnected() || errors.Is(err, context.Canceled) {
-			continue // the connection's handlers have told the user
+			continue // the connection's handlers have reported the error
 		}
 		if errors.Is(err, errLost) {
 			c.losses++

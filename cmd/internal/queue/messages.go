@@ -149,8 +149,8 @@ func (r *result) check(seeds []uint64) (failed []uint64, err error) {
 		if !possible(o) {
 			return nil, fmt.Errorf("seed %d has impossible counters", o.Seed)
 		}
-		for red := o.Red; red != nil; red = red.Trace {
-			if red.Seed != o.Seed || red.Verdict == verdict.Pass || red != o.Red && red.Trace != nil {
+		for failure := o.Red; failure != nil; failure = failure.Trace {
+			if failure.Seed != o.Seed || failure.Verdict == verdict.Pass || failure != o.Red && failure.Trace != nil {
 				return nil, fmt.Errorf("seed %d has a malformed failure", o.Seed)
 			}
 		}

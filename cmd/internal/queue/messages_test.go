@@ -51,7 +51,7 @@ func TestJobsAreValidated(t *testing.T) {
 }
 
 func TestResultsAreValidated(t *testing.T) {
-	red := func(seed uint64, v verdict.Verdict) *run.Red { return &run.Red{Seed: seed, Verdict: v} }
+	failure := func(seed uint64, v verdict.Verdict) *run.Red { return &run.Red{Seed: seed, Verdict: v} }
 	for name, outcomes := range map[string][]*run.Outcome{
 		"none":           nil,
 		"null":           {nil},
@@ -59,13 +59,13 @@ func TestResultsAreValidated(t *testing.T) {
 		"negative":       {{Seed: 7, Effects: sim.Effects{Lost: -1}}},
 		"short counters": {{Seed: 7, Effects: sim.Effects{Moves: sim.Moves{Refused: []int{}}}}},
 		"long counters":  {{Seed: 7, Effects: sim.Effects{Moves: sim.Moves{Refused: make([]int, 99)}}}},
-		"other seed":     {{Seed: 7, Red: red(8, verdict.Fail)}},
-		"passed":         {{Seed: 7, Red: red(7, verdict.Pass)}},
+		"other seed":     {{Seed: 7, Red: failure(8, verdict.Fail)}},
+		"passed":         {{Seed: 7, Red: failure(7, verdict.Pass)}},
 	} {
 		_, err := (&result{Outcomes: outcomes, Archive: rand.Text()}).check([]uint64{7})
 		require.Error(t, err, name)
 	}
-	r := result{Outcomes: []*run.Outcome{{Seed: 7, Red: red(7, verdict.Undecided)}}, Archive: "../x"}
+	r := result{Outcomes: []*run.Outcome{{Seed: 7, Red: failure(7, verdict.Undecided)}}, Archive: "../x"}
 	_, err := r.check([]uint64{7})
 	require.ErrorContains(t, err, "no archive")
 	r.Archive = rand.Text()

@@ -116,7 +116,7 @@ var worlds = []kept{
 func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
 	ops := live(w.make(), r, clients, count, unknown)
 	if w.noPositions {
-		return untold(ops)
+		return withoutPositions(ops)
 	}
 	return ops
 }
@@ -246,8 +246,8 @@ func newExact() world {
 	return w
 }
 
-// untold removes the positions and counts from the replies.
-func untold(ops []foreign.Op) []foreign.Op {
+// withoutPositions removes the positions and counts from the replies.
+func withoutPositions(ops []foreign.Op) []foreign.Op {
 	for i := range ops {
 		a := &ops[i].Answer
 		a.Position, a.Count = nil, nil

@@ -26,7 +26,7 @@ import (
 
 var (
 	figuresFile = flag.String("figures", "", "measure both checkers, and replace the checker table in this page")
-	figuresDir  = flag.String("figures-dir", "", "folder that keeps the simulated histories between measurements")
+	figuresDir  = flag.String("figures-dir", "", "directory that keeps the simulated histories between measurements")
 )
 
 // The generated checker table is between these markers in docs/benchmarks.md.

@@ -12,7 +12,7 @@ import (
 
 const (
 	schemaKey = "schema"
-	// All logs share one folder, because some servers list empty folders.
+	// All logs share one prefix, because some servers list empty directories.
 	logsPrefix = "logs/"
 )
 
