@@ -43,6 +43,17 @@ func Refuse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	panic(fmt.Sprintf("group: unexpected request %T", req))
 }
 
+// Trim reduces a request that waits after Step to what Refuse needs. The coordinator has copied
+// what it keeps, and its limits count only those copies.
+func Trim(req kmsg.Request) {
+	switch req := req.(type) {
+	case *kmsg.JoinGroupRequest:
+		*req = kmsg.JoinGroupRequest{MemberID: req.MemberID}
+	case *kmsg.SyncGroupRequest:
+		*req = kmsg.SyncGroupRequest{}
+	}
+}
+
 // Size estimates the memory that a Kafka request or response needs beyond the request's own bytes:
 // the log records that an OffsetCommit produces, or the stored data that a response carries.
 func Size(message any) (n int) {

@@ -26,11 +26,14 @@ func serve(t *testing.T, config kafkaapi.Config) (addr string, node *servertest.
 	return addr, node
 }
 
-func serveOn(t *testing.T, node *servertest.Node, config kafkaapi.Config) (string, *kafkaapi.Server) {
+func serveOn(t *testing.T, node *servertest.Node, config kafkaapi.Config, adjust ...func(*kafkaapi.Server)) (string, *kafkaapi.Server) {
 	config.Broker = node.Broker
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s, served := kafkaapi.New(config), make(chan error)
+	for _, f := range adjust {
+		f(s)
+	}
 	go func() { served <- s.Serve(listen.Limit(l, 100, nil)) }()
 	t.Cleanup(func() {
 		s.Close()

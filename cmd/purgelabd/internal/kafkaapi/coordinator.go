@@ -25,6 +25,10 @@ const (
 	groupTick = 200 * time.Millisecond
 	// maxRoundCalls bounds the requests that share one append.
 	maxRoundCalls = 256
+	// maxCountedWait is how much of a round's wait for storage counts against session and rebalance
+	// timeouts. Heartbeats queue behind that wait, so a stall must not expire their members. It is
+	// not 0, because a busy coordinator nearly always waits, and dead members must still expire.
+	maxCountedWait = 500 * time.Millisecond
 )
 
 // errDeposed means that the offsets topic has records that this coordinator did not write.
@@ -33,14 +37,16 @@ var errDeposed = refuse(kerr.NotLeaderForPartition, "another coordinator has wri
 // groupCall is a consumer group request that waits for the group coordinator's answer.
 type groupCall struct {
 	group.Request
-	done chan kmsg.Response // has room for the response
+	// done receives the response. If the request outlasts its round, done first receives nil, once
+	// Body is trimmed. It has room for both.
+	done chan kmsg.Response
 }
 
 // coordinator drives a group.Coordinator on one goroutine. It works in rounds: it steps the
 // requests that have arrived, appends the records, and then releases the answers.
 type coordinator struct {
 	*Server
-	began   time.Time
+	began   time.Time          // the origin of the machine's clock; stalls move it forward
 	machine *group.Coordinator // nil until a request needs it, and after a failure
 	store   target             // the partition that the machine was loaded from
 	epoch   int32              // the leader epoch at that time
@@ -50,7 +56,8 @@ type coordinator struct {
 
 // coordinate runs the group coordinator, which serves consumer group requests until ctx ends.
 func (s *Server) coordinate(ctx context.Context) {
-	c := &coordinator{Server: s, began: time.Now(), waiting: map[group.Ticket]groupCall{}}
+	c := &coordinator{Server: s, began: s.clock(), waiting: map[group.Ticket]groupCall{}}
+	defer c.refuseWaiting(kerr.CoordinatorNotAvailable)
 	ticks := time.NewTicker(groupTick)
 	defer ticks.Stop()
 	for {
@@ -81,11 +88,18 @@ func (s *Server) coordinate(ctx context.Context) {
 func (c *coordinator) admit(call groupCall) groupCall {
 	c.ticket++
 	call.Ticket = c.ticket
-	c.waiting[call.Ticket] = call
+	c.waiting[call.Ticket] = groupCall{group.Request{Body: call.Body}, call.done}
 	return call
 }
 
-func (c *coordinator) now() group.Millis { return group.Millis(time.Since(c.began).Milliseconds()) }
+func (c *coordinator) now() group.Millis {
+	return group.Millis(c.clock().Sub(c.began).Milliseconds())
+}
+
+// discountStall removes from the machine's clock the part of a wait that exceeds maxCountedWait.
+func (c *coordinator) discountStall(since time.Time) {
+	c.began = c.began.Add(max(c.clock().Sub(since)-maxCountedWait, 0))
+}
 
 func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) error {
 	if c.machine == nil && len(calls) == 0 {
@@ -117,6 +131,7 @@ func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) e
 		c.machine.Tick(c.now())
 	}
 	out := c.machine.Ready()
+	defer c.discountStall(c.clock())
 	if err := c.persist(ctx, out); err != nil {
 		return err
 	}
@@ -124,6 +139,13 @@ func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) e
 		c.waiting[a.Ticket].done <- a.Body
 		delete(c.waiting, a.Ticket)
 	}
+	for _, call := range calls {
+		if _, waits := c.waiting[call.Ticket]; waits {
+			group.Trim(call.Body)
+			call.done <- nil
+		}
+	}
+	clear(calls) // their leases end now, and compaction can take long
 	if len(out.Records) > 0 && c.machine.Compact() {
 		return c.compact(ctx, c.machine.Ready())
 	}
@@ -212,11 +234,15 @@ func (c *coordinator) resign(err error) {
 	if c.machine != nil {
 		c.log.Info("stopped coordinating groups", "reason", err)
 	}
+	c.refuseWaiting(refusal)
+	c.machine = nil
+}
+
+func (c *coordinator) refuseWaiting(refusal *kerr.Error) {
 	for _, call := range c.waiting {
 		call.done <- group.Refuse(call.Body, refusal)
 	}
 	clear(c.waiting)
-	c.machine = nil
 }
 
 // createOffsetsTopic creates the internal topic that stores consumer groups. It runs when a client

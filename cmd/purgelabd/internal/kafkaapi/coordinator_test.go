@@ -1,10 +1,15 @@
 package kafkaapi_test
 
 import (
+	"bytes"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -16,6 +21,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -37,6 +43,130 @@ func TestDeposedCoordinatorIsFenced(t *testing.T) {
 	require.Equal(t, "NOT_COORDINATOR", errorName(deposed.commit(commit)))
 	require.Equal(t, "UNKNOWN_MEMBER_ID", errorName(deposed.commit(commit)))
 	require.EqualValues(t, 5, deposed.committed("g", "t"))
+}
+
+func liveHeap() int {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the pools
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
+}
+
+// A JoinGroup or SyncGroup that waits has no lease, so the server must not keep the parts of it
+// that the limits on members do not count.
+func TestWaitingRequestsAreTrimmed(t *testing.T) {
+	const followers, padding = 40, 250_000
+	budget := listen.NewBudget(1 << 31)
+	addr, _ := serve(t, kafkaapi.Config{Budget: budget})
+	leader := dial(t, addr)
+	leader.awaitCoordinator()
+	join := &kmsg.JoinGroupRequest{
+		Group: "g", SessionTimeoutMillis: 600_000, RebalanceTimeoutMillis: 600_000,
+		ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+	}
+	join.MemberID = leader.joinAlone("g", "t")
+	var wires []*wire
+	for range followers {
+		wires = append(wires, dial(t, addr))
+	}
+	checkTrimmed := func(state string, request func(follower int) kmsg.Request) {
+		before := liveHeap()
+		for i, w := range wires {
+			w.send(request(i))
+			require.Zero(t, leader.describeGroup("g").ErrorCode)
+		}
+		eventually(t, "the requests to wait", func() bool {
+			g := leader.describeGroup("g")
+			return g.State == state && len(g.Members) == 1+followers && budget.Used() == 0
+		})
+		assert.Less(t, liveHeap()-before, followers*padding/2, state)
+	}
+
+	checkTrimmed("PreparingRebalance", func(i int) kmsg.Request {
+		req := *join
+		req.MemberID, req.InstanceID, req.Reason = "", new(strconv.Itoa(i)), new(strings.Repeat("r", padding))
+		return &req
+	})
+	leader.do(join)
+	var ids []string
+	for _, w := range wires {
+		ids = append(ids, w.receive(join).(*kmsg.JoinGroupResponse).MemberID)
+	}
+	checkTrimmed("CompletingRebalance", func(i int) kmsg.Request {
+		ignored := []kmsg.SyncGroupRequestGroupAssignment{{MemberAssignment: make([]byte, padding)}}
+		return &kmsg.SyncGroupRequest{Group: "g", MemberID: ids[i], Generation: 2, GroupAssignment: ignored}
+	})
+	sync := &kmsg.SyncGroupRequest{Group: "g", MemberID: join.MemberID, Generation: 2}
+	leader.do(sync)
+	for _, w := range wires {
+		require.Equal(t, "ok", errorName(w.receive(sync).(*kmsg.SyncGroupResponse).ErrorCode))
+	}
+}
+
+// watchedDisk passes each write to a new journal file to a function.
+type watchedDisk struct {
+	vfs.FS
+	onWrite func([]byte)
+}
+
+type watchedFile struct {
+	vfs.File
+	onWrite func([]byte)
+}
+
+func (d watchedDisk) Create(label vfs.Label, path string) (vfs.File, error) {
+	f, err := d.FS.Create(label, path)
+	if err == nil && strings.Contains(path, "journal/") {
+		f = watchedFile{f, d.onWrite}
+	}
+	return f, err
+}
+
+func (f watchedFile) WriteAt(label vfs.Label, p []byte, at int64) (int, error) {
+	f.onWrite(p)
+	return f.File.WriteAt(label, p, at)
+}
+
+// A stalled append does not expire the members whose heartbeats wait behind it. A series of
+// ordinary appends still expires a silent member.
+func TestStalledAppendSparesSessions(t *testing.T) {
+	const session, ordinary = 6 * time.Second, 400 * time.Millisecond
+	var elapsed, delay atomic.Int64 // time passes only in the append of a commit to the group "slow"
+	node := servertest.Start(t, servertest.Options{Configure: func(c *broker.Config) {
+		c.WrapDisk = func(fs vfs.FS) vfs.FS {
+			return watchedDisk{fs, func(p []byte) {
+				if bytes.Contains(p, []byte("slow")) {
+					elapsed.Add(delay.Swap(0))
+				}
+			}}
+		}
+	}}).Nodes[0]
+	addr, _ := serveOn(t, node, kafkaapi.Config{Budget: listen.NewBudget(64 << 20)}, func(s *kafkaapi.Server) {
+		s.SetClock(func() time.Time { return time.Unix(0, elapsed.Load()) })
+	})
+	w := dial(t, addr)
+	w.create("t", 1)
+	w.awaitCoordinator()
+	commitSlowly := func(d time.Duration) {
+		delay.Store(int64(d))
+		require.Zero(t, w.commit(commitRequest("slow", "t", 0, elapsed.Load(), "")))
+		require.Zero(t, delay.Load(), "the append was not delayed")
+	}
+	joined := w.do(&kmsg.JoinGroupRequest{
+		Group: "g", InstanceID: new("i"), SessionTimeoutMillis: int32(session.Milliseconds()), RebalanceTimeoutMillis: 600_000,
+		ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+	}).(*kmsg.JoinGroupResponse)
+	heartbeat := &kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}
+
+	commitSlowly(2 * session)
+	time.Sleep(2 * kafkaapi.GroupTick)
+	require.Equal(t, "ok", errorName(w.do(heartbeat).(*kmsg.HeartbeatResponse).ErrorCode))
+
+	for range session/ordinary + 1 {
+		commitSlowly(ordinary)
+	}
+	eventually(t, "the member to expire", func() bool { return w.describeGroup("g").State == "Empty" })
 }
 
 func TestCommitsOfVersion1AreRead(t *testing.T) {

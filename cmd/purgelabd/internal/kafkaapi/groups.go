@@ -66,22 +66,24 @@ func (r *request) askCoordinator(req kmsg.Request) (kmsg.Response, *kerr.Error) 
 		return nil, kerr.CoordinatorLoadInProgress
 	}
 	host, _, _ := net.SplitHostPort(r.socket.RemoteAddr().String())
-	call := groupCall{group.Request{ClientID: r.clientID, ClientHost: "/" + host, Body: req}, make(chan kmsg.Response, 1)}
+	done := make(chan kmsg.Response, 2)
 	select {
-	case r.groupCalls <- call:
+	case r.groupCalls <- groupCall{group.Request{ClientID: r.clientID, ClientHost: "/" + host, Body: req}, done}:
 	case <-r.ctx.Done():
 		return nil, kerr.CoordinatorNotAvailable
 	}
-	ctx := r.ctx
-	if r.key == kmsg.JoinGroup || r.key == kmsg.SyncGroup {
-		// The wait can take minutes. The limits of the coordinator cover the request meanwhile.
-		r.lease.Release()
-		ctx = r.reading
-	}
-	select {
-	case resp := <-call.done:
+	// The lease covers the request until its round ends, even if the client disconnects.
+	if resp := <-done; resp != nil {
 		return resp, nil
-	case <-ctx.Done():
+	}
+	// The wait for other members can take minutes. The coordinator has trimmed the request, and
+	// its limits cover what it keeps.
+	r.clientID = ""
+	r.lease.Release()
+	select {
+	case resp := <-done:
+		return resp, nil
+	case <-r.reading.Done():
 		return nil, kerr.CoordinatorNotAvailable
 	}
 }

@@ -51,6 +51,7 @@ type Server struct {
 	transferTimeout time.Duration
 	autoCreate      bool
 	groupCalls      chan groupCall
+	clock           func() time.Time // of the group coordinator
 	// decompressors bounds the codecs that run at once, whose buffers no lease covers.
 	decompressors chan struct{}
 
@@ -63,7 +64,7 @@ type Server struct {
 func New(c Config) *Server {
 	s := &Server{
 		broker: c.Broker, budget: c.Budget, metrics: c.Metrics, log: c.Logger,
-		transferTimeout: c.TransferTimeout, autoCreate: c.AutoCreate,
+		transferTimeout: c.TransferTimeout, autoCreate: c.AutoCreate, clock: time.Now,
 		groupCalls: make(chan groupCall), decompressors: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
 	if s.log == nil {
