@@ -251,15 +251,15 @@ func (s *site) unpack(archive string) (clients issued) {
 	r, err := zip.OpenReader(archive)
 	require.NoError(t, err)
 	defer r.Close()
-	folder := func(name string, id int) fs.FS {
+	subdir := func(name string, id int) fs.FS {
 		sub, err := fs.Sub(r, fmt.Sprint(name, id))
 		require.NoError(t, err)
 		return sub
 	}
 	for i, n := range s.Nodes {
-		require.NoError(t, os.CopyFS(n.Dir, folder("data", n.ID)))
+		require.NoError(t, os.CopyFS(n.Dir, subdir("data", n.ID)))
 		if b := s.backends[i]; b.db != nil && !b.inMemory() {
-			storagetest.Restore(t, b.db, folder("db", n.ID))
+			storagetest.Restore(t, b.db, subdir("db", n.ID))
 		}
 	}
 	text, err := fs.ReadFile(r, "clients.json")
