@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,7 +30,25 @@ const queuePatience = 3 * time.Minute
 // child is a child process that a test has started.
 type child struct {
 	*exec.Cmd
-	stdout, stderr bytes.Buffer
+	stdout, stderr output
+}
+
+// output collects what a child writes. A test can read it while the child runs.
+type output struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
 }
 
 // startChild runs a program in dir until it exits or the test ends.
@@ -145,6 +164,8 @@ func TestQueueSurvivesKills(t *testing.T) {
 	t.Log(&coordinator.stderr)
 	require.Equal(t, local.stdout.String(), coordinator.stdout.String())
 	require.Equal(t, sweepFiles(t, localDir), sweepFiles(t, dir))
+	// The sweep may have ended without this worker, which handles signals only once it has started.
+	require.Eventually(t, func() bool { return strings.Contains(worker.stderr.String(), "is serving queue") }, queuePatience, 5*time.Millisecond)
 	require.NoError(t, worker.Process.Signal(os.Interrupt))
 	require.Equal(t, exitPass, worker.exitCode(), &worker.stderr)
 }

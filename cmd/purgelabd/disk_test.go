@@ -266,6 +266,7 @@ func TestStatusShowsFailingRemoval(t *testing.T) {
 	require.Equal(t, op.OK, ask(t, nodes, "t", op.Request{Kind: op.Purge}).Code)
 	shows(2)
 	appendMegabytes(t, nodes, "t", 1)
+	require.Equal(t, op.OK, ask(t, nodes, "t", op.Request{Kind: op.ListOffsets}).Code) // waits for the store's commit
 	require.NoError(t, n.Broker.DeleteTopic(t.Context(), "t"))
 	shows(3)
 

@@ -31,6 +31,10 @@ func (c *cluster) loseLogs(d *database) objects {
 	c.put("a", 0, numbered(40)...)
 	for _, id := range c.ids() {
 		c.awaitEnd(id, "a", 40)
+		// Without a checkpoint, the replica would restore its log from the journal.
+		c.eventually("a checkpoint has replaced the first journal file", func() bool {
+			return c.node(id).catalog.Load().partition("a", 0).running().State().View.JournalFile > 1
+		})
 	}
 	c.stop(c.ids()...)
 	logs := d.dump("-p0-")
@@ -66,6 +70,7 @@ func TestForceKeepsWhatItDiscards(t *testing.T) {
 	c.create(1, TopicConfig{Name: "a"})
 	c.put("a", 0, "kept")
 	c.awaitEnd(3, "a", 1)
+	c.eventually("the database has node 3's batch", func() bool { return len(d.dump("-r3-p0-i1-d0-g0.batches")) > 0 })
 	c.stop(3)
 	require.NoError(t, c.node(1).SealPartition(c.ctx, "a", 0, 1))
 	var preview Forced
