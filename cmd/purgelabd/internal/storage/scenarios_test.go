@@ -143,12 +143,13 @@ func (f *fixture) idle() {
 	}
 }
 
-// awaitStorageError sends the batch at an offset until the answer is a storage
-// error. An earlier attempt may have an unknown outcome, but none may succeed.
-func (c *client) awaitStorageError(base int64) {
-	eventually(c.t, func() error {
-		err := c.tryProduce(0, base)
-		require.Error(c.t, err, "the batch was acknowledged")
+// awaitStorageError lets the partition become idle, and then sends the batch at an offset until the
+// answer is a storage error. An earlier attempt may have an unknown outcome, but none may succeed.
+func (f *fixture) awaitStorageError(base int64) {
+	f.idle()
+	eventually(f.t, func() error {
+		err := f.tryProduce(0, base)
+		require.Error(f.t, err, "the batch was acknowledged")
 		if err == kerr.KafkaStorageError {
 			return nil
 		}
@@ -161,7 +162,6 @@ func outage(f *fixture) {
 	f.expectAll(4, 20)
 	heal := sync.OnceFunc(f.interrupt(f.tb))
 	defer heal()
-	f.idle()
 	f.awaitStorageError(20)
 	heal()
 	f.produce(0, 20, 28)
@@ -223,10 +223,10 @@ func secondWriter(f *fixture) {
 	c := f.connect(f.t, second)
 	c.producer = f.producer
 	c.expect(0, 0, 20)
-	f.idle()
 	if f.inMemory() { // it has no stamp, so only the log is fenced
 		f.awaitStorageError(20)
 	} else {
+		f.idle()
 		require.Error(f.t, f.tryProduce(0, 20), "the batch was acknowledged")
 		require.ErrorContains(f.t, f.node.AwaitFailure(), "do not match")
 	}
