@@ -28,19 +28,30 @@ func TestEveryDesignPurgesAndRestarts(t *testing.T) {
 				c.create(1+i%nodes, TopicConfig{Name: d.String(), Partitions: 2, Design: &d, Policy: &policy})
 				c.put(d.String(), 0, "old")
 				c.put(d.String(), 1, "old")
+				// Under reset-record each replica chooses its own boundary, so one that lags would
+				// keep the old message or erase the new one.
+				awaitReplicas := func(end op.Offset) {
+					c.eventually("no replica lags", func() bool {
+						return d != replica.ResetRecord || !slices.ContainsFunc(c.ids(), func(id int) bool {
+							return c.local(id, d.String(), 0).End != end || c.local(id, d.String(), 1).End != end
+						})
+					})
+				}
+				awaitReplicas(1)
 				replies, err := c.node(nodes).PurgeTopic(c.ctx, d.String(), 0, 0)
 				for errors.Is(err, errUnknownOutcome) { // the leader of an advance partition changed
 					replies, err = c.node(nodes).PurgeTopic(c.ctx, d.String(), 0, 0)
 				}
 				require.NoError(t, err)
 				require.Equal(t, []op.Code{op.OK, op.OK}, []op.Code{replies[0].Code, replies[1].Code})
+				awaitReplicas(0)
 				c.put(d.String(), 1, "new")
 			}
 			c.stop(c.ids()...)
 			c.start(c.ids()...)
 			for _, d := range designs {
-				require.Empty(t, c.read(d.String(), 0))
-				require.Equal(t, []string{"new"}, c.read(d.String(), 1))
+				require.Empty(t, c.read(d.String(), 0), d)
+				require.Equal(t, []string{"new"}, c.read(d.String(), 1), d)
 			}
 			c.eventually("the addresses are known", func() bool { return c.node(1).Nodes()[nodes-1].HTTPAddr == fmt.Sprint("http-", nodes) })
 		})
