@@ -8,18 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/nemesis"
 )
 
-// Group is a set of failed probes whose scripts show the same class of violation and need the
-// same settings and faults, on one node or on a cluster.
+// Group is a set of failed probes whose scripts show the same class of violation, need the same
+// settings, and have the same outline, on one node or on a cluster.
 type Group struct {
 	Class    string   `json:"class"`
 	Cluster  bool     `json:"cluster"`
 	Settings []string `json:"settings,omitempty"`
-	Faults   []string `json:"faults,omitempty"`
+	Outline  []string `json:"outline,omitempty"` // see Cause
 	// Reproduced is false for probes whose violation no replay showed again, or that were not
-	// shrunk. Their group has the faults that they met.
+	// shrunk. The outline of their group has the faults that they met.
 	Reproduced bool `json:"reproduced"`
 	// Example is the seed of the first probe, and Reason its violation.
 	Example uint64 `json:"example"`
@@ -36,13 +37,14 @@ func (g *Group) Title() string {
 	if g.Cluster {
 		parts[0] = "cluster"
 	}
-	if len(g.Faults) == 0 {
-		parts = append(parts, "no fault")
-	}
-	if parts = slices.Concat(parts, g.Faults, g.Settings); !g.Reproduced {
+	if parts = append(parts, g.Settings...); !g.Reproduced {
 		parts = append(parts, "not reproduced")
 	}
-	return fmt.Sprintf("%s (%s)", cmp.Or(g.Class, "violation without a class"), strings.Join(parts, ", "))
+	title := fmt.Sprintf("%s (%s)", cmp.Or(g.Class, "violation without a class"), strings.Join(parts, ", "))
+	if len(g.Outline) > 0 {
+		title += " after " + strings.Join(g.Outline, ", ")
+	}
+	return title
 }
 
 // grouping decides which failed probes to shrink, and groups them.
@@ -78,8 +80,11 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 			faults[nemesis.ActionOf(e.Fault)] = true
 		}
 	}
-	f.met.Faults = slices.Sorted(maps.Keys(faults))
-	f.symptom = fmt.Sprint(f.met.Class, f.met.Faults, len(faults) > 0 && p.Nodes > 1)
+	f.met.Outline = slices.Sorted(maps.Keys(faults))
+	f.symptom = fmt.Sprint(f.met.Class, f.met.Outline, p.Nodes > 1)
+	if len(faults) == 0 { // such a probe shrinks quickly, so finer distinctions cost little
+		f.symptom = fmt.Sprint(f.met.Class, p.lastWrites(v))
+	}
 	f.shrunk = p.ShrinkTimeout > 0
 	for _, other := range g.failures {
 		if other.symptom == f.symptom && other.shrunk {
@@ -89,6 +94,16 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	}
 	g.failures = append(g.failures, f)
 	return f
+}
+
+// lastWrites returns the kinds of the last two writes that a violation cites, other than appends.
+func (p *probe) lastWrites(v check.Violation) []string {
+	if len(v.Shown) == 0 {
+		return nil
+	}
+	s, cited := p.transcript(v)
+	kinds := s.Writes(cited)
+	return kinds[max(len(kinds)-2, 0):]
 }
 
 func (f *failure) finish(r *Result) {
@@ -113,7 +128,7 @@ func (g *grouping) list() []*Group {
 			cause = like.script.Cause
 		}
 		group := &Group{
-			Class: cause.Class, Cluster: cause.Nodes > 1, Settings: cause.Settings, Faults: cause.Faults,
+			Class: cause.Class, Cluster: cause.Nodes > 1, Settings: cause.Settings, Outline: cause.Outline,
 			Reproduced: like.reproduced(), Example: f.seed, Reason: f.reason, Scripts: []*Reproduction{},
 		}
 		if i := slices.IndexFunc(groups, func(other *Group) bool { return other.Title() == group.Title() }); i >= 0 {

@@ -103,6 +103,14 @@ func TestLifecycleMocks(t *testing.T) {
 	}
 }
 
+// A limit of one message explains every removal, except to a read that directly follows a purge.
+func TestPurgeIsSeenUnderATightLimit(t *testing.T) {
+	profile := subjectProfile()
+	profile.Limits.Messages = 1
+	r := probeMock(t, profile, "", settleOnly)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
 // A broker whose retention removes every message before a purge is asked to must not pass,
 // because its history is the same if it ignores all purges.
 func TestRetentionDoesNotStandInForAPurge(t *testing.T) {

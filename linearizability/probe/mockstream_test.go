@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -16,6 +17,8 @@ type mockStream struct {
 	past      timeline[[]entry] // of live
 	cursors   map[string]int64
 	returned  map[string][]entry
+	// cursorsAtPurge holds the cursors as of the latest purge.
+	cursorsAtPurge map[string]int64
 }
 
 func (s *mockStream) end() int64 { return int64(len(s.all)) + 1 }
@@ -42,7 +45,9 @@ func (s *mockStream) do(_ int, o *foreign.Op) (foreign.Answer, error) {
 		return s.purge(*ask), nil
 	case o.F == foreign.Return && !s.is("ignores-naks"), o.F == foreign.Settle && s.is("loses-acks") && s.every(3):
 		i := slices.IndexFunc(s.all, func(e entry) bool { return e.payload == ask.Payloads[0] })
-		s.returned[ask.Key] = append(s.returned[ask.Key], s.all[i])
+		if !s.is("ignores-naks-after-purges") || s.all[i].at >= s.cursorsAtPurge[ask.Key] {
+			s.returned[ask.Key] = append(s.returned[ask.Key], s.all[i])
+		}
 	case o.F == foreign.Poll && ask.Strategy == op.Next:
 		return s.pull(ask), nil
 	case o.F == foreign.Poll && ask.Strategy == op.First:
@@ -70,6 +75,9 @@ func (s *mockStream) purge(ask foreign.Ask) foreign.Answer {
 	s.live = slices.DeleteFunc(slices.Clone(s.live), func(e entry) bool { return slices.Contains(removed, e) })
 	if ask.At != nil && ask.Subject == "" { // the sequence jumps
 		s.all = append(s.all, make([]entry, max(ask.At.Offset-s.end(), 0))...)
+	}
+	if s.cursorsAtPurge = maps.Clone(s.cursors); s.is("purges-forget-naks") {
+		clear(s.returned)
 	}
 	if s.is("purges-skip-survivors") {
 		s.skipAll("")

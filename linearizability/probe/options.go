@@ -79,8 +79,8 @@ type Options struct {
 	// Seed selects the requests and faults. Timing makes each probe different all the same.
 	Seed uint64
 	// Vary lets the seed also draw the requests, the settings that Settings lacks, and the
-	// options whose flags Fixed does not name: nodes, clients, rate, duration, settle-interval,
-	// faults and fault-interval.
+	// options whose flags Fixed does not name: nodes, clients, rate, duration, timeout,
+	// settle-interval, faults and fault-interval.
 	Vary  bool
 	Fixed []string
 	// Settings gives values to the target's settings; see the function Settings.

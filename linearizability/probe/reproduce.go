@@ -22,6 +22,9 @@ import (
 const (
 	// A script is confirmed by this many replays on new brokers, or by fewer if a start is slow.
 	confirmations, slowConfirmations = 5, 3
+	// The search for a script that fails at all makes this many rounds of replays that must show
+	// the class of the original violation, and then this many that may show any.
+	sameClassRounds, anyClassRounds = 3, 9
 	// replayJobs is the number of replays at a time on a broker that starts quickly and then
 	// mostly waits for elections.
 	replayJobs = 4
@@ -44,15 +47,15 @@ type Reproduction struct {
 	Cause
 }
 
-// Cause lists the nodes, settings, faults and kinds of purge that a script needs to show a
-// violation.
+// Cause lists the nodes, settings and steps that a script needs to show a violation.
 type Cause struct {
 	// Class is that of the violation, or empty if it has none.
 	Class string `json:"class"`
 	Nodes int    `json:"nodes"`
 	// Settings names the settings that differ from their defaults.
 	Settings []string `json:"settings,omitempty"`
-	Faults   []string `json:"faults,omitempty"`
+	// Outline lists the faults and the requests other than appends and reads, in order.
+	Outline []string `json:"outline,omitempty"`
 	// Purges lists the kinds of purge with the names of their arguments.
 	Purges []string `json:"purges,omitempty"`
 }
@@ -107,18 +110,22 @@ func (p *probe) reproduce(ctx context.Context) error {
 	class, seen := string(v.Class), map[string]check.Violation{}
 	shrinker := script.Shrinker{Jobs: replays.jobs(), FixedNodes: !p.local() || p.external(), Fails: func(ctx context.Context, s *script.Script) bool {
 		replayed := replays.shared(ctx, s)
-		if replayed == nil || !replayed.shows(class) {
+		if replayed == nil || len(replayed.Violations) == 0 {
 			return false
 		}
 		mu.Lock()
 		defer mu.Unlock()
 		seen[s.Key()] = replayed.firstViolation()
-		return true
+		return replayed.shows(class)
 	}}
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
 	whole, cited := p.transcript(v)
-	s := shrinker.Reproduce(limited, whole, cited)
+	s := shrinker.Reproduce(limited, whole, cited, sameClassRounds)
+	if s == nil { // what a fault destroys, and so the class, can differ from one run to the next
+		class = ""
+		s = shrinker.Reproduce(limited, whole, cited, anyClassRounds)
+	}
 	if s == nil {
 		p.warn("no replay showed the violation again, so %s holds the whole workload", ScriptFile)
 		return p.writeScript(whole, &Reproduction{Cause: causeOf(whole, v)})
@@ -171,7 +178,7 @@ func (p *probe) confirm(ctx context.Context, replays *replayer, s *script.Script
 func causeOf(s *script.Script, v check.Violation) Cause {
 	return Cause{
 		Class: string(v.Class), Nodes: s.Nodes, Settings: slices.Sorted(maps.Keys(s.Settings)),
-		Faults: slices.Sorted(slices.Values(s.Faults())), Purges: s.Purges(),
+		Outline: s.Outline(), Purges: s.Purges(),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -98,6 +99,37 @@ func TestSweepSeparatesTwoBugs(t *testing.T) {
 	require.Equal(t, []any{verdict.Undecided, true, 0}, []any{r.Verdict, r.Interrupted, r.Probes})
 	require.FileExists(t, notes)
 	require.NoDirExists(t, kept[1])
+}
+
+// streamTarget is like mockTarget, but quirks returns those of the nth topic, counted from 0.
+func streamTarget(t *testing.T, quirks func(n int64) string) Options {
+	o := mockTarget(t)
+	var topics atomic.Int64
+	targets[len(targets)-1].Open = func(target.Config) (target.Broker, error) {
+		stream := &mockStream{mock: mock{Profile: subjectProfile(), quirks: strings.Fields(quirks(topics.Add(1) - 1))}}
+		return &mockBroker{profile: stream.Profile, do: stream.do}, nil
+	}
+	return o
+}
+
+func TestSweepSeparatesBugsOfOneClass(t *testing.T) {
+	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
+	o.Vary = true
+	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}
+	r, err := w.Run(t.Context())
+	require.NoError(t, err)
+	var titles []string
+	for _, g := range r.Groups {
+		titles = append(titles, g.Title())
+	}
+	require.Subset(t, titles, []string{"nak ignored (one node) after pull, nak, purge", "nak ignored (one node) after pull, purge, nak"})
+}
+
+func TestScriptMayShowAnotherClass(t *testing.T) {
+	r := run(t, streamTarget(t, func(n int64) string { return []string{"ignores-naks", "keeps-nothing"}[min(n, 1)] }))
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Positive(t, r.Reproduction.Reproduced)
+	require.False(t, r.shows(r.Reproduction.Class))
 }
 
 func TestReplay(t *testing.T) {

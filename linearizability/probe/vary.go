@@ -49,7 +49,7 @@ func (o *Options) draw(r *rand.Rand) {
 		o.Clients = pick(r, 1, 1, 1, 2, 2, 4)
 	}
 	if open("rate") {
-		o.Rate = pick(r, 100, 300, 600)
+		o.Rate = pick(r, 200, 500, 1000)
 	}
 	// A cluster is slow to start, and most of its own bugs need a fault.
 	if open("faults") && o.local() && (r.IntN(2) == 0 || o.Nodes > 1 && r.IntN(4) > 0) {
@@ -70,20 +70,29 @@ func (o *Options) draw(r *rand.Rand) {
 	if open("settle-interval") {
 		o.SettleInterval = o.Duration / time.Duration(pick(r, 1, 2, 4))
 	}
+	if open("timeout") && o.local() && !o.target.SlowStart {
+		o.Timeout = time.Second // a request that a fault has swallowed would outlast the probe
+	}
+	settings := o.drawSettings(r)
+	maps.Copy(settings, o.Settings)
+	o.Settings = settings
+}
+
+func (o *Options) drawSettings(r *rand.Rand) map[string]string {
 	settings := map[string]string{}
 	for _, s := range o.settings() {
 		odds := 4 // of 8
 		if s.Rare {
 			odds = 1
-		} else if s.Name == target.PayloadBytes.Name {
-			odds = 6 // even small segments need padded messages to fill
 		}
-		if r.IntN(8) < odds && (o.local() || !s.Server) && (s.Name != designSetting || o.Server.Design == "") {
-			settings[s.Name] = pick(r, s.Values[1:]...)
+		if r.IntN(8) >= odds || s.Server && !o.local() || s.Name == designSetting && o.Server.Design != "" {
+			continue
+		}
+		if settings[s.Name] = pick(r, s.Values[1:]...); s.Fills {
+			settings[target.PayloadBytes.Name] = pick(r, target.PayloadBytes.Values[2:]...)
 		}
 	}
-	maps.Copy(settings, o.Settings)
-	o.Settings = settings
+	return settings
 }
 
 // drawFaults draws one or two faults. A wipe comes alone, because a cluster survives the
@@ -117,17 +126,23 @@ var (
 func drawWithout(seed uint64, profile *target.Profile) (without []string) {
 	r := rand.New(rand.NewPCG(seed, requestStream))
 	// With a single kind of purge, no other repairs its damage before a read or a fault.
-	single := r.IntN(2) == 0
+	single := r.IntN(3) == 0
 	for range maxDraws {
 		without = nil
 		only := pick(r, purges...)
 		for _, f := range target.Requests {
 			omitted := r.IntN(4) == 0
 			switch {
+			case profile.Expires() && (f == target.Purge || f == target.ListOffsets):
+				omitted = false // these show a purge even if the limit leaves only one message
 			case slices.Contains(purges, f) && single:
 				omitted = f != only
+			case slices.Contains(purges, f):
+				omitted = r.IntN(6) == 0
 			case f == target.Naks:
-				omitted = r.IntN(3) > 0
+				omitted = r.IntN(2) == 0
+			case f == target.ListOffsets:
+				omitted = r.IntN(8) == 0 // it is the most direct view of a purge
 			case f == target.Acks && profile.Has(target.Channels):
 				omitted = false // a channel would hold every message for ever
 			}

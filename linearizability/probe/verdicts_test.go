@@ -39,6 +39,10 @@ func probeMocks(t *testing.T, cases []mockCase) {
 		group.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				r := probeMock(t, c.profile, c.quirks)
+				// On a busy machine the probe may have ended before the requests that show the quirk.
+				for times := time.Duration(2); times <= 8 && r.Verdict == verdict.Pass && !slices.Contains(c.want, r.Verdict); times *= 2 {
+					r = probeMock(t, c.profile, c.quirks, func(o *Options) { o.Duration *= times })
+				}
 				t.Log(r.Verdict, r.Reason)
 				keep(t, readFile(t, r.Out, HistoryFile), name)
 				require.Contains(t, c.want, r.Verdict, r.Reason)

@@ -13,7 +13,7 @@ var settings = []target.Setting{
 	target.Sync,
 	{
 		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
-		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Server: true,
+		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Fills: true, Server: true,
 	},
 	{
 		Name: "retention-bytes", Help: "bytes that the log keeps",

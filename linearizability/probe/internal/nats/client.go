@@ -20,12 +20,13 @@ const maxReplies = 4096
 
 // Error codes of the JetStream API.
 const (
-	noMessageFound   = 10037
-	streamNameInUse  = 10058
-	streamNotFound   = 10059
-	consumerNotFound = 10014
-	consumerExists   = 10148
-	invalidReset     = 10204
+	noMessageFound     = 10037
+	streamNameInUse    = 10058
+	streamNotFound     = 10059
+	consumerNotFound   = 10014
+	consumerNotCreated = 10012
+	consumerExists     = 10148
+	invalidReset       = 10204
 )
 
 var errNoLeader = errors.New("the stream has no leader")

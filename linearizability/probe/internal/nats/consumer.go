@@ -19,6 +19,12 @@ func (c *client) manage(ctx context.Context, o *foreign.Op) (foreign.Answer, err
 	switch {
 	case o.F == foreign.CreateConsumer && hasCode(err, consumerExists), o.F == foreign.DeleteConsumer && hasCode(err, consumerNotFound):
 		err = nil
+	case o.F == foreign.CreateConsumer && hasCode(err, consumerNotCreated):
+		// The server rewrites the files of a consumer that exists, and refuses if it cannot.
+		if _, missing := c.api(ctx, "CONSUMER.INFO."+c.stream+"."+o.Ask.Key, nil); missing == nil {
+			c.broker.Warn("the server could not store %s, which exists: %v", o.Ask.Key, err)
+			err = nil
+		}
 	case hasCode(err, consumerNotFound), hasCode(err, invalidReset):
 		err = target.NoEffect(err)
 	}

@@ -11,8 +11,8 @@ import (
 
 var settings = []target.Setting{
 	target.Sync,
-	{Name: "storage", Help: "where the stream keeps its messages", Values: []string{"file", "memory"}},
-	{Name: "blocks", Help: "small: storage blocks of 32 KB in place of 8 MB, until the server restarts", Values: []string{"default", "small"}},
+	{Name: "storage", Help: "where the stream keeps its messages", Values: []string{"file", "memory"}, Rare: true},
+	{Name: "blocks", Help: "small: storage blocks of 32 KB in place of 8 MB, until the server restarts", Values: []string{"default", "small"}, Fills: true},
 	{Name: "max-msgs", Help: "messages that the stream keeps", Values: []string{"0", "1", "5", "40"}, Min: 1, Max: 1 << 30, Rare: true},
 	{Name: "max-bytes", Help: "bytes that the stream keeps", Values: []string{"0", "500", "8000", "70000"}, Min: 200, Max: 1 << 30, Rare: true},
 	{Name: "max-msgs-per-subject", Help: "messages that each subject keeps", Values: []string{"0", "1", "3"}, Min: 1, Max: 1 << 30, Rare: true},

@@ -242,13 +242,13 @@ func (p *play) resolve(s *Step) (foreign.Op, error) {
 	o := s.request()
 	if r := s.At; r.Message != "" {
 		if o.Ask.At = moved(p.stored[r.Message].at, r.Offset); o.Ask.At == nil {
-			return o, fmt.Errorf("the broker has not told the position of %s", r)
+			return o, fmt.Errorf("the broker has not reported the position of %s", r)
 		}
 	}
 	if r := s.Time; r.Message != "" {
 		t := p.stored[r.Message].time
 		if t == nil {
-			return o, fmt.Errorf("the broker has not told the timestamp of %s", r.Message)
+			return o, fmt.Errorf("the broker has not reported the timestamp of %s", r.Message)
 		}
 		o.Ask.Timestamp = new(max(*t+op.Timestamp(r.Offset), 0))
 	}

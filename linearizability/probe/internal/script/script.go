@@ -223,6 +223,33 @@ func (s *Script) Purges() (kinds []string) {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
+// Outline lists the kinds of step that change the broker's state, other than appends, in the order
+// of their first occurrence: for example "pull", "nak", "purge".
+func (s *Script) Outline() (names []string) {
+	for i := range s.Steps {
+		step, name := &s.Steps[i], s.Steps[i].name()
+		if step.isPull() {
+			name = step.kind()
+		}
+		changes := step.IsFault() || step.IsRequest() && !step.isRead() && step.Verb != foreign.Append
+		if changes && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Writes lists the kinds of the requests on the given lines, other than appends and polls.
+func (s *Script) Writes(lines []int) (kinds []string) {
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		if step.IsRequest() && slices.Contains(lines, step.Line) && !step.isRead() && !step.isPull() && step.Verb != foreign.Append {
+			kinds = append(kinds, step.kind())
+		}
+	}
+	return kinds
+}
+
 // MustPurge reports whether a replay can pass only if it shows a purge taking effect. That is so if
 // the script has a purge, and none of its faults is concurrent with a request.
 func (s *Script) MustPurge() bool {

@@ -177,7 +177,7 @@ func TestShrinkKeepsWhatTheBugNeeds(t *testing.T) {
 	}
 	whole := parse(t, strings.Replace(everything, "command\n", "purge keep=5 subject=b\n+1us power leader\nkill all\n", 1))
 	k := Shrinker{Fails: fails, Jobs: 2}
-	small := k.Shrink(t.Context(), k.Reproduce(t.Context(), whole, nil)).Renamed()
+	small := k.Shrink(t.Context(), k.Reproduce(t.Context(), whole, nil, 12)).Renamed()
 	require.Equal(t, "append m1 m2; purge keep=1; kill all", strings.NewReplacer(" subject=a", "").Replace(body(small)))
 	require.Equal(t, map[string]string{"blocks": "small"}, small.Settings)
 	require.Equal(t, 1, small.Nodes)
@@ -193,8 +193,8 @@ func TestReproduceRepeatsARareFailure(t *testing.T) {
 		return replays%4 == 0
 	}}
 	whole := steps(t, "append m1\npurge\n+9us kill all\nheal\nappend m2")
-	require.Equal(t, "purge; +9us kill all", body(k.Shrink(t.Context(), k.Reproduce(t.Context(), whole, nil))))
+	require.Equal(t, "purge; +9us kill all", body(k.Shrink(t.Context(), k.Reproduce(t.Context(), whole, nil, 12))))
 
 	k.Fails = func(context.Context, *Script) bool { return false }
-	require.Nil(t, k.Reproduce(t.Context(), whole, nil))
+	require.Nil(t, k.Reproduce(t.Context(), whole, nil, 12))
 }

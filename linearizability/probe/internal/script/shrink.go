@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	// maxRounds bounds how often Reproduce tries its scripts, and maxTries how often Shrink
-	// then tries each candidate.
-	maxRounds, maxTries = 12, 12
+	// maxTries bounds how often Shrink tries each candidate.
+	maxTries = 12
 	// wholePoll is the limit that lets one poll take the place of several.
 	wholePoll = 100
 )
@@ -33,10 +32,10 @@ type Shrinker struct {
 // Reproduce looks for a part of whole, the script of a failed history, that shows the violation
 // when it is replayed. It returns nil if there is none. cited holds the history lines that explain
 // the violation. The cheapest candidates come first (one node, no faults, few steps), and each is
-// retried in case the violation depends on timing.
-func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int) *Script {
+// tried once per round in case the violation depends on timing.
+func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int, rounds int) *Script {
 	starts := k.starts(whole, cited)
-	for round := range maxRounds {
+	for round := range rounds {
 		search := k.search(whole, 1)
 		if search.First(ctx, len(starts), func(i int) *Script { return starts[i] }) >= 0 {
 			k.tries = min(1+3*round, maxTries)

@@ -71,6 +71,11 @@ func (p *Profile) DeclaredLimits(paddedTo int) history.Limits {
 	return l
 }
 
+// Expires reports whether the topic has a retention limit.
+func (p *Profile) Expires() bool {
+	return p.MaxAge > 0 || p.Limits.Messages > 0 || p.Limits.Bytes > 0 || p.Limits.PerSubject > 0
+}
+
 // Restarts reports whether a purge restarts the offsets at 0.
 func (p *Profile) Restarts() bool { return p.Semantics == "restart" || p.Semantics == "iggy" }
 

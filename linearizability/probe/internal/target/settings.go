@@ -21,6 +21,9 @@ type Setting struct {
 	Min, Max int
 	// Rare is set if a varied probe seldom draws the setting, because it narrows what the probe tests.
 	Rare bool
+	// Fills is set if the setting has an effect only when the log holds many kilobytes. A varied
+	// probe then pads its messages.
+	Fills bool
 	// Server is set if the setting changes the nodes' configuration and not only the topic.
 	Server bool
 }
@@ -52,7 +55,7 @@ func (s Settings) Int(name string) int {
 // the history holds it without the padding.
 var PayloadBytes = Setting{
 	Name: "payload-bytes", Help: "size to which each message is padded",
-	Values: []string{"0", "300", "6000", "20000"}, Min: 1, Max: 1_000_000,
+	Values: []string{"0", "300", "3000", "10000"}, Min: 1, Max: 1_000_000,
 }
 
 // Sync is the setting of a broker that can fsync each write before it acknowledges it.

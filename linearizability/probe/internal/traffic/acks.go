@@ -34,6 +34,11 @@ func (c *client) acknowledge(ctx context.Context, keep int, mayReturn bool) erro
 			return err
 		}
 		c.held = slices.Delete(c.held, 0, 1)
+		if o.F == foreign.Return && c.generator.promptPulls {
+			if err := c.do(ctx, new(pollRequest(c.profile, op.Next, o.Ask.Key, nil, 1))); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

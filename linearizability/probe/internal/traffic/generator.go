@@ -29,9 +29,11 @@ type generator struct {
 	workload *workload.Workload
 	// The numbers of payloads, requests, purges and calls of settlingPurge so far.
 	payloads, requests, purges, settles int
-	// look is the next request, or nil. While repeatDraws is positive, the one after it is a purge.
-	look        *foreign.Op
-	repeatDraws int
+	// look is the next request, or nil. If atEdge is set, the one after it is an edgePurge.
+	look   *foreign.Op
+	atEdge bool
+	// edgeKind is the index of the latest edgePurge among purgeKinds.
+	edgeKind int
 	// purged is when the latest purge was acknowledged.
 	purged time.Time
 	// only, if not empty, is the subject that all purges of this mix select. The messages of
@@ -47,8 +49,8 @@ type generator struct {
 	returned []*foreign.Position
 }
 
-func newGenerator(p *target.Profile, r *rand.Rand) *generator {
-	g := &generator{profile: p, variation: plainVariation, rand: r, stored: map[string]bool{}}
+func newGenerator(p *target.Profile, r *rand.Rand, v variation) *generator {
+	g := &generator{profile: p, variation: v, rand: r, stored: map[string]bool{}}
 	g.drawMix()
 	return g
 }
@@ -56,7 +58,7 @@ func newGenerator(p *target.Profile, r *rand.Rand) *generator {
 func (g *generator) drawMix() {
 	g.workload = workload.New(workload.Options{Clients: 1, Partitions: 1, Ops: math.MaxInt, Bare: true}, g.rand)
 	g.teachBounds()
-	if g.only = ""; g.profile.Has(target.PurgeSubject) && g.rand.IntN(2) == 0 {
+	if g.only = ""; g.profile.Has(target.PurgeSubject) && g.rand.IntN(g.oneSubjectShare) == 0 {
 		g.only = g.subject()
 	}
 }
@@ -72,21 +74,11 @@ func (g *generator) next() foreign.Op {
 	if o, ok := g.lifecycleRequest(); ok {
 		return o
 	}
+	g.atEdge = g.atEdge || g.edges && g.rand.IntN(2*g.purgeShare) == 0
 	for {
-		if g.workload.Issued() >= mixLength {
-			g.drawMix()
-		}
-		choice, _ := g.workload.Next(0)
-		o, ok := g.translate(choice.Request)
-		repeat := g.repeatDraws > 0
-		if g.repeatDraws--; !ok || g.wasted(&o) || repeat && !IsPurge(&o) {
+		o, ok := g.draw()
+		if !ok {
 			continue
-		}
-		if IsPurge(&o) && !repeat && g.purges*g.purgeShare > g.requests {
-			continue
-		}
-		if IsPurge(&o) && g.edges && g.rand.IntN(2) == 0 {
-			g.aimAtEdge(&o.Ask)
 		}
 		if at := o.Ask.At; o.F == foreign.DeleteRecords && g.profile.KeepsNewest && (at.Offset < 0 || at.Offset >= g.end) {
 			at.Offset = max(g.end-1, 0)
@@ -100,6 +92,21 @@ func (g *generator) next() foreign.Op {
 		}
 		return o
 	}
+}
+
+// draw returns a random request, or false if the broker or the variation rules that request out.
+func (g *generator) draw() (foreign.Op, bool) {
+	if g.atEdge {
+		g.atEdge = false
+		return g.edgePurge()
+	}
+	if g.workload.Issued() >= mixLength {
+		g.drawMix()
+	}
+	choice, _ := g.workload.Next(0)
+	o, ok := g.translate(choice.Request)
+	crowded := IsPurge(&o) && g.purges*g.purgeShare > g.requests
+	return o, ok && !crowded && !g.wasted(&o)
 }
 
 // single returns an append of one message. The subject applies if the broker has subjects.

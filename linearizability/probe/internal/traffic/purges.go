@@ -30,31 +30,66 @@ func (g *generator) partialPurge(below *foreign.Position) (foreign.Op, bool) {
 	return o, o.Ask.At != nil || o.Ask.Keep != nil || o.Ask.Subject != "" || has(target.Purge) && has(target.Subjects)
 }
 
-// settlingPurge returns the purge for a read-back phase, cycling through the kinds that the broker
-// offers. A partial purge spares the newest messages, which begin at cutoff if that is not nil.
-func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (foreign.Op, bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	var kinds []foreign.Op
+// purgeKinds returns one purge of each kind that the broker offers, with the given arguments. If
+// cutoff is nil, the kinds that need one are left out.
+func (g *generator) purgeKinds(subject string, cutoff *foreign.Position, keep uint32) (kinds []foreign.Op) {
 	add := func(needs target.Feature, f string, ask foreign.Ask) {
 		if g.profile.Has(needs) {
 			kinds = append(kinds, foreign.Op{F: f, Ask: ask})
 		}
 	}
 	add(target.Purge, foreign.Purge, foreign.Ask{})
-	add(target.PurgeSubject, foreign.Purge, foreign.Ask{Subject: target.AllSubjects[0]})
+	add(target.PurgeSubject, foreign.Purge, foreign.Ask{Subject: subject})
 	if cutoff != nil {
 		add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: plain(cutoff)})
 		add(target.PurgeBelow, foreign.Purge, foreign.Ask{At: plain(cutoff)})
 	}
-	add(target.PurgeKeep, foreign.Purge, foreign.Ask{Keep: &newest})
+	add(target.PurgeKeep, foreign.Purge, foreign.Ask{Keep: &keep})
 	if !g.profile.KeepsNewest {
 		add(target.DeleteRecords, foreign.DeleteRecords, foreign.Ask{At: foreign.At(-1)})
 	}
 	add(target.PurgeKey, foreign.Purge, foreign.Ask{Key: target.Keys[g.rand.IntN(len(target.Keys))]})
+	return kinds
+}
+
+// edgePurge returns a purge of any kind, seldom of everything, and if possible of another kind than
+// its previous one. Its position is 0, the start, the last message, the end, one of their
+// neighbours, beyond the end, or anywhere in the log, which may be in a gap. The number of messages
+// that it keeps lies near 0 or near the size of the log.
+func (g *generator) edgePurge() (foreign.Op, bool) {
+	has, size, last := g.profile.Has, max(g.end-g.start, 0), g.end-1
+	anyOf := func(values ...int64) int64 { return max(values[g.rand.IntN(len(values))], 0) }
+	at := anyOf(0, g.start-1, g.start, g.start+1, g.start+g.rand.Int64N(size+1), last-1, last, last, last, g.end, g.end+1, g.end+7)
+	keep := anyOf(0, 1, 1, size/2, size-1, size, size+1)
+	if has(target.Subjects) && !has(target.Purge) { // a sequence or a keep of 0 purges everything
+		at, keep = max(at, 1), max(keep, 1)
+	}
+	subject := cmp.Or(g.only, g.subject())
+	kinds := g.purgeKinds(subject, foreign.At(at), uint32(keep))
+	if len(kinds) == 0 {
+		return foreign.Op{}, false
+	}
+	g.edgeKind = (g.edgeKind + 1 + g.rand.IntN(max(len(kinds)-1, 1))) % len(kinds)
+	if has(target.Purge) && g.edgeKind == 0 && g.rand.IntN(3) > 0 { // it would leave little to go wrong
+		g.edgeKind = g.rand.IntN(len(kinds))
+	}
+	o := kinds[g.edgeKind]
+	partial := o.Ask.At != nil || o.Ask.Keep != nil
+	if o.F == foreign.Purge && has(target.PurgeSubject) && (g.only != "" || partial && g.rand.IntN(4) == 0) {
+		o.Ask.Subject = subject
+	}
+	return o, true
+}
+
+// settlingPurge returns the purge for a read-back phase, cycling through the kinds that the broker
+// offers. A partial purge spares the newest messages, which begin at cutoff if that is not nil.
+func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (foreign.Op, bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	kinds := g.purgeKinds(target.AllSubjects[0], cutoff, newest)
 	if len(kinds) == 0 {
 		return foreign.Op{}, false
 	}
 	g.settles++
-	return kinds[(g.settles-1)%len(kinds)], true
+	return kinds[(g.firstSettle+g.settles-1)%len(kinds)], true
 }

@@ -178,8 +178,10 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 			return message{}, err
 		}
 	}
-	if err := s.nakParked(ctx, 2); err != nil {
-		return message{}, err
+	if !s.generator.promptPulls {
+		if err := s.nakParked(ctx, 2); err != nil {
+			return message{}, err
+		}
 	}
 	var purged message
 	const survivors = 2 // of a partial purge
@@ -192,7 +194,10 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 			purged = backlog[0]
 		}
 	}
-	return purged, nil
+	if s.profile.Expires() { // after the next appends, the limit would explain the removal too
+		_, err = s.readLog(ctx, false)
+	}
+	return purged, err
 }
 
 // readAround tries the other reads that could still return a purged message: a poll at its offset,

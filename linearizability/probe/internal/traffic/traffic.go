@@ -68,10 +68,14 @@ func New(b target.Broker, p *target.Profile, r *Recorder, o Options) *Traffic {
 	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
 	t.topics.inFlight = map[*client]*flight{}
-	t.generator = newGenerator(p, random)
+	v := plainVariation
 	if o.Varied {
-		t.generator.variation = drawVariation(random)
+		v = drawVariation(random)
 	}
+	if p.Expires() {
+		v.firstSettle = 0 // a limit may leave a partial purge nothing to remove
+	}
+	t.generator = newGenerator(p, random, v)
 	for id := range o.Clients {
 		t.clients = append(t.clients, &client{Traffic: t, id: id})
 	}
