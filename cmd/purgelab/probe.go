@@ -92,7 +92,7 @@ no purge taking effect.`,
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
 	fs.StringVar(&f.seeds, "seeds", "", "A..B: run a probe for each of these seeds, and group their violations")
 	fs.DurationVar(&f.timeLimit, "time-limit", 0, "begin no probe after this time; without --seeds, the seeds count up from 1")
-	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: five per core; one for kafka, pulsar, rabbitmq and --addr)")
+	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: eight per core; one for kafka, pulsar, rabbitmq and --addr)")
 	fs.StringVar(&f.Replay, "replay", "", "run the steps of this script `file` in place of a workload")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failing workload to a script; 0s: not at all (default: 3m; 0s with --replay, and with --addr but no --seeds)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")

@@ -25,7 +25,7 @@ type Group struct {
 	// Example is the seed of the first probe, and Reason its violation.
 	Example uint64 `json:"example"`
 	Reason  string `json:"reason"`
-	// Seeds also holds the probes that were not shrunk because they resemble one that was.
+	// Seeds also holds the probes without a script of their own that resemble one with a script.
 	Seeds []uint64 `json:"seeds"`
 	// Scripts holds the best script for each combination of purges, the best of all first.
 	Scripts []*Reproduction `json:"scripts"`
@@ -47,6 +47,9 @@ func (g *Group) Title() string {
 	return title
 }
 
+// maxUnreproduced is how many probes with one symptom a sweep tries to reproduce before it gives up.
+const maxUnreproduced = 3
+
 // grouping decides which failed probes to shrink, and groups them.
 type grouping struct{ failures []*failure }
 
@@ -66,9 +69,7 @@ type failure struct {
 	script *Reproduction // nil unless shrunk and done
 }
 
-// add records a failed probe, and decides whether to shrink it to a short script. The first probe
-// with a given symptom is shrunk. A later one is shrunk only if the earlier ones with that symptom
-// have finished, and took less than budget in total.
+// add records a failed probe, and decides whether to shrink it to a short script.
 func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	v := p.result.firstViolation()
 	f := &failure{seed: p.Seed, reason: v.Reason, met: Cause{Class: string(v.Class), Nodes: p.Nodes}, begin: time.Now()}
@@ -81,19 +82,35 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 		}
 	}
 	f.met.Outline = slices.Sorted(maps.Keys(faults))
-	f.symptom = fmt.Sprint(f.met.Class, f.met.Outline, p.Nodes > 1)
-	if len(faults) == 0 { // such a probe shrinks quickly, so finer distinctions cost little
+	switch {
+	case len(faults) == 0: // such a probe shrinks quickly, so finer distinctions cost little
 		f.symptom = fmt.Sprint(f.met.Class, p.lastWrites(v))
+	case slices.ContainsFunc(f.met.Outline, nemesis.NeedsDisk): // chance selects what is lost, and so the class
+		f.symptom = fmt.Sprint(nemesis.Power, p.Nodes > 1)
+	default:
+		f.symptom = fmt.Sprint(f.met.Class, f.met.Outline, p.Nodes > 1)
 	}
-	f.shrunk = p.ShrinkTimeout > 0
-	for _, other := range g.failures {
-		if other.symptom == f.symptom && other.shrunk {
-			budget -= other.spent
-			f.shrunk = f.shrunk && other.done && budget > 0
-		}
-	}
+	f.shrunk = p.ShrinkTimeout > 0 && g.deservesScript(f.symptom, p.Clients, budget)
 	g.failures = append(g.failures, f)
 	return f
+}
+
+// deservesScript reports whether to shrink another probe with a symptom. Until one of them has been
+// reproduced, up to maxUnreproduced are shrunk. After that, they must have taken less than budget
+// in total. A probe waits for the others' results unless it has one client, which makes it the
+// easiest to reproduce.
+func (g *grouping) deservesScript(symptom string, clients int, budget time.Duration) bool {
+	tried, pending, reproduced := 0, false, false
+	for _, f := range g.failures {
+		if f.symptom == symptom && f.shrunk {
+			tried, budget = tried+1, budget-f.spent
+			pending, reproduced = pending || !f.done, reproduced || f.reproduced()
+		}
+	}
+	if reproduced {
+		return !pending && budget > 0
+	}
+	return tried < maxUnreproduced && (!pending || clients == 1)
 }
 
 // lastWrites returns the kinds of the last two writes that a violation cites, other than appends.
@@ -120,7 +137,7 @@ func (g *grouping) list() []*Group {
 			continue
 		}
 		like := f
-		if i := slices.IndexFunc(g.failures, func(o *failure) bool { return o.symptom == f.symptom && o.reproduced() }); !f.shrunk && i >= 0 {
+		if i := slices.IndexFunc(g.failures, func(o *failure) bool { return o.symptom == f.symptom && o.reproduced() }); !f.reproduced() && i >= 0 {
 			like = g.failures[i]
 		}
 		cause := f.met
@@ -137,7 +154,7 @@ func (g *grouping) list() []*Group {
 			groups = append(groups, group)
 		}
 		group.Seeds = append(group.Seeds, f.seed)
-		if f.script != nil {
+		if f.script != nil && like == f {
 			group.Scripts = append(group.Scripts, f.script)
 		}
 	}

@@ -151,7 +151,7 @@ func (p *probe) selectRequests(profile *target.Profile) {
 	if p.Vary {
 		offered := *profile
 		offered.Select(p.Without)
-		p.result.Without = slices.Concat(p.Without, drawWithout(p.Seed, &offered))
+		p.result.Without = slices.Concat(p.Without, drawWithout(p.Seed, &offered, len(p.Faults) > 0))
 	}
 	profile.Select(p.result.Without)
 	if p.Vary && !profile.Has(target.Bookmarks) && !slices.Contains(p.Fixed, "faults") {

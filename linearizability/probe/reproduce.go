@@ -140,18 +140,18 @@ func (p *probe) reproduce(ctx context.Context) error {
 	}
 	s = shrinker.Shrink(limited, s)
 	replays.close()
-	return p.confirm(ctx, replays, s.Renamed(), seen[s.Key()])
+	return p.confirm(ctx, limited, replays, s.Renamed(), seen[s.Key()])
 }
 
 // confirm measures how often a script reproduces its violation on freshly started brokers, and
-// writes the script and the bug report. If some replays pass, it runs more.
-func (p *probe) confirm(ctx context.Context, replays *replayer, s *script.Script, v check.Violation) error {
+// writes the script and the bug report. If some replays pass, it runs more until limited is done.
+func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *script.Script, v check.Violation) error {
 	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
 	if p.target.SlowStart {
 		n = slowConfirmations
 	}
 	var report *bugReport
-	for round := 0; round == 0 || round < 4 && r.Reproduced < r.Replays && !p.target.SlowStart; round++ {
+	for round := 0; round == 0 || round < 4 && r.Reproduced < r.Replays && !p.target.SlowStart && limited.Err() == nil; round++ {
 		work := func(ctx context.Context, _ int) (*bugReport, error) { return replays.fresh(ctx, s), ctx.Err() }
 		_ = batch.Run(ctx, replays.jobs(), batch.Range(n), work, func(_ int, b *bugReport) { // an interrupt leaves the counts so far
 			if r.Replays++; b == nil {

@@ -26,14 +26,14 @@ const MaxJobs = 64
 // shrinkShare limits the time spent on shrinking probes whose violation resembles an earlier one to
 // 1/shrinkShare of the sweep's time. Such probes are worth some time, because similar violations may
 // have different causes.
-const shrinkShare = 6
+const shrinkShare = 8
 
 // Sweep runs one probe for each seed in a range. Options.Seed, Log and Progress are not used.
 type Sweep struct {
 	Options
 	From, To uint64
 	// Jobs is the number of probes at a time. 0 selects one for a running broker and for one
-	// that is slow to start, and otherwise five for each core, because probes mostly wait.
+	// that is slow to start, and otherwise eight for each core, because probes mostly wait.
 	Jobs int
 	// TimeLimit, if not 0, is the time after which no further probe begins.
 	TimeLimit time.Duration
@@ -103,7 +103,7 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	}
 	jobs := w.Jobs
 	if jobs == 0 {
-		if jobs = min(5*batch.Jobs(0), MaxJobs); first.target.SlowStart || !first.local() {
+		if jobs = min(8*batch.Jobs(0), MaxJobs); first.target.SlowStart || !first.local() {
 			jobs = 1
 		}
 	}

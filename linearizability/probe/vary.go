@@ -81,11 +81,13 @@ func (o *Options) draw(r *rand.Rand) {
 func (o *Options) drawSettings(r *rand.Rand) map[string]string {
 	settings := map[string]string{}
 	for _, s := range o.settings() {
-		odds := 4 // of 8
+		odds := 6 // of 12
 		if s.Rare {
 			odds = 1
+		} else if s.Name == target.Sync.Name && len(o.Faults) > 0 {
+			odds = 9 // the broker then promises the most
 		}
-		if r.IntN(8) >= odds || s.Server && !o.local() || s.Name == designSetting && o.Server.Design != "" {
+		if r.IntN(12) >= odds || s.Server && !o.local() || s.Name == designSetting && o.Server.Design != "" {
 			continue
 		}
 		if settings[s.Name] = pick(r, s.Values[1:]...); s.Fills {
@@ -123,10 +125,14 @@ var (
 // drawWithout chooses at random the kinds of request that a probe omits under --vary, so that a bug
 // in one kind of request cannot hide other bugs in every seed. One kind of purge and one kind of
 // read always remain.
-func drawWithout(seed uint64, profile *target.Profile) (without []string) {
+func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []string) {
 	r := rand.New(rand.NewPCG(seed, requestStream))
-	// With a single kind of purge, no other repairs its damage before a read or a fault.
-	single := r.IntN(3) == 0
+	// With a single kind of purge, no other repairs its damage before a fault. Probes without
+	// faults are the better place to combine kinds, and for naks, which a fault may undo.
+	single, naks := r.IntN(4) == 0, r.IntN(2) == 0
+	if faults {
+		single, naks = r.IntN(4) > 0, r.IntN(8) == 0
+	}
 	for range maxDraws {
 		without = nil
 		only := pick(r, purges...)
@@ -140,7 +146,7 @@ func drawWithout(seed uint64, profile *target.Profile) (without []string) {
 			case slices.Contains(purges, f):
 				omitted = r.IntN(6) == 0
 			case f == target.Naks:
-				omitted = r.IntN(2) == 0
+				omitted = !naks
 			case f == target.ListOffsets:
 				omitted = r.IntN(8) == 0 // it is the most direct view of a purge
 			case f == target.Acks && profile.Has(target.Channels):

@@ -68,7 +68,7 @@ func TestDrawnRequestsKeepAPurgeAndARead(t *testing.T) {
 	for seed := range uint64(200) {
 		profile := subjectProfile()
 		profile.Select(nil)
-		without := drawWithout(seed, &profile)
+		without := drawWithout(seed, &profile, seed%2 == 0)
 		for _, name := range without {
 			left[name] = true
 		}

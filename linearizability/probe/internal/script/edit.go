@@ -111,6 +111,31 @@ func (s *Script) sequential() *Script {
 	return c
 }
 
+// purgesFirst is like sequential, but puts each purge before the requests that it raced.
+func (s *Script) purgesFirst() *Script {
+	c, first := s.clone(), 0
+	for i, step := range s.Steps {
+		if !step.Races {
+			first = i
+		} else if step.isPurge() {
+			c.Steps = slices.Insert(slices.Delete(c.Steps, i, i+1), first, step)
+		}
+	}
+	return c.sequential()
+}
+
+// onAllNodes returns the script with every node stopped by the faults that stop one. A node that
+// recovers wrongly then shows it at once, and not only when it next leads.
+func (s *Script) onAllNodes() *Script {
+	c := s.clone()
+	for i := range c.Steps {
+		if step := &c.Steps[i]; step.Verb == nemesis.Kill || step.Verb == nemesis.Restart || step.Verb == nemesis.Power {
+			step.Role = nemesis.All
+		}
+	}
+	return c.repaired(s)
+}
+
 // onOneNode returns the script for a single node, or nil if its faults need a cluster.
 func (s *Script) onOneNode() *Script {
 	c := s.clone()

@@ -98,6 +98,11 @@ func (s *Step) isAck() bool { return s.Verb == foreign.Settle || s.Verb == forei
 
 func (s *Step) isPull() bool { return s.Verb == foreign.Poll && s.Ask.Strategy == op.Next }
 
+func (s *Step) isPurge() bool {
+	o := s.request()
+	return o.Removes()
+}
+
 // isRead reports whether the step is a request that changes nothing.
 func (s *Step) isRead() bool {
 	return s.Verb == foreign.Poll && !s.isPull() || s.Verb == foreign.ListOffsets || s.Verb == foreign.GetBookmark
@@ -216,7 +221,7 @@ func (s *Script) Clients() int {
 // Purges lists the kinds of purge in the script, such as "purge keep subject", in sorted order.
 func (s *Script) Purges() (kinds []string) {
 	for i := range s.Steps {
-		if o := s.Steps[i].request(); o.Removes() {
+		if s.Steps[i].isPurge() {
 			kinds = append(kinds, s.Steps[i].kind())
 		}
 	}

@@ -198,3 +198,13 @@ func TestReproduceRepeatsARareFailure(t *testing.T) {
 	k.Fails = func(context.Context, *Script) bool { return false }
 	require.Nil(t, k.Reproduce(t.Context(), whole, nil, 12))
 }
+
+func TestReproduceTriesOtherOrdersAndNodes(t *testing.T) {
+	for whole, failing := range map[string]string{
+		"append m1\npoll strategy=next key=consumer-1\n+40us purge":               "append m1; purge; poll key=consumer-1 strategy=next",
+		"append m1\nkill follower\nheal\ncatch-up\npurge\n+9us kill leader\nheal": "append m1; purge; kill all; heal",
+	} {
+		k := Shrinker{Jobs: 1, FixedNodes: true, Fails: func(_ context.Context, s *Script) bool { return body(s) == failing }}
+		require.NotNil(t, k.Reproduce(t.Context(), steps(t, whole), nil, 1), failing)
+	}
+}

@@ -64,6 +64,10 @@ func (k *Shrinker) starts(whole *Script, cited []int) (starts []*Script) {
 	}
 	explanation := writes.filter(func(i int, s *Step) bool { return isCited(*s) || i > first && !s.IsRequest() && s.Verb != Wait })
 	recent := writes.filter(func(i int, _ *Step) bool { return i >= min(first, lastFault)-20 })
+	// Most bugs of recovery need only appends, purges and one fault.
+	log := writes.filter(func(i int, s *Step) bool {
+		return s.Verb == foreign.Append || s.isPurge() || isCited(*s) || s.ofFault() && i >= lastFault
+	}).sequential().onAllNodes()
 	add := func(s *Script) {
 		if s != nil && len(s.Steps) > 0 && !slices.ContainsFunc(starts, func(other *Script) bool { return other.Key() == s.Key() }) {
 			starts = append(starts, s)
@@ -73,11 +77,19 @@ func (k *Shrinker) starts(whole *Script, cited []int) (starts []*Script) {
 	if !k.FixedNodes {
 		add(faultless(recent).sequential().onOneNode())
 		add(faultless(writes).sequential().onOneNode())
+		add(log.onOneNode())
 	}
-	for _, s := range []*Script{explanation.sequential(), recent.sequential(), writes.sequential(), recent, whole} {
+	for _, s := range []*Script{
+		explanation.sequential().onAllNodes(), log.lastSteps(8), log.lastSteps(24), log,
+		recent.sequential(), writes.sequential(), writes.purgesFirst(), recent, whole,
+	} {
 		add(s)
 	}
 	return starts
+}
+
+func (s *Script) lastSteps(n int) *Script {
+	return s.filter(func(i int, _ *Step) bool { return i >= len(s.Steps)-n })
 }
 
 func (k *Shrinker) search(first *Script, tries int) *ddmin.Search[*Script] {
@@ -112,7 +124,9 @@ func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
 		if !k.FixedNodes {
 			try((*Script).onOneNode)
 		}
+		try((*Script).onAllNodes)
 		try((*Script).sequential)
+		try((*Script).purgesFirst)
 		try(func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 		for _, kind := range search.Best.kinds() {
 			try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return step.kind() != kind }) })

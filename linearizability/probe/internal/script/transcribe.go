@@ -53,7 +53,7 @@ func Transcribe(ops []foreign.Op, faults []nemesis.Event, end int64) []Step {
 		steps, previous = append(steps, e.Step), e
 	}
 	whole := Script{Steps: steps}
-	return whole.filter(func(i int, _ *Step) bool { return i >= len(steps)-MaxSteps }).Steps
+	return whole.lastSteps(MaxSteps).Steps
 }
 
 func faultSteps(faults []nemesis.Event) (steps []timed) {

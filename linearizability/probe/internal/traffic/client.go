@@ -47,9 +47,9 @@ func (c *client) run(ctx, stop context.Context) {
 			c.awaitAppend(stop)
 		}
 		if c.do(ctx, &o) == nil && len(c.held) > 0 {
-			keep := 0
-			if c.generator.chance(2) {
-				keep = c.generator.maxHeld
+			keep := c.generator.maxHeld
+			if c.generator.chance(c.generator.flushShare) {
+				keep = 0
 			}
 			c.generator.shuffle(c.held)
 			_ = c.acknowledge(ctx, keep, c.profile.Has(target.Naks) && !c.profile.VolatileNaks) // the history has the error

@@ -122,7 +122,7 @@ func (s *settling) awaitRedelivery(ctx context.Context) error {
 	s.parked = nil
 	_, err := s.catchUp(ctx, "")
 	if err == nil {
-		err = s.readEverything(ctx, parkedMessages)
+		err = s.readEverything(ctx, s.generator.maxParked)
 	}
 	if err == nil {
 		err = s.readSurvivors(ctx)

@@ -14,8 +14,6 @@ const (
 	// consumer gets, before the purge. Both are odd, so that the first and the last message
 	// have the subject that every consumer reads.
 	liveMessages, backlogMessages = 3, 5
-	// parkedMessages is the number of deliveries that each consumer holds until the purge.
-	parkedMessages = 2
 	// purgeAttempts is how often one settle tries its purge before it does without.
 	purgeAttempts = 3
 )
@@ -66,7 +64,7 @@ func (s *settling) run(ctx context.Context) error {
 	}
 	last, err := s.catchUp(ctx, "")
 	if err == nil {
-		err = s.readEverything(ctx, parkedMessages)
+		err = s.readEverything(ctx, s.generator.maxParked)
 	}
 	if err == nil {
 		err = s.redeliver(ctx)
@@ -142,7 +140,7 @@ func (s *settling) redeliver(ctx context.Context) error {
 		return err
 	}
 	for _, key := range target.Keys {
-		if _, err := s.drain(ctx, key, parkedMessages); err != nil {
+		if _, err := s.drain(ctx, key, s.generator.maxParked); err != nil {
 			return err
 		}
 		s.parked, s.held = append(s.parked, s.held...), nil

@@ -19,8 +19,9 @@ type variation struct {
 	// out the appends on a broker that supports few other requests. A high share lets the
 	// log grow over many segments.
 	purgeShare int
-	// maxHeld bounds the deliveries that a client leaves unsettled across its requests.
-	maxHeld int
+	// maxHeld bounds the deliveries that a client leaves unsettled across its requests. It settles
+	// all of them after one in flushShare requests.
+	maxHeld, flushShare int
 	// In one of oneSubjectShare mixes, all purges select the same subject.
 	oneSubjectShare int
 	// edges adds purges that aim at an edge of the log, half as many as purgeShare allows, and
@@ -35,17 +36,21 @@ type variation struct {
 	shuffledAcks bool
 	// promptPulls follows each nak with a pull, so that no purge comes before the redelivery.
 	promptPulls bool
+	// maxParked bounds the deliveries that each consumer holds until the purge of a settle.
+	maxParked int
 	// firstSettle selects the kind of purge of the first settle.
 	firstSettle int
 }
 
-var plainVariation = variation{purgeShare: 6, maxHeld: 2, oneSubjectShare: 2}
+var plainVariation = variation{purgeShare: 6, maxHeld: 2, flushShare: 2, maxParked: 2, oneSubjectShare: 2}
 
 func drawVariation(r *rand.Rand) variation {
 	return variation{
-		purgeShare: []int{3, 4, 6, 10, 40}[r.IntN(5)], maxHeld: []int{0, 2, 8}[r.IntN(3)], oneSubjectShare: 4,
+		purgeShare: []int{3, 4, 6, 10, 40}[r.IntN(5)], oneSubjectShare: 4,
+		maxHeld: []int{0, 2, 8, 8}[r.IntN(4)], flushShare: []int{2, 10, 10}[r.IntN(3)],
 		edges: r.IntN(8) > 0, races: r.IntN(2) == 0, shuffledAcks: r.IntN(2) == 0,
-		looks: r.IntN(8) > 0, promptPulls: r.IntN(2) == 0, firstSettle: r.IntN(60),
+		looks: r.IntN(8) > 0, promptPulls: r.IntN(4) > 0,
+		maxParked: []int{2, 40, 40}[r.IntN(3)], firstSettle: r.IntN(60),
 	}
 }
 
