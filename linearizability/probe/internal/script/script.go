@@ -229,12 +229,15 @@ func (s *Script) Purges() (kinds []string) {
 }
 
 // Outline lists the kinds of step that change the broker's state, other than appends, in the order
-// of their first occurrence: for example "pull", "nak", "purge".
+// of their first occurrence: for example "pull", "purge", "racing kill".
 func (s *Script) Outline() (names []string) {
 	for i := range s.Steps {
 		step, name := &s.Steps[i], s.Steps[i].name()
 		if step.isPull() {
 			name = step.kind()
+		}
+		if step.Races {
+			name = "racing " + name
 		}
 		changes := step.IsFault() || step.IsRequest() && !step.isRead() && step.Verb != foreign.Append
 		if changes && !slices.Contains(names, name) {
