@@ -62,7 +62,7 @@ func (s *mockStream) do(_ int, o *foreign.Op) (foreign.Answer, error) {
 
 func (s *mockStream) purge(ask foreign.Ask) foreign.Answer {
 	below := s.end()
-	if ask.At != nil {
+	if ask.At != nil && ask.At.Offset > 0 { // 0 means not set
 		below = min(below, ask.At.Offset)
 	}
 	if s.is("ignores-the-subject") {

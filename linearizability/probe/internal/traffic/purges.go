@@ -61,8 +61,12 @@ func (g *generator) edgePurge() (foreign.Op, bool) {
 	anyOf := func(values ...int64) int64 { return max(values[g.rand.IntN(len(values))], 0) }
 	at := anyOf(0, g.start-1, g.start, g.start+1, g.start+g.rand.Int64N(size+1), last-1, last, last, last, g.end, g.end+1, g.end+7)
 	keep := anyOf(0, 1, 1, size/2, size-1, size, size+1)
-	if has(target.Subjects) && !has(target.Purge) { // a sequence or a keep of 0 purges everything
-		at, keep = max(at, 1), max(keep, 1)
+	// To a broker with subjects, a sequence or a keep of 0 means a purge of everything.
+	if !has(target.Subjects) || !has(target.Purge) {
+		keep = max(keep, 1)
+	}
+	if has(target.Subjects) && !has(target.Purge) {
+		at = max(at, 1)
 	}
 	subject := cmp.Or(g.only, g.subject())
 	kinds := g.purgeKinds(subject, foreign.At(at), uint32(keep))
