@@ -145,6 +145,9 @@ func (l *mockLog) poll(ask *foreign.Ask) foreign.Answer {
 	} else if ask.Strategy == op.AtOffset {
 		from = ask.At.Offset
 	}
+	if from > s.end && l.is("waits-beyond-the-end") || from < s.start && l.is("waits-below-the-start") {
+		return records(nil, ask)
+	}
 	if outside := from < s.start || from > s.end && l.Semantics != "iggy"; outside && ask.Strategy == op.AtOffset || l.is("refuses-polls") {
 		return foreign.Answer{Code: op.OffsetOutOfRange}
 	}

@@ -128,6 +128,7 @@ var allowanceCases = map[string]struct {
 	"accepted-purges":   {logOf("restart"), "purges-late", []string{"never-purges", "empties-itself"}, nil},
 	"undone-cuts":       {logOf("kafka"), "loses-unconfirmed-deletions", []string{"undoes-deletions"}, nil},
 	"low-watermarks":    {logOf("continue"), "reports-its-cutoff", []string{"never-purges", "deletes-one-more"}, nil},
+	"empty-beyond-end":  {logOf("kafka"), "waits-beyond-the-end", []string{"never-delivers", "waits-below-the-start"}, nil},
 	"redelivery":        {subjectProfile, "loses-acks", []string{"loses-acks redelivers-purged-messages"}, nil},
 	"lagging-consumers": {subjectProfile, "delivers-late", []string{"ignores-naks", "withholds-the-newest", "redelivers-purged-messages"}, nil},
 	"prefetch":          {queueProfile, "prefetches", []string{"reads-backwards"}, []string{"never-purges", "never-delivers"}},

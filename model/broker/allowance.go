@@ -12,6 +12,7 @@ const (
 	AcceptedPurges   Allowance = "accepted-purges"
 	UndoneCuts       Allowance = "undone-cuts"
 	LowWatermarks    Allowance = "low-watermarks"
+	EmptyBeyondEnd   Allowance = "empty-beyond-end"
 	Redelivery       Allowance = "redelivery"
 	LaggingConsumers Allowance = "lagging-consumers"
 	Prefetch         Allowance = "prefetch"
@@ -44,6 +45,8 @@ func (r *Rules) rule(a Allowance) *bool {
 		return &r.UndoneCuts
 	case LowWatermarks:
 		return &r.LowWatermarks
+	case EmptyBeyondEnd:
+		return &r.AwaitsOffsets
 	case Redelivery:
 		return &r.Redelivery
 	case LaggingConsumers:

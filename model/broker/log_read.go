@@ -186,7 +186,9 @@ func (x *logStep) emptyPoll() bool {
 	at := offsetOf(x.Answer.Position)
 	switch {
 	case x.Ask.Strategy == op.AtOffset:
-		at = x.Ask.At.Offset
+		if at = x.Ask.At.Offset; x.model.AwaitsOffsets {
+			from.hi = infinite
+		}
 	case at == unknown || x.model.EmptyBeyondEnd:
 		return x.beginsIn(from)
 	}

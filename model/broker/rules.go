@@ -50,6 +50,7 @@ type Rules struct {
 	ProducerTime      bool // timestamps may fall
 	EmptyAboveEnd     bool // a poll at an offset that is being replicated is empty
 	EmptyBeyondEnd    bool // a poll at any offset beyond the end is empty
+	AwaitsOffsets     bool // the same, but only for a poll that names its offset
 	SplitAutoCommit   bool // an auto-commit follows its read as a separate step
 	ReadsEverything   bool // the consumers together read the log from its beginning
 	// Protocol applies the sessions, intents and incarnations of docs/contract.md.

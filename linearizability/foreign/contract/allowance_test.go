@@ -42,6 +42,18 @@ var waivers = map[Option]func(c *Contract, ops []foreign.Op){
 			each(forgetStart)(c, ops)
 		}
 	},
+	// An empty poll may have been beyond the end, unless an earlier append had reached its offset.
+	beyondEnd: func(_ *Contract, ops []foreign.Op) {
+		for i := range ops {
+			poll := &ops[i]
+			reached := func(o foreign.Op) bool {
+				return o.F == foreign.Append && o.Return < poll.Call && o.Answer.Position != nil && o.Answer.Position.Offset >= poll.Ask.At.Offset
+			}
+			if poll.F == foreign.Poll && len(poll.Answer.Records) == 0 && poll.Ask.At != nil && !slices.ContainsFunc(ops, reached) {
+				drop(poll)
+			}
+		}
+	},
 	retention: each(forgetStart),
 	holes: each(func(_ *Contract, o *foreign.Op) {
 		if o.F != foreign.Append {

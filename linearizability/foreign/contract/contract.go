@@ -61,6 +61,7 @@ var (
 	staleReads    = Option{string(broker.StaleReads), "a read that is not a consumer's may come from a replica that is behind"}
 	undoneCuts    = Option{string(broker.UndoneCuts), "a deletion of unknown outcome may be seen and later undone"}
 	lows          = Option{string(broker.LowWatermarks), "delete-records reports the lowest start of all replicas, which may be below that of the leader"}
+	beyondEnd     = Option{string(broker.EmptyBeyondEnd), "a poll beyond the end may be empty in place of refused"}
 	retention     = Option{string(broker.Retention), "the oldest messages may be removed without a request"}
 	redelivery    = Option{string(broker.Redelivery), "an acknowledged message that is still stored may be delivered again"}
 	lagging       = Option{string(broker.LaggingConsumers), "a consumer's pull may miss the newest messages or return a purged one"}
@@ -132,7 +133,7 @@ var Contracts = []Contract{
 		Name:    "kafka",
 		Systems: "Kafka, Redpanda, nisshi",
 		Says:    "the start moves to the high watermark, and the reply is the low watermark",
-		Options: []Option{shortPolls, holes, staleReads, undoneCuts, retention},
+		Options: []Option{shortPolls, holes, staleReads, undoneCuts, beyondEnd, retention},
 		base: broker.Rules{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, EmptyAboveEnd: true, LeaderOffsets: true,
 		},
