@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -399,11 +400,17 @@ func (x *streamStep) purge() bool {
 	return true
 }
 
-// closeLedgers lets a Pulsar truncation remove all ledgers but the one in use.
+// closeLedgers lets a Pulsar truncation remove all ledgers but the one in use. The ledger of the
+// newest message is known to be in use only if a later message goes into it: a full ledger, or one
+// from before a restart, is already closed.
 func (x *streamStep) closeLedgers() {
 	current := x.end - 1
 	if x.model.ledgers {
-		current = current >> entryBits << entryBits
+		placed, ledger := x.model.placed, current>>entryBits
+		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *message, at int64) int { return cmp.Compare(m.at, at) })
+		if current = x.end; next < len(placed) && placed[next].at>>entryBits == ledger {
+			current = ledger << entryBits
+		}
 	}
 	x.expirable = max(x.expirable, current)
 	x.purges = &removal{op: x.index, earlier: x.purges}

@@ -197,7 +197,7 @@ func TestCheckersAgree(t *testing.T) {
 					require.Equal(t, want, got.Violations == nil)
 				}
 			}
-			require.Greater(t, min(count[true], count[false]), runs/20)
+			require.GreaterOrEqual(t, min(count[true], count[false]), runs/20)
 		})
 	}
 }

@@ -77,6 +77,7 @@ func payload(n int) []op.Payload { return []op.Payload{op.Payload(fmt.Sprintf("m
 // is a DeleteRecords request.
 type streamWorld struct {
 	ledgers bool
+	full    bool // the ledger of the last message is closed
 	exact   bool
 	start   int64 // if exact
 	last    foreign.Position
@@ -131,9 +132,10 @@ func (w *streamWorld) sees(o *foreign.Op) { w.ends[o.Line] = w.last }
 func (w *streamWorld) does(o *foreign.Op, r *rand.Rand) {
 	switch o.F {
 	case foreign.Append:
-		if w.last.Offset++; w.ledgers && r.IntN(3) == 0 {
+		if w.last.Offset++; w.full {
 			w.last = foreign.Position{Ledger: w.last.Ledger + 1}
 		}
+		w.full = w.ledgers && r.IntN(5) == 0
 		p := w.last
 		w.log = append(w.log, foreign.Record{At: &p, Payload: o.Ask.Payloads[0]})
 		w.subject[o.Ask.Payloads[0]] = o.Ask.Subject
@@ -208,7 +210,9 @@ func (w *streamWorld) purge(o *foreign.Op) {
 			}
 		}
 		if o.Ask.Key == "" {
-			w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool { return m.At.Ledger < w.last.Ledger && m.At.Compare(low) <= 0 })
+			w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool {
+				return (m.At.Ledger < w.last.Ledger || w.full) && m.At.Compare(low) <= 0
+			})
 		}
 		return
 	}
