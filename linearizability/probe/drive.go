@@ -51,7 +51,7 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 		SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
 	})
 	d.nemesis = &nemesis.Nemesis{
-		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary,
+		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary && !profile.RefusesPurges,
 		FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
 		Logs: p.path(LogsDir), Cluster: nodes.nodes(), Broker: broker, Traffic: d.clients, Recorder: recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -53,6 +54,13 @@ func TestPurgelabd(t *testing.T) {
 		require.Empty(t, r.Allow)
 		require.Len(t, r.Effective(), 3)
 		require.Positive(t, *r.Transfers)
+	})
+	t.Run("polls stay below the limit on bytes", func(t *testing.T) {
+		o := options(t, 1, Server{})
+		o.Replay = filepath.Join(t.TempDir(), "script.txt")
+		require.NoError(t, os.WriteFile(o.Replay, []byte("purgelab script 1\nset payload-bytes=400000\nappend m1 m2\nappend m3 m4"), 0o644))
+		r := run(t, o)
+		require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 	})
 	t.Run("advance passes, with the program from PATH", func(t *testing.T) {
 		t.Setenv("PATH", filepath.Dir(program))

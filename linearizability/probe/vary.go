@@ -147,6 +147,8 @@ func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []s
 				omitted = r.IntN(6) == 0
 			case f == target.Naks:
 				omitted = !naks
+			case f == target.PollNext && profile.Has(target.PurgeKey):
+				omitted = false // only a consumer sees such a purge
 			case f == target.ListOffsets:
 				omitted = r.IntN(8) == 0 // it is the most direct view of a purge
 			case f == target.Acks && profile.Has(target.Channels):

@@ -72,6 +72,7 @@ func TestDrawnRequestsKeepAPurgeAndARead(t *testing.T) {
 		for _, name := range without {
 			left[name] = true
 		}
+		require.NotContains(t, drawWithout(seed, new(pulsarProfile()), seed%2 == 0), string(target.PollNext))
 		profile = subjectProfile()
 		profile.Select(without)
 		require.True(t, slices.ContainsFunc(purges, profile.Has) && slices.ContainsFunc(reads, profile.Has), "without %v", without)

@@ -17,6 +17,10 @@ import (
 // statusTimeout bounds the wait for one node's status. A paused node does not answer.
 const statusTimeout = 500 * time.Millisecond
 
+// maxPollBytes is the size at which the server ends a poll. The probe asks for no more, so that
+// the checker can require every poll to be complete.
+const maxPollBytes = 1 << 20
+
 type broker struct {
 	target.Config
 	path string // of the topic
@@ -115,6 +119,10 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 			target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.AutoCommit, target.Bookmarks,
 			target.DeleteBookmark, target.ListOffsets, target.Timestamps, target.DeleteRecords, target.Purge, target.Recreate,
 		},
+	}
+	if size := b.Settings.Int(target.PayloadBytes.Name); size > 0 {
+		p.MaxRead = max(maxPollBytes/size, 1)
+		p.MaxPull = p.MaxRead
 	}
 	if b.advance = t.Design == "advance"; b.advance {
 		p.Semantics = "continue"
