@@ -120,12 +120,13 @@ replay: tools ## replay behaviours of the specification on the implementation
 	$(BIN) trace replay $(OUT)/replay/*.ndjson
 	$(GO) test ./traces/behaviours -run TestCoversAreShort -states 50000
 
-traces-all: tools ## validate 2,160 traces of all designs, policies, cluster sizes and fault profiles
+traces-all: tools ## validate 2,160 traces of all designs, policies, cluster sizes and fault profiles, and 500 of varied runs
 	rm -rf $(OUT)/traces-all
 	seed=1; for d in ordered reset-record advance; do for m in replicated persisted; do for b in replicated persisted; do for n in 1 3 5; do for f in network process power storage all; do for c in 0 6; do \
 	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed $$seed --ops 60 --count 6 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; seed=$$((seed + 6)); \
 	done; done; done; done; done; done
 	$(BIN) trace validate $(OUT)/traces-all/*/*.ndjson
+	$(BIN) sweep --vary --seeds 1..500 --traces --out $(OUT)/traces-all/varied
 
 coverage: tools ## require traces and models to exercise every action: out/coverage.md
 	$(BIN) trace coverage --out $(OUT)/coverage.md

@@ -25,13 +25,15 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 	manual := string(readFile(t, "../../docs/brokers.md"))
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			require.Contains(t, manual, "(bugs/"+filepath.Base(file)+")")
+			require.True(t, strings.Contains(manual, "(bugs/"+filepath.Base(file)+")"), "docs/brokers.md does not list the script")
 			text := string(readFile(t, file))
 			s, err := script.Parse(file, text)
 			require.NoError(t, err)
 			first, _, _ := strings.Cut(strings.TrimPrefix(text, "# "), "\n")
 			class, version, _ := strings.Cut(first, " on ")
 			switch {
+			case strings.HasPrefix(filepath.Base(file), "nisshi-"):
+				t.Skip("needs a running nisshi")
 			case s.Target != "nats" && !slices.Contains(strings.Fields(*brokers), s.Target):
 				t.Skip("needs a broker that is not part of the module; make brokers runs this test")
 			case s.Target == "nats" && version != "nats-server "+server.VERSION:
