@@ -207,6 +207,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "preallocate=1,clock-skew-ms=2000,election-ticks=15,checkpoint-ops=1,bookmark-slack=1,stores=2,store-failures=1,keys=20," +
 				"failing-steps=3,producers=70,stray-requests=15,topic-commands=1,plane-commands=50,repairs=3",
 		},
+		"an incarnation never begins, and an operator ends the next one by force": {
+			Seed: 317900, Design: "advance", Bookmarks: "replicated", Clients: 1, Ops: 150, Faults: "mixed",
+			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,clean-shutdown=1,power-probes=1,clock-skew-ms=30,clock-drift=30,election-ticks=15," +
+				"journal-bytes=256,bookmark-slack=1,stores=2,store-failures=5,full-disks=30,stalls=3,plane-commands=50,repairs=3",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

@@ -14,9 +14,10 @@ func Process(p op.Partition) int { return -1 - int(p) }
 // Recorder records each new incarnation of a partition (a restart after possible data loss) as an
 // operation of the history. The operation is invoked when the previous incarnation ends, and
 // returns when the first replica starts the new one. If several incarnations end before then, their
-// operations follow each other.
+// operations follow each other, except that an incarnation that never begins has none of its own.
 type Recorder struct {
-	pending map[op.Partition][]*op.Request // only the first of each list has been invoked
+	pending map[op.Partition][]*op.Request  // only the first of each list has been invoked
+	begun   map[op.Partition]op.Incarnation // the latest of each partition that Begin has recorded
 }
 
 // End records that the current incarnation (lifetime) of partition p has ended. mayLose says which
@@ -24,7 +25,7 @@ type Recorder struct {
 func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op.Losses) {
 	q := &op.Request{Kind: op.NewIncarnation, Partition: p, MayLose: mayLose}
 	if r.pending == nil {
-		r.pending = map[op.Partition][]*op.Request{}
+		r.pending, r.begun = map[op.Partition][]*op.Request{}, map[op.Partition]op.Incarnation{}
 	}
 	if r.pending[p] = append(r.pending[p], q); len(r.pending[p]) == 1 {
 		h.Invoke(Process(p), at, q)
@@ -36,10 +37,16 @@ func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op
 func (r *Recorder) Force(p op.Partition) { r.pending[p][len(r.pending[p])-1].MayLose |= op.LosesSynced }
 
 // Begin records that partition p has restarted: it completes the oldest open new-incarnation
-// operation with reply.
+// operation with reply. That operation also covers the ends of the incarnations that were skipped,
+// as happens when the log chosen for one is lost before it begins.
 func (r *Recorder) Begin(h *history.Recorder, at int64, p op.Partition, reply op.Reply) {
+	pending, previous := r.pending[p], max(r.begun[p], reply.Agreed.Incarnation)
+	ended := min(max(int(reply.Position.Incarnation)-int(previous), 1), len(pending))
+	for _, skipped := range pending[1:ended] {
+		pending[0].MayLose |= skipped.MayLose
+	}
 	h.Answer(Process(p), at, &reply)
-	if r.pending[p] = r.pending[p][1:]; len(r.pending[p]) > 0 {
+	if r.pending[p], r.begun[p] = pending[ended:], reply.Position.Incarnation; len(r.pending[p]) > 0 {
 		h.Invoke(Process(p), at, r.pending[p][0])
 	}
 }
