@@ -175,7 +175,7 @@ func TestRightHistoriesPass(t *testing.T) {
 func TestCheckersAgree(t *testing.T) {
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
-			count, runs := map[bool]uint64{}, 40*seedCount()
+			count, runs := map[bool]uint64{}, 60*seedCount()
 			for seed := range runs {
 				r := rand.New(rand.NewPCG(seed, 2))
 				ops := w.record(r, 2+r.IntN(3), 6+r.IntN(14), 0.3*r.Float64())
@@ -197,7 +197,7 @@ func TestCheckersAgree(t *testing.T) {
 					require.Equal(t, want, got.Violations == nil)
 				}
 			}
-			require.GreaterOrEqual(t, min(count[true], count[false]), runs/20)
+			require.Greater(t, min(count[true], count[false]), runs/20)
 		})
 	}
 }
