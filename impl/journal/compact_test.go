@@ -363,6 +363,21 @@ func TestOpenSyncsTheStartRecord(t *testing.T) {
 	}
 }
 
+// A process may crash while it removes a journal, and leave an empty directory whose removals are
+// not durable. Once Open has reported an empty log, a power loss must not bring the old one back.
+func TestOpenSyncsAnEmptiedDirectory(t *testing.T) {
+	d := crashfs.New()
+	require.NoError(t, Begin(d.FS(), "p0/journal", me, 70, 8, raftlog.State{Term: 8, Commit: 70}))
+	require.NoError(t, d.FS().Remove("test", startFile("p0/journal")))
+	d.ProcessCrash()
+	j, _ := open(t, d, 300)
+	require.Equal(t, Bootstrap+1, j.First())
+
+	d.PowerLossAs(nil)
+	j, _ = open(t, d, 300)
+	require.Equal(t, Bootstrap+1, j.First())
+}
+
 // TestManyCompactedLives runs random appends, fsyncs and compactions across many crashes. Fsynced
 // ops that were not compacted must survive, and so must the term of the last compacted op.
 func TestManyCompactedLives(t *testing.T) {

@@ -336,6 +336,7 @@ func TestOrderOfSteps(t *testing.T) {
 journal.open.mkdir-sync syncdir .
 journal.open.mkdir mkdir p0/journal
 journal.open.mkdir-sync syncdir p0
+journal.open.dirsync syncdir p0/journal
 journal.roll.create create p0/journal/00000001.log
 journal.roll.write write p0/journal/00000001.log at 0 bytes 40
 journal.roll.sync sync p0/journal/00000001.log

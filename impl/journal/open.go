@@ -261,11 +261,8 @@ func (j *Journal) replay(name string, at int64, f *frame) error {
 // settle fsyncs the recovered frames and any truncation, and then writes an empty frame that
 // marks them as fsynced.
 func (j *Journal) settle() error {
-	if j.file == nil && j.base == Bootstrap {
-		return nil
-	}
-	// A process crash may have come before the name of a new file or of the start record
-	// was synced. What depends on them from now on must not vanish with the name.
+	// A process crash may have come before the creation or the removal of a file was synced.
+	// The caller acts on what Open found, even an empty log, so a power loss must not change it.
 	if err := j.o.FS.SyncDir("journal.open.dirsync", j.o.Dir); err != nil {
 		return fmt.Errorf("journal: open: %w", err)
 	}

@@ -212,6 +212,12 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,write-buffer=1000,preallocate=1,clean-shutdown=1,power-probes=1,clock-skew-ms=30,clock-drift=30,election-ticks=15," +
 				"journal-bytes=256,bookmark-slack=1,stores=2,store-failures=5,full-disks=30,stalls=3,plane-commands=50,repairs=3",
 		},
+		"a crash interrupts the removal of a partial base log, and a power loss restores it": {
+			Seed: 415963, Replicas: 5, Design: "advance", Messages: "replicated", Bookmarks: "replicated",
+			Clients: 1, Ops: 150, Faults: "dense", CompactOps: 4,
+			Tune: "disk-work-ms=3,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,segment-bytes=65536,compact-bytes=1000," +
+				"bookmark-weight=20,stores=1,prompt-removal=1,failing-steps=3,stalls=3,audit=1,topic-commands=1,repairs=1",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
