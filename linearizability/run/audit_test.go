@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/vfs"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/workload"
@@ -191,4 +192,37 @@ func TestAuditorFindsLeftovers(t *testing.T) {
 	require.NoError(t, err)
 	reason, _ := r.Violates("NoStuckReplica")
 	require.Contains(t, reason, "has not removed p0/gen-")
+}
+
+// ignoredRemovals is a file system on which the removals with one label succeed without effect.
+type ignoredRemovals struct {
+	vfs.FS
+	label vfs.Label
+}
+
+func (fs ignoredRemovals) Remove(label vfs.Label, path string) error {
+	if label == fs.label {
+		return nil
+	}
+	return fs.FS.Remove(label, path)
+}
+
+// A replica that only believes that it has removed a file wastes the disk, which no client can see.
+func TestAuditorFindsFilesThatWereNotRemoved(t *testing.T) {
+	for label, want := range map[vfs.Label]string{
+		"journal.reclaim": `has not removed p0/journal/\d+\.log`,
+		"segment.reclaim": `has not removed p0/gen-0/seg-\d+\.log`,
+	} {
+		t.Run(string(label), func(t *testing.T) {
+			s := Settings{Seed: 1, Ops: 100, Design: "advance", CompactOps: 8, Tune: "audit=1,journal-bytes=256,segment-bytes=128,prompt-removal=1"}
+			requirePass(t, s)
+			r, err := run(t.Context(), s, func(c replica.Config) (sim.Member, error) {
+				c.FS = ignoredRemovals{c.FS, label}
+				return replica.Open(c)
+			})
+			require.NoError(t, err)
+			reason, _ := r.Violates("NoStuckReplica")
+			require.Regexp(t, want, reason)
+		})
+	}
 }
