@@ -318,7 +318,7 @@ func TestOrderOfCalls(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	for name, spoil := range map[string]func(*Config){
+	for name, invalidate := range map[string]func(*Config){
 		"no id":                     func(c *Config) { c.ID = 0 },
 		"no voters":                 func(c *Config) { c.Members = Membership{} },
 		"no log":                    func(c *Config) { c.Log = nil },
@@ -328,7 +328,7 @@ func TestConfig(t *testing.T) {
 		"timeout not a multiple":    func(c *Config) { c.ElectionTicks = 6*heartbeatTicks + 1 },
 	} {
 		c := config(1, 3, &memLog{})
-		spoil(&c)
+		invalidate(&c)
 		_, err := New(c)
 		require.Error(t, err, name)
 	}

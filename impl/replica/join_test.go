@@ -156,7 +156,7 @@ func TestCleanStop(t *testing.T) {
 // Under any durability policy, a replica whose disk is corrupt or was replaced must rejoin as a new
 // member. A disk that belongs to another replica is refused.
 func TestDisks(t *testing.T) {
-	for name, spoil := range map[string]func(c *cluster, fs vfs.FS){
+	for name, damage := range map[string]func(c *cluster, fs vfs.FS){
 		"gone": func(c *cluster, fs vfs.FS) {
 			c.disks[0] = crashfs.New()
 			require.NoError(c.t, c.disks[0].FS().Mkdir("test", "p0"))
@@ -174,7 +174,7 @@ func TestDisks(t *testing.T) {
 		c.purge(1)
 		c.append("c")
 		c.crash(1, true)
-		spoil(c, c.disks[0].FS())
+		damage(c, c.disks[0].FS())
 		require.NoError(t, c.boot(1), name)
 		require.True(t, c.replicas[0].View().Joining, name)
 		require.Equal(t, Evidence{}, c.replicas[0].Standing().Evidence, name)

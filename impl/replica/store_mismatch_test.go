@@ -106,9 +106,9 @@ func TestStoreLosesDataWhileInUse(t *testing.T) {
 		require.NoError(t, err)
 	}
 	for _, x := range []struct {
-		spoil func(*memstore.Store)
-		req   *op.Request
-		why   string
+		damage func(*memstore.Store)
+		req    *op.Request
+		why    string
 	}{
 		{func(s *memstore.Store) { s.Restore(&memstore.Store{}) }, &op.Request{Kind: op.Append, Payloads: []op.Payload{"g"}}, "the store was emptied"},
 		{func(s *memstore.Store) { s.Restore(&memstore.Store{}) }, poll, "has lost the record at offset 0"},
@@ -123,7 +123,7 @@ func TestStoreLosesDataWhileInUse(t *testing.T) {
 			c.do(&op.Request{Kind: op.Append, Payloads: payloads, Batch: &op.Batch{Timestamp: op.Timestamp(i + 1), Producer: -1}})
 		}
 		c.pass(1 + quietTicks)
-		x.spoil(s)
+		x.damage(s)
 		token := c.ask(x.req)
 		c.settle()
 		require.NotContains(t, c.answers, token)

@@ -200,7 +200,7 @@ type Cluster struct {
 	sequences int                   // restarts of op numbers so far
 	renewals  int                   // recreations started so far
 	net       network
-	spoil     transferFaults
+	transfers transferFaults
 	clients   []client
 	script    Script
 	listener  Listener // o.Watch, if it is one
@@ -315,7 +315,7 @@ func New(o Options, s Script) (*Cluster, error) {
 	c.initShards()
 	c.trace.init(c, o.Sink)
 	c.net.init(o.Network, o.Replicas, o.Seed)
-	c.spoil.rand = Split(o.Seed, "spoil")
+	c.transfers.rand = Split(o.Seed, "spoil")
 	c.initAudit()
 	c.initStalls()
 	if err := c.initMachines(); err != nil {

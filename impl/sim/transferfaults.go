@@ -38,11 +38,11 @@ type latePacket struct {
 
 // SpoilTransfers sets the probabilities of faults in snapshot transfer messages. Duplicates that
 // are already kept for late delivery still arrive.
-func (c *Cluster) SpoilTransfers(s Spoil) { c.spoil.Spoil = s }
+func (c *Cluster) SpoilTransfers(s Spoil) { c.transfers.Spoil = s }
 
 // injectTransferFaults returns the packet to send in place of p, which it does not modify.
 func (c *Cluster) injectTransferFaults(p packet) packet {
-	s := &c.spoil
+	s := &c.transfers
 	if s.Spoil == (Spoil{}) && len(s.late) == 0 {
 		return p
 	}
@@ -128,7 +128,7 @@ func (s *transferFaults) keep(p packet) {
 // deliverStaleFirst delivers a kept duplicate that belongs to another snapshot, just before the
 // transfer message p.
 func (c *Cluster) deliverStaleFirst(p packet) {
-	s := &c.spoil
+	s := &c.transfers
 	l, ok := lateOf(p)
 	if !ok || p.m.Transfer.Request != nil {
 		return
@@ -145,10 +145,10 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 // deliverLateAfterBoot delivers the kept duplicates of snapshot requests and offers to a replica
 // that has just booted.
 func (c *Cluster) deliverLateAfterBoot(id, h int) {
-	for i := range c.spoil.late {
-		if x := &c.spoil.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
-			c.deliverLate(x.packet, c.spoil.rand.Int64N(c.o.Disk.Work)) // before it has done much
-			c.deliverLate(x.packet, c.spoil.rand.Int64N(c.net.SlowDelay))
+	for i := range c.transfers.late {
+		if x := &c.transfers.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
+			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.o.Disk.Work)) // before it has done much
+			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.net.SlowDelay))
 		}
 	}
 }
@@ -164,7 +164,7 @@ func (c *Cluster) deliverLate(p packet, d int64) {
 // After each install it requests a power-loss test on a copy of the disk, which fails if the resumed
 // transfer left the files from before the crash unsynced.
 func (c *Cluster) followTransfer(e *observe.Event) {
-	s, m := &c.spoil, &c.machines[e.Replica]
+	s, m := &c.transfers, &c.machines[e.Replica]
 	switch {
 	case e.Action == "CommitInstall":
 		c.prober.due = true

@@ -12,8 +12,8 @@ import (
 	"purgelab/impl/transfer"
 )
 
-// spoiling returns a cluster that corrupts and delays transfer messages.
-func spoiling(t *testing.T, s Spoil) *Cluster {
+// clusterWithTransferFaults returns a cluster that corrupts and delays transfer messages.
+func clusterWithTransferFaults(t *testing.T, s Spoil) *Cluster {
 	c := toyCluster(t, 1, false, &appender{})
 	c.SpoilTransfers(s)
 	return c
@@ -42,8 +42,8 @@ func chunk(offer uint64) *transfer.Message {
 
 // Injected corruption flips one bit in a copy of a transfer message. A corrupted snapshot manifest
 // no longer matches its ID.
-func TestSpoilFlips(t *testing.T) {
-	c := spoiling(t, Spoil{Chunk: 1, Manifest: 1})
+func TestTransferFaultsFlipBits(t *testing.T) {
+	c := clusterWithTransferFaults(t, Spoil{Chunk: 1, Manifest: 1})
 	sealed := 0
 	for range 100 {
 		was := chunk(7)
@@ -80,8 +80,8 @@ func TestSpoilFlips(t *testing.T) {
 // A delayed duplicate of a snapshot chunk arrives just before a chunk of another snapshot, but not
 // before one of its own. A delayed request arrives when its receiver boots. After Heal, no
 // duplicate arrives.
-func TestSpoilKeeps(t *testing.T) {
-	c := spoiling(t, Spoil{Late: 1})
+func TestTransferFaultsDeliverLateDuplicates(t *testing.T) {
+	c := clusterWithTransferFaults(t, Spoil{Late: 1})
 	c.injectTransferFaults(moved(chunk(7)))
 	c.injectTransferFaults(moved(chunk(7)))
 	require.Empty(t, c.onTheirWay())

@@ -93,7 +93,7 @@ func TestResetRecordMovesState(t *testing.T) {
 
 // Machines that lost their disks recover although most transfer messages are corrupted or
 // delayed. The corrupted ones are refused.
-func TestSpoiltTransfers(t *testing.T) {
+func TestCorruptTransfers(t *testing.T) {
 	var all sim.Moves
 	for seed := uint64(7); seed <= 18; seed++ {
 		s := Settings{Seed: seed, Messages: "replicated", Bookmarks: "replicated", CompactOps: 6, NoTrace: true}

@@ -97,8 +97,8 @@ func TestLeftOverBookmark(t *testing.T) {
 	}
 }
 
-// spoilMark flips one bit in the given copies within a bookmark file.
-func spoilMark(t *testing.T, d *crashfs.Disk, at int64, copies ...int64) {
+// corruptBookmark flips one bit in the given copies within a bookmark file.
+func corruptBookmark(t *testing.T, d *crashfs.Disk, at int64, copies ...int64) {
 	h, err := d.FS().Open("p0/bookmarks/group/2")
 	require.NoError(t, err)
 	for _, c := range copies {
@@ -116,11 +116,11 @@ func TestDamagedBookmark(t *testing.T) {
 	for at := range int64(markBytes) {
 		for copy := range int64(2) {
 			d, e := filled(t)
-			spoilMark(t, d, at, copy)
+			corruptBookmark(t, d, at, copy)
 			require.Equal(t, e.Bookmarks(), mustOpen(t, options(d)).Bookmarks(), "byte %d", at)
 		}
 		d, _ := filled(t)
-		spoilMark(t, d, at, 0, 1)
+		corruptBookmark(t, d, at, 0, 1)
 		_, _, err := Open(options(d))
 		require.ErrorIs(t, err, corrupt.ErrCorrupt, "byte %d", at)
 	}
