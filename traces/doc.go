@@ -29,7 +29,7 @@
 //	front                     Front(disk)
 //	last, resetting           Len(log), disk.ckpt.resetting (reset-record)
 //	offset of Boot, Reclaim   There (advance)
-//	term                      none: see TraceTold.tla
+//	term                      none: see TraceGroupRules.tla
 //
 // # Inferred steps
 //
@@ -57,8 +57,8 @@
 // a purge needs: a replica that lost power under a replicated policy returns by Rejoin or in a new
 // incarnation, unless a Shutdown came first; a new member leads only after the changes that make it
 // a voter; a change leaves the same number of voters everywhere; and no replica of an ended
-// incarnation leads, commits or answers. TraceTold.tla adds the rules for terms, leaders and
-// replies.
+// incarnation leads, commits or answers. TraceGroupRules.tla adds the rules for terms, leaders
+// and replies.
 //
 // A snapshot that a replica receives may match any replica's offer, because all snapshots that end
 // at the same op are equal. The sender has applied exactly what it knows to be committed.

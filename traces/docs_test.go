@@ -96,7 +96,7 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				for _, m := range append([]string{j.root}, j.uses...) {
 					text, err := os.ReadFile("tla/" + m + ".tla")
 					require.NoError(t, err)
-					taken = taken || strings.Contains(string(text), `Takes("`+action+`")`)
+					taken = taken || strings.Contains(string(text), `IsEvent("`+action+`")`)
 				}
 				require.True(t, taken, "%s takes no %s", j.root, action)
 			}

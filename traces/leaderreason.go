@@ -13,7 +13,7 @@ func (f specState) holds(set string, n int64) bool {
 	return false
 }
 
-// leaderReason describes a violation of the rules in TraceTold.tla: which replica applies
+// leaderReason describes a violation of the rules in TraceGroupRules.tla: which replica applies
 // an op first, the op's term, and which replica may answer.
 func leaderReason(s step, f specState) string {
 	comes, commit := f.number("comes"), f.number("commit")

@@ -19,7 +19,7 @@ func refusedWrite(below op.Number, after int) func(*testing.T, []observe.Event) 
 	}
 }
 
-// leaderCorruptions lists invalid traces that violate the rules of TraceTold.tla about terms,
+// leaderCorruptions lists invalid traces that violate the rules of TraceGroupRules.tla about terms,
 // leaders, and which replica applies an op first.
 var leaderCorruptions = []corruption{
 	{"told-by-another", "three-replicas", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {

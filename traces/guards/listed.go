@@ -24,7 +24,7 @@ var listed = []struct{ module, name, text, why string }{
 	{"SIMTransferGroupSuccession", "BeginsMayLosePower", "Voters # Replicas", notDrawn},
 	// These may matter, but the sample traces do not exercise them.
 	{"TraceAdvance", "TakeStageManifest", "stage = NoStage", "no sample trace starts a transfer during another one"},
-	{"TraceResetRecord", "Upto", "f.es[j].op <= E.f", noSample},
+	{"TraceResetRecord", "TruncatedToFront", "f.es[j].op <= E.f", noSample},
 	{"TraceResetRecord", "TakePowerLoss", "Len(log) <= E.l", noSample},
 	{"TraceResetRecord", "TakePowerLoss", "undone.reset.g = E.g", noSample},
 	{"TraceResetRecord", "TakePowerLoss", "disk.back[k] = <<>>", noSample},
@@ -32,7 +32,7 @@ var listed = []struct{ module, name, text, why string }{
 	{"TraceResetRecordGroup", "TakeBoot", "E.g = rep[E.r].gen", noSample},
 	{"TraceResetRecordGroup", "TakeBoot", "E.ap <= rep[E.r].applied", noSample},
 	{"TraceResetRecordGroup", "TakeAnswer", "rep[E.r].up", noSample},
-	{"TraceResetRecordGroup", "TakeAnswer", "LedOnce(E", noSample},
+	{"TraceResetRecordGroup", "TakeAnswer", "HasLed(E", noSample},
 	{"TraceResetRecordGroup", "TakeBeginSequence", "cursor = Len(Events)", noSample},
 }
 

@@ -10,17 +10,20 @@ EXTENDS Advance, TraceData
 
 VARIABLES
     piece, cursor,
-    stage,      \* the state that is taken: op, 0 for none, and whether it is whole
-    compacted   \* the journal begins after this op
+    stage,      \* the snapshot download: its op n (0 if none), and whether it is complete
+    compacted   \* the last op that compaction has dropped from the journal
 
-TraceRemember(hist, n, o) == hist     \* the contract is not judged here
-NoStage == [n |-> 0, whole |-> FALSE]
-Same    == UNCHANGED <<stage, compacted>>
+(* Traces are not checked against the client contract, so no history is kept. *)
+TraceRemember(hist, n, o) == hist
 
+NoStage           == [n |-> 0, whole |-> FALSE]
+UnchangedTransfer == UNCHANGED <<stage, compacted>>
+
+(* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
 E      == Events[cursor]
 
-TraceBeginning ==
+InitFirstPart ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
     /\ mem = NoFacts
@@ -33,13 +36,13 @@ TraceBeginning ==
     /\ stage = NoStage
     /\ compacted = 0
 
-(* A long piece is validated in parts. TLC prints this state at the end of one
-   part, and the next starts from it. *)
+(* A long piece is validated in parts, one per TLC run. TLC prints this state at
+   the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last,
                ghost_hist |-> ghost_hist, ghost_shown |-> ghost_shown,
                ghost_crashes |-> ghost_crashes, stage |-> stage, compacted |-> compacted]
 
-Resumes(s) ==
+InitFromState(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -54,17 +57,18 @@ Resumes(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN TraceBeginning
-       ELSE \E i \in DOMAIN TraceCarried[piece] : Resumes(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
+       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
-Takes(a) ==
+(* The current event has action a, and the step consumes it. *)
+IsEvent(a) ==
     /\ cursor <= Len(Events)
     /\ E.a = a
     /\ cursor' = cursor + 1
     /\ UNCHANGED piece
 
 (* The state after the step is the one that the event reports. *)
-Shows ==
+StateAndGenMatch ==
     /\ mem'.applied = E.ap
     /\ mem'.start = E.st
     /\ mem'.end = E.en
@@ -76,7 +80,7 @@ HasStore == TracePolicies[piece].stores # {}
 (* The base offset of the first segment, or of the next one if there is none. *)
 LowestBase == IF There = <<>> THEN disk.ckpt.end ELSE There[1].base
 
-(* The op that had the effect of the event; see TraceOrdered. *)
+(* An op that has the effect that event e reports; see TraceOrdered. *)
 OpOf(e) ==
     CASE e.k = "append"  -> AppendOp(NoSession, e.n)
       [] e.k = "store"   -> StoreOp(e.key, -1, e.o)
@@ -84,7 +88,8 @@ OpOf(e) ==
       [] e.k = "advance" -> AdvanceOp(e.o)
       [] e.k = "other"   -> OtherOp
 
-EffectShown(e, f) ==
+(* Effect f is the one that event e reports. *)
+EffectMatches(e, f) ==
     CASE e.k = "append"  -> f = [k |-> "append", base |-> e.o, n |-> e.n]
       [] e.k = "store"   -> f = [k |-> "store", key |-> e.key, o |-> e.o]
       [] e.k = "delete"  -> f = [k |-> "delete", key |-> e.key]
@@ -92,79 +97,84 @@ EffectShown(e, f) ==
       [] e.k = "other"   -> f = NoEffect
 
 TakeMaterialize ==
-    /\ Takes("Materialize")
+    /\ IsEvent("Materialize")
     /\ Materialize(E.op, OpOf(E))
-    /\ EffectShown(E, last'.e)
-    /\ Shows
-    /\ Same
+    /\ EffectMatches(E, last'.e)
+    /\ StateAndGenMatch
+    /\ UnchangedTransfer
 
 TakeCheckpoint ==
-    /\ Takes("Checkpoint")
+    /\ IsEvent("Checkpoint")
     /\ Checkpoint(E.op)
-    /\ Shows
-    /\ Same
+    /\ StateAndGenMatch
+    /\ UnchangedTransfer
 
-(* A file holds several batches, which Advance removes one by one until the
-   event's offset is the lowest. *)
+(* One event reports the removal of a file, which holds several batches. Advance
+   removes batches one by one, so TakeReclaim repeats without moving the cursor
+   until the first segment begins at the event's offset. TakeReclaimDone then
+   consumes the event. *)
 TakeReclaim ==
     /\ cursor <= Len(Events)
     /\ E.a = "Reclaim"
     /\ E.o > LowestBase
     /\ Reclaim(Lowest)
-    /\ Shows
+    /\ StateAndGenMatch
     /\ UNCHANGED <<piece, cursor>>
-    /\ Same
+    /\ UnchangedTransfer
 
-TakeReclaimed ==
-    /\ Takes("Reclaim")
+TakeReclaimDone ==
+    /\ IsEvent("Reclaim")
     /\ Running
     /\ There # <<>> => E.o = LowestBase
     /\ UNCHANGED vars
-    /\ Shows
-    /\ Same
+    /\ StateAndGenMatch
+    /\ UnchangedTransfer
 
-(* The entries up to the front that the next Boot reports. *)
+(* The number of entries at or below the front, which is the highest op that the
+   next Boot finds on the disk. *)
 UpToFront(entries) == Cardinality({j \in DOMAIN entries : entries[j].op <= E.f})
 
-(* See TraceOrdered. *)
+(* A process crash loses only buffered writes; see TraceOrdered. *)
 TakeProcessCrash ==
-    /\ Takes("ProcessCrash")
+    /\ IsEvent("ProcessCrash")
     /\ LET buffered == TracePolicies[piece].buffered
        IN CrashLeaving(IF buffered \/ HasStore THEN Max(disk.synced, UpToFront(disk.segs)) ELSE Len(disk.segs),
                        IF buffered THEN Max(disk.bmsSynced, UpToFront(disk.bms)) ELSE Len(disk.bms))
-    /\ Same
+    /\ UnchangedTransfer
 
-(* The next Boot reports the highest surviving op and the first segment; see
-   TraceOrdered. *)
+(* The next Boot reports the highest surviving op (see TraceOrdered) and the
+   first segment. The power loss undoes the removal of segments from that one
+   on. *)
 TakePowerLoss ==
-    /\ Takes("PowerLoss")
-    /\ LET back == {disk.segs[i].op : i \in {j \in DOMAIN disk.segs : disk.segs[j].base >= E.o}}
+    /\ IsEvent("PowerLoss")
+    /\ LET restored == {disk.segs[i].op : i \in {j \in DOMAIN disk.segs : disk.segs[j].base >= E.o}}
        IN PowerLossLeaving(Max(disk.synced, UpToFront(disk.segs)), Max(disk.bmsSynced, UpToFront(disk.bms)),
-                           disk.gone \cap back)
-    /\ Same
+                           disk.gone \cap restored)
+    /\ UnchangedTransfer
 
 TakeBoot ==
-    /\ Takes("Boot")
+    /\ IsEvent("Boot")
     /\ Boot(E.ap)
     /\ E.f \in {0, Front}
     /\ E.o = LowestBase
     /\ E.n = Cardinality({k \in Keys : mem'.bm[k].o # -1})
-    /\ Shows
-    /\ Same
+    /\ StateAndGenMatch
+    /\ UnchangedTransfer
 
 TakeServe ==
-    /\ Takes("Serve")
+    /\ IsEvent("Serve")
     /\ Serve
-    /\ Shows
-    /\ Same
+    /\ StateAndGenMatch
+    /\ UnchangedTransfer
 
-(* Transfer!CommitElsewhere. *)
+(* Restates Transfer!CommitElsewhere: the other replicas commit an op that this
+   one has not received. *)
 TakeCommitElsewhere ==
-    /\ Takes("CommitElsewhere")
+    /\ IsEvent("CommitElsewhere")
     /\ E.op = Len(log) + 1
     /\ log' = Append(log, TraceLogs[piece][1][E.op])
     /\ UNCHANGED <<up, mem, disk, last, ghosts>>
-    /\ Same
+    /\ UnchangedTransfer
 
 (* A peer's snapshot p after ops n to m; see TraceOrdered. *)
 RECURSIVE PeerUpTo(_, _, _)
@@ -184,7 +194,7 @@ Offered(n) == PeerUpTo([m |-> FreshFacts(TraceFirst, 0, 0), segs |-> <<>>, bms |
 
 (* The disk after installing the snapshot of op n. It holds the messages from
    offset o on, which may cut the batch that straddles the start. *)
-Home(n, o) ==
+InstalledDisk(n, o) ==
     LET p == Offered(n)
         kept == SelectSeq(p.segs, LAMBDA e : e.base + e.n > o)
         segs == [i \in DOMAIN kept |-> IF kept[i].base >= o THEN kept[i]
@@ -192,24 +202,26 @@ Home(n, o) ==
     IN [ckpt |-> [applied |-> n, start |-> p.m.start, end |-> p.m.end],
         segs |-> segs, synced |-> Len(segs), gone |-> {}, bms |-> p.bms, bmsSynced |-> Len(p.bms)]
 
-(* Nothing at or above the start is missing. *)
-Whole(n, o) ==
+(* The messages from offset o on include every readable message of the snapshot
+   of op n. *)
+CoversStart(n, o) ==
     LET p == Offered(n) IN o <= p.m.start \/ p.m.start = p.m.end
 
 TakeCompact ==
-    /\ Takes("Compact")
+    /\ IsEvent("Compact")
     /\ Running
     /\ E.op > compacted
     /\ E.op <= disk.ckpt.applied
     /\ compacted' = E.op
     /\ UNCHANGED <<vars, stage>>
-    /\ Shows
+    /\ StateAndGenMatch
 
-(* Op n is above all that the replica has. *)
+(* Op n is above every op that the replica has applied or shares with the
+   snapshot. *)
 Newer(n) == n > mem.applied /\ n > E.l
 
 TakeStageManifest ==
-    /\ Takes("StageManifest")
+    /\ IsEvent("StageManifest")
     /\ Running
     /\ stage = NoStage
     /\ E.op \in 1 .. Len(log)
@@ -217,52 +229,52 @@ TakeStageManifest ==
     /\ E.g = 0 /\ E.b = 0
     /\ stage' = [NoStage EXCEPT !.n = E.op]
     /\ UNCHANGED <<vars, compacted>>
-    /\ Shows
+    /\ StateAndGenMatch
 
 TakeStageState ==
-    /\ Takes("StageState")
+    /\ IsEvent("StageState")
     /\ Running
     /\ stage = [NoStage EXCEPT !.n = E.op]
     /\ stage' = [stage EXCEPT !.whole = TRUE]
     /\ UNCHANGED <<vars, compacted>>
-    /\ Shows
+    /\ StateAndGenMatch
 
 TakeCommitInstall ==
-    /\ Takes("CommitInstall")
+    /\ IsEvent("CommitInstall")
     /\ Running
     /\ stage = [n |-> E.op, whole |-> TRUE]
     /\ Newer(E.op)
-    /\ Whole(E.op, E.o)
-    /\ disk' = Home(E.op, E.o)
+    /\ CoversStart(E.op, E.o)
+    /\ disk' = InstalledDisk(E.op, E.o)
     /\ up' = "down"
     /\ mem' = NoFacts
     /\ stage' = NoStage
     /\ UNCHANGED <<log, last, ghosts, compacted>>
 
 TakeDropTransfer ==
-    /\ Takes("DropTransfer")
+    /\ IsEvent("DropTransfer")
     /\ Running
     /\ stage.n = E.op
     /\ stage' = NoStage
     /\ UNCHANGED <<vars, compacted>>
 
-(* See TraceOrdered. *)
+(* A new incarnation may start from a copied snapshot; see TraceOrdered. *)
 TakeCopyState ==
-    /\ Takes("CopyState")
+    /\ IsEvent("CopyState")
     /\ ~Running
     /\ E.op \in 1 .. Len(log)
-    /\ Whole(E.op, E.o)
-    /\ disk' = Home(E.op, E.o)
+    /\ CoversStart(E.op, E.o)
+    /\ disk' = InstalledDisk(E.op, E.o)
     /\ disk'.ckpt = [applied |-> E.ap, start |-> E.st, end |-> E.en]
     /\ E.g = 0
     /\ UNCHANGED <<log, up, mem, last, ghosts>>
-    /\ Same
+    /\ UnchangedTransfer
 
 TraceNext ==
     \/ TakeMaterialize
     \/ TakeCheckpoint
     \/ TakeReclaim
-    \/ TakeReclaimed
+    \/ TakeReclaimDone
     \/ TakeProcessCrash
     \/ TakePowerLoss
     \/ TakeBoot
@@ -275,13 +287,16 @@ TraceNext ==
     \/ TakeDropTransfer
     \/ TakeCopyState
 
-(* Each state has at most one successor, so the cursor identifies it. *)
+(* Each state has at most one successor, so the piece and cursor identify it,
+   except that TakeReclaim changes disk.gone without moving the cursor. *)
 TraceView == <<piece, cursor, disk.gone>>
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<vars, piece, cursor, stage, compacted>>
 
 -----------------------------------------------------------------------------
-(* Prints when a piece or part is accepted, and the progress of the others. *)
+(* An invariant that always holds and only prints: DONE when a piece or part is
+   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
@@ -306,12 +321,15 @@ Enabled ==
                \cup If(stage.whole /\ stage.n > mem.applied, "CommitInstall")
                \cup If(stage.n # 0, "DropTransfer")
 
-(* When a rejected piece is run again, prints its states from a given step on.
-   No action explains the event after the last one. *)
+(* Replaces Consumed when a rejected piece is run again. It prints each state
+   from step TraceFrom on, with its enabled actions; the last one is the state
+   before the rejected event. The field names appear in the validation
+   report. *)
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
-             [up |-> up, now |-> mem, stage |-> stage, dropped |-> compacted, agreed |-> Len(log), disk |-> Booted, front |-> Front, lowest |-> LowestBase,
+             [up |-> up, now |-> mem, stage |-> stage, dropped |-> compacted, agreed |-> Len(log),
+              disk |-> Booted, front |-> Front, lowest |-> LowestBase,
               batch |-> IF There = <<>> THEN [op |-> 0, base |-> 0, n |-> 0] ELSE There[1],
               ckpt |-> disk.ckpt,
               next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],

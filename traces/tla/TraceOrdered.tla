@@ -2,15 +2,18 @@
 (* Validates one replica's events against Ordered and Transfer.
 
    TraceData holds many pieces, each the events of one replica. An initial state
-   picks one. Each step then takes the event under the cursor. It must be the
-   action that the event names, with the event's parameters, and lead to the
-   state that the event reports. A piece is accepted if the cursor passes its
-   end, which Consumed prints; there is no property to violate.
+   picks one, and `cursor` is the index of its current event. A step TakeX
+   consumes an event X: it performs the specification's action X with the
+   event's parameters, and must reach the state that the event reports. A piece
+   is accepted if the cursor passes its end, which Consumed prints; there is no
+   property to violate. The .cfg file substitutes operators such as TraceOffered
+   for those of the specification.
 
-   Event fields: a is the action; op, g, key, o, n and k are as in
-   docs/traces.md; ap, st, en and usually g are the applied op, start, end and
-   generation after the step; q is the generation that a purge op asked for; f
-   is the front. For an install, l is the last op that the replica's log shares
+   Event fields: a is the action; op, g, key, o, n and k are op, gen, key,
+   offset, count and kind in docs/traces.md; ap, st, en and usually g are the
+   applied op, start, end and generation after the step; q is the generation
+   that a purge op requested; f is the front, the highest op that a boot finds
+   on the disk. For an install, l is the last op that the replica's log shares
    with the snapshot, and g and b are the snapshot's generation and boundary.
 
    Ops that the replica never received enter the log when it starts to download
@@ -20,9 +23,11 @@ EXTENDS Transfer, TraceData
 
 VARIABLES piece, cursor
 
-TraceRemember(hist, n, o)     == hist     \* the contract is not judged here
+(* Traces are not checked against the client contract, so no history is kept. *)
+TraceRemember(hist, n, o)     == hist
 TraceSeen(hist, n, o, before) == before
 
+(* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
 E      == Events[cursor]
 
@@ -42,18 +47,18 @@ PeerUpTo(p, n, m) ==
 TraceOffered(n) ==
     PeerUpTo([m |-> FreshFacts(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
 
-TraceBeginning ==
+InitFirstPart ==
     /\ TransferInit
 
-(* A long piece is validated in parts. TLC prints this state at the end of one
-   part, and the next starts from it. *)
+(* A long piece is validated in parts, one per TLC run. TLC prints this state at
+   the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last,
                ghost_hist |-> ghost_hist, ghost_last |-> ghost_last,
                ghost_top |-> ghost_top, ghost_found |-> ghost_found,
                ghost_crashes |-> ghost_crashes, peers |-> peers, journal |-> journal,
                stage |-> stage, root |-> root, ghost_installs |-> ghost_installs]
 
-Resumes(s) ==
+InitFromState(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -73,25 +78,27 @@ Resumes(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN TraceBeginning
-       ELSE \E i \in DOMAIN TraceCarried[piece] : Resumes(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
+       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
-Takes(a) ==
+(* The current event has action a, and the step consumes it. *)
+IsEvent(a) ==
     /\ cursor <= Len(Events)
     /\ E.a = a
     /\ cursor' = cursor + 1
     /\ UNCHANGED piece
 
 (* The state after the step is the one that the event reports. *)
-Shows ==
+StateMatches ==
     /\ mem'.applied = E.ap
     /\ mem'.start = E.st
     /\ mem'.end = E.en
 
-ShowsAll == Shows /\ mem'.gen = E.g
+StateAndGenMatch == StateMatches /\ mem'.gen = E.g
 
-(* An op with the event's effect. A store or auto-commit is identified by the
-   offset that it left, and an op without effect only by its number. *)
+(* An op that has the effect that event e reports. The event does not give the
+   request, so a store and an auto-commit both become a store of the resulting
+   offset, and every op without effect becomes OtherOp. *)
 OpOf(e) ==
     CASE e.k = "append"  -> AppendOp(NoSession, e.n)
       [] e.k = "store"   -> StoreOp(e.key, -1, e.o)
@@ -99,73 +106,80 @@ OpOf(e) ==
       [] e.k = "advance" -> AdvanceOp(e.o)
       [] e.k = "other"   -> OtherOp
 
-EffectShown(e, f) ==
+(* Effect f is the one that event e reports. *)
+EffectMatches(e, f) ==
     CASE e.k = "append"  -> f = [k |-> "append", base |-> e.o, n |-> e.n]
       [] e.k = "store"   -> f = [k |-> "store", key |-> e.key, o |-> e.o]
       [] e.k = "delete"  -> f = [k |-> "delete", key |-> e.key]
       [] e.k = "advance" -> f = [k |-> "advance", o |-> e.o]
       [] e.k = "other"   -> f = NoEffect
 
+(* Here and below, Transfer!Beside updates Transfer's variables for a step of
+   Ordered. *)
 TakeMaterialize ==
-    /\ Takes("Materialize")
+    /\ IsEvent("Materialize")
     /\ Materialize(E.op, OpOf(E))
-    /\ EffectShown(E, last'.e)
-    /\ ShowsAll
+    /\ EffectMatches(E, last'.e)
+    /\ StateAndGenMatch
     /\ Beside
 
 TakePurgeBegin ==
-    /\ Takes("PurgeBegin")
+    /\ IsEvent("PurgeBegin")
     /\ PurgeBegin(E.op, E.g)
-    /\ Shows
+    /\ StateMatches
     /\ Beside
 
 TakePurgeSwitch ==
-    /\ Takes("PurgeSwitch")
+    /\ IsEvent("PurgeSwitch")
     /\ PurgeSwitch(E.op, E.g)
-    /\ Shows
+    /\ StateMatches
     /\ Beside
 
 TakePurgeComplete ==
-    /\ Takes("PurgeComplete")
+    /\ IsEvent("PurgeComplete")
     /\ PurgeComplete(E.op, E.g)
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ Beside
 
-(* A purge that settles its intent without a new generation, because it        *)
-(* expected another position, is told as a duplicate too.                      *)
+(* A purge whose precondition fails is also reported as PurgeDuplicate. It
+   settles its intent without starting a generation. *)
 TakePurgeDuplicate ==
-    /\ Takes("PurgeDuplicate")
+    /\ IsEvent("PurgeDuplicate")
     /\ Running
     /\ IF E.q <= mem.settled THEN PurgeDuplicate(E.op, E.q)
        ELSE E.g = E.q /\ Materialize(E.op, SettleOp(E.q))
-    /\ Shows
+    /\ StateMatches
     /\ Beside
 
 TakeCheckpoint ==
-    /\ Takes("Checkpoint")
+    /\ IsEvent("Checkpoint")
     /\ Checkpoint(E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ Beside
 
-(* The event names the generation of a removed file. The first file of an old
-   generation stands for its directory. Ordered does not model the removal of
-   segments below the start offset. *)
+(* The event gives the generation of a removed file. The first removal in an old
+   generation counts as the removal of its whole directory. Other removals, such
+   as those of segments below the start offset, are stuttering steps of
+   Ordered. *)
 TakeReclaim ==
-    /\ Takes("Reclaim")
+    /\ IsEvent("Reclaim")
     /\ Running
     /\ IF disk.marker.st = "complete" /\ E.g \in Folders(disk) /\ E.g < disk.marker.g
        THEN Reclaim(E.g)
        ELSE E.g <= mem.gen /\ UNCHANGED vars
-    /\ Shows
+    /\ StateMatches
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
 
-(* The entries up to the front that the next Boot reports. *)
+(* The number of entries at or below the front, which is the highest op that the
+   next Boot finds on the disk. *)
 UpToFront(entries) == Cardinality({j \in DOMAIN entries : entries[j].op <= E.f})
 
-(* Only a replica that buffers writes can lose any. A store buffers messages, and its
-   contents do not count for the front, because a boot does not wait for the store. *)
+(* A process crash loses writes only if the replica buffers them; it then keeps
+   the synced entries and those up to the front. A replica with a store buffers
+   its messages. The front does not count the store's contents, because a boot
+   does not wait for the store. *)
 TakeProcessCrash ==
-    /\ Takes("ProcessCrash")
+    /\ IsEvent("ProcessCrash")
     /\ LET f == disk.dirs[OpenedAtBoot(disk)]
            p == TracePolicies[piece]
        IN CrashLeaving(Truncated(disk,
@@ -176,68 +190,69 @@ TakeProcessCrash ==
 (* The next Boot reports the highest surviving op. Replay rewrites any missing
    entry below it, so all of those count as surviving. *)
 TakePowerLoss ==
-    /\ Takes("PowerLoss")
+    /\ IsEvent("PowerLoss")
     /\ LET f == disk.dirs[OpenedAtBoot(disk)]
        IN PowerLossLeaving(disk.stable, Max(f.segsSynced, UpToFront(f.segs)), Max(f.bmsSynced, UpToFront(f.bms)), {})
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
 
 TakeBoot ==
-    /\ Takes("Boot")
+    /\ IsEvent("Boot")
     /\ OpenHome(E.ap, E.g)
     /\ E.k = disk.marker.st
     /\ E.k # "none" => E.op = disk.marker.p
     /\ E.f \in {0, Front(disk)}
     /\ E.n = Cardinality({k \in Keys : mem'.bm[k].o # -1})
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeServe ==
-    /\ Takes("Serve")
+    /\ IsEvent("Serve")
     /\ Serve
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ Beside
 
 TakeCommitElsewhere ==
-    /\ Takes("CommitElsewhere")
+    /\ IsEvent("CommitElsewhere")
     /\ CommitElsewhere(TraceLogs[piece][1][E.op])
 
 TakeCompact ==
-    /\ Takes("Compact")
+    /\ IsEvent("Compact")
     /\ Compact(E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
-(* The replica may have journaled more than it has applied. *)
+(* The snapshot must be above the replica's journal (E.l), which may hold more
+   ops than the replica has applied. *)
 TakeStageManifest ==
-    /\ Takes("StageManifest")
+    /\ IsEvent("StageManifest")
     /\ E.op > E.l
     /\ StageManifest(E.op)
     /\ Offered(E.op).m.gen = E.g
     /\ E.b = IF E.g = 0 THEN 0 ELSE Offered(E.op).m.boundary
-    /\ Shows
+    /\ StateMatches
 
 (* One event stands for all chunks, their fsyncs and the remaining files. *)
 TakeStageState ==
-    /\ Takes("StageState")
+    /\ IsEvent("StageState")
     /\ Running
     /\ stage.n = E.op
     /\ stage.state = "no"
     /\ stage' = [n |-> E.op, got |-> Chunks(E.op), synced |-> TRUE, state |-> "yes"]
     /\ UNCHANGED <<vars, peers, journal, root, ghost_installs>>
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeCommitInstall ==
-    /\ Takes("CommitInstall")
+    /\ IsEvent("CommitInstall")
     /\ E.op > E.l
     /\ CommitInstall(E.op)
 
 TakeDropTransfer ==
-    /\ Takes("DropTransfer")
+    /\ IsEvent("DropTransfer")
     /\ stage.n = E.op
     /\ DropTransfer
 
 (* A new incarnation may start from a copied snapshot, which is in place before
    the replica's first boot. *)
 TakeCopyState ==
-    /\ Takes("CopyState")
+    /\ IsEvent("CopyState")
     /\ ~Running
     /\ E.op \in 1 .. Len(log)
     /\ disk' = LET h == Home(E.op)
@@ -267,33 +282,36 @@ TraceNext ==
     \/ TakeDropTransfer
     \/ TakeCopyState
 
-(* Each state has at most one successor, so the cursor identifies it. *)
+(* Each state has at most one successor, so the piece and cursor identify it. *)
 TraceView == <<piece, cursor>>
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<all, piece, cursor>>
 
 -----------------------------------------------------------------------------
-(* Prints when a piece or part is accepted, and the progress of the others. *)
+(* An invariant that always holds and only prints: DONE when a piece or part is
+   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
     ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
 
 (* The actions of the specification that are enabled, whatever the next event
-   is. An op that is not yet in the log may be any op. Two guards are written
-   out, because ENABLED would compute the whole snapshot many times. *)
+   is. An op that is not yet in the log may be any op. The guards of StageState
+   and CommitInstall are restated, because ENABLED would compute the whole
+   snapshot many times. *)
 Enabled ==
     LET If(b, name) == IF b THEN {name} ELSE {}
         n     == NextOp
-        given == Running /\ n <= Len(log)
-        op    == IF given THEN log[n] ELSE OtherOp
-        g     == IF given /\ op.k \in {"purge", "settle"} THEN op.g ELSE mem.settled
+        inLog == Running /\ n <= Len(log)
+        op    == IF inLog THEN log[n] ELSE OtherOp
+        g     == IF inLog /\ op.k \in {"purge", "settle"} THEN op.g ELSE mem.settled
     IN If(ENABLED OpenHome(ReplayFrom, OpenedAtBoot(disk)), "Boot")
        \cup If(ENABLED ProcessCrash, "ProcessCrash")
        \cup If(ENABLED PowerLossLeaving(disk.stable, 0, 0, {}), "PowerLoss")
        \cup IF ~Running THEN {} ELSE
             If(ENABLED Materialize(n, op), "Materialize")
-            \cup If(ENABLED PurgeBegin(n, IF given THEN g ELSE g + 1), "PurgeBegin")
+            \cup If(ENABLED PurgeBegin(n, IF inLog THEN g ELSE g + 1), "PurgeBegin")
             \cup If(ENABLED PurgeSwitch(disk.marker.p, disk.marker.g), "PurgeSwitch")
             \cup If(ENABLED PurgeComplete(disk.marker.p, disk.marker.g), "PurgeComplete")
             \cup If(ENABLED PurgeDuplicate(n, g) \/ ENABLED Materialize(n, SettleOp(g)), "PurgeDuplicate")
@@ -306,8 +324,10 @@ Enabled ==
             \cup If(stage.state = "yes" /\ Newer(stage.n), "CommitInstall")
             \cup If(ENABLED DropTransfer, "DropTransfer")
 
-(* When a rejected piece is run again, prints its states from a given step on.
-   No action explains the event after the last one. *)
+(* Replaces Consumed when a rejected piece is run again. It prints each state
+   from step TraceFrom on, with its enabled actions; the last one is the state
+   before the rejected event. The field names appear in the validation
+   report. *)
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,

@@ -1,45 +1,53 @@
 -------------------------- MODULE TraceOrderedGroup --------------------------
 (* Validates all replicas of a partition against OrderedGroup and TransferGroup,
    in the same way as TraceOrdered. A trace omits proposals, so the log holds
-   every committed op of an incarnation from its start, and events commit them
-   in turn.
+   all committed ops of an incarnation from the outset, and each Commit event
+   advances the commit index by one.
 
-   Further event fields: r is the replica and t the term. l is the sender's
-   commit point in an offer, and the last inherited op in a new incarnation,
-   which matches its predecessor up to position ai, ag, ao. u is 1 for an
-   inferred step, and for the Commit of an inherited op. *)
-EXTENDS TransferGroup, TraceTold, TraceData, TLC
+   Further event fields: r is the replica and t the term. In an OfferTransfer, l
+   is the sender's commit index. In a NewIncarnation, ai, ag and ao are the
+   incarnation, generation and offset up to which the new log matches the old
+   one; l is the last inherited op if the step is inferred, and otherwise the
+   number of the previous incarnation. u is 1 for an inferred step, and for the
+   Commit of an inherited op. *)
+EXTENDS TransferGroup, TraceGroupRules, TraceData, TLC
 
 VARIABLES
     piece, cursor,
-    line,      \* the number of the incarnation
-    began,     \* how each incarnation started, as first reported
-    suspect,   \* the replicas that may have lost acknowledged writes
-    joining,   \* the new members that have not yet Joined
-    members,   \* changes of membership: op, number of voters, and who was joining
-    offers,    \* the snapshots offered in this incarnation
-    marks      \* the state after every Apart-th op, without segments
+    incarnation,     \* the index of the current incarnation in this piece, from 1
+    startReports,    \* the start of each incarnation, as first reported
+    suspect,         \* the replicas that may have lost acknowledged writes
+    joining,         \* the new members that have not yet reported Joined
+    memberChanges,   \* [op, n, new]: each change's op, voter count and joining replicas
+    offers,          \* the snapshots offered in this incarnation
+    stateCache       \* the state after every CacheInterval-th op, without segments
 
-trace == <<piece, cursor, told, line, began, suspect, joining, members, offers, marks>>
+traceVars == <<piece, cursor, ruleVars, incarnation, startReports, suspect, joining,
+               memberChanges, offers, stateCache>>
 
-TraceRemember(hist, n, o)     == hist     \* the contract is not judged here
+(* Traces are not checked against the client contract, so no history is kept. *)
+TraceRemember(hist, n, o)     == hist
 TraceSeen(hist, n, o, before) == before
-TraceOpen == <<>>
+
+TraceOpen         == <<>>
 TraceMayRejoin(r) == TRUE
+
+(* An empty replica, which has applied only the op that creates the partition. *)
 TraceNewborn == [EraStart(TraceFirst, 0, <<>>) EXCEPT !.settled = 0]
 
+(* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
 E      == Events[cursor]
 
-TraceBeginning ==
-    /\ ToldInit
-    /\ line = 1
-    /\ began = {}
+InitFirstPart ==
+    /\ GroupRulesInit
+    /\ incarnation = 1
+    /\ startReports = {}
     /\ suspect = {}
     /\ joining = {}
-    /\ members = {}
+    /\ memberChanges = {}
     /\ offers = {}
-    /\ marks = <<>>
+    /\ stateCache = <<>>
     /\ dropped = 0
     /\ known = [r \in Replicas |-> 0]
     /\ pin = [r \in Replicas |-> NoOffer]
@@ -55,19 +63,19 @@ TraceBeginning ==
     /\ ghost_last = [a |-> "Init"]
     /\ ghost_crashes = 0
 
-(* A long piece is validated in parts. TLC prints this state at the end of one
-   part, and the next starts from it. *)
+(* A long piece is validated in parts, one per TLC run. TLC prints this state at
+   the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, commit |-> commit, intent |-> intent, rep |-> rep,
                last |-> last, ghost_hist |-> ghost_hist, ghost_last |-> ghost_last,
                ghost_crashes |-> ghost_crashes, dropped |-> dropped, known |-> known,
                pin |-> pin, pull |-> pull, ghost_exports |-> ghost_exports,
-               ghost_installs |-> ghost_installs, term |-> term, led |-> led,
-               leaders |-> leaders, comes |-> comes, line |-> line, began |-> began,
-               suspect |-> suspect, joining |-> joining, members |-> members,
-               offers |-> offers,
-               marks |-> marks]
+               ghost_installs |-> ghost_installs, term |-> term,
+               electedTerms |-> electedTerms, leaders |-> leaders, mustApply |-> mustApply,
+               incarnation |-> incarnation, startReports |-> startReports,
+               suspect |-> suspect, joining |-> joining, memberChanges |-> memberChanges,
+               offers |-> offers, stateCache |-> stateCache]
 
-Resumes(s) ==
+InitFromState(s) ==
     /\ log = s.log
     /\ commit = s.commit
     /\ intent = s.intent
@@ -83,82 +91,89 @@ Resumes(s) ==
     /\ ghost_exports = s.ghost_exports
     /\ ghost_installs = s.ghost_installs
     /\ term = s.term
-    /\ led = s.led
+    /\ electedTerms = s.electedTerms
     /\ leaders = s.leaders
-    /\ comes = s.comes
-    /\ line = s.line
-    /\ began = s.began
+    /\ mustApply = s.mustApply
+    /\ incarnation = s.incarnation
+    /\ startReports = s.startReports
     /\ suspect = s.suspect
     /\ joining = s.joining
-    /\ members = s.members
+    /\ memberChanges = s.memberChanges
     /\ offers = s.offers
-    /\ marks = s.marks
+    /\ stateCache = s.stateCache
 
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN TraceBeginning
-       ELSE \E i \in DOMAIN TraceCarried[piece] : Resumes(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
+       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
-Takes(a) ==
+(* The current event has action a, obeys TraceGroupRules, and is consumed by the
+   step. A committed op may wait if it is a purge, or if the replica keeps its
+   messages in a store. *)
+IsEvent(a) ==
     /\ cursor <= Len(Events)
     /\ E.a = a
     /\ cursor' = cursor + 1
-    /\ ComesNext(E, E.a = "Commit" /\ (E.k = "purge" \/ E.r \in TracePolicies[piece].stores))
-    /\ Leading(E, E.a = "NewIncarnation" /\ E.u = 1)
+    /\ CommitThenApply(E, E.a = "Commit" /\ (E.k = "purge" \/ E.r \in TracePolicies[piece].stores))
+    /\ TrackLeaders(E, E.a = "NewIncarnation" /\ E.u = 1)
     /\ UNCHANGED piece
 
 (* State f after ops n to m, split in halves to keep the recursion shallow. *)
-RECURSIVE FactsAfter(_, _, _)
-FactsAfter(f, n, m) ==
+RECURSIVE StateAfter(_, _, _)
+StateAfter(f, n, m) ==
     IF n > m THEN f
     ELSE IF n = m
-    THEN LET o == log[n] IN IF o.k = "purge" /\ o.g > f.settled THEN EraStart(n, o.g, f.seen) ELSE Step(f, n, o)
+    THEN LET o == log[n]
+         IN IF o.k = "purge" /\ o.g > f.settled THEN EraStart(n, o.g, f.seen) ELSE Step(f, n, o)
     ELSE LET half == (n + m) \div 2
-         IN CHOOSE r \in {FactsAfter(g, half + 1, m) : g \in {FactsAfter(f, n, half)}} : TRUE
+         IN CHOOSE r \in {StateAfter(g, half + 1, m) : g \in {StateAfter(f, n, half)}} : TRUE
 
 (* All replicas have the same state after an op, so a boot replays from the
-   nearest entry of `marks`, not from the boundary. *)
-Apart == 16
+   nearest entry of stateCache, not from the boundary. *)
+CacheInterval == 16
 
 TraceBooted(f, n) ==
-    LET k == Min(Len(marks), n \div Apart)
-        g == IF k = 0 THEN FactsAfter(TraceNewborn, TraceFirst + 1, n)
-             ELSE FactsAfter(marks[k], Apart * k + 1, n)
+    LET k == Min(Len(stateCache), n \div CacheInterval)
+        g == IF k = 0 THEN StateAfter(TraceNewborn, TraceFirst + 1, n)
+             ELSE StateAfter(stateCache[k], CacheInterval * k + 1, n)
     IN [g EXCEPT !.segs = SelectSeq(f.segs, LAMBDA e : e.op <= n)]
 
-SameMoves == UNCHANGED <<transfer, counts, offers, marks>>
-SameGroup == UNCHANGED <<line, began, suspect, joining, members>>
-SameTerms == UNCHANGED term /\ SameGroup
+UnchangedTransfer     == UNCHANGED <<transfer, counts, offers, stateCache>>
+UnchangedGroup        == UNCHANGED <<incarnation, startReports, suspect, joining, memberChanges>>
+UnchangedTermAndGroup == UNCHANGED term /\ UnchangedGroup
 
-(* A replica has journaled every op that it applies. *)
-Knows ==
+(* After a replica applies ops, it knows that they are committed. Its state is
+   added to stateCache if that is the next entry due. *)
+TrackApplied ==
     /\ known' = [known EXCEPT ![E.r] = Max(@, rep'[E.r].applied)]
-    /\ marks' = IF rep'[E.r].applied # Apart * (Len(marks) + 1) THEN marks
-                ELSE Append(marks, [rep'[E.r] EXCEPT !.segs = <<>>, !.up = TRUE])
+    /\ stateCache' = IF rep'[E.r].applied # CacheInterval * (Len(stateCache) + 1) THEN stateCache
+                     ELSE Append(stateCache, [rep'[E.r] EXCEPT !.segs = <<>>, !.up = TRUE])
     /\ UNCHANGED <<dropped, pin, pull, counts, offers>>
 
-(* A sender has applied exactly what it knows to be committed. One that seeds a
-   new incarnation reports no commit point. *)
+(* The last op that sender s knows to be committed. An offer must report the
+   sender's applied op as its commit index, or 0 if it seeds a new incarnation.
+   Any other value gives commit + 1, so that the offer is rejected. *)
 TraceKnown(s) ==
     CASE ~(cursor <= Len(Events) /\ E.a = "OfferTransfer") -> rep[s].applied    \* for Enabled
-      [] E.l = 0 /\ line > 1 -> 0
+      [] E.l = 0 /\ incarnation > 1 -> 0
       [] E.l = rep[s].applied -> E.l
       [] OTHER -> commit + 1
 
-(* The snapshot has the generation and boundary that the event reports. *)
-OfEra(x) == x.f.gen = E.g /\ E.b = IF E.g = 0 THEN 0 ELSE x.f.boundary
+(* Snapshot x has the generation and boundary that the event reports. *)
+SnapshotMatches(x) == x.f.gen = E.g /\ E.b = IF E.g = 0 THEN 0 ELSE x.f.boundary
 
 (* The replica's state after the step is the one that the event reports. *)
-Shows ==
+StateMatches ==
     /\ rep'[E.r].applied = E.ap
     /\ rep'[E.r].start = E.st
     /\ rep'[E.r].end = E.en
 
-ShowsAll == Shows /\ rep'[E.r].gen = E.g
+StateAndGenMatch == StateMatches /\ rep'[E.r].gen = E.g
 
-(* Op o is what the Commit event requested, or was refused and has no effect. *)
-Asked(e, o) ==
+(* Op o is the request that Commit event e reports, or has no effect because the
+   request was refused. *)
+RequestMatches(e, o) ==
     CASE e.k = "append"  -> o.k = "other" \/ o = AppendOp(NoSession, e.n)
       [] e.k = "store"   -> o.k = "other" \/ o = StoreOp(e.key, -1, e.o)
       [] e.k = "delete"  -> o.k = "other" \/ o = DeleteOp(e.key)
@@ -166,7 +181,8 @@ Asked(e, o) ==
       [] e.k = "purge"   -> o = PurgeOp(e.g) \/ o = SettleOp(e.g)
       [] e.k = "other"   -> o.k = "other" \/ o.k = "store"   \* an auto-commit poll
 
-EffectShown(e, f) ==
+(* Effect f is the one that event e reports. *)
+EffectMatches(e, f) ==
     CASE e.k = "append"  -> f = [k |-> "append", base |-> e.o, n |-> e.n]
       [] e.k = "store"   -> f = [k |-> "store", key |-> e.key, o |-> e.o]
       [] e.k = "delete"  -> f = [k |-> "delete", key |-> e.key]
@@ -176,8 +192,10 @@ EffectShown(e, f) ==
 (* The op with number n, if it is in the log. *)
 Op(n) == IF n \in DOMAIN log THEN log[n] ELSE [k |-> "none"]
 
-(* Whether the header's policies persist op o. An op without effect may be of
-   either kind. A forced incarnation may lack any op. *)
+(* Whether op o is fsynced before it is acknowledged, under the policies in the
+   trace's header. An op without effect may concern messages or bookmarks, so
+   both must be persisted. No op counts as persisted when an operator forces a
+   new incarnation, which may therefore lack any op. *)
 TracePersisted(o) ==
     LET p == TracePolicies[piece]
     IN /\ ~(cursor <= Len(Events) /\ E.a = "NewIncarnation" /\ E.k = "forced")
@@ -187,238 +205,254 @@ TracePersisted(o) ==
             [] OTHER                        -> p.messages /\ p.bookmarks
 
 TakeCommit ==
-    /\ Takes("Commit")
+    /\ IsEvent("Commit")
     /\ Op(E.op).k # "none"
-    /\ Asked(E, Op(E.op))
+    /\ RequestMatches(E, Op(E.op))
     /\ IF E.u = 1 THEN UNCHANGED <<vars, term>>
        ELSE /\ Commit(E.op, Op(E.op))
-            /\ InTerm(E, TracePolicies[piece].elects)
-    /\ Shows
-    /\ E.k # "purge" => rep'[E.r].gen = E.g    \* of a purge, g is what it asks for
-    /\ SameGroup
-    /\ SameMoves
+            /\ CommitInTerm(E, TracePolicies[piece].elects)
+    /\ StateMatches
+    /\ E.k # "purge" => rep'[E.r].gen = E.g    \* for a purge, g is the requested generation
+    /\ UnchangedGroup
+    /\ UnchangedTransfer
 
-(* A new member becomes a learner by one change, and a voter of a joint configuration by a
-   second. It can win an election from then on, although it has Joined only after a third. *)
-Votes(r) == r \notin joining \/ Cardinality({m \in members : r \in m.new}) >= 2
+(* A new member becomes a learner by one membership change, and a voter of a
+   joint configuration by a second. It can win an election from then on,
+   although it reports Joined only after a third. *)
+IsVoter(r) == r \notin joining \/ Cardinality({m \in memberChanges : r \in m.new}) >= 2
 
 TakeBecomeLeader ==
-    /\ Takes("BecomeLeader")
-    /\ Votes(E.r)
+    /\ IsEvent("BecomeLeader")
+    /\ IsVoter(E.r)
     /\ BecomeLeader(E.r, Len(log) - commit)
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ UNCHANGED term
-    /\ SameGroup
-    /\ SameMoves
+    /\ UnchangedGroup
+    /\ UnchangedTransfer
 
-(* The position up to which two incarnations are said to match lies in their
-   common log. Positions of an older generation are never used again. *)
-Agreeing ==
-    LET f == FactsAfter(TraceNewborn, TraceFirst + 1, E.l)
+(* The position up to which the event says that two incarnations match, if it
+   gives one, lies within the inherited log. Any position of an older generation
+   is valid, because it is never reused. *)
+ValidCommonPosition ==
+    LET f == StateAfter(TraceNewborn, TraceFirst + 1, E.l)
     IN E.ao = -1 \/ E.ag < f.gen \/ (E.ag = f.gen /\ E.ao <= f.end)
 
-(* OrderedGroup!NewIncarnation, after which each replica replays the log on an
-   empty disk. The op that starts the incarnation has no number here. *)
-GoesOn ==
-    /\ Agreeing
-    /\ ContinueFrom(E.l, SubSeq(TraceLogs[piece][line + 1], 1, E.op - E.l))
+(* The inferred step that starts an incarnation. It restates
+   OrderedGroup!NewIncarnation, except that each replica starts with an empty
+   disk and replays the log. The op that starts the incarnation has no number
+   here. *)
+StartIncarnation ==
+    /\ ValidCommonPosition
+    /\ ContinueFrom(E.l, SubSeq(TraceLogs[piece][incarnation + 1], 1, E.op - E.l))
     /\ rep' = [r \in Replicas |-> [TraceNewborn EXCEPT !.up = FALSE]]
     /\ UNCHANGED <<intent, last, ghosts>>
     /\ term' = 0
-    /\ line' = line + 1
+    /\ incarnation' = incarnation + 1
     /\ suspect' = {}
     /\ joining' = {}
-    /\ members' = {}
+    /\ memberChanges' = {}
     /\ offers' = {}
-    /\ marks' = SubSeq(marks, 1, Min(Len(marks), E.l \div Apart))
+    /\ stateCache' = SubSeq(stateCache, 1, Min(Len(stateCache), E.l \div CacheInterval))
     /\ known' = [r \in Replicas |-> 0]
     /\ pin' = [r \in Replicas |-> NoOffer]
     /\ pull' = [r \in Replicas |-> NoPull]
-    /\ UNCHANGED <<began, dropped, counts>>
+    /\ UNCHANGED <<startReports, dropped, counts>>
 
-(* Replica r reaches the start of an incarnation, at the same op as all others. *)
-ComesTo ==
+(* A replica reports that its replay has reached the start of the incarnation.
+   All replicas must report the same op and common position. *)
+ReachIncarnationStart ==
     LET b == [inc |-> E.n, op |-> E.op, ai |-> E.ai, ag |-> E.ag, ao |-> E.ao]
     IN /\ rep[E.r].up
        /\ rep[E.r].applied = E.op
-       /\ E.ai = E.l   \* there may be others between in which nobody lived
+       /\ E.ai = E.l   \* the predecessor; abandoned incarnations may lie between
        /\ UNCHANGED vars
-       /\ ShowsAll
-       /\ \A x \in began : x.inc = b.inc => x = b
-       /\ began' = began \cup {b}
-       /\ UNCHANGED <<term, line, suspect, joining, members>>
-       /\ SameMoves
+       /\ StateAndGenMatch
+       /\ \A x \in startReports : x.inc = b.inc => x = b
+       /\ startReports' = startReports \cup {b}
+       /\ UNCHANGED <<term, incarnation, suspect, joining, memberChanges>>
+       /\ UnchangedTransfer
 
-TakeNewIncarnation == Takes("NewIncarnation") /\ IF E.u = 1 THEN GoesOn ELSE ComesTo
+TakeNewIncarnation ==
+    IsEvent("NewIncarnation") /\ IF E.u = 1 THEN StartIncarnation ELSE ReachIncarnationStart
 
-(* The ops that the incarnation adds are proposed, as Propose does one by one. *)
+(* Appends all of the new incarnation's own ops to the log in one step;
+   OrderedGroup!Propose appends them one by one. *)
 TakePropose ==
-    /\ Takes("Propose")
-    /\ log' = log \o LET l == TraceLogs[piece][line] IN SubSeq(l, E.op - E.l + 1, Len(l))
+    /\ IsEvent("Propose")
+    /\ log' = log \o LET l == TraceLogs[piece][incarnation] IN SubSeq(l, E.op - E.l + 1, Len(l))
     /\ UNCHANGED <<commit, intent, rep, last, ghosts>>
-    /\ SameTerms
-    /\ SameMoves
+    /\ UnchangedTermAndGroup
+    /\ UnchangedTransfer
 
-(* Membership is left to consensus, but a change must be the same on all
-   replicas. *)
+(* The specification leaves membership to consensus. This step checks only that
+   a change leaves the same number of voters on every replica. *)
 TakeChangeMembers ==
-    /\ Takes("ChangeMembers")
+    /\ IsEvent("ChangeMembers")
     /\ UNCHANGED vars
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ E.op > E.ap
     /\ Op(E.op).k \in {"other", "none"}    \* it has no effect, or is not committed yet
-    /\ \A m \in members : m.op = E.op => m.n = E.n
-    /\ members' = IF \E m \in members : m.op = E.op THEN members
-                  ELSE members \cup {[op |-> E.op, n |-> E.n, new |-> joining]}
-    /\ UNCHANGED <<term, line, began, suspect, joining>>
-    /\ SameMoves
+    /\ \A m \in memberChanges : m.op = E.op => m.n = E.n
+    /\ memberChanges' = IF \E m \in memberChanges : m.op = E.op THEN memberChanges
+                        ELSE memberChanges \cup {[op |-> E.op, n |-> E.n, new |-> joining]}
+    /\ UNCHANGED <<term, incarnation, startReports, suspect, joining>>
+    /\ UnchangedTransfer
 
 TakeJoined ==
-    /\ Takes("Joined")
+    /\ IsEvent("Joined")
     /\ UNCHANGED vars
-    /\ ShowsAll
+    /\ StateAndGenMatch
     /\ E.op > E.ap
     /\ E.r \in joining
-    /\ \E m \in members : m.op = E.op
+    /\ \E m \in memberChanges : m.op = E.op
     /\ joining' = joining \ {E.r}
-    /\ UNCHANGED <<term, line, began, suspect, members>>
-    /\ SameMoves
+    /\ UNCHANGED <<term, incarnation, startReports, suspect, memberChanges>>
+    /\ UnchangedTransfer
 
 TakeMaterialize ==
-    /\ Takes("Materialize")
+    /\ IsEvent("Materialize")
     /\ Materialize(E.r, E.op, Op(E.op))
-    /\ EffectShown(E, EffectOf(rep[E.r], Op(E.op)))
-    /\ ShowsAll
-    /\ SameTerms
-    /\ Knows
+    /\ EffectMatches(E, EffectOf(rep[E.r], Op(E.op)))
+    /\ StateAndGenMatch
+    /\ UnchangedTermAndGroup
+    /\ TrackApplied
 
 TakeMaterializeFails ==
-    /\ Takes("MaterializeFails")
-    /\ Refusable(E, rep[E.r], commit)
+    /\ IsEvent("MaterializeFails")
+    /\ CanFailToApply(E, rep[E.r], commit)
     /\ UNCHANGED vars
-    /\ ShowsAll
-    /\ SameTerms /\ SameMoves
+    /\ StateAndGenMatch
+    /\ UnchangedTermAndGroup /\ UnchangedTransfer
 
 TakePurgeComplete ==
-    /\ Takes("PurgeComplete")
+    /\ IsEvent("PurgeComplete")
     /\ PurgeComplete(E.r, E.op, E.g)
-    /\ ShowsAll
-    /\ SameTerms
-    /\ Knows
+    /\ StateAndGenMatch
+    /\ UnchangedTermAndGroup
+    /\ TrackApplied
 
-(* See TraceOrdered: a purge that expected another position settles its intent. *)
+(* A purge whose precondition fails is also reported as PurgeDuplicate; see
+   TraceOrdered. *)
 TakePurgeDuplicate ==
-    /\ Takes("PurgeDuplicate")
+    /\ IsEvent("PurgeDuplicate")
     /\ IF E.q <= rep[E.r].settled THEN PurgeDuplicate(E.r, E.op, E.q)
        ELSE E.g = E.q /\ Op(E.op).k = "settle" /\ Materialize(E.r, E.op, SettleOp(E.q))
-    /\ Shows
-    /\ SameTerms
-    /\ Knows
+    /\ StateMatches
+    /\ UnchangedTermAndGroup
+    /\ TrackApplied
 
-(* A replica that stops loses its offer, which may still be in flight, and keeps
-   its download. *)
-Falls ==
+(* A replica that stops loses its own offer, but keeps its download. The offer
+   stays in `offers`, because it may still be in flight. *)
+LoseOffer ==
     /\ pin' = [pin EXCEPT ![E.r] = NoOffer]
-    /\ UNCHANGED <<dropped, known, pull, counts, offers, marks>>
+    /\ UNCHANGED <<dropped, known, pull, counts, offers, stateCache>>
 
-(* After a Shutdown, as after a process crash, the replica has all that it acknowledged. *)
-TakeProcessCrash == (Takes("ProcessCrash") \/ Takes("Shutdown")) /\ ProcessCrash(E.r) /\ SameTerms /\ Falls
+(* A Shutdown counts as a process crash: after either, the replica still has
+   every op that it acknowledged. *)
+TakeProcessCrash ==
+    (IsEvent("ProcessCrash") \/ IsEvent("Shutdown"))
+    /\ ProcessCrash(E.r) /\ UnchangedTermAndGroup /\ LoseOffer
 
-(* AgreedLog!LosePower: under a `replicated` policy a power loss makes the
-   replica suspect, and it returns only by Rejoin. *)
-Volatile == ~TracePolicies[piece].messages \/ ~TracePolicies[piece].bookmarks
+(* Under a `replicated` policy, a power loss makes the replica suspect, and it
+   can return only by Rejoin; see AgreedLog!LosePower. *)
+HasReplicatedPolicy == ~TracePolicies[piece].messages \/ ~TracePolicies[piece].bookmarks
 
 TakePowerLoss ==
-    /\ Takes("PowerLoss")
+    /\ IsEvent("PowerLoss")
     /\ PowerLoss(E.r)
-    /\ suspect' = IF Volatile THEN suspect \cup {E.r} ELSE suspect
-    /\ UNCHANGED <<term, line, began, joining, members>>
-    /\ Falls
+    /\ suspect' = IF HasReplicatedPolicy THEN suspect \cup {E.r} ELSE suspect
+    /\ UNCHANGED <<term, incarnation, startReports, joining, memberChanges>>
+    /\ LoseOffer
 
 TakeBoot ==
-    /\ Takes("Boot")
+    /\ IsEvent("Boot")
     /\ E.r \notin suspect
     /\ Boot(E.r, E.ap)
-    /\ ShowsAll
-    /\ SameTerms
-    /\ SameMoves
+    /\ StateAndGenMatch
+    /\ UnchangedTermAndGroup
+    /\ UnchangedTransfer
 
+(* In a later incarnation, the event may report the state of a copied snapshot,
+   which the following CopyState step checks. *)
 TakeRejoin ==
-    /\ Takes("Rejoin")
+    /\ IsEvent("Rejoin")
     /\ Rejoin(E.r)
-    /\ ShowsAll \/ (line > 1 /\ E.ap > rep'[E.r].applied)   \* what it begins with is copied: CopyState comes next
+    /\ StateAndGenMatch \/ (incarnation > 1 /\ E.ap > rep'[E.r].applied)
     /\ joining' = joining \cup {E.r}
     /\ suspect' = suspect \ {E.r}
-    /\ members' = {[m EXCEPT !.new = @ \ {E.r}] : m \in members}
-    /\ UNCHANGED <<term, line, began>>
+    /\ memberChanges' = {[m EXCEPT !.new = @ \ {E.r}] : m \in memberChanges}
+    /\ UNCHANGED <<term, incarnation, startReports>>
     /\ known' = [known EXCEPT ![E.r] = 0]
     /\ pull' = [pull EXCEPT ![E.r] = NoPull]
-    /\ UNCHANGED <<dropped, pin, counts, offers, marks>>
+    /\ UNCHANGED <<dropped, pin, counts, offers, stateCache>>
 
-(* A replica may offer one snapshot to several. Any replica may seed a new
-   incarnation, because a checkpoint holds only committed ops. *)
+(* A replica may offer the same snapshot to several peers. A joining replica
+   that has not been leader may offer one only to seed a new incarnation, with
+   E.l = 0. Any replica may do that, because a checkpoint holds only committed
+   ops. *)
 TakeOfferTransfer ==
-    /\ Takes("OfferTransfer")
+    /\ IsEvent("OfferTransfer")
     /\ rep[E.r].up
     /\ E.l > 0 => E.r \notin joining \/ E.r \in leaders
     /\ IF pin[E.r].n = E.op THEN UNCHANGED <<vars, pin, counts>> ELSE OfferTransfer(E.r, E.op)
-    /\ OfEra(pin'[E.r])
-    /\ Shows
+    /\ SnapshotMatches(pin'[E.r])
+    /\ StateMatches
     /\ offers' = offers \cup {pin'[E.r]}
-    /\ UNCHANGED <<dropped, known, pull, marks>>
-    /\ SameTerms
+    /\ UNCHANGED <<dropped, known, pull, stateCache>>
+    /\ UnchangedTermAndGroup
 
-(* StageManifest and all StageChunks, for any replica's offer of that op,
-   because all are equal. An earlier download is dropped. *)
+(* Performs StageManifest and every StageChunk in one step, and drops any
+   earlier download. The snapshot may come from any replica's offer, because all
+   snapshots of one op are equal. *)
 TakeStageManifest ==
-    /\ Takes("StageManifest")
+    /\ IsEvent("StageManifest")
     /\ rep[E.r].up
     /\ E.op > E.l
     /\ \E x \in offers : x.n = E.op
     /\ LET x == CHOOSE y \in offers : y.n = E.op
        IN /\ Newer(E.r, x)
-          /\ OfEra(x)
+          /\ SnapshotMatches(x)
           /\ pull' = [pull EXCEPT ![E.r] = [i |-> x.i, n |-> x.n, got |-> 2, f |-> x.f]]
-    /\ UNCHANGED <<vars, dropped, known, pin, counts, offers, marks>>
-    /\ SameTerms
+    /\ UNCHANGED <<vars, dropped, known, pin, counts, offers, stateCache>>
+    /\ UnchangedTermAndGroup
 
 TakeCommitInstall ==
-    /\ Takes("CommitInstall")
+    /\ IsEvent("CommitInstall")
     /\ E.op > E.l
     /\ CommitInstall(E.r, E.op)
-    /\ ShowsAll
-    /\ UNCHANGED <<offers, marks>>
-    /\ SameTerms
+    /\ StateAndGenMatch
+    /\ UNCHANGED <<offers, stateCache>>
+    /\ UnchangedTermAndGroup
 
 TakeDropTransfer ==
-    /\ Takes("DropTransfer")
+    /\ IsEvent("DropTransfer")
     /\ DropTransfer(E.r)
-    /\ UNCHANGED <<offers, marks>>
-    /\ SameTerms
+    /\ UNCHANGED <<offers, stateCache>>
+    /\ UnchangedTermAndGroup
 
 (* A replica of a new incarnation may start from a copied snapshot. *)
 TakeCopyState ==
-    /\ Takes("CopyState")
-    /\ line > 1
+    /\ IsEvent("CopyState")
+    /\ incarnation > 1
     /\ rep[E.r] = [TraceNewborn EXCEPT !.up = FALSE]
     /\ E.op <= commit
-    /\ rep' = [rep EXCEPT ![E.r] = [FactsAfter(@, TraceFirst + 1, E.op) EXCEPT !.up = FALSE]]
-    /\ ShowsAll
+    /\ rep' = [rep EXCEPT ![E.r] = [StateAfter(@, TraceFirst + 1, E.op) EXCEPT !.up = FALSE]]
+    /\ StateAndGenMatch
     /\ UNCHANGED <<log, commit, intent, last, ghosts>>
-    /\ Knows
-    /\ SameTerms
+    /\ TrackApplied
+    /\ UnchangedTermAndGroup
 
 (* Ops can commit while a read is in progress, so a reply is compared with its
    replica's state. The history checker verifies the order that clients saw. *)
 TakeAnswer ==
-    /\ Takes("Answer")
+    /\ IsEvent("Answer")
     /\ rep[E.r].up
-    /\ LedOnce(E, TracePolicies[piece].elects)
+    /\ HasLed(E, TracePolicies[piece].elects)
     /\ UNCHANGED vars
-    /\ ShowsAll
-    /\ AnswerFits(E, IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key].o ELSE -1)
-    /\ SameTerms
-    /\ SameMoves
+    /\ StateAndGenMatch
+    /\ ValidReply(E, IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key].o ELSE -1)
+    /\ UnchangedTermAndGroup
+    /\ UnchangedTransfer
 
 TraceNext ==
     \/ TakeCommit
@@ -442,57 +476,65 @@ TraceNext ==
     \/ TakeDropTransfer
     \/ TakeCopyState
 
-(* Each state has at most one successor, so the cursor identifies it. *)
+(* Each state has at most one successor, so the piece and cursor identify it. *)
 TraceView == <<piece, cursor>>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<all, trace>>
+TraceSpec == TraceInit /\ [][TraceNext]_<<all, traceVars>>
 
 -----------------------------------------------------------------------------
-(* Prints when a piece or part is accepted, and the progress of the others. *)
+(* An invariant that always holds and only prints: DONE when a piece or part is
+   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
     ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
 
-(* The replica of the event under the cursor. *)
-Who == IF cursor <= Len(Events) THEN E.r ELSE 1
+(* The replica of the current event. *)
+Replica == IF cursor <= Len(Events) THEN E.r ELSE 1
 
 (* The actions that are enabled for that replica, whatever the next event is.
-   The guard of Boot is written out, because ENABLED would compute its state
-   many times. *)
+   The guard of Boot is restated, because ENABLED would compute its state many
+   times. *)
 Enabled ==
     LET If(b, name) == IF b THEN {name} ELSE {}
-        n == rep[Who].applied + 1
+        n == rep[Replica].applied + 1
         o == Op(n)
-    IN IF comes \notin {0, Who} THEN {}    \* who told the last op comes to it next
+    IN IF mustApply \notin {0, Replica} THEN {}    \* another replica must apply an op first
        ELSE
        If(ENABLED Commit(commit + 1, Op(commit + 1)), "Commit")
-       \cup If(ENABLED ProcessCrash(Who), "ProcessCrash")
-       \cup If(ENABLED PowerLoss(Who), "PowerLoss")
-       \cup If(Who \notin suspect /\ ~rep[Who].up, "Boot")
-       \cup If(ENABLED Rejoin(Who), "Rejoin")
-       \cup If(Votes(Who) /\ ENABLED BecomeLeader(Who, Len(log) - commit), "BecomeLeader")
-       \cup If(rep[Who].up /\ (TracePolicies[piece].elects => Who \in leaders), "Answer")
-       \cup If(ENABLED Materialize(Who, n, o), "Materialize")
-       \cup If(o.k = "purge" /\ ENABLED PurgeComplete(Who, n, o.g), "PurgeComplete")
-       \cup If(\/ o.k = "purge" /\ ENABLED PurgeDuplicate(Who, n, o.g)
-               \/ o.k = "settle" /\ ENABLED Materialize(Who, n, o), "PurgeDuplicate")
-       \cup If(pin[Who].n = rep[Who].applied \/ ENABLED OfferTransfer(Who, rep[Who].applied), "OfferTransfer")
-       \cup If(rep[Who].up /\ \E x \in offers : Newer(Who, x), "StageManifest")
-       \cup If(ENABLED CommitInstall(Who, pull[Who].n), "CommitInstall")
-       \cup If(ENABLED DropTransfer(Who), "DropTransfer")
+       \cup If(ENABLED ProcessCrash(Replica), "ProcessCrash")
+       \cup If(ENABLED PowerLoss(Replica), "PowerLoss")
+       \cup If(Replica \notin suspect /\ ~rep[Replica].up, "Boot")
+       \cup If(ENABLED Rejoin(Replica), "Rejoin")
+       \cup If(IsVoter(Replica) /\ ENABLED BecomeLeader(Replica, Len(log) - commit), "BecomeLeader")
+       \cup If(rep[Replica].up /\ (TracePolicies[piece].elects => Replica \in leaders), "Answer")
+       \cup If(ENABLED Materialize(Replica, n, o), "Materialize")
+       \cup If(o.k = "purge" /\ ENABLED PurgeComplete(Replica, n, o.g), "PurgeComplete")
+       \cup If(\/ o.k = "purge" /\ ENABLED PurgeDuplicate(Replica, n, o.g)
+               \/ o.k = "settle" /\ ENABLED Materialize(Replica, n, o), "PurgeDuplicate")
+       \cup If(pin[Replica].n = rep[Replica].applied
+               \/ ENABLED OfferTransfer(Replica, rep[Replica].applied), "OfferTransfer")
+       \cup If(rep[Replica].up /\ \E x \in offers : Newer(Replica, x), "StageManifest")
+       \cup If(ENABLED CommitInstall(Replica, pull[Replica].n), "CommitInstall")
+       \cup If(ENABLED DropTransfer(Replica), "DropTransfer")
 
-(* When a rejected piece is run again, prints its states from a given step on.
-   No action explains the event after the last one. *)
+(* Replaces Consumed when a rejected piece is run again. It prints each state
+   from step TraceFrom on, with its enabled actions; the last one is the state
+   before the rejected event. The field names appear in the validation
+   report. *)
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
-             [up |-> rep[Who].up, commit |-> commit, floor |-> Floor, term |-> term, led |-> led,
-              leaders |-> leaders, comes |-> comes, known |-> known[Who], 
-              offers |-> {[n |-> x.n, g |-> x.f.gen, b |-> IF x.f.gen = 0 THEN 0 ELSE x.f.boundary] : x \in offers}, pull |-> pull[Who].n,
-              suspect |-> Who \in suspect, joining |-> Who \in joining,
-              now |-> [f \in DOMAIN rep[Who] \ {"segs", "seen", "up"} |-> rep[Who][f]],
-              next |-> Op(rep[Who].applied + 1),
+             [up |-> rep[Replica].up, commit |-> commit, floor |-> Floor, term |-> term,
+              led |-> electedTerms, leaders |-> leaders, comes |-> mustApply,
+              known |-> known[Replica],
+              offers |-> {[n |-> x.n, g |-> x.f.gen,
+                           b |-> IF x.f.gen = 0 THEN 0 ELSE x.f.boundary] : x \in offers},
+              pull |-> pull[Replica].n,
+              suspect |-> Replica \in suspect, joining |-> Replica \in joining,
+              now |-> [f \in DOMAIN rep[Replica] \ {"segs", "seen", "up"} |-> rep[Replica][f]],
+              next |-> Op(rep[Replica].applied + 1),
               op |-> IF cursor <= Len(Events) /\ "op" \in DOMAIN E THEN Op(E.op) ELSE [k |-> "none"]],
              Enabled>>)
 =============================================================================

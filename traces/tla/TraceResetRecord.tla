@@ -4,47 +4,51 @@
 
    Further event fields: in a Journal event, `does` is the op and n the number
    of elections so far; l is the last op of the journal; x is a generation whose
-   reset has begun but is not recorded. A crash carries what the next Boot
-   reports. In a StageManifest, g and b are the snapshot's generation and floor,
-   l is the last op that the replica's log shares with it, and o selects the
-   entry of TraceLogs with the ops above that floor. Those are taken from a
-   replica with the same floor, because an op's effect depends on its
-   generation. *)
+   reset has begun but is not recorded; u is 1 for an inferred step. A crash
+   carries the fields of the next Boot. In a StageManifest, g and b are the
+   snapshot's generation and floor, l is the last op that the replica's log
+   shares with it, and o selects the entry of TraceLogs with the ops above that
+   floor. Those ops are taken from a replica with the same floor, because an
+   op's effect depends on its generation. *)
 EXTENDS TransferReset, TraceData
 
 VARIABLES piece, cursor
 
-TraceProposed(o) == log     \* a Journal tells what came of a proposal
+(* Replacements for operators of ResetRecord. *)
+TraceProposed(o) == log     \* a proposal enters the journal only with a Journal event
 TraceMayCut      == TRUE
-TraceForeign(d)  == FALSE   \* where op numbers begin anew a sequence of events ends
+TraceForeign(d)  == FALSE   \* a piece ends where op numbers restart
 
-TraceReached(n)  == TRUE    \* who committed what is judged in the group
-TraceHolds(n)    == FALSE   \* the event says up to which op
-TraceAgreed(n)   == [j \in 1 .. n |-> OtherOp]   \* nothing below an install is read
+(* Replacements for operators of TransferReset. *)
+TraceReached(n)  == TRUE    \* TraceResetRecordGroup checks which ops are committed
+TraceHolds(n)    == FALSE   \* the steps compare the snapshot's op with E.l instead
+TraceAgreed(n)   == [j \in 1 .. n |-> OtherOp]   \* ops that a snapshot covers are never read
 TraceOffered(x)  == Made(x, [j \in x.floor + 1 .. x.n |-> TraceLogs[piece][x.ops][j - x.floor]])
 
+(* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
 E      == Events[cursor]
 
-(* The event is the last one of the whole sequence. *)
+(* The current event is the last of the whole piece, not only of this part. *)
 AtEnd == cursor = Len(Events) /\ ~TraceGoesOn[piece]
 
-(* The records that survived a restart of op numbers, if there was one. The
-   floor survives only under KeepFloor; otherwise it was dropped before the
-   first boot. *)
-Start == TraceStarts[piece][1]
+(* The purge records on the disk when the piece begins. They are zero unless op
+   numbers have restarted. The floor survives such a restart only under
+   KeepFloor; otherwise it was dropped before the first boot. *)
+InitialRecords == TraceStarts[piece][1]
 
-TraceBeginning ==
+InitFirstPart ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
     /\ mem = NoFacts
     /\ work = NoWork
     /\ held = <<>>
-    /\ disk = [BlankDisk EXCEPT !.ckpt.applied = TraceFirst, !.done = Start.done,
-                                !.reset = [g |-> Start.g, floor |-> IF KeepFloor THEN Start.floor ELSE 0]]
+    /\ disk = [BlankDisk EXCEPT !.ckpt.applied = TraceFirst, !.done = InitialRecords.done,
+                                !.reset = [g |-> InitialRecords.g,
+                                           floor |-> IF KeepFloor THEN InitialRecords.floor ELSE 0]]
     /\ last = [a |-> "Init"]
     /\ ghost_era = disk.reset
-    /\ ghost_top = Start.done
+    /\ ghost_top = InitialRecords.done
     /\ ghost_owed = <<>>
     /\ ghost_seqs = 0
     /\ ghost_crashes = 0
@@ -54,8 +58,8 @@ TraceBeginning ==
     /\ root = [n |-> 0, there |-> "yes"]
     /\ ghost_installs = 0
 
-(* A long piece is validated in parts. TLC prints this state at the end of one
-   part, and the next starts from it. *)
+(* A long piece is validated in parts, one per TLC run. TLC prints this state at
+   the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, work |-> work,
                held |-> held, last |-> last, ghost_era |-> ghost_era,
                ghost_top |-> ghost_top, ghost_owed |-> ghost_owed,
@@ -63,7 +67,7 @@ TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, work |-> work
                common |-> common, first |-> first, stage |-> stage, root |-> root,
                ghost_installs |-> ghost_installs]
 
-Resumes(s) ==
+InitFromState(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -85,251 +89,264 @@ Resumes(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN TraceBeginning
-       ELSE \E i \in DOMAIN TraceCarried[piece] : Resumes(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
+       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
-At(a)  == cursor <= Len(Events) /\ E.a = a
-Stays  == UNCHANGED <<piece, cursor>>
+AtEvent(a)      == cursor <= Len(Events) /\ E.a = a
+UnchangedCursor == UNCHANGED <<piece, cursor>>
 
-Takes(a) ==
-    /\ At(a)
+(* The current event has action a, and the step consumes it. *)
+IsEvent(a) ==
+    /\ AtEvent(a)
     /\ cursor' = cursor + 1
     /\ UNCHANGED piece
 
-SameMoves == UNCHANGED transfer
+UnchangedTransfer == UNCHANGED transfer
 
 (* The state after the step is the one that the event reports. *)
-Shows ==
+StateMatches ==
     /\ mem'.applied = E.ap
     /\ mem'.start = E.st
     /\ mem'.end = E.en
 
-ShowsAll == Shows /\ mem'.gen = E.g
+StateAndGenMatch == StateMatches /\ mem'.gen = E.g
 
+(* An op that has the effect that event e reports; see TraceOrdered. *)
 OpOf(e) ==
     CASE e.k = "append" -> AppendOp(NoSession, e.n)
       [] e.k = "store"  -> StoreOp(e.key, -1, e.o)
       [] e.k = "delete" -> DeleteOp(e.key)
       [] e.k = "other"  -> OtherOp
 
-EffectShown(e, f) ==
+(* Effect f is the one that event e reports. *)
+EffectMatches(e, f) ==
     CASE e.k = "append"  -> f = [k |-> "append", base |-> e.o, n |-> e.n]
       [] e.k = "store"   -> f = [k |-> "store", key |-> e.key, o |-> e.o]
       [] e.k = "delete"  -> f = [k |-> "delete", key |-> e.key]
       [] e.k = "advance" -> f = [k |-> "advance", o |-> e.o]
       [] e.k = "other"   -> f = NoEffect
 
-(* The journal loses its ops from the event's op on, to a later leader or to the
-   crash. *)
+(* Truncates the journal before the current event is consumed: either a later
+   leader overwrites the ops from E.op on, or a crash loses those above E.l. *)
 TakeCut ==
     /\ cursor <= Len(Events)
     /\ \/ E.a = "Journal" /\ E.n > 1 /\ Cut(E.op - 1)
        \/ E.a \in {"ProcessCrash", "PowerLoss"} /\ Cut(E.l)
-    /\ Stays
+    /\ UnchangedCursor
 
 TakeJournal ==
-    /\ Takes("Journal")
+    /\ IsEvent("Journal")
     /\ E.op = Len(log) + 1
     /\ Journal(E.does)
-    /\ E.u = 0 => Shows    \* of what only the next boot tells nothing is shown
+    /\ E.u = 0 => StateMatches    \* a write inferred from the next Boot reports no state
 
 TakeFiltered ==
-    /\ Takes("Filtered")
+    /\ IsEvent("Filtered")
     /\ Filtered(E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeMaterialize ==
-    /\ Takes("Materialize")
+    /\ IsEvent("Materialize")
     /\ Materialize(E.op)
-    /\ EffectShown(E, last'.e)
-    /\ ShowsAll
+    /\ EffectMatches(E, last'.e)
+    /\ StateAndGenMatch
 
 TakeCheckpoint ==
-    /\ Takes("Checkpoint")
+    /\ IsEvent("Checkpoint")
     /\ Checkpoint(E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
-(* The changes that the previous purge held are released before this one begins. *)
+(* Requests that the previous purge held back are released before a new purge
+   begins. *)
 TakeResetFrontier ==
-    /\ Takes("ResetFrontier")
+    /\ IsEvent("ResetFrontier")
     /\ held = <<>> \/ Resetting
     /\ ResetFrontier(E.g)
     /\ E.op = work'.floor
-    /\ Shows
+    /\ StateMatches
 
 (* The event belongs to the purge in progress. *)
-OfPurge == work.g = E.g /\ work.floor = E.op
+PurgeMatches == work.g = E.g /\ work.floor = E.op
 
 TakeUnlinkSegments ==
-    /\ Takes("UnlinkSegments")
+    /\ IsEvent("UnlinkSegments")
     /\ UnlinkSegments
-    /\ OfPurge
-    /\ Shows
+    /\ PurgeMatches
+    /\ StateMatches
 
 TakeSyncSegments ==
-    /\ Takes("SyncSegments")
+    /\ IsEvent("SyncSegments")
     /\ SyncSegments
-    /\ OfPurge
-    /\ Shows
+    /\ PurgeMatches
+    /\ StateMatches
 
 TakeResetRecord ==
-    /\ Takes("ResetRecord")
+    /\ IsEvent("ResetRecord")
     /\ ResetRecord(E.g, E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
-(* One event reports the removal of all files, which ResetRecord removes one by
-   one. *)
-Filed == {k \in Keys : disk.files[k].es # <<>>}
+(* The keys whose bookmark file has entries. *)
+KeysWithFiles == {k \in Keys : disk.files[k].es # <<>>}
 
+(* One event reports the removal of all bookmark files. ResetRecord removes them
+   one by one, so the cursor moves only when none is left. *)
 TakeUnlinkBookmarks ==
-    \/ /\ At("UnlinkBookmarks")
-       /\ Filed # {}
-       /\ UnlinkBookmarks(CHOOSE k \in Filed : TRUE)
-       /\ Stays
-    \/ /\ Takes("UnlinkBookmarks")
+    \/ /\ AtEvent("UnlinkBookmarks")
+       /\ KeysWithFiles # {}
+       /\ UnlinkBookmarks(CHOOSE k \in KeysWithFiles : TRUE)
+       /\ UnchangedCursor
+    \/ /\ IsEvent("UnlinkBookmarks")
        /\ Cleaning
-       /\ Filed = {}
+       /\ KeysWithFiles = {}
        /\ UNCHANGED vars
-       /\ OfPurge
-       /\ Shows
+       /\ PurgeMatches
+       /\ StateMatches
 
 TakeSyncBookmarks ==
-    /\ Takes("SyncBookmarks")
+    /\ IsEvent("SyncBookmarks")
     /\ SyncBookmarks
-    /\ OfPurge
-    /\ Shows
+    /\ PurgeMatches
+    /\ StateMatches
 
 TakePurgeComplete ==
-    /\ Takes("PurgeComplete")
-    /\ OfPurge
+    /\ IsEvent("PurgeComplete")
+    /\ PurgeMatches
     /\ PurgeComplete(E.g)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeStepFails ==
-    /\ Takes("StepFails")
+    /\ IsEvent("StepFails")
     /\ StepFails
 
 TakeSyncFails ==
-    /\ Takes("SyncFails")
+    /\ IsEvent("SyncFails")
     /\ RetrySync
     /\ SyncFails
 
 TakeRecordNotSynced ==
-    /\ Takes("RecordNotSynced")
+    /\ IsEvent("RecordNotSynced")
     /\ RecordNotSynced(E.g)
 
 TakeRetryPurge ==
-    /\ Takes("RetryPurge")
+    /\ IsEvent("RetryPurge")
     /\ RetryPurge(E.g)
 
 TakeHold ==
-    /\ Takes("Hold")
+    /\ IsEvent("Hold")
     /\ Hold(OpOf(E))
 
 TakeRelease ==
-    /\ Takes("Release")
+    /\ IsEvent("Release")
     /\ held # <<>>
     /\ Head(held) = OpOf(E)
     /\ Release
 
 TakeRefuse ==
-    /\ Takes("Refuse")
+    /\ IsEvent("Refuse")
     /\ held # <<>>
     /\ Head(held) = OpOf(E)
     /\ Refuse
 
 TakeProcessCrash ==
-    /\ Takes("ProcessCrash")
+    /\ IsEvent("ProcessCrash")
     /\ Len(log) <= E.l
     /\ LET es == disk.segs.es
        IN CrashLeaving(IF TracePolicies[piece].buffered
                        THEN Max(disk.segs.synced, Cardinality({j \in DOMAIN es : es[j].op <= E.f}))
                        ELSE Len(es))
 
-(* The last event of a piece; what follows the restart is another piece. *)
+(* Op numbers restart. This is the last event of a piece; later events form a
+   new piece. *)
 TakeBeginSequence ==
-    /\ Takes("BeginSequence")
+    /\ IsEvent("BeginSequence")
     /\ AtEnd
     /\ BeginSequence
 
-(* What a boot on disk d would show. *)
-KindOf(d) == IF d.reset.g > d.done THEN "begun" ELSE IF d.reset.g = 0 THEN "none" ELSE "complete"
-Marked(d, n) == Cardinality({k \in Keys : Loaded(d, n)[k].o # -1})
+(* The purge marker that a Boot on disk d reports as its kind. *)
+MarkerKind(d) ==
+    IF d.reset.g > d.done THEN "begun" ELSE IF d.reset.g = 0 THEN "none" ELSE "complete"
 
-(* The first entries of a file, up to the highest op that was left. *)
-Upto(f) ==
+(* The number of bookmarks that a boot loads from disk d, as of op n. *)
+BookmarkCount(d, n) == Cardinality({k \in Keys : Loaded(d, n)[k].o # -1})
+
+(* File f after a power loss: it keeps its synced entries and those up to the
+   front. *)
+TruncatedToFront(f) ==
     LET n == Max(f.synced, Cardinality({j \in DOMAIN f.es : f.es[j].op <= E.f}))
     IN [es |-> SubSeq(f.es, 1, n), synced |-> n]
 
-(* The next Boot reports the highest surviving op, the records and the number of
-   bookmarks. Unlinked files come back only if that number requires it. During a
-   reset the number says nothing, because the checkpoint may cover unsynced
-   bookmarks. See TraceOrdered. *)
+(* The next Boot reports the highest surviving op (see TraceOrdered), the purge
+   records and the number of bookmarks, which together determine what was lost.
+   Unlinked bookmark files are restored only if that number requires it. During
+   a reset the number is not used, because the checkpoint may cover unsynced
+   bookmarks. *)
 TakePowerLoss ==
-    /\ Takes("PowerLoss")
+    /\ IsEvent("PowerLoss")
     /\ Len(log) <= E.l
     /\ LET undone == Undone(disk)
-           d == IF undone.reset.g = E.g /\ KindOf(undone) = E.k /\ undone.ckpt.applied = E.ap
+           d == IF undone.reset.g = E.g /\ MarkerKind(undone) = E.k /\ undone.ckpt.applied = E.ap
                 THEN undone ELSE Durable(disk)
-           kept == [k \in Keys |-> Upto(disk.files[k])]
-           back == [k \in Keys |-> IF disk.back[k] = <<>> THEN kept[k]
-                                   ELSE [es |-> disk.back[k], synced |-> Len(disk.back[k])]]
-           none == E.k = "begun" \/ E.x > 0 \/ Marked([d EXCEPT !.files = kept], d.ckpt.applied) = E.n
-       IN PowerLossLeaving(d, Upto(disk.segs), IF none THEN kept ELSE back)
+           kept == [k \in Keys |-> TruncatedToFront(disk.files[k])]
+           restored == [k \in Keys |-> IF disk.back[k] = <<>> THEN kept[k]
+                                       ELSE [es |-> disk.back[k], synced |-> Len(disk.back[k])]]
+           staysUnlinked == E.k = "begun" \/ E.x > 0
+                            \/ BookmarkCount([d EXCEPT !.files = kept], d.ckpt.applied) = E.n
+       IN PowerLossLeaving(d, TruncatedToFront(disk.segs), IF staysUnlinked THEN kept ELSE restored)
 
 TakeBoot ==
-    /\ Takes("Boot")
+    /\ IsEvent("Boot")
     /\ Boot(E.ap)
-    /\ E.k = KindOf(disk)
+    /\ E.k = MarkerKind(disk)
     /\ E.op = mem'.boundary
     /\ E.l = Len(log)
     /\ E.k # "begun" => E.f \in {0, Front(disk')}
     /\ E.x = 0 => E.n = Cardinality({k \in Keys : mem'.bm[k].o # -1})
     /\ E.x = IF disk.ckpt.resetting > disk.reset.g THEN disk.ckpt.resetting ELSE 0
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeServe ==
-    /\ Takes("Serve")
+    /\ IsEvent("Serve")
     /\ Serve
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeCompact ==
-    /\ Takes("Compact")
+    /\ IsEvent("Compact")
     /\ Compact(E.op)
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
-(* The replica has journaled at least what it applied. *)
+(* The replica's journal matches the snapshot up to op E.l, which includes every
+   op that the replica has applied. *)
 TakeStageManifest ==
-    /\ Takes("StageManifest")
+    /\ IsEvent("StageManifest")
     /\ E.op > E.l
     /\ E.l \in mem.applied .. Len(log)
     /\ StageManifest([n |-> E.op, g |-> E.g, floor |-> E.b, ops |-> E.o])
-    /\ Shows
+    /\ StateMatches
 
 (* One event stands for all chunks, their fsyncs and the remaining files. *)
 TakeStageState ==
-    /\ Takes("StageState")
+    /\ IsEvent("StageState")
     /\ Running
     /\ stage.x.n = E.op
     /\ stage.state = "no"
     /\ Staging([x |-> stage.x, got |-> Chunks(stage.x), synced |-> TRUE, state |-> "yes"])
     /\ UNCHANGED last
-    /\ ShowsAll
+    /\ StateAndGenMatch
 
 TakeCommitInstall ==
-    /\ Takes("CommitInstall")
+    /\ IsEvent("CommitInstall")
     /\ E.op > E.l
     /\ stage.x.n = E.op
     /\ stage.x.g = E.g
     /\ CommitInstall(stage.x)
 
 TakeDropTransfer ==
-    /\ Takes("DropTransfer")
+    /\ IsEvent("DropTransfer")
     /\ stage.x.n = E.op
     /\ DropTransfer
 
-(* The steps of ResetRecord. *)
-TakeOwn ==
+(* The steps of ResetRecord, which leave TransferReset's variables unchanged. *)
+TakeBaseStep ==
     \/ TakeCut
     \/ TakeJournal
     \/ TakeFiltered
@@ -356,28 +373,32 @@ TakeOwn ==
     \/ TakeServe
 
 TraceNext ==
-    \/ TakeOwn /\ SameMoves
+    \/ TakeBaseStep /\ UnchangedTransfer
     \/ TakeCompact
     \/ TakeStageManifest
     \/ TakeStageState
     \/ TakeCommitInstall
     \/ TakeDropTransfer
 
-(* Each state has at most one successor, so the cursor identifies it. *)
-TraceView == <<piece, cursor, Len(log), Filed>>
+(* Each state has at most one successor, so the piece and cursor identify it,
+   except that truncating the journal and unlinking a file do not move the
+   cursor. *)
+TraceView == <<piece, cursor, Len(log), KeysWithFiles>>
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<all, piece, cursor>>
 
 -----------------------------------------------------------------------------
-(* Prints when a piece or part is accepted, and the progress of the others. *)
+(* An invariant that always holds and only prints: DONE when a piece or part is
+   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
     ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
 
 (* The actions of the specification that are enabled, whatever the next event
-   is, for any op, bookmark or snapshot. TraceOrdered says why some guards are
-   written out. *)
+   is, for any op, bookmark or snapshot. Some guards are restated; see
+   TraceOrdered. *)
 Enabled ==
     LET If(b, name) == IF b THEN {name} ELSE {}
         n == mem.applied + 1
@@ -394,7 +415,7 @@ Enabled ==
             \cup If(ENABLED UnlinkSegments, "UnlinkSegments")
             \cup If(ENABLED SyncSegments, "SyncSegments")
             \cup If(ENABLED ResetRecord(work.g, work.floor), "ResetRecord")
-            \cup If(Cleaning, "UnlinkBookmarks")   \* of none, too
+            \cup If(Cleaning, "UnlinkBookmarks")   \* even if there is no file
             \cup If(ENABLED SyncBookmarks, "SyncBookmarks")
             \cup If(ENABLED PurgeComplete(work.g), "PurgeComplete")
             \cup If(ENABLED StepFails, "StepFails")
@@ -412,15 +433,18 @@ Enabled ==
             \cup If(stage.state = "yes" /\ held = <<>> /\ Newer(stage.x), "CommitInstall")
             \cup If(ENABLED DropTransfer, "DropTransfer")
 
-(* When a rejected piece is run again, prints its states from a given step on.
-   No action explains the event after the last one. *)
+(* Replaces Consumed when a rejected piece is run again. It prints each state
+   from step TraceFrom on, with its enabled actions; the last one is the state
+   before the rejected event. The field names appear in the validation
+   report. *)
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
              [up |-> up, now |-> mem, purge |-> work, pending |-> Pending, resetting |-> Resetting,
               disk |-> [applied |-> disk.ckpt.applied, start |-> disk.ckpt.start, end |-> disk.ckpt.end,
                         gen |-> disk.reset.g, boundary |-> disk.reset.floor, settled |-> disk.done,
-                        kind |-> KindOf(disk), marks |-> Marked(disk, disk.ckpt.applied)],
+                        kind |-> MarkerKind(disk),
+                        marks |-> BookmarkCount(disk, disk.ckpt.applied)],
               journal |-> Len(log), dropped |-> first, front |-> Front(disk), stage |-> stage.x,
               held |-> IF held = <<>> THEN [k |-> "none"] ELSE Head(held),
               next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],

@@ -9,27 +9,31 @@
    is the end of the journal.
 
    ResetRecordGroup has only appends of one message, deletions of everything and
-   one bookmark, so this module replaces Upon to cover all ops. Only the
-   positions of messages are tracked. A replica boots in its previous state, and
-   its replay is left out of the events. A snapshot of an op is the sender's
-   state after that op in its current generation, which `was` remembers. *)
-EXTENDS TransferResetGroup, TraceTold, TraceData, TLC
+   one bookmark, so this module replaces Upon, which applies an op, to cover all
+   ops. Only the positions of messages are tracked. A replica boots in its
+   previous state, and its replay is left out of the events. A snapshot of an op
+   is the sender's state after that op in its current generation, which
+   pastStates records. *)
+EXTENDS TransferResetGroup, TraceGroupRules, TraceData, TLC
 
 VARIABLES
     piece, cursor,
-    was,    \* per replica: [n, f, list], its state in this generation at op n and after each later op
-    offers  \* the snapshots that have been offered
+    pastStates,   \* per replica, for its current generation: [n, f, list], where f is
+                  \* its state at op n, and list has its state after each later op
+    offers        \* the snapshots that have been offered
 
-trace == <<piece, cursor, told, was, offers>>
+traceVars == <<piece, cursor, ruleVars, pastStates, offers>>
 
+(* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
 E      == Events[cursor]
 
-(* The choices that ResetRecordGroup leaves open, as the event reports them. *)
-TraceMarks          == [k \in TraceKeys |-> -1]
-TraceFloor(f)       == E.op
-TraceStops(S)       == S = {E.r}
-TraceMajority(S)    == TRUE      \* who acknowledged what is not told
+(* Replacements for operators of ResetRecordGroup. The event supplies the floor,
+   the replica that stops and the effect of an op. *)
+TraceNoBookmarks     == [k \in TraceKeys |-> -1]
+TraceFloor(f)        == E.op
+TraceMayStop(S)      == S = {E.r}
+TraceMajority(S)     == TRUE   \* a trace does not record acknowledgements
 TracePlaced(f, n, e) == [g |-> 0, o |-> 0, id |-> 0]
 
 TraceUpon(f, e) ==
@@ -39,11 +43,12 @@ TraceUpon(f, e) ==
       [] E.k = "advance" -> [f EXCEPT !.start = E.o]
       [] E.k = "other"   -> f
 
-(* The state of a replica in its generation at op n, and after each later op. *)
-Remembered(n, f) == [n |-> Most(n, f.floor), f |-> f, list |-> <<>>]
+(* A new entry of pastStates, which begins with state f at op n, or at the floor
+   if that is higher. *)
+PastStatesFrom(n, f) == [n |-> Most(n, f.floor), f |-> f, list |-> <<>>]
 
 TraceSnapshot(r, n) ==
-    LET w == was[r]
+    LET w == pastStates[r]
         f == IF n <= w.n THEN w.f ELSE w.list[n - w.n]
     IN [n |-> n, g |-> f.gen, floor |-> f.floor, f |-> f]
 
@@ -53,8 +58,8 @@ TraceJournalAfter(n) == Len(log)
 (* TraceResetRecord checks the ops that a replica has journaled but not applied. *)
 TraceNewer(r, x) == x.n > rep[r].applied /\ x.g >= rep[r].gen
 
-TraceBeginning ==
-    /\ ToldInit
+InitFirstPart ==
+    /\ GroupRulesInit
     /\ log = TraceLogs[piece][1]
     /\ commit = TraceFirst
     /\ leader = CHOOSE r \in Replicas : TRUE
@@ -62,7 +67,7 @@ TraceBeginning ==
     /\ rep = [r \in Replicas |->
                 [Blank EXCEPT !.up = FALSE, !.held = Len(log), !.applied = TraceFirst,
                               !.gen = TraceStarts[piece][r].g, !.floor = TraceStarts[piece][r].floor]]
-    /\ progress = TraceMarks
+    /\ progress = TraceNoBookmarks
     /\ last = [a |-> "Init"]
     /\ ghost_made = 0
     /\ ghost_told = {}
@@ -73,21 +78,21 @@ TraceBeginning ==
     /\ pin = [r \in Replicas |-> NoOffer]
     /\ pull = [r \in Replicas |-> NoOffer]
     /\ ghost_installs = 0
-    /\ was = [r \in Replicas |-> Remembered(TraceFirst, rep[r])]
+    /\ pastStates = [r \in Replicas |-> PastStatesFrom(TraceFirst, rep[r])]
     /\ offers = {}
 
-(* A long piece is validated in parts. TLC prints this state at the end of one
-   part, and the next starts from it. *)
+(* A long piece is validated in parts, one per TLC run. TLC prints this state at
+   the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, commit |-> commit, leader |-> leader, intent |-> intent,
                rep |-> rep, progress |-> progress, last |-> last,
                ghost_made |-> ghost_made, ghost_told |-> ghost_told,
                ghost_seen |-> ghost_seen, ghost_seqs |-> ghost_seqs,
                ghost_down |-> ghost_down, ghost_terms |-> ghost_terms, pin |-> pin,
                pull |-> pull, ghost_installs |-> ghost_installs, term |-> term,
-               led |-> led, leaders |-> leaders, comes |-> comes, was |-> was,
-               offers |-> offers]
+               electedTerms |-> electedTerms, leaders |-> leaders, mustApply |-> mustApply,
+               pastStates |-> pastStates, offers |-> offers]
 
-Resumes(s) ==
+InitFromState(s) ==
     /\ log = s.log
     /\ commit = s.commit
     /\ leader = s.leader
@@ -105,31 +110,34 @@ Resumes(s) ==
     /\ pull = s.pull
     /\ ghost_installs = s.ghost_installs
     /\ term = s.term
-    /\ led = s.led
+    /\ electedTerms = s.electedTerms
     /\ leaders = s.leaders
-    /\ comes = s.comes
-    /\ was = s.was
+    /\ mustApply = s.mustApply
+    /\ pastStates = s.pastStates
     /\ offers = s.offers
 
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN TraceBeginning
-       ELSE \E i \in DOMAIN TraceCarried[piece] : Resumes(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
+       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
-Takes(a) ==
+(* The current event has action a, obeys TraceGroupRules, and is consumed by the
+   step. Any committed op but an append or an advance may wait, because a purge
+   may hold it back. *)
+IsEvent(a) ==
     /\ cursor <= Len(Events)
     /\ E.a = a
     /\ cursor' = cursor + 1
-    /\ ComesNext(E, E.a = "Commit" /\ E.k \notin {"append", "advance"})   \* others may be held
-    /\ Leading(E, FALSE)
+    /\ CommitThenApply(E, E.a = "Commit" /\ E.k \notin {"append", "advance"})
+    /\ TrackLeaders(E, FALSE)
     /\ UNCHANGED piece
 
-SameTerms == UNCHANGED term
-SameMoves == UNCHANGED <<transfer, was, offers>>
+UnchangedTerm     == UNCHANGED term
+UnchangedTransfer == UNCHANGED <<transfer, pastStates, offers>>
 
 (* The replica's state after the step is the one that the event reports. *)
-Showing ==
+StateAndGenMatch ==
     /\ rep'[E.r].applied = E.ap
     /\ rep'[E.r].start = E.st
     /\ Len(rep'[E.r].msgs) = E.en
@@ -137,9 +145,11 @@ Showing ==
 
 Op(n) == IF n \in DOMAIN log THEN log[n] ELSE [k |-> "none"]
 
-(* The possible effects of op o in state f, unless it is refused. All replicas
-   execute an append, or none if it is a repeat. *)
-MayDo(f, o) ==
+(* Op o can have the reported effect on a replica in state f. Any op but an
+   append may be refused and have no effect. An append is executed by every
+   replica, or by none if it is a retry; the log holds such a retry as an op
+   without effect. *)
+EffectAllowed(f, o) ==
     LET end == Len(f.msgs)
     IN CASE E.k = "append"  -> o.k = "append" /\ o.n = E.n /\ E.o = end
          [] E.k = "store"   -> o.k \in {"store", "poll"} /\ o.key = E.key /\ E.o < end
@@ -150,201 +160,213 @@ MayDo(f, o) ==
          [] E.k = "other"   -> o.k # "append"
 
 TakeCommit ==
-    /\ Takes("Commit")
+    /\ IsEvent("Commit")
     /\ E.op = commit + 1
     /\ Commit
     /\ E.u = 0 => (rep[E.r].applied = E.ap /\ rep[E.r].start = E.st /\ Len(rep[E.r].msgs) = E.en)
-    /\ InTerm(E, TracePolicies[piece].elects)
+    /\ CommitInTerm(E, TracePolicies[piece].elects)
 
 TakeBecomeLeader ==
-    /\ Takes("BecomeLeader")
+    /\ IsEvent("BecomeLeader")
     /\ IF E.r = leader THEN rep[E.r].up /\ UNCHANGED vars ELSE BecomeLeader(E.r)
     /\ E.ap <= rep[E.r].applied
-    /\ E.ap = rep[E.r].applied => Showing    \* else it replays what it has
+    /\ E.ap = rep[E.r].applied => StateAndGenMatch    \* otherwise it is still replaying
     /\ UNCHANGED term
 
 TakeMaterialize ==
-    /\ Takes("Materialize")
+    /\ IsEvent("Materialize")
     /\ E.op = rep[E.r].applied + 1
     /\ E.op > rep[E.r].floor
-    /\ MayDo(rep[E.r], Op(E.op))
+    /\ EffectAllowed(rep[E.r], Op(E.op))
     /\ Apply(E.r)
-    /\ Showing
-    /\ was' = [was EXCEPT ![E.r].list = Append(@, rep'[E.r])]
+    /\ StateAndGenMatch
+    /\ pastStates' = [pastStates EXCEPT ![E.r].list = Append(@, rep'[E.r])]
     /\ UNCHANGED <<transfer, offers>>
-    /\ SameTerms
+    /\ UnchangedTerm
 
 TakeMaterializeFails ==
-    /\ Takes("MaterializeFails")
-    /\ Refusable(E, rep[E.r], commit)
+    /\ IsEvent("MaterializeFails")
+    /\ CanFailToApply(E, rep[E.r], commit)
     /\ UNCHANGED vars
-    /\ Showing
-    /\ SameTerms
-    /\ SameMoves
+    /\ StateAndGenMatch
+    /\ UnchangedTerm
+    /\ UnchangedTransfer
 
 TakeFiltered ==
-    /\ Takes("Filtered")
+    /\ IsEvent("Filtered")
     /\ E.op = rep[E.r].applied + 1
     /\ E.op <= rep[E.r].floor
     /\ (E.k = "append") = (Op(E.op).k = "append")
     /\ Apply(E.r)
-    /\ Showing
-    /\ SameTerms
+    /\ StateAndGenMatch
+    /\ UnchangedTerm
 
 TakeRequestPurge ==
-    /\ Takes("RequestPurge")
+    /\ IsEvent("RequestPurge")
     /\ RequestPurge(E.g)
-    /\ SameTerms
+    /\ UnchangedTerm
 
-(* All steps of a purge are folded into the one that starts the generation.
-   After a boot, the replica need not have finished its replay. *)
+(* The group specification performs a whole purge in the step that starts the
+   generation. The event may report a lower applied op, because a replica may
+   purge before it has finished its replay after a boot. *)
 TakeResetRecord ==
-    /\ Takes("ResetRecord")
+    /\ IsEvent("ResetRecord")
     /\ E.op >= rep[E.r].applied
     /\ PurgeLocally(E.r, E.g)
     /\ E.ap <= rep[E.r].applied
     /\ E.st = 0 /\ E.en = 0
-    /\ was' = [was EXCEPT ![E.r] = Remembered(E.op, rep'[E.r])]
+    /\ pastStates' = [pastStates EXCEPT ![E.r] = PastStatesFrom(E.op, rep'[E.r])]
     /\ UNCHANGED <<transfer, offers>>
-    /\ SameTerms
+    /\ UnchangedTerm
 
-TakeProcessCrash == Takes("ProcessCrash") /\ ProcessCrash /\ SameTerms
-TakePowerLoss    == Takes("PowerLoss") /\ PowerLoss /\ SameTerms
+TakeProcessCrash == IsEvent("ProcessCrash") /\ ProcessCrash /\ UnchangedTerm
+TakePowerLoss    == IsEvent("PowerLoss") /\ PowerLoss /\ UnchangedTerm
 
-(* Each replica reports it; what follows is another piece. *)
+(* Op numbers restart. Every replica reports this, and the last report performs
+   the action. Later events form a new piece. *)
 TakeBeginSequence ==
-    /\ Takes("BeginSequence")
+    /\ IsEvent("BeginSequence")
     /\ ~rep[E.r].up
     /\ IF cursor = Len(Events) /\ ~TraceGoesOn[piece] THEN BeginSequence(E.r) ELSE UNCHANGED vars
-    /\ SameTerms
+    /\ UnchangedTerm
 
 TakeBoot ==
-    /\ Takes("Boot")
+    /\ IsEvent("Boot")
     /\ Boot(E.r)
     /\ E.g = rep[E.r].gen
     /\ E.ap <= rep[E.r].applied
-    /\ SameTerms
+    /\ UnchangedTerm
 
-(* See TraceOrderedGroup. *)
+(* A reply is compared with its replica's state; see TraceOrderedGroup. *)
 TakeAnswer ==
-    /\ Takes("Answer")
+    /\ IsEvent("Answer")
     /\ rep[E.r].up
-    /\ LedOnce(E, TracePolicies[piece].elects)
+    /\ HasLed(E, TracePolicies[piece].elects)
     /\ UNCHANGED vars
-    /\ Showing
-    /\ AnswerFits(E, IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key] ELSE -1)
-    /\ SameTerms
+    /\ StateAndGenMatch
+    /\ ValidReply(E, IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key] ELSE -1)
+    /\ UnchangedTerm
 
 (* Snapshot x is the one that the event reports. *)
-TheOffer(x) == x.n = E.op /\ x.g = E.g /\ x.floor = E.b
+SnapshotMatches(x) == x.n = E.op /\ x.g = E.g /\ x.floor = E.b
 
-(* A replica may offer one snapshot to several, also after applying further ops. *)
+(* A replica may offer the same snapshot to several peers, even after it has
+   applied further ops. *)
 TakeOfferTransfer ==
-    /\ Takes("OfferTransfer")
+    /\ IsEvent("OfferTransfer")
     /\ rep[E.r].applied >= E.l
-    /\ IF pin[E.r] # NoOffer /\ TheOffer(pin[E.r])
+    /\ IF pin[E.r] # NoOffer /\ SnapshotMatches(pin[E.r])
        THEN rep[E.r].up /\ UNCHANGED <<vars, transfer>>
        ELSE OfferTransfer(E.r, E.op)
-    /\ TheOffer(pin'[E.r])
+    /\ SnapshotMatches(pin'[E.r])
     /\ E.ap <= rep[E.r].applied
-    /\ E.ap = rep[E.r].applied => Showing    \* else it replays what it has
+    /\ E.ap = rep[E.r].applied => StateAndGenMatch    \* otherwise it is still replaying
     /\ offers' = offers \cup {pin'[E.r]}
-    /\ UNCHANGED was
-    /\ SameTerms
+    /\ UNCHANGED pastStates
+    /\ UnchangedTerm
 
-(* StageManifest for any replica's offer. An earlier download is dropped. *)
+(* The snapshot may come from any replica's offer. Any earlier download is
+   dropped. *)
 TakeStageManifest ==
-    /\ Takes("StageManifest")
+    /\ IsEvent("StageManifest")
     /\ rep[E.r].up
     /\ E.op > E.l
     /\ \E x \in offers :
-        /\ TheOffer(x)
+        /\ SnapshotMatches(x)
         /\ Newer(E.r, x)
         /\ pull' = [pull EXCEPT ![E.r] = x]
-    /\ UNCHANGED <<vars, pin, ghost_installs, was, offers>>
-    /\ SameTerms
+    /\ UNCHANGED <<vars, pin, ghost_installs, pastStates, offers>>
+    /\ UnchangedTerm
 
 TakeCommitInstall ==
-    /\ Takes("CommitInstall")
+    /\ IsEvent("CommitInstall")
     /\ CommitInstall(E.r, E.op)
-    /\ Showing
-    /\ was' = [was EXCEPT ![E.r] = Remembered(E.op, rep'[E.r])]
+    /\ StateAndGenMatch
+    /\ pastStates' = [pastStates EXCEPT ![E.r] = PastStatesFrom(E.op, rep'[E.r])]
     /\ UNCHANGED offers
-    /\ SameTerms
+    /\ UnchangedTerm
 
 TakeDropTransfer ==
-    /\ Takes("DropTransfer")
+    /\ IsEvent("DropTransfer")
     /\ DropTransfer(E.r)
-    /\ UNCHANGED <<was, offers>>
-    /\ SameTerms
+    /\ UNCHANGED <<pastStates, offers>>
+    /\ UnchangedTerm
 
 TraceNext ==
-    \/ TakeCommit /\ SameMoves
-    \/ TakeBecomeLeader /\ SameMoves
+    \/ TakeCommit /\ UnchangedTransfer
+    \/ TakeBecomeLeader /\ UnchangedTransfer
     \/ TakeMaterialize
     \/ TakeMaterializeFails
-    \/ TakeFiltered /\ SameMoves
-    \/ TakeRequestPurge /\ SameMoves
+    \/ TakeFiltered /\ UnchangedTransfer
+    \/ TakeRequestPurge /\ UnchangedTransfer
     \/ TakeResetRecord
-    \/ TakeProcessCrash /\ SameMoves
-    \/ TakePowerLoss /\ SameMoves
-    \/ TakeBeginSequence /\ SameMoves
-    \/ TakeBoot /\ SameMoves
-    \/ TakeAnswer /\ SameMoves
+    \/ TakeProcessCrash /\ UnchangedTransfer
+    \/ TakePowerLoss /\ UnchangedTransfer
+    \/ TakeBeginSequence /\ UnchangedTransfer
+    \/ TakeBoot /\ UnchangedTransfer
+    \/ TakeAnswer /\ UnchangedTransfer
     \/ TakeOfferTransfer
     \/ TakeStageManifest
     \/ TakeCommitInstall
     \/ TakeDropTransfer
 
-(* Each state has at most one successor, so the cursor identifies it. *)
+(* Each state has at most one successor, so the piece and cursor identify it. *)
 TraceView == <<piece, cursor>>
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<vars, trace>>
+TraceSpec == TraceInit /\ [][TraceNext]_<<vars, traceVars>>
 
 -----------------------------------------------------------------------------
-(* Prints when a piece or part is accepted, and the progress of the others. *)
+(* An invariant that always holds and only prints: DONE when a piece or part is
+   accepted, and otherwise the cursor at every 64th event. TraceGoesOn is TRUE
+   for a piece that has a further part. *)
 Consumed ==
     IF cursor > Len(Events)
     THEN PrintT(<<"DONE", piece, IF TraceGoesOn[piece] THEN ToString(TraceState) ELSE "">>)
     ELSE cursor % 64 # 0 \/ PrintT(<<"STEP", piece, cursor>>)
 
-(* The replica of the event under the cursor. *)
-Who == IF cursor <= Len(Events) THEN E.r ELSE 1
+(* The replica of the current event. *)
+Replica == IF cursor <= Len(Events) THEN E.r ELSE 1
 
 (* The actions that are enabled for that replica, whatever the next event is.
-   Only an event gives an op's effect, a floor or a snapshot, so those guards
-   are written out. *)
+   Actions that take an op's effect, a floor or a snapshot from the event cannot
+   use ENABLED, so their guards are restated. *)
 Enabled ==
     LET If(b, name) == IF b THEN {name} ELSE {}
-        f == rep[Who]
+        f == rep[Replica]
         applies == f.up /\ f.applied < Fewest(commit, f.held)
-    IN IF comes \notin {0, Who} THEN {}    \* who told the last op comes to it next
+    IN IF mustApply \notin {0, Replica} THEN {}    \* another replica must apply an op first
        ELSE
        If(ENABLED Commit, "Commit")
-       \cup If(ENABLED Stop({Who}), "ProcessCrash")
-       \cup If(ENABLED Stop({Who}), "PowerLoss")
-       \cup If(ENABLED Boot(Who), "Boot")
-       \cup If(~f.up /\ ENABLED BeginSequence(Who), "BeginSequence")
-       \cup If(IF Who = leader THEN f.up ELSE ENABLED BecomeLeader(Who), "BecomeLeader")
-       \cup If(f.up /\ (TracePolicies[piece].elects => Who \in leaders), "Answer")
+       \cup If(ENABLED Stop({Replica}), "ProcessCrash")
+       \cup If(ENABLED Stop({Replica}), "PowerLoss")
+       \cup If(ENABLED Boot(Replica), "Boot")
+       \cup If(~f.up /\ ENABLED BeginSequence(Replica), "BeginSequence")
+       \cup If(IF Replica = leader THEN f.up ELSE ENABLED BecomeLeader(Replica), "BecomeLeader")
+       \cup If(f.up /\ (TracePolicies[piece].elects => Replica \in leaders), "Answer")
        \cup If(applies /\ f.applied < f.floor, "Filtered")
        \cup If(applies /\ f.applied >= f.floor, "Materialize")
        \cup If(f.up /\ f.gen < intent, "ResetRecord")
        \cup If(f.up, "OfferTransfer")
-       \cup If(f.up /\ \E x \in offers : Newer(Who, x), "StageManifest")
-       \cup If(ENABLED CommitInstall(Who, pull[Who].n), "CommitInstall")
-       \cup If(ENABLED DropTransfer(Who), "DropTransfer")
+       \cup If(f.up /\ \E x \in offers : Newer(Replica, x), "StageManifest")
+       \cup If(ENABLED CommitInstall(Replica, pull[Replica].n), "CommitInstall")
+       \cup If(ENABLED DropTransfer(Replica), "DropTransfer")
 
-(* When a rejected piece is run again, prints its states from a given step on.
-   No action explains the event after the last one. *)
+(* Replaces Consumed when a rejected piece is run again. It prints each state
+   from step TraceFrom on, with its enabled actions; the last one is the state
+   before the rejected event. The field names appear in the validation
+   report. *)
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
-             [up |-> rep[Who].up, pull |-> pull[Who].n, offers |-> {[n |-> x.n, g |-> x.g, b |-> x.floor] : x \in offers}, commit |-> commit, term |-> term, led |-> led, leaders |-> leaders, comes |-> comes,
+             [up |-> rep[Replica].up, pull |-> pull[Replica].n,
+              offers |-> {[n |-> x.n, g |-> x.g, b |-> x.floor] : x \in offers},
+              commit |-> commit, term |-> term, led |-> electedTerms, leaders |-> leaders,
+              comes |-> mustApply,
               leads |-> [r |-> leader, up |-> rep[leader].up], intent |-> intent,
-              now |-> [applied |-> rep[Who].applied, gen |-> rep[Who].gen, boundary |-> rep[Who].floor,
-                       start |-> rep[Who].start, end |-> Len(rep[Who].msgs),
-                       bm |-> [k \in TraceKeys |-> [o |-> rep[Who].bm[k]]]],
-              next |-> Op(rep[Who].applied + 1)],
+              now |-> [applied |-> rep[Replica].applied, gen |-> rep[Replica].gen,
+                       boundary |-> rep[Replica].floor, start |-> rep[Replica].start,
+                       end |-> Len(rep[Replica].msgs),
+                       bm |-> [k \in TraceKeys |-> [o |-> rep[Replica].bm[k]]]],
+              next |-> Op(rep[Replica].applied + 1)],
              Enabled>>)
 =============================================================================
