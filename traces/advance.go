@@ -8,7 +8,7 @@ import "fmt"
 var advance = design{
 	name:  "advance",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},
-	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceAdvanceGroup", uses: words("TraceOrderedGroup TraceGroupRules"), spec: "OrderedGroup",
+	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceAdvanceGroup", spec: "OrderedGroup",
 		log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: effectKinds,

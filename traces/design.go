@@ -28,7 +28,6 @@ type traceModule struct {
 	// root is its name, spec is the specification's module that it extends, and transfer is the
 	// specification's module for snapshot transfers.
 	root, spec, transfer string
-	uses                 []string   // the other trace modules that it extends
 	constants            []constant // the constants of TraceData that select variants
 	// starts, if not nil, returns the initial disks of a piece as TLA+. restarted says that op
 	// numbers may have restarted before the piece, so that the disks need not be empty.

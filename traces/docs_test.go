@@ -92,13 +92,13 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				if r.fields(j.level) == nil {
 					continue
 				}
-				taken := false
-				for _, m := range append([]string{j.root}, j.uses...) {
-					text, err := os.ReadFile("tla/" + m + ".tla")
-					require.NoError(t, err)
-					taken = taken || strings.Contains(string(text), `IsEvent("`+action+`")`)
+				module := j.root
+				if module == "TraceAdvanceGroup" { // it inherits all its steps
+					module = "TraceOrderedGroup"
 				}
-				require.True(t, taken, "%s takes no %s", j.root, action)
+				text, err := os.ReadFile("tla/" + module + ".tla")
+				require.NoError(t, err)
+				require.True(t, strings.Contains(string(text), `IsEvent("`+action+`")`), "%s takes no %s", j.root, action)
 			}
 		}
 	}

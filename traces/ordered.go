@@ -5,7 +5,7 @@ package traces
 var ordered = design{
 	name:  "ordered",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
-	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceOrderedGroup", uses: words("TraceGroupRules"), spec: "OrderedGroup", log: groupLogs, reason: groupReason},
+	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceOrderedGroup", spec: "OrderedGroup", log: groupLogs, reason: groupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n g u ap st en"),

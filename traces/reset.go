@@ -35,7 +35,7 @@ var resetRecord = design{
 	resets:   true,
 	local: traceModule{level: Local, transfer: "TransferReset", root: "TraceResetRecord", spec: "ResetRecord", starts: resetStart, log: resetLocalLogs, reason: resetReason,
 		constants: []constant{{"TraceTagged", "tagged-bookmarks"}, {"TraceKeepFloor", "keep-floor"}, {"TraceRetrySync", "retry-sync"}}},
-	group: traceModule{level: Group, transfer: "TransferResetGroup", root: "TraceResetRecordGroup", uses: words("TraceGroupRules"), spec: "ResetRecordGroup", starts: resetGroupStart, log: resetGroupLogs, reason: resetGroupReason},
+	group: traceModule{level: Group, transfer: "TransferResetGroup", root: "TraceResetRecordGroup", spec: "ResetRecordGroup", starts: resetGroupStart, log: resetGroupLogs, reason: resetGroupReason},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n u ap st en"),

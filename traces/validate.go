@@ -370,12 +370,16 @@ func (v *validator) directory(name string) (string, error) {
 }
 
 // writeModules writes the trace modules, the configuration with the given invariant, and TraceData.
+// It writes all modules, because those in Options.Modules may extend each other under any name.
 func writeModules(dir string, modules fs.FS, module *traceModule, invariant string, batch []*job) error {
-	files := []string{module.root + ".tla", module.root + ".cfg"}
-	for _, m := range module.uses {
-		files = append(files, m+".tla")
+	files, err := fs.Glob(modules, "*.tla")
+	if err != nil {
+		return err
 	}
-	for _, name := range files {
+	if !slices.Contains(files, module.root+".tla") {
+		return fmt.Errorf("trace module %s.tla: %w", module.root, fs.ErrNotExist)
+	}
+	for _, name := range append(files, module.root+".cfg") {
 		text, err := fs.ReadFile(modules, name)
 		if err != nil {
 			return err
