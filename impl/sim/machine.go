@@ -294,7 +294,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	if probed {
 		c.probeCall(m, p, err)
 	}
-	if err != nil {
+	if err = m.stepError(err); err != nil {
 		c.stopped(m, p, err)
 		return
 	}
@@ -337,6 +337,15 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 			c.o.Watch.Stepped(c.now/Millisecond, id, op.Partition(p), s.Replica)
 		}
 	}
+}
+
+// stepError returns the error with which a step has ended. An injected crash ends the process even
+// if it struck a disk call whose error the replica may ignore, such as closing an abandoned file.
+func (m *machine) stepError(err error) error {
+	if err == nil && m.Disk.Crashed() {
+		return vfs.ErrCrashed
+	}
+	return err
 }
 
 func (c *Cluster) diskDelay(synced bool) int64 {

@@ -95,7 +95,7 @@ func (c *Cluster) stepMeta(id int, in meta.Input) {
 		c.o.Audit.PlaneInput(id, in.Call, s.plane)
 	}
 	out, err := stepMetaSafely(s.plane, in)
-	if err != nil {
+	if err = m.stepError(err); err != nil {
 		c.stopped(m, metaSlotNumber, err)
 		return
 	}

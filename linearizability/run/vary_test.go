@@ -218,6 +218,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "disk-work-ms=3,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,segment-bytes=65536,compact-bytes=1000," +
 				"bookmark-weight=20,stores=1,prompt-removal=1,failing-steps=3,stalls=3,audit=1,topic-commands=1,repairs=1",
 		},
+		"a crash strikes a write whose error the replica ignores": {
+			Seed: 508760, Ops: 500, Faults: "dense", PurgeAck: "mixed", CompactOps: 8,
+			Tune: "async-fsync=1,write-buffer=1000,disk-work-ms=1,power-probes=1,clock-skew-ms=30,clock-drift=30,prompt-removal=1," +
+				"transfer-crashes=3,audit=1,producers=70,stray-requests=15,topic-commands=1,plane-sessions=2",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
