@@ -24,7 +24,7 @@ import (
 // first one that must be rejected.
 type corruption struct {
 	name, base string
-	spoil      func(t *testing.T, ev []observe.Event) ([]observe.Event, int)
+	edit       func(t *testing.T, ev []observe.Event) ([]observe.Event, int)
 }
 
 func is(a observe.Action) func(observe.Event) bool {
@@ -181,6 +181,12 @@ var corruptions = []corruption{
 		return slices.Insert(ev, i+1, e), i + 1
 	}},
 	{"answer-past-the-end", "three-replicas", changed(func(e *observe.Event) { e.Count += 9 }, is(Answer), of("poll"), func(e observe.Event) bool { return e.Count > 0 })},
+	{"reclaimed-while-down", "one-replica", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
+		i := first(t, ev, 0, is(PowerLoss))
+		e := ev[i]
+		e.Action = Reclaim
+		return slices.Insert(ev, i+1, e), i + 1
+	}},
 }
 
 func readSample(t *testing.T, path string) *Trace {
@@ -197,7 +203,7 @@ func corrupted(t *testing.T, c corruption) (*Trace, int) {
 	for _, l := range base.Lines {
 		ev = append(ev, l.Event)
 	}
-	ev, bad := c.spoil(t, ev)
+	ev, bad := c.edit(t, ev)
 	out := &Trace{Name: filepath.Join("testdata", "rejected", c.name+".ndjson"), Header: base.Header}
 	for i, e := range ev[:min(len(ev), bad+1+cmp.Or(tails[c.name], 3))] {
 		out.Lines = append(out.Lines, Line{Number: i + 2, Event: e})
