@@ -12,7 +12,9 @@ import (
 // The base log is compacted too, all at once, when a checkpoint covers its last op. A
 // machine therefore holds at most one base log, however many incarnations there were.
 
-func (r *Replica) scheduleCompaction() { r.upkeep.compact = r.cfg.Compact.On() }
+func (r *Replica) scheduleCompaction() {
+	r.upkeep.compact, r.offers.heldAt = r.cfg.Compact.On(), 0
+}
 
 // compactStep compacts the journal or the log inherited from the previous incarnation, or removes
 // one file that compaction has made obsolete.
@@ -45,6 +47,7 @@ func (r *Replica) compactStep() error {
 	if m := &r.removal; u.durable >= m.deletion {
 		m.released = m.deletion
 	}
+	r.offers.heldAt, _ = r.offers.lowest()
 	u.compact = false
 	return nil
 }

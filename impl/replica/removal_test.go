@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/segment"
+	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
@@ -170,4 +172,30 @@ func TestViewShowsFailingRemoval(t *testing.T) {
 		require.Zero(t, status.Bytes)
 		require.NoError(t, status.Err)
 	}
+}
+
+// A snapshot on offer keeps the ops after it in the journal. When a purge makes the snapshot
+// unreadable and so ends the offer, those ops must be dropped without waiting for another request.
+func TestPurgeFreesTheJournalOnceAnOfferHasEnded(t *testing.T) {
+	c := newClusterOf(t, 3, promptly(Ordered))
+	c.elect()
+	leader, late := c.leader(), c.leader()%3+1
+	request := func(q transfer.Request) {
+		m := Message{From: late, To: leader, Incarnation: 1, Member: uint64(late), Transfer: &transfer.Message{Request: &q}}
+		c.step(leader, Input{Message: &m})
+		c.passTicks(2 * removalTicks)
+	}
+	c.crash(late, false)
+	c.appendKilobytes(3)
+	request(transfer.Request{}) // causes a checkpoint
+	request(transfer.Request{})
+	offer := c.replicas[leader-1].offers.sender.Manifest(uint64(late))
+	c.appendKilobytes(30)
+	c.purgeFirst()
+	c.passTicks(2 * removalTicks)
+	require.Greater(t, c.diskBytes(leader), int64(30_000))
+
+	request(transfer.Request{Offer: offer.ID(), At: segment.FirstByte, Chunks: 1})
+	require.Zero(t, c.replicas[leader-1].View().Offers)
+	require.Less(t, c.diskBytes(leader), int64(1000))
 }

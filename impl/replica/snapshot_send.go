@@ -26,7 +26,8 @@ const idleTicks = 2 * fetchTicks * fetchTries
 type offers struct {
 	sender       *transfer.Sender // nil before the first request
 	catchingUp   []catchUp
-	warnedTooBig bool // "too large" was logged since the last successful offer
+	heldAt       op.Number // result of lowest at the last compaction; 0 while another is scheduled
+	warnedTooBig bool      // "too large" was logged since the last successful offer
 }
 
 // catchUp is a member that has installed a snapshot and now needs the log above it.
@@ -170,7 +171,9 @@ func (r *Replica) offerInstalled(member uint64) {
 	r.node.Fetched(member, true)
 }
 
-// tickOffers drops the snapshot offers that no member is fetching.
+// tickOffers drops the snapshot offers that no member is fetching. An offer also ends when its
+// messages are deleted or cannot be read, so tickOffers resumes a compaction that such an offer
+// has held back.
 func (r *Replica) tickOffers() {
 	if r.offers.sender == nil {
 		return
@@ -178,6 +181,9 @@ func (r *Replica) tickOffers() {
 	r.tickCatchUp()
 	for _, to := range r.offers.sender.Tick() {
 		r.node.Fetched(to, false)
+		r.scheduleCompaction()
+	}
+	if low, _ := r.offers.lowest(); r.offers.heldAt != 0 && low != r.offers.heldAt {
 		r.scheduleCompaction()
 	}
 }

@@ -223,6 +223,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,write-buffer=1000,disk-work-ms=1,power-probes=1,clock-skew-ms=30,clock-drift=30,prompt-removal=1," +
 				"transfer-crashes=3,audit=1,producers=70,stray-requests=15,topic-commands=1,plane-sessions=2",
 		},
+		"a purge ends the snapshot offer that has held back the last compaction": {
+			Seed: 518464, Replicas: 5, Messages: "replicated", Faults: "dense", CompactOps: 16,
+			Tune: "async-fsync=1,write-buffer=65536,power-probes=1,clock-skew-ms=2000,clock-drift=30,segment-bytes=128,bookmark-slack=1," +
+				"stores=2,prompt-removal=1,failing-steps=3,producers=30,stray-requests=5,plane-sessions=2,plane-commands=50,repairs=1",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
