@@ -58,11 +58,12 @@ func definitions(text string) []span {
 	return out
 }
 
-// nextStateNames returns the definitions that refer to the next state, directly or not.
-func nextStateNames(modules map[string]string) map[string]bool {
+// nextStateNames returns the definitions of the modules in scope that refer to the next state,
+// directly or not. Other modules may define the same names differently.
+func nextStateNames(modules map[string]string, scope map[string]bool) map[string]bool {
 	bodies := map[string][]string{}
-	for _, text := range modules {
-		m := masked(text)
+	for name := range scope {
+		m := masked(modules[name])
 		for _, d := range definitions(m) {
 			bodies[d.name] = append(bodies[d.name], m[d.from:d.to])
 		}
@@ -94,10 +95,12 @@ func isStatePredicate(text string, next map[string]bool) bool {
 // definition that is named in properties counts as a single guard. Find skips initial states, defect
 // switches, bounds of models (MayCrash) and the hooks that export behaviours (Taken, Shaped).
 func Find(modules map[string]string, properties map[string]bool) map[string][]Guard {
-	next := nextStateNames(modules)
+	imports := importsOf(modules)
 	out := map[string][]Guard{}
 	for name, text := range modules {
-		out[name] = find(name, text, next, properties)
+		scope := map[string]bool{}
+		read(imports, name, scope)
+		out[name] = find(name, text, nextStateNames(modules, scope), properties)
 	}
 	return out
 }

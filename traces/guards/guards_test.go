@@ -162,3 +162,15 @@ func TestFind(t *testing.T) {
 	read(importsOf(map[string]string{"Sample": sample, "Other": "EXTENDS Sample", "Step": ""}), "Sample", seen)
 	require.Equal(t, map[string]bool{"Sample": true, "Other": true}, seen)
 }
+
+// An action of an unrelated module must not hide a guard that uses a predicate of the same name.
+func TestFindResolvesNamesPerModule(t *testing.T) {
+	found := Find(map[string]string{
+		"Predicate": "Ready == x > 0\nStep ==\n    /\\ Ready\n    /\\ x' = 0\n====\n",
+		"Action":    "Ready == y' = 1\n====\n",
+		"Extension": "EXTENDS Action\nStep ==\n    /\\ Ready\n    /\\ x' = 0\n====\n",
+	}, nil)
+	require.Len(t, found["Predicate"], 1)
+	require.Equal(t, "Ready", found["Predicate"][0].Text)
+	require.Empty(t, found["Extension"])
+}
