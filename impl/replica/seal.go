@@ -91,6 +91,9 @@ func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	if err := datadir.IOError(loadErr); err != nil {
 		return nil, err // a survey would take it for corruption, and the report of it is final
 	}
+	if err := s.dir.SyncSeal(); err != nil {
+		return nil, fmt.Errorf("seal: %w", err)
+	}
 	standing, err := s.cfg.survey(&s.dir, loadErr)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
@@ -60,6 +62,36 @@ func TestWhatASealShowsIsDurable(t *testing.T) {
 	c.disks[0].PowerLossAs(nil)
 	require.NoError(t, c.boot(1))
 	require.Equal(t, said, c.replicas[0].Standing())
+}
+
+// A process may crash between the rename of the seal flag and the fsync of its directory. If the
+// restarted replica reports that it is sealed, a power loss must not undo that. The replica here is
+// still copying its base, so it opens no journal that would fsync the directory in passing.
+func TestSealFoundAtStartupIsDurable(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy = allReplicated })
+	c.elect()
+	c.append("a")
+	c.powerLoss()
+	id := c.begin()%3 + 1
+	require.True(t, c.replicas[id-1].View().Copying)
+	c.disks[id-1].Arm(func(label vfs.Label, _ string) crashfs.Action {
+		if label == "replica.seal.dirsync" {
+			return crashfs.CrashBefore
+		}
+		return crashfs.Continue
+	})
+	c.step(id, Input{Seal: true})
+	require.True(t, c.disks[id-1].Crashed())
+	c.disks[id-1].Arm(nil)
+	c.crash(id, false)
+	require.NoError(t, c.boot(id))
+	reported := c.replicas[id-1].Standing()
+	require.True(t, reported.Sealed)
+
+	c.losses[id]++
+	c.disks[id-1].PowerLossAs(nil)
+	require.NoError(t, c.boot(id))
+	require.Equal(t, reported, c.replicas[id-1].Standing())
 }
 
 // A rejoining member becomes a voter only once it has all committed ops, however often it asks.

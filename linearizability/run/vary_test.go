@@ -228,6 +228,12 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,write-buffer=65536,power-probes=1,clock-skew-ms=2000,clock-drift=30,segment-bytes=128,bookmark-slack=1," +
 				"stores=2,prompt-removal=1,failing-steps=3,producers=30,stray-requests=5,plane-sessions=2,plane-commands=50,repairs=1",
 		},
+		"a replica without a base crashes before its seal is durable": {
+			Seed: 708442, Partitions: 2, Design: "advance", Messages: "replicated", Positions: "bare", Clients: 1, Ops: 100, Faults: "mixed",
+			Tune: "write-buffer=65536,fsync-ms=8,power-probes=1,clock-skew-ms=3600000,election-ticks=10,sessions=5,segment-bytes=65536," +
+				"journal-bytes=256,store-failures=1,prompt-removal=1,full-disks=10,failing-steps=3,producers=100,stray-requests=30," +
+				"plane-sessions=2,plane-commands=50,repairs=3",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

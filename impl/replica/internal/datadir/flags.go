@@ -145,6 +145,10 @@ func (d *Dir) Seal() error {
 	return record.Write(d.FS, "replica.seal", d.Path+"/sealed", d.Identity, nil)
 }
 
+// SyncSeal makes a flag file that Sealed has found durable. A process crash may have come between
+// its rename and the fsync of its directory.
+func (d *Dir) SyncSeal() error { return d.FS.SyncDir("replica.seal.dirsync", d.Path) }
+
 // Sealed reports whether Seal has recorded the end of this incarnation. A corrupt flag file counts
 // as set.
 func (d *Dir) Sealed() (bool, error) {
