@@ -57,6 +57,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 
 	"purgelab/impl/corrupt"
@@ -137,7 +138,7 @@ type Log struct {
 	sum   uint32
 
 	files   []*file     // readable, by base; the last is written to
-	below   []op.Offset // bases of files wholly below the start when opened
+	below   []op.Offset // bases of files wholly below the start, which await removal
 	unread  []*file     // taken on trust by Open and not checked since, by base
 	check   *checking   // of the first of them; nil if it was not begun
 	ahead   []ahead     // not yet passed by replay, by op
@@ -200,6 +201,8 @@ func (l *Log) begin(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.
 		return fmt.Errorf("segment: begin %s: %w", f.name, err)
 	}
 	l.newName = true
+	// The new file replaces one that held no batch and awaited removal.
+	l.below = slices.DeleteFunc(l.below, func(b op.Offset) bool { return b == base })
 	var before summary
 	if k := len(l.files); k > 0 {
 		before = l.files[k-1].summary()
@@ -297,21 +300,20 @@ func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	if l.defectReverseRange() {
 		return false, l.emptyAbove(start)
 	}
-	if len(l.below) > 0 {
-		if err := l.remove(l.name(l.below[0])); err != nil {
-			return false, err
-		}
-		l.below = l.below[1:]
-		return true, nil
-	}
 	if !l.Reclaimable(start) {
 		return false, nil
 	}
-	if err := l.remove(l.files[0].name); err != nil {
+	if len(l.below) == 0 {
+		// The file leaves the log first, so that nothing is appended to it after an unlink that
+		// reports a failure but has taken effect.
+		l.below = append(l.below, l.files[0].base)
+		l.files[0].close()
+		l.files = append([]*file(nil), l.files[1:]...)
+	}
+	if err := l.remove(l.name(l.below[0])); err != nil {
 		return false, err
 	}
-	l.files[0].close()
-	l.files = append([]*file(nil), l.files[1:]...)
+	l.below = l.below[1:]
 	return true, nil
 }
 

@@ -234,6 +234,11 @@ func TestRegressions(t *testing.T) {
 				"journal-bytes=256,store-failures=1,prompt-removal=1,full-disks=10,failing-steps=3,producers=100,stray-requests=30," +
 				"plane-sessions=2,plane-commands=50,repairs=3",
 		},
+		"the unlink of the last segment takes effect but fails, and appends follow": {
+			Seed: 803663, Replicas: 5, Clients: 1, Ops: 500, Faults: "dense", PurgeAck: "accepted", CompactOps: 8,
+			Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,clock-skew-ms=2000,checkpoint-ops=1,stores=2,store-failures=5,keys=20," +
+				"prompt-removal=1,full-disks=30,producers=100,stray-requests=5,topic-commands=1,plane-sessions=2,plane-commands=50,repairs=3",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",

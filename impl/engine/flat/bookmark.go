@@ -58,7 +58,7 @@ type mark struct {
 	key   op.Key
 	now   version
 	disk  []version
-	h     vfs.File // nil until there is a file
+	h     vfs.File // nil if the next write must create the file
 	dirty bool
 }
 
@@ -184,10 +184,14 @@ func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 		if v := x.disk[len(x.disk)-1]; v.set || v.op > applied || x.dirty {
 			continue
 		}
+		// An unlink that reports a failure may have taken effect, so a later write creates the file again.
+		if x.h != nil {
+			x.h.Close()
+			x.h = nil
+		}
 		if err := o.FS.Remove("bookmark.reclaim", o.bookmarkFile(x.key)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			return false, err
 		}
-		x.h.Close()
 		m.list = slices.Delete(m.list, i, i+1)
 		return true, nil
 	}

@@ -200,3 +200,29 @@ func TestProved(t *testing.T) {
 		"p0/segments/seg-00000000000000000000.log": corrupt.Messages,
 	}, files)
 }
+
+// An unlink that reports an error may or may not have taken effect. In both cases, a bookmark that
+// is stored before the retry must survive a restart.
+func TestStoreAfterAFailedRemovalOfTheBookmarkFile(t *testing.T) {
+	for _, failure := range []faultfs.Action{faultfs.FailBefore, faultfs.FailAfter} {
+		d, _ := filled(t)
+		o, faults, key := options(d), faultfs.NewSet(), op.Key{ID: 1}
+		o.FS = faults.Wrap(o.FS)
+		e := mustOpen(t, o)
+		require.NoError(t, e.Apply(5, engine.Effect{Kind: engine.Delete, Key: key}))
+		finish(t, e.Checkpoint(nil))
+
+		faults.Add(faultfs.New(failure))
+		_, err := e.Reclaim()
+		require.Error(t, err)
+		faults.Clear()
+		require.NoError(t, e.Apply(6, engine.Effect{Kind: engine.Store, Key: key, Position: op.Position{Incarnation: 1}}))
+		finish(t, e.Checkpoint(nil))
+		_, err = e.Reclaim()
+		require.NoError(t, err)
+
+		d.ProcessCrash()
+		_, found := mustOpen(t, options(d)).Bookmark(key)
+		require.True(t, found, "failure %v", failure)
+	}
+}
