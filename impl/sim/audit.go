@@ -21,6 +21,10 @@ type Auditor interface {
 	// hindered is true if it waits for an fsync, or if a fault has just dropped its proposal.
 	Ticked(at int64, id int, p op.Partition, m Member, intents []meta.Intent, hindered bool)
 
+	// LostData is called when a replica rejoins as a new member, and no injected fault explains its
+	// reason. p is meta.OwnPartition for a replica of the metadata plane.
+	LostData(at int64, id int, p op.Partition, reason error)
+
 	// Forced is called when an operator ends an incarnation by force, and Rebuilt before an
 	// operator replaces a replica with a new member.
 	Forced(p op.Partition)
@@ -103,4 +107,26 @@ func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	if err := errors.Join(c.checkStaging(m, h, &v), c.checkVerified(m, h, &v), c.probeSeal(m, h, &v), c.checkReadable(m, h, &v)); err != nil {
 		c.fail(m.ID, op.Partition(h), err)
 	}
+}
+
+// auditStartup informs the auditor if a replica has concluded at startup that it lost data, although
+// no fault has damaged its disk. suspect is the replica's reason, or nil.
+func (c *Cluster) auditStartup(m *machine, p op.Partition, suspect error) {
+	if c.o.Audit != nil && suspect != nil && !m.mayBeCorrupt() {
+		c.o.Audit.LostData(c.now/Millisecond, m.ID, p, suspect)
+	}
+}
+
+// suspicion returns why a replica concluded at startup that it may have lost acknowledged writes,
+// or nil. If mayForget is set, an unclean shutdown does not count.
+func suspicion(m Member, mayForget bool) error {
+	reporter, ok := m.(interface{ Report() replica.Report })
+	if !ok {
+		return nil
+	}
+	err := reporter.Report().Suspect
+	if _, unclean := errors.AsType[*replica.UncleanError](err); unclean && mayForget {
+		return nil
+	}
+	return err
 }

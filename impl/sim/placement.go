@@ -289,6 +289,7 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		c.tookForeign(m, h)
 		return
 	}
+	c.auditStartup(m, op.Partition(h), suspicion(s.Replica, c.mayLoseWrites()))
 	if m.of == op.Partition(h) {
 		m.gone = false // the corruption was in a read, not on the medium
 	}

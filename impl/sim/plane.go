@@ -53,6 +53,7 @@ func (c *Cluster) openedMeta(m *machine) {
 	if s.plane.Suspect() != nil {
 		c.Effects.PlaneSuspects++
 	}
+	c.auditStartup(m, meta.OwnPartition, s.plane.Suspect())
 	if m.of == meta.OwnPartition {
 		m.gone = false
 	}

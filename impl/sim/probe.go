@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 
@@ -149,11 +148,8 @@ func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
 func (c *Cluster) recoverFrom(disk *crashfs.Disk, cfg replica.Config, mayForget bool) (Member, error) {
 	cfg.FS = disk.FS()
 	m, err := c.hosts.Open(cfg)
-	if reporter, ok := m.(interface{ Report() replica.Report }); ok && err == nil {
-		err = reporter.Report().Suspect
-		if _, unclean := errors.AsType[*replica.UncleanError](err); unclean && mayForget {
-			err = nil
-		}
+	if err == nil {
+		err = suspicion(m, mayForget)
 	}
 	return m, err
 }

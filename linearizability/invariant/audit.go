@@ -247,6 +247,17 @@ func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 	return ""
 }
 
+// LostData implements sim.Auditor. It reports the loss, which the other replicas would hide from
+// the clients.
+func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
+	const text = "lost data on a disk that no fault has damaged: %v"
+	if a.c.now = at; part == meta.OwnPartition {
+		a.reportPlane(id, "AckDurable", text, reason)
+	} else {
+		a.c.report(a.c.parts[part], id, "AckDurable", text, reason)
+	}
+}
+
 // Forced implements sim.Auditor. It permits data loss after an operator forces a partition to
 // restart. If the partition's current incarnation never started, the data is still that of the
 // previous incarnation, so Forced permits loss there too.

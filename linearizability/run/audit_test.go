@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/corrupt"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
@@ -182,6 +183,28 @@ func TestAuditorModelsThePlane(t *testing.T) {
 			return strings.Contains(reason, "the metadata plane")
 		})
 	}
+}
+
+// Under a replicated policy a replica may rejoin after a power loss, but not after a process crash.
+func TestAuditorFindsDataLostOnAnUndamagedDisk(t *testing.T) {
+	reason := func(tune string) string {
+		plan := &faults.Plan{Faults: []faults.Fault{{At: 400, For: 50, Kind: faults.ProcessCrash, Replicas: []int{2}}}}
+		boots := 0
+		r, err := run(t.Context(), Settings{Seed: 1, Ops: 300, Messages: "replicated", Plan: plan, Tune: tune}, func(c replica.Config) (sim.Member, error) {
+			if c.ID == 2 {
+				if boots++; boots == 2 {
+					c.Damaged = corrupt.ErrCorrupt
+				}
+			}
+			return replica.Open(c)
+		})
+		require.NoError(t, err)
+		require.Equal(t, 2, boots)
+		_, reason := r.Red()
+		return reason
+	}
+	require.Empty(t, reason(""))
+	require.Contains(t, reason("audit=1"), "lost data on a disk that no fault has damaged")
 }
 
 func TestAuditorFindsLeftovers(t *testing.T) {
