@@ -33,22 +33,29 @@ const forever = math.MaxInt64
 // firstIncarnation returns the incarnation in which a history begins, and whether the history has a
 // new-incarnation operation. If so, the first incarnation is the one that this operation ends.
 // Otherwise it is the highest one named by a reply, or by a request that was not rejected as stale.
+// The promise of an accepted purge does not count if a new-incarnation has no reply, because it may
+// name the incarnation that never began.
 func firstIncarnation(ops []Operation) (i op.Incarnation, reincarnated bool) {
 	i = 1
+	var promised op.Incarnation
 	for n := range ops {
 		if ops[n].Request.Kind == op.NewIncarnation {
 			if reincarnated = true; ops[n].Reply != nil {
 				return ops[n].Reply.Agreed.Incarnation, true
 			}
 		}
-		for _, a := range [2]*op.Reply{ops[n].Reply, ops[n].Promise} {
-			if a != nil {
-				i = max(i, a.Position.Incarnation)
-			}
+		if a := ops[n].Reply; a != nil {
+			i = max(i, a.Position.Incarnation)
+		}
+		if a := ops[n].Promise; a != nil {
+			promised = max(promised, a.Position.Incarnation)
 		}
 		if r := ops[n].Reply; r != nil && r.Code != op.StaleIncarnation {
 			i = max(i, ops[n].Request.Incarnation)
 		}
+	}
+	if !reincarnated {
+		i = max(i, promised)
 	}
 	return i, reincarnated
 }

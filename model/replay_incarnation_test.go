@@ -76,3 +76,14 @@ func TestReplayOfNewIncarnations(t *testing.T) {
 		require.ErrorContains(t, err, c.want, name)
 	}
 }
+
+// The metadata plane accepts a purge for a new incarnation even if no replica ever starts it. Such a
+// promise says nothing about the incarnation in which the history began.
+func TestReplayOfAnIncarnationThatNeverBegins(t *testing.T) {
+	ops := []Operation{
+		{Request: &op.Request{Kind: op.Append, Incarnation: 1, Payloads: []op.Payload{"a"}}, Reply: &op.Reply{Position: op.Position{Incarnation: 1}}, Call: 1, Return: 2},
+		{Request: &op.Request{Kind: op.NewIncarnation}, Call: 3},
+		{Request: &op.Request{Kind: op.Purge, Intent: 1}, Promise: &op.Reply{Position: op.Position{Incarnation: 2, Generation: 1}}, Call: 4, Return: 5},
+	}
+	require.NoError(t, Replay(Semantics{}, ops, []Placed{{Index: 0}}))
+}

@@ -239,6 +239,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,clock-skew-ms=2000,checkpoint-ops=1,stores=2,store-failures=5,keys=20," +
 				"prompt-removal=1,full-disks=30,producers=100,stray-requests=5,topic-commands=1,plane-sessions=2,plane-commands=50,repairs=3",
 		},
+		"a purge is accepted for an incarnation that never begins": {
+			Seed: 1205189, Replicas: 1, Partitions: 2, Messages: "replicated", Clients: 1, Ops: 200, Faults: "swarm", PurgeAck: "accepted", CompactOps: 16,
+			Tune: "write-buffer=65536,preallocate=1,disk-work-ms=1,power-probes=1,clock-skew-ms=3600000,sessions=8,segment-bytes=65536," +
+				"journal-bytes=256,store-failures=5,prompt-removal=1,failing-steps=3,stray-requests=30",
+		},
 		"corruption strikes the only replica while it is down between two incarnations": {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
