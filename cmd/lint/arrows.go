@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// arrow is one rule on imports. Paths of this module are relative to its root. A path that
-// ends in /... matches a whole tree.
+// arrow is a lint rule that restricts what some packages may import. Paths of this module are
+// relative to its root. A path that ends in /... matches a whole tree.
 type arrow struct {
 	From []string
 	// Never lists packages that From must not import, directly or indirectly.

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// deterministic lists the packages in which the same inputs must give the same bytes. shell lists
-// the exceptions within them.
+// deterministic lists the packages that must give the same output for the same input, so the linter
+// forbids clocks, I/O and other nondeterminism in them. The variable shell lists their subpackages
+// that are exempt.
 var (
 	deterministic = []string{"impl/...", "model/...", "linearizability/workload", "linearizability/faults", "linearizability/invariant", "linearizability/judge", "traces/replay", "cmd/purgelabd/internal/group"}
 	shell         = []string{"impl/vfs/osfs", "impl/node/..."}

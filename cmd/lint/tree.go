@@ -21,7 +21,8 @@ var topLevel = map[string]bool{
 	"linearizability": true, "traces": true, "cmd": true,
 }
 
-// specEmbed embeds the specification in the program.
+// specEmbed is the path of the only Go file allowed under spec/. That file embeds the TLA+
+// specification in the program.
 const specEmbed = "spec/embed.go"
 
 // longest is the number of lines above which a Go file is to be divided.

@@ -42,8 +42,8 @@ func writeCertificate(cmd *cobra.Command, file string, c *contract.Contract, h *
 	return errors.Join(c.WriteCertificate(f, h, all), f.Close())
 }
 
-// verifyHistory checks a history against a certificate (its stored linearizations), and prints the
-// result to the writer text.
+// verifyHistory checks a history against a certificate, which is a file that holds a linearization of
+// each partition. It prints the result to the io.Writer named text.
 func verifyHistory(cmd *cobra.Command, text io.Writer, certificate string, c *contract.Contract, h *contract.History) (*checkLine, error) {
 	if err := needsCertificates(c, h); err != nil {
 		return nil, err

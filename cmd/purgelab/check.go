@@ -116,9 +116,9 @@ func (f *checkCommand) run(cmd *cobra.Command, files []string) error {
 	return exitWith(code)
 }
 
-// Garbage collector settings for check. Reading and short histories use readingGCPercent. Above
-// longHistory operations the collector runs more often, and above hugeHistory so often that a
-// million operations fit in 1 GiB.
+// Garbage collector settings for "purgelab check". readingGCPercent applies while a history is read,
+// and while a short one is checked. With more than longHistory operations the collector runs more
+// often, and with more than hugeHistory so often that a million operations fit in 1 GiB.
 const (
 	readingGCPercent = 150
 	hugeGCPercent    = 16

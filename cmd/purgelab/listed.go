@@ -9,7 +9,8 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// listing describes whether a violation of the property is expected of the design.
+// listing returns the label that is printed with a violated property: "expected" if the guarantee
+// matrix lists the violation for the run's configuration, and otherwise "unexpected".
 func listing(s *run.Settings, property string) string {
 	if guarantee.Listed(guarantee.SubjectOf(s), property) {
 		return "expected (see " + guarantee.Document + ")"

@@ -21,8 +21,8 @@ import (
 
 func main() { os.Exit(program(os.Args[1:])) }
 
-// program is main with an exit code. The first interrupt cancels the context, so that the command
-// saves its progress and reports undecided. A second one exits at once.
+// program runs the command line and returns the exit code. The first interrupt cancels the context,
+// so that the command saves its progress and reports undecided. A second one exits at once.
 func program(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)

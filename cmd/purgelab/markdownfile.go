@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// A generated table replaces a whole file, or only the section between two comments:
+// These HTML comments mark where a command writes its generated table in a Markdown file. The table
+// replaces the whole file if the file has no markers, and otherwise only the section between them:
 //
 //	<!-- begin: purgelab teeth --out notes.md -->
 //	<!-- end -->
@@ -32,8 +33,9 @@ func prepareOutputFile(flag, name string) error {
 	return makeDir(flag, filepath.Dir(name))
 }
 
-// writeBetween replaces the section that starts at the line with the prefix begin, or the
-// whole file if it has no such line or does not exist.
+// writeBetween rewrites a generated section of a Markdown file with the text that change returns. The
+// section runs from the line that starts with begin to the line markEnd. If no line starts with
+// begin, or the file does not exist, the whole file is written.
 func writeBetween(name, begin string, change func(old string) string) error {
 	old, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

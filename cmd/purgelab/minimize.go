@@ -156,7 +156,9 @@ func recordedRun(dir string) (run.Settings, error) {
 	return s, nil
 }
 
-// claim prepares the output directory, and keeps the saved state of an interrupted search.
+// claim prepares out as the output directory for minimizing the run in dir. If out holds an
+// interrupted search, it is kept so that the search resumes. Other run files there are an error. With
+// --force, both are deleted instead.
 func (f *minimizeFlags) claim(out, dir string) error {
 	if filepath.Clean(out) == filepath.Clean(dir) {
 		return usageError("--out %s: must differ from the directory of the run", out)

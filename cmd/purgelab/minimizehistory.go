@@ -88,8 +88,8 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-// again checks the minimized file that was written, to confirm that it still fails and to get its
-// line numbers.
+// again re-checks the minimized history after it was written to the named file, to confirm that it
+// still fails and to get the violation's line numbers in that file.
 func again(ctx context.Context, c *contract.Contract, name string) (check.Result, error) {
 	h, err := contract.Load(foreign.Purgelab, name)
 	if err != nil {

@@ -82,8 +82,9 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 	return cmd
 }
 
-// printPolicyTable prints one row per sweep. Some columns count events that the runs are required to
-// exercise. Their names are long, so they are headed by letters, with a legend below the table.
+// printPolicyTable prints the results of "purgelab policies", one row for each combination of design,
+// cluster size and durability policies. Some columns count events that the runs must exercise. Their
+// names are long, so they are headed by letters, with a legend below the table.
 func printPolicyTable(b *bytes.Buffer, of *run.PolicyTable) error {
 	t := table{header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
 	var legend strings.Builder
@@ -137,8 +138,9 @@ func printPolicies(w io.Writer, all []run.PolicySweep) error {
 	return err
 }
 
-// printTicks prints how many ticks the slowest run took to settle and to serve requests after the
-// last fault, and the limit of each.
+// printTicks prints how long the slowest simulated run took, after its last fault, to become
+// quiescent (rested) and then to serve requests again (served). The times are in ticks of the
+// replicas' timers, and each is printed with its limit.
 func printTicks(w io.Writer, rested, served int64) {
 	fmt.Fprintf(w, "after the last fault: settled within %s (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
 		plural(int(rested), "tick"), run.RestTicks, served, run.ServeTicks)

@@ -100,8 +100,8 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	return cmd
 }
 
-// claimRunDir empties dir of run files. Unless force is set, they must belong to the
-// run that s describes.
+// claimRunDir prepares dir as the output directory of the run that s describes, by creating it or
+// deleting the run files in it. Unless force is set, it refuses to delete the files of another run.
 func claimRunDir(dir string, s *run.Settings, force bool) error {
 	if err := makeDir("out", dir); err != nil {
 		return err

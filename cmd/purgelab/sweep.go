@@ -264,7 +264,8 @@ func runCounts(s *run.Summary) string {
 	return fmt.Sprintf("%d pass, %d fail, %d undecided, %d not run", pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
 }
 
-// manyRuns relaxes the garbage collector, which otherwise takes a fifth of a sweep's time.
+// manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
+// simulates many runs, where collection would otherwise take a fifth of the time.
 func manyRuns() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)

@@ -147,8 +147,9 @@ func printTeeth(w io.Writer, m *teeth.Matrix, replays bool) error {
 	return err
 }
 
-// teethJSON prints the results of the defect-detection self-check as JSON: each cell of its table,
-// each control (the same check without a defect), and the totals.
+// teethJSON prints as JSON lines the results of "purgelab teeth", which switches on each known bug to
+// test that the checks catch it. It prints the result for each bug and check, then the result of each
+// check with no bug switched on, and then the totals.
 func teethJSON(w io.Writer, m *teeth.Matrix) error {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {

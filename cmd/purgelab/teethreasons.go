@@ -9,11 +9,12 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// wrongHistories is the number of failing histories examined per defect.
+// wrongHistories is how many failing histories "purgelab teeth --reasons" examines for each known
+// bug, to test that the checker names the right kind of violation.
 const wrongHistories = 10
 
-// teethReasons switches on each defect (a known bug), checks that the history checker assigns the
-// expected class to the resulting violations, and writes the results to file as a table.
+// teethReasons implements "purgelab teeth --reasons". It switches on each known bug, checks that the
+// history checker names the expected kind of violation, and writes the results to file as a table.
 func teethReasons(cmd *cobra.Command, o teeth.Options, file string) error {
 	if err := prepareOutputFile("reasons", file); err != nil {
 		return err

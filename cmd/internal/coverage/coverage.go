@@ -19,9 +19,10 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// fixedRuns are simulated runs whose traces together contain every traceable action and situation
-// (a notable combination of events). After a change to the simulator, a seed may no longer produce
-// its situation; TestCoverageGate then names what is missing.
+// fixedRuns are the settings and seeds of the simulated runs on which coverage of the specification
+// is measured. Together their traces contain every TLA+ action that a trace can show, and every
+// notable combination of events that the coverage check requires. After a change to the simulator, a
+// seed may no longer produce its combination; TestCoverageGate then names what is missing.
 var fixedRuns = []struct {
 	run.Settings
 	seeds []uint64
@@ -93,8 +94,9 @@ func Traces(ctx context.Context) ([]*traces.Trace, error) {
 	return list, nil
 }
 
-// Models counts the actions that TLC takes in each smoke-tier model that is expected to
-// pass. The counts are cached under tlc.CacheDir until a model's sources change.
+// Models runs TLC on each quick model (tier "smoke") that is expected to pass, and counts how often
+// it takes each action of the specification. The counts are cached under tlc.CacheDir until a model's
+// sources change.
 func Models(ctx context.Context, tool tlc.Tool, specDir string, progress func(done, all int)) ([]models.Took, error) {
 	list, err := models.Load(specDir)
 	if err != nil {

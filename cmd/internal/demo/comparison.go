@@ -24,7 +24,8 @@ var compared = []string{"BoundaryAgreement", "NoResurrectedMessage", "NoHiddenFr
 // runs.
 const anyProperty = ""
 
-// tally counts the verdicts of the replicated runs by design and property.
+// tally counts the verdicts of the demo's simulated runs that have more than one replica. Its key is
+// the purge design and the name of the checked property.
 type tally map[[2]string]map[verdict.Verdict]int
 
 func (t tally) add(r *run.Result) {

@@ -27,7 +27,7 @@ import (
 // minute on two cores.
 const DefaultRuns = 144
 
-// Values of report.Check.Layer.
+// The groups into which the demo's report sorts its checks. They are values of report.Check.Layer.
 const (
 	layerProofs  = "proofs"
 	layerModels  = "specification"
@@ -119,8 +119,8 @@ func (d *demo) add(c report.Check, v verdict.Verdict) {
 	d.verdict = verdict.Worst(d.verdict, v)
 }
 
-// finish adds the checks that the demo exercised purge, retry, recovery and transfer, and writes the
-// report.
+// finish completes the demo and writes its report. It first adds one check each for purge, retry,
+// recovery and state transfer, which says whether the demo exercised that behaviour.
 func (d *demo) finish() (*Result, error) {
 	coverage := d.coverage()
 	for _, c := range coverage {

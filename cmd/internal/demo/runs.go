@@ -74,8 +74,8 @@ func varied(design string, replicas, compactOps int) run.Settings {
 // maxFailingSamples limits the failing runs that the demo keeps per cluster configuration.
 const maxFailingSamples = 3
 
-// sample is a run whose directory is kept and whose trace is validated.
-// demo.samples[i] is shown as page.Runs[i].
+// sample is a simulated run that the demo shows in its report: its files are kept, and its trace is
+// validated against the specification. demo.samples[i] is shown as page.Runs[i].
 type sample struct {
 	name, dir string
 	trace     *traces.Trace
@@ -142,9 +142,9 @@ func (d *demo) checkRuns(ctx context.Context) error {
 	return nil
 }
 
-// searches gives, for each demo topic (purge, retry, recovery, transfer), the settings of the extra
-// runs to try if no kept run has exercised it. Retry usually needs extra runs: the metadata plane
-// deduplicates most retried purges, so they never appear in a partition's trace.
+// searches gives the settings of the extra runs that the demo tries if none of its sample runs shows
+// a purge, a retry, a recovery or a state transfer. A retry usually needs extra runs: the metadata
+// plane deduplicates most retried purges, so they never appear in a partition's trace.
 var searches = [numTopics]struct {
 	faults     faults.Class
 	compactOps int

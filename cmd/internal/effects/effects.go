@@ -77,8 +77,9 @@ func needsCompaction(effect string) bool {
 	return effect == "journals compacted" || strings.Contains(effect, "transfer")
 }
 
-// Relevant lists the injected faults by kind, and then the simulator's event counters in e. It omits
-// a zero that could not have been anything else under the run's settings.
+// Relevant returns the counts that are worth showing for a simulated run: the injected faults by
+// kind, and then the simulator's event counters in e. It omits a zero count if the run's settings
+// make that fault or event impossible.
 func Relevant(s *run.Settings, injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
 	kinds := s.FaultKinds()
 	var out []report.Counter

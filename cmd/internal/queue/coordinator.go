@@ -31,7 +31,8 @@ const (
 // errLost means that the queue is empty although tasks are unfinished.
 var errLost = errors.New("tasks or their results were lost")
 
-// finalError ends a sweep. After any other error the coordinator recreates the queue.
+// finalError wraps an error that aborts the distributed sweep. After any other error, the coordinator
+// recreates the NATS work queue and continues.
 type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
@@ -51,8 +52,9 @@ type coordinator struct {
 	losses     int              // see maxLosses
 }
 
-// Executor returns the executor that runs the seeds of w on the queue's workers. w.Out must
-// be set. If w validates traces, traces is the Fingerprint of w.Traces.
+// Executor returns a function that runs the seeds of the sweep w on the queue's remote workers. w.Out
+// must be set. If w validates traces, the argument traces must be Fingerprint(w.Traces), so that the
+// workers can check that they have the same TLC and specification.
 func (q *Queue) Executor(w *run.Sweep, traces string) run.Executor {
 	return func(ctx context.Context, seeds iter.Seq[uint64], report func(*run.Outcome) error) error {
 		next, stop := iter.Pull(seeds)

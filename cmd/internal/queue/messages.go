@@ -34,7 +34,8 @@ type header struct {
 	Sweep string `json:"sweep"`
 }
 
-// validID matches the results of rand.Text, which name sweeps and objects.
+// validID matches the random IDs, made by rand.Text, that name sweeps and the objects in the NATS
+// object store.
 var validID = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
 
 // job holds the data that all tasks of a sweep share, such as the run settings.

@@ -187,7 +187,8 @@ func keepAlive(m jetstream.Msg) (stop func()) {
 	return func() { close(done) }
 }
 
-// load returns a sweep that runs the seeds of a task one at a time.
+// load returns the configuration with which this worker runs the seeds of task t, one at a time. It
+// downloads the settings of the task's sweep from NATS, and caches them for the next task.
 func (w *Worker) load(ctx context.Context, t *task) (run.Sweep, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -110,7 +110,8 @@ func (r *Run) checks() []report.Check {
 	return out
 }
 
-// layerOf returns what a property is checked on: "histories", "traces" or "replicas".
+// layerOf returns the group in which a report lists a property: "histories" for linearizability,
+// "traces" for trace validation, and "replicas" for all other properties.
 func layerOf(property string) string {
 	switch property {
 	case "Linearizable":

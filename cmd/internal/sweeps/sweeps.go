@@ -83,9 +83,9 @@ type TraceCounts struct {
 	Tool      string `json:"tlc"`
 }
 
-// CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if
-// traces were not validated. A run whose trace was not accepted may be reported under a different
-// property; secondary lists the trace results of those runs.
+// CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if traces
+// were not validated. The sweep's summary lists each run under only one property. If that is another
+// property, and the run's trace was not accepted either, the trace's result is in secondary.
 func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
 	if validator == nil {
 		return nil, nil
@@ -104,7 +104,8 @@ func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts
 	return &TraceCounts{s.Runs - rejected - undecided, rejected, undecided, validator.Tool.String()}, secondary
 }
 
-// Totals holds the summed results of the sweeps that "purgelab policies" makes.
+// Totals is the sum of the results of several sweeps. "purgelab policies" prints it after it has run
+// one sweep for each combination of design, durability policies and cluster size.
 type Totals struct {
 	Started         int // sweeps
 	Planned, Runs   int // runs

@@ -174,9 +174,10 @@ func (b *Broker) load() (err error) {
 	return b.openPlane()
 }
 
-// openPlane opens the metadata replica of a node that knows its cluster. It first claims the message
-// database for this data directory (see pairing.claim). If the directory replaces a lost one, the
-// claim is postponed until the cluster has accepted the replacement.
+// openPlane opens this node's replica of the metadata plane, once the node has joined a cluster. It
+// first calls pairing.claim, so that no copy of this data directory can use the database that holds
+// the messages. If the directory replaces a lost one, that call is postponed until the cluster has
+// accepted the replacement.
 func (b *Broker) openPlane() error {
 	if !b.identity.get().Replacement {
 		if err := b.pairing.claim(); err != nil {

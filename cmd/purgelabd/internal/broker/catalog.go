@@ -114,10 +114,11 @@ func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 	return nil
 }
 
-// inheritReplicas runs once on a disk that replaces a lost one, when the node's metadata replica has
-// become a voter. By then the metadata lists every partition that the lost disk may have held. It
-// records them all as already formatted on this node. Each replica then finds its files missing and
-// rejoins as a new Raft member, instead of starting empty under its old identity.
+// inheritReplicas keeps a node whose disk was replaced from starting empty partition replicas under
+// their old Raft identities. It records every partition in s as already initialized on this node, so
+// each replica finds its files missing and rejoins as a new Raft member. It takes effect once, when
+// the node's metadata replica has become a voter: by then s lists every partition that the lost disk
+// may have held.
 func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
 	if !b.identity.get().Replacement {
 		return nil

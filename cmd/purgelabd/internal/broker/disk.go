@@ -17,9 +17,10 @@ func (b *Broker) wrapDisk(fs vfs.FS) vfs.FS {
 	return fs
 }
 
-// space implements replica.Config.Space for the partition. An internal topic, such as that of
-// committed offsets, may use a quarter of the reserved disk space, so that consumer groups keep
-// working when the disk is full.
+// space reports the disk space available to the partition's replica; it implements
+// replica.Config.Space. The node keeps some space in reserve for when the disk is full. An internal
+// topic, such as that of committed offsets, may use a quarter of it, so that consumer groups keep
+// working.
 func (p *partition) space() replica.Space {
 	s := p.b.reserve.Space()
 	if p.topic.internal {

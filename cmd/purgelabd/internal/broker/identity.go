@@ -20,8 +20,8 @@ const (
 	nodeVersion = 1
 )
 
-// nodeRecord is the JSON content of the file "node", which identifies the node and its cluster and
-// lists the replicas that it has formatted.
+// nodeRecord is the JSON content of the file "node" in the data directory. It identifies the node and
+// its cluster, and lists the partition replicas whose storage the node has initialized.
 type nodeRecord struct {
 	Version int `json:"version"`
 	ID      int `json:"id"`

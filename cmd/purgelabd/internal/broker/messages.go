@@ -45,8 +45,9 @@ type control struct {
 	Result *result       `cbor:"4,keyasint,omitempty"`
 }
 
-// query is a request that a node forwards to a leader: either a metadata command, or a purge of
-// Purge.Partition or the session registration that precedes such a purge.
+// query is a request that a node forwards to a leader. Command is for the leader of the metadata
+// plane. Purge is for a partition's leader, and holds either a purge or the request to open the
+// session under which a purge is then sent.
 type query struct {
 	Command *meta.Request `cbor:"1,keyasint,omitempty"`
 	Purge   *op.Request   `cbor:"2,keyasint,omitempty"`
@@ -178,7 +179,8 @@ func (b *Broker) serveRemote(from int, id uint64, q *query) {
 	})
 }
 
-// serve runs a request that is meant for a leader on this node's metadata or partition replica.
+// serve executes the request q on this node, which the sender takes to be the leader. It passes q to
+// the local replica of either the metadata plane or the partition that q names.
 func (b *Broker) serve(ctx context.Context, q *query) result {
 	if q.Command != nil {
 		a, err := b.plane.call(ctx, q.Command)
@@ -192,8 +194,8 @@ func (b *Broker) serve(ctx context.Context, q *query) result {
 	return result{Purge: a.Reply, Op: a.Op, Refused: a.Reply.Code.Retriable(), Unknown: err != nil}
 }
 
-// ask makes one attempt to run q on the node with the ID to, which may be this node. The ID 0 stands
-// for no node.
+// ask sends the request q once to a node, which may be this one, and waits for the result until the
+// timeout. The parameter to is that node's ID; 0 stands for no node.
 func (b *Broker) ask(ctx context.Context, to int, q *query, timeout time.Duration) result {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -74,8 +74,9 @@ func (b *Broker) openStore() (err error) {
 	return b.disk.Remove("broker.storage.remove", pairingFile)
 }
 
-// check returns a *MismatchError unless the data directory may use the database that from reads.
-// from is nil if the node has no durable database.
+// check returns a *MismatchError unless the node's data directory belongs with the database that
+// holds its messages. The parameter from reads that database, and is nil if the node has no durable
+// one.
 func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 	node, r, kind := p.b.identity.get(), p.record.Load(), cmp.Or(p.b.cfg.StoreKind, segmentFiles)
 	if r == nil && (from == nil || node.Cluster == 0 || node.Replacement) {
@@ -129,8 +130,9 @@ func (p *pairing) explain(r *pairingRecord, found stamp) string {
 	return "a copy of the directory has used the store " + counters
 }
 
-// checkVacant keeps a new data directory from taking over a single-writer store that is already
-// in use.
+// checkVacant returns an error if this node's data directory is new and the message database already
+// belongs to another directory, unless the new one may be that directory's replacement in a cluster.
+// It protects databases that allow only one writer, where opening one would lock its owner out.
 func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	node := p.b.identity.get()
 	if node.Cluster != 0 {

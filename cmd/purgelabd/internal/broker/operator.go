@@ -53,7 +53,8 @@ type Forced struct {
 	Discards map[int]string
 }
 
-// PreviewForce returns what ForceIncarnation would do now, or its refusal.
+// PreviewForce is a dry run of ForceIncarnation, which restarts a stopped partition without waiting
+// for all its replicas. It returns the result or the error that the call would have now.
 func (b *Broker) PreviewForce(ctx context.Context, topic string, partition int, ending op.Incarnation) (Forced, error) {
 	_, t, err := b.sealedTarget(ctx, topic, partition, ending)
 	if err != nil {
@@ -155,8 +156,9 @@ func (p *partition) rebuild(ctx context.Context, t *target) error {
 	return err
 }
 
-// repairable looks a partition up in up-to-date metadata. It fails for the reset-record design, in
-// which an operator can neither force a new incarnation nor rebuild a replica.
+// repairable returns the partition that an operator wants to repair, from up-to-date metadata. It
+// fails if the topic uses the purge design "reset-record", which supports neither restarting a
+// partition's Raft log nor rebuilding a replica.
 func (b *Broker) repairable(ctx context.Context, topic string, index int) (*partition, error) {
 	if err := b.Sync(ctx); err != nil {
 		return nil, err

@@ -120,9 +120,9 @@ func (p *pairing) save(r pairingRecord) error {
 	return nil
 }
 
-// errNotRecorded marks a failure to write the database's next version stamp to the data directory.
-// A full disk must not keep a node from starting or purging, so the stamp is then left as it is
-// until the database changes again.
+// errNotRecorded marks a failure to write the next version stamp to the data directory; the stamp
+// ties the directory to its message database. A full disk must not keep a node from starting or
+// purging, so the old stamp then stays until the database changes again.
 var errNotRecorded = errors.New("record the store's stamp")
 
 func tolerable(err error) bool {
@@ -164,9 +164,9 @@ func (p *pairing) claim() (err error) {
 	return fmt.Errorf("claim the store: %w", err)
 }
 
-// raise increments the counter of the version stamp that the data directory and the database share.
-// Concurrent calls may share one increment, but a call never relies on an increment that began
-// before the call did.
+// raise advances the version stamp that the data directory and the message database share, so that an
+// earlier copy of either no longer matches the other. Concurrent calls may share one increment of the
+// stamp, but only one that began after each of those calls did.
 func (p *pairing) raise(ctx context.Context) error {
 	before := p.begun.Load()
 	select {
@@ -221,9 +221,9 @@ func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	}
 }
 
-// judge handles an error from advancing or verifying the database's version stamp. It stops the
-// node if the error cannot be repaired. Any error that it returns is a store.ErrNoEffect, so that
-// no replica mistakes it for data loss.
+// judge handles an error from advancing or verifying the version stamp that ties the data directory
+// to its message database. It stops the node if the error cannot be repaired. It returns nil or a
+// store.ErrNoEffect ("nothing was changed"), so that no replica mistakes the error for data loss.
 func (p *pairing) judge(err error) error {
 	if err == nil || tolerable(err) {
 		return nil

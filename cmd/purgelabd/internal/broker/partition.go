@@ -198,8 +198,8 @@ func (p *partition) open(t *target) error {
 	return nil
 }
 
-// record applies change to the node's identity file, and notes there that the file reflects the
-// metadata log up to the index applied.
+// record durably applies change to the file that identifies this node and lists its replicas. The
+// argument applied is the index in the metadata log that the change reflects, and is stored too.
 func (p *partition) record(applied op.Number, change func(*nodeRecord)) error {
 	err := p.b.identity.update(func(r *nodeRecord) {
 		r.Applied = max(r.Applied, applied)

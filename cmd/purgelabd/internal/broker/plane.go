@@ -210,7 +210,8 @@ func (p *plane) watch() (planeStatus, <-chan struct{}) {
 	return p.status, p.progress
 }
 
-// until waits until the metadata replica's status satisfies holds.
+// until waits until the predicate holds returns true for the status of this node's metadata replica,
+// and returns that status.
 func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeStatus, error) {
 	for {
 		status, changed := p.watch()

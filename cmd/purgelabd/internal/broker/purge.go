@@ -150,10 +150,11 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 	return replies, nil
 }
 
-// planPurge commits a metadata entry that lets a purge of a whole topic be retried without purging
-// any partition twice. The entry holds an intent for each partition. The advance design (Kafka's
-// DeleteRecords) has no intents, so there the entry holds a session for each partition, under which
-// retries are deduplicated. In that design, nothing is committed for a client without a session.
+// planPurge is the first step of purging a whole topic. It commits one entry to the metadata log, so
+// that a retry purges no partition twice. Normally the entry holds a purge request (an intent) for
+// each partition. If the topic purges by advancing its start offset, like Kafka's DeleteRecords, the
+// entry instead holds a session for each partition, under which the partition deduplicates retries.
+// For such a topic, nothing is committed if the client has no session.
 func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, sequence op.Sequence) (meta.Reply, error) {
 	r := meta.Request{Kind: meta.PurgeTopic, Topic: t.id, Session: session, Sequence: sequence}
 	switch {

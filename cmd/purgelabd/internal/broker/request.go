@@ -30,14 +30,15 @@ func (c *Call) Wait(ctx context.Context) (replica.Answer, error) {
 	return a, err
 }
 
-// Do runs a request on the local replica. An unknown topic or partition is answered with
-// op.UnknownPartition, overload with op.Transient, and a replica that is down after a failure
-// with op.StorageError. A follower answers op.NotLeader with a hint. req.Partition and
-// req.Intent are ignored. An error means an unknown outcome.
+// Do runs a client's request on this node's replica of a partition, and waits for the answer. An
+// unknown topic or partition is answered with op.UnknownPartition, overload with op.Transient, and a
+// replica that is down after a failure with op.StorageError. A follower answers op.NotLeader with a
+// hint at the leader. req.Partition and req.Intent are ignored. An error means an unknown outcome.
 //
-// A Purge of a design with intents (Design.Intents) goes through the metadata plane and works
-// on any node. Its Session and Sequence, if not 0, are those of RegisterPurger, and make a
-// retry safe. A Purge of an advance topic is an ordinary request of the partition.
+// If the topic's design commits purges in the metadata plane first (Design.Intents), a Purge works on
+// any node. Its Session and Sequence, if not 0, are those of RegisterPurger, and make a retry safe.
+// If the topic purges by advancing its start offset, as Kafka does, a Purge is an ordinary request to
+// the partition.
 func (b *Broker) Do(ctx context.Context, topic string, partition int, req *op.Request) (replica.Answer, error) {
 	return b.Submit(topic, partition, req).Wait(ctx)
 }
@@ -96,9 +97,10 @@ func (p *partition) running() *node.Node {
 	return p.node.Load()
 }
 
-// Wait blocks until the end offset of the local replica differs from after, its start offset,
-// generation or leader changes, or it stops. It may return early while the replica is down. Its
-// errors are those of LookUp, ErrClosed and those of ctx.
+// Wait lets a reader wait for new records in a partition. It blocks until the local replica's end
+// offset differs from the argument after; until its start offset, purge generation or leader changes;
+// or until the replica stops. It may return early while the replica is down. It returns ErrClosed,
+// the errors of LookUp, or the error of ctx.
 func (b *Broker) Wait(ctx context.Context, topic string, partition int, after op.Offset) error {
 	p := b.catalog.Load().partition(topic, partition)
 	if p == nil {

@@ -33,7 +33,8 @@ var (
 	ErrNotReady = errors.New("the node is not ready")
 )
 
-// electionWait is how many ticks CreateTopic waits for the new partitions to elect leaders.
+// electionWait is how long CreateTopic waits for the new partitions to elect leaders, in ticks of the
+// replicas' Raft timers.
 const electionWait = 300
 
 // TopicConfig describes a topic to create.
@@ -135,7 +136,8 @@ func (b *Broker) awaitLeaders(ctx context.Context, t *topic) Topic {
 	}
 }
 
-// Room returns the number of partitions that new topics may have together, as far as this node knows.
+// Room returns how many more partitions can be created before the cluster reaches its limit, as far
+// as this node knows.
 func (b *Broker) Room() int {
 	if c := b.catalog.Load(); c != nil {
 		return c.room
@@ -178,8 +180,8 @@ func (b *Broker) DeleteTopicOnce(ctx context.Context, name string, session op.Se
 	return op.OK, b.awaitCatalog(ctx, res.Op)
 }
 
-// LookUp returns a topic. It reports ErrUnknownTopic only from an up-to-date catalog, and
-// ErrNotReady if it cannot get one before ctx ends.
+// LookUp returns the named topic. Before it reports ErrUnknownTopic, it makes sure that this node's
+// metadata is up to date. It returns ErrNotReady if it cannot do so before ctx ends.
 func (b *Broker) LookUp(ctx context.Context, name string) (Topic, error) {
 	t, err := b.findTopic(ctx, name, 0)
 	if err != nil {

@@ -77,7 +77,8 @@ func (t *tracer) begin(of *topic, fresh bool) {
 	t.cfg.Logger.Info("tracing a topic", "topic", of.name)
 }
 
-// resume records the crash that ended the previous process.
+// resume continues the trace that a killed server process left. It first appends a crash event for
+// each partition, which that process could not record.
 func (t *tracer) resume(previous *traces.Trace) {
 	t.writer, t.events = traces.ContinueWriter(t.cfg.Trace, previous), len(previous.Lines)
 	var last int64

@@ -30,8 +30,9 @@ type traceOwner struct {
 	Topic  meta.Topic `json:"topic"`
 }
 
-// OpenTraceFile creates a file, or opens one that a killed process has left. It changes no
-// existing file, which may belong to a node that is still running.
+// OpenTraceFile creates a trace file at path, or opens the one that a killed server process left
+// there so that it can be continued. Opening changes no existing file, because the file may belong to
+// a node that is still running.
 func OpenTraceFile(path string) (*TraceFile, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	f := &TraceFile{File: file}

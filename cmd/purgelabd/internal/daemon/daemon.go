@@ -181,7 +181,8 @@ func (d *Daemon) listen(flag, addr string, advertised *string) (*listen.Listener
 	return listen.Limit(l, d.flags.connections, d.security.TLS), nil
 }
 
-// serve runs an API until Close calls stop.
+// serve starts a goroutine that calls run to serve a client API (HTTP or Kafka), and registers stop
+// for Close to call.
 func (d *Daemon) serve(name string, run, stop func() error) {
 	d.closers = append(d.closers, stop)
 	d.serving.Go(func() {
@@ -216,8 +217,9 @@ func (d *Daemon) Close() error {
 	return errors.Join(errs...)
 }
 
-// readBootID hashes the start of a file. Without a file it returns 0, which selects the
-// kernel's boot ID.
+// readBootID returns a hash of the first 4 KiB of the file that --boot-id-file names. A change in
+// this ID tells the node that unsynced writes were lost. An empty path gives 0, which makes the node
+// use the kernel's boot ID.
 func readBootID(path string) (uint64, error) {
 	if path == "" {
 		return 0, nil

@@ -77,7 +77,8 @@ func Check(fields []byte) (hasKey bool, err error) {
 	return key != nil, err
 }
 
-// Unwrap appends the encoded key, value and headers of a record to dst.
+// Unwrap converts a stored message to Kafka's encoding of a record's key, value and headers, which it
+// appends to dst. It also returns the message's timestamp.
 func Unwrap(dst []byte, r op.Record) (fields []byte, timestamp op.Timestamp, err error) {
 	p := string(r.Payload)
 	if rest, ok := strings.CutPrefix(p, kafkaRecord); ok {

@@ -60,7 +60,8 @@ const (
 	entryBytes = 256
 )
 
-// Ticket identifies a request until it is answered. It is not 0.
+// Ticket is a non-zero ID that the caller gives to a request to the group coordinator, to match it
+// with its answer, which may come later.
 type Ticket uint64
 
 // Request is a Kafka request to the group coordinator, such as JoinGroup. Step lists the supported
@@ -167,10 +168,11 @@ func (c *Coordinator) Tick(now Millis) {
 	}
 }
 
-// SetTopics replaces the set of topics, and keeps the map. The set must include every topic
-// that the log or an earlier set mentions, unless that topic was deleted.
+// SetTopics tells the group coordinator which topics exist, and drops the committed offsets of all
+// others. The map must therefore include every topic that the offsets log or an earlier call
+// mentions, unless that topic was deleted. The coordinator retains the map.
 //
-// The commits of a deleted topic are dropped; see also outlived.
+// See outlived for the members that were assigned a deleted topic.
 func (c *Coordinator) SetTopics(topics map[string]Topic) {
 	if c.topics != nil && maps.Equal(c.topics, topics) {
 		return

@@ -116,7 +116,8 @@ func (g *group) find(match func(*member) bool) *member {
 	return nil
 }
 
-// static returns the member with an instance ID, or nil.
+// static returns the group's static member with the given instance ID (Kafka's group.instance.id), or
+// nil.
 func (g *group) static(instance *string) *member {
 	return g.find(func(m *member) bool { return m.instance != "" && m.instance == orEmpty(instance) })
 }
@@ -161,8 +162,8 @@ func (g *group) rebalanceTimeout() (longest Millis) {
 	return longest
 }
 
-// shared returns the names of the given protocols that all members support, ignoring the member
-// except.
+// shared returns the names of those JoinGroup protocols, such as partition assignors, that every
+// member of the group supports. If the argument except is not nil, that member is not considered.
 func (g *group) shared(protocols []kmsg.JoinGroupRequestProtocol, except *member) (names []string) {
 	for _, p := range protocols {
 		if g.find(func(m *member) bool { return m != except && m.metadata(p.Name) == nil }) == nil {

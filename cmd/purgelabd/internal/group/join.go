@@ -66,8 +66,9 @@ func newMember(r Request, req *kmsg.JoinGroupRequest) *member {
 	return m
 }
 
-// admit validates the JoinGroup request of the member next. It returns the existing member that
-// next replaces, or nil.
+// admit checks whether a JoinGroup request may be accepted; next is the member as the request
+// describes it. If that member is already in the group, admit returns its existing entry, which next
+// will replace.
 func (c *Coordinator) admit(g *group, req *kmsg.JoinGroupRequest, next *member) (old *member, err *kerr.Error) {
 	switch {
 	case req.Group == "" || len(req.Group) > maxNameBytes:

@@ -10,17 +10,20 @@ import (
 	"purgelab/model/op"
 )
 
-// A record of the offsets topic uses Kafka's encodings of integers, strings and arrays:
+// The format versions of the records in the offsets topic, which stores consumer groups and their
+// committed offsets. Records use Kafka's encodings of integers, strings and arrays. Version 2 is
+// written; version 1 is only read:
 //
 //	| version 2 | offset | group | kind | body |
-//	| version 1 | origin | group | partition | commit |     only read
+//	| version 1 | origin | group | partition | commit |
 //
-// offset is where the writer expected the record. A record that lies elsewhere is void,
-// because its writer had not seen the records before it. This fences a deposed coordinator.
-// Otherwise the last record about a subject counts.
+// In version 2, offset is the log offset at which the writer expected the record to land. A record
+// found at another offset is ignored, because its writer had not seen the records before it. This
+// discards the writes of a coordinator that has been replaced. Among the other records, the last one
+// about a group's membership or a committed offset wins.
 //
-// origin is -1 in a new commit. A copy that compaction made has the offset of its original,
-// and the highest origin counts.
+// In version 1, origin is -1 in a new commit. In a copy that compaction made, it is the log offset of
+// the original. The commit with the highest origin wins.
 const (
 	commitOnlyVersion = 1
 	recordVersion     = 2

@@ -43,8 +43,9 @@ func Refuse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	panic(fmt.Sprintf("group: unexpected request %T", req))
 }
 
-// Trim reduces a request that waits after Step to what Refuse needs. The coordinator has copied
-// what it keeps, and its limits count only those copies.
+// Trim frees the memory of a JoinGroup or SyncGroup request that Coordinator.Step has handled but not
+// yet answered. It clears all fields except those that Refuse needs to build an error response. The
+// coordinator has copied the data that it needs, and its memory limits count only those copies.
 func Trim(req kmsg.Request) {
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:

@@ -37,7 +37,8 @@ func (c *Coordinator) sync(t Ticket, req *kmsg.SyncGroupRequest) {
 	}
 }
 
-// assign makes the group stable. A member that the leader omits gets an empty assignment.
+// assign stores the partition assignments that the group's leader sent in SyncGroup, which makes the
+// group stable. A member that the leader omits gets an empty assignment.
 func (c *Coordinator) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssignment) *kerr.Error {
 	byMember := map[string][]byte{}
 	for _, a := range assignments {
@@ -61,7 +62,8 @@ func (c *Coordinator) assign(g *group, assignments []kmsg.SyncGroupRequestGroupA
 	return nil
 }
 
-// assignedTopics returns the topics of which a consumer's assignment has partitions.
+// assignedTopics decodes a consumer's assignment from SyncGroup, and returns the topics in which the
+// consumer was given at least one partition.
 func (c *Coordinator) assignedTopics(assignment []byte) (topics []assignedTopic) {
 	in := kbin.Reader{Src: assignment}
 	in.Int16() // every version begins with the partitions

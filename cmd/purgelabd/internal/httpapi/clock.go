@@ -39,9 +39,9 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	return answer, err
 }
 
-// datedByProducer reports whether the partition's timestamp t may come from a Kafka producer. If
-// not, t comes from a server whose clock was ahead. Later appends must then keep t instead of the
-// current time, so that the timestamps which servers assign never decrease.
+// datedByProducer reports whether t, a partition's latest timestamp that lies in the future, may have
+// been set by a Kafka producer. If not, a server whose clock was ahead set it. HTTP appends must then
+// use t instead of the current time, so that the timestamps which servers assign never decrease.
 func (s *Server) datedByProducer(c *call, topic string, partition int, t op.Timestamp) bool {
 	answer, err := s.do(c, topic, partition, &op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: t, Max: 1})
 	records := answer.Reply.Records

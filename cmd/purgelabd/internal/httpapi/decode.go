@@ -20,8 +20,8 @@ import (
 	"purgelab/model/op"
 )
 
-// field reads the value of one member of a JSON object. It never accepts null: a client's
-// unset variable must not turn a conditional purge into an unconditional one.
+// field is a function that decodes the value of one field of a JSON request. It never accepts null: a
+// client's unset variable must not turn a conditional purge into an unconditional one.
 type field func(*jsontext.Decoder) error
 
 // fields are the members that an object may have.
@@ -107,7 +107,8 @@ func boolean(to *bool) field {
 	}
 }
 
-// text reads a string and parses it.
+// text returns a decoder for a request field whose value is a JSON string. The decoder converts the
+// string with parse, and stores the result in *to.
 func text[T any](to *T, parse func(string) (T, error)) field {
 	return func(d *jsontext.Decoder) error {
 		s, err := token(d, '"', "a string")
@@ -118,8 +119,8 @@ func text[T any](to *T, parse func(string) (T, error)) field {
 	}
 }
 
-// optional reads and parses a JSON string, as text does, into a pointer that stays nil if the field
-// is absent.
+// optional returns a decoder for an optional request field whose value is a JSON string. The decoder
+// converts the string with parse, and points *to at the result. *to stays nil if the field is absent.
 func optional[T any](to **T, parse func(string) (T, error)) field {
 	return text(to, func(s string) (*T, error) {
 		v, err := parse(s)
@@ -127,7 +128,8 @@ func optional[T any](to **T, parse func(string) (T, error)) field {
 	})
 }
 
-// parsePosition accepts only what Position.String prints.
+// parsePosition parses a position in a partition, such as "i1:g0:42" (incarnation, purge generation
+// and offset). It accepts only the canonical form that Position.String prints.
 func parsePosition(s string) (op.Position, error) {
 	p, err := op.ParsePosition(s)
 	if err != nil || p.String() != s {
@@ -136,8 +138,9 @@ func parsePosition(s string) (op.Position, error) {
 	return p, nil
 }
 
-// positionOrOffset reads a request's position: a string such as "i1:g0:5", or a number, which is a
-// bare offset without an incarnation or purge generation.
+// positionOrOffset returns a decoder for the request field that gives a position in a partition,
+// which it stores in r. The value is a string such as "i1:g0:5" (incarnation, purge generation and
+// offset), or a number, which is an offset alone.
 func positionOrOffset(r *op.Request) field {
 	return func(d *jsontext.Decoder) error {
 		if r.Bare = d.PeekKind() == '0'; r.Bare {

@@ -102,7 +102,8 @@ func (s *Server) redirect(c *call, r *reply, leader int) {
 	}
 }
 
-// newReply keeps the fields that docs/contract.md defines for the request and the code.
+// newReply converts a replica's reply to the JSON response. It includes only the fields that
+// docs/contract.md defines for this kind of request and this result code.
 func newReply(request *op.Request, from *op.Reply) *reply {
 	r := &reply{outcome: outcomeOf(from.Code)}
 	switch from.Code {

@@ -9,10 +9,11 @@ import (
 	"purgelab/model/op"
 )
 
-// poll reads at most MaxPollBytes plus one record.
+// poll reads messages from a partition for an HTTP client, at most MaxPollBytes plus one record.
 //
-// The replica chooses the range of an auto-commit poll without looking at record sizes. Such a poll
-// is therefore preceded by a plain read, and its record limit is lowered if the records are large.
+// A poll with auto-commit also stores the consumer's offset, and the replica chooses its records by
+// count, ignoring their sizes. Such a poll is therefore preceded by a read that commits nothing, and
+// its record limit is lowered if the records are large.
 func (s *Server) poll(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	if err := c.lease.Grow(MaxPollBytes); err != nil {
 		return replica.Answer{}, err

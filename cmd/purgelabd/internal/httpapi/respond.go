@@ -39,7 +39,8 @@ type outcome struct {
 
 var success = outcome{Code: op.OK.String(), status: http.StatusOK}
 
-// response is a struct that embeds an outcome.
+// response is the body of any JSON response of the HTTP API. A struct implements it by embedding
+// outcome, which holds the result code and the other common fields.
 type response interface{ head() outcome }
 
 func (o outcome) head() outcome { return o }

@@ -107,8 +107,9 @@ func New(c Config) *Server {
 	return s
 }
 
-// logWriter keeps failed handshakes and the like, which any client can cause, out of the
-// default log. Panics and failures to accept remain errors.
+// logWriter passes the error log of net/http to the node's logger. Panics and failures to accept a
+// connection are logged as errors. Everything else, such as a failed TLS handshake, is logged at
+// debug level, because any client can cause it.
 type logWriter struct{ logger hclog.Logger }
 
 func (w logWriter) Write(line []byte) (int, error) {

@@ -132,8 +132,9 @@ func (s *Server) deleteTopic(c *call) (response, error) {
 	return outcomeOf(code), err
 }
 
-// beginRemoval parses the session of a request that purges or deletes a whole topic, and makes sure
-// that the topic's name is not resolved from stale metadata.
+// beginRemoval prepares a request that purges or deletes a whole topic. It parses the optional
+// session and sequence number that make a retry safe, and refreshes this node's metadata, so that the
+// topic's name does not resolve to a deleted topic.
 func (s *Server) beginRemoval(c *call) (*op.Request, error) {
 	request, allowed := &op.Request{Kind: op.Purge}, fields{}
 	addSession(allowed, request)

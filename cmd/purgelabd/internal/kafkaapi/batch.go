@@ -37,8 +37,8 @@ var (
 	errBatchTooLarge = refuse(kerr.MessageTooLarge, "a batch may have %d bytes, before and after decompression", maxBatchBytes)
 )
 
-// decodeBatch validates a produced batch and returns it as an append. needKeys refuses
-// records with a null key.
+// decodeBatch validates a record batch from a Produce request, and converts it to an append request
+// for the replica. If needKeys is set, a record with a null key is an error.
 func decodeBatch(raw []byte, needKeys bool, now time.Time, lease *listen.Lease) (*op.Request, error) {
 	var b kmsg.RecordBatch
 	switch {
@@ -125,7 +125,8 @@ func (b *batchBuilder) size() int {
 	return batchHeaderBytes + len(b.batch.Records)
 }
 
-// add appends a record if reserve accepts the number of bytes by which the batch grows.
+// add appends a record to the batch. It first calls reserve with the number of bytes by which the
+// batch would grow, and adds nothing if reserve returns false.
 func (b *batchBuilder) add(offset op.Offset, r op.Record, reserve func(bytes int) bool) (added bool, err error) {
 	var timestamp op.Timestamp
 	if b.fields, timestamp, err = envelope.Unwrap(b.fields[:0], r); err != nil {

@@ -68,7 +68,8 @@ func readInto(dst []byte, r io.Reader) ([]byte, error) {
 	return nil, io.ErrShortBuffer
 }
 
-// unsnappy accepts a raw block and the framing of the Java client.
+// unsnappy decompresses Snappy data, either a raw block or the xerial framing that Kafka's Java
+// client uses.
 func unsnappy(dst, src []byte) ([]byte, error) {
 	out, err := xerial.DecodeCapped(dst, src)
 	if errors.Is(err, xerial.ErrDstTooSmall) {

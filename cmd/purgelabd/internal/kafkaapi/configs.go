@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// setting describes the server's behaviour under the name that Kafka has for it.
+// setting is one entry of a DescribeConfigs response. It describes a behaviour of this server under
+// the name of the corresponding Kafka configuration property.
 type setting struct {
 	name, value string
 	kind        kmsg.ConfigType

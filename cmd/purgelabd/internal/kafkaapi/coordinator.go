@@ -42,8 +42,9 @@ type groupCall struct {
 	done chan kmsg.Response
 }
 
-// coordinator drives a group.Coordinator on one goroutine. It works in rounds: it steps the
-// requests that have arrived, appends the records, and then releases the answers.
+// coordinator runs the consumer group state machine (group.Coordinator) on one goroutine. In each
+// round, it passes the waiting requests to the state machine, appends the resulting records to the
+// offsets topic, and only then sends the responses.
 type coordinator struct {
 	*Server
 	began   time.Time          // the origin of the machine's clock; stalls move it forward
@@ -96,7 +97,9 @@ func (c *coordinator) now() group.Millis {
 	return group.Millis(c.clock().Sub(c.began).Milliseconds())
 }
 
-// discountStall removes from the machine's clock the part of a wait that exceeds maxCountedWait.
+// discountStall keeps slow storage from expiring the sessions of consumer group members. It is called
+// after a wait for storage that began at the given time. It sets back the clock that measures session
+// and rebalance timeouts, so that at most maxCountedWait of the wait counts.
 func (c *coordinator) discountStall(since time.Time) {
 	c.began = c.began.Add(max(c.clock().Sub(since)-maxCountedWait, 0))
 }

@@ -55,7 +55,8 @@ func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataRespons
 	}
 }
 
-// createOnFirstUse creates a topic with one partition.
+// createOnFirstUse auto-creates a topic, with one partition, when a Metadata request names one that
+// does not exist.
 func (r *request) createOnFirstUse(ctx context.Context, name string) (broker.Topic, error) {
 	config := broker.TopicConfig{Name: name, Design: new(replica.Advance)}
 	if err := config.Validate(); err != nil {
@@ -75,7 +76,8 @@ func (r *request) createOnFirstUse(ctx context.Context, name string) (broker.Top
 	return r.topic(name)
 }
 
-// describeCluster lists only brokers: there are no separate controllers.
+// describeCluster handles DescribeCluster. It lists only brokers, because this server has no separate
+// controller nodes.
 func (r *request) describeCluster(req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
 	const brokerEndpoints = 1
 	status := r.broker.Status()

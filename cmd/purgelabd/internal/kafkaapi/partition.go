@@ -48,7 +48,8 @@ func targetOf(t broker.Topic, index int32) target {
 // missing leader, because producers retry after that error but give up on an unknown topic.
 var errUndecided = refuse(kerr.NotLeaderForPartition, "this node cannot reach a majority, and does not know whether the topic exists")
 
-// topic returns a topic that Kafka clients may use.
+// topic looks up the named topic. It fails if the topic is unknown, or if Kafka clients may not use
+// it.
 func (r *request) topic(name string) (broker.Topic, error) { return r.topicOf(partition{name, 0}) }
 
 // topicOf returns the topic of a partition, if Kafka clients may use it. Before it reports an
@@ -166,8 +167,9 @@ func concurrently[T any](items []T, f func(T)) {
 	wg.Wait()
 }
 
-// outcome returns a replica's reply to a write, with the corresponding Kafka error. If unknown is not
-// nil, the write's outcome is unknown, which is reported as RequestTimedOut.
+// outcome converts the result of a write on a replica to the reply and its Kafka error. The argument
+// unknown is the error from waiting for the replica. If it is not nil, the write may or may not have
+// happened, which is reported as RequestTimedOut.
 func outcome(a replica.Answer, unknown error) (op.Reply, error) {
 	if unknown != nil {
 		return op.Reply{}, kerr.RequestTimedOut

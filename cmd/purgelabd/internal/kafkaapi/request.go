@@ -158,7 +158,8 @@ func (r *request) apiVersions() (kmsg.Response, error) {
 	return resp, nil
 }
 
-// withTimeout applies a client's timeout. Without one, the request gets maxTimeout.
+// withTimeout returns a context that ends after the timeout that a Kafka request specifies, or after
+// maxTimeout if that is shorter or the request specifies none.
 func withTimeout(ctx context.Context, millis int32) (context.Context, context.CancelFunc) {
 	if millis <= 0 {
 		return context.WithTimeout(ctx, maxTimeout)
@@ -179,7 +180,8 @@ type frame struct {
 	err    error
 }
 
-// take accounts for the next n bytes of the request, and reports whether they can be read.
+// take subtracts n from the number of unread bytes in the request, before the caller reads them. It
+// returns false if fewer remain or an earlier read has failed.
 func (f *frame) take(n int) bool {
 	if f.err == nil && (n < 0 || n > f.left) {
 		f.err = errTruncated
@@ -191,8 +193,8 @@ func (f *frame) take(n int) bool {
 	return true
 }
 
-// bytes reads a field of n bytes. The memory that decoding it may take is charged to the budget
-// only after it has arrived.
+// bytes reads the next n bytes of a Kafka request. The memory that decoding them may take is charged
+// to the server's memory budget only after they have arrived.
 func (f *frame) bytes(n int) (b []byte) {
 	if !f.take(n) {
 		return nil
@@ -220,8 +222,9 @@ func (f *frame) int32() int32 { return (&kbin.Reader{Src: f.bytes(4)}).Int32() }
 // string reads a string. Null is returned as empty.
 func (f *frame) string() string { return string(f.bytes(max(int(f.int16()), 0))) }
 
-// batch reads the record batch of one partition, and copies its beginning to header. It skips
-// a batch that is too large or does not fit the budget, and returns the refusal.
+// batch reads one partition's record batch from a Produce request, and copies its first bytes to
+// header. If the batch is too large or does not fit the server's memory budget, it skips the batch
+// and returns the reason as an error.
 func (f *frame) batch(header []byte) (b []byte, refusal error) {
 	n := max(int(f.int32()), 0)
 	if !f.take(n) {

@@ -51,8 +51,8 @@ func (b *Budget) Used() int64 {
 // it.
 func (b *Budget) Lease() *Lease { return &Lease{budget: b} }
 
-// evict frees at least n bytes by aborting stalled responses, oldest first. If they hold less,
-// it aborts none and returns false.
+// evict frees at least n bytes of the memory budget by aborting responses that clients are slow to
+// read, oldest first. If those hold fewer than n bytes in total, it aborts none and returns false.
 func (b *Budget) evict(n int64) bool {
 	var victims []*Lease
 	for e, now := b.sending.Front(), b.now(); n > 0; e = e.Next() {
@@ -95,10 +95,10 @@ func (l *Lease) Grow(n int) error {
 	return nil
 }
 
-// GrowSpare is like Grow, but for bytes that a response can do without, such as the records after
-// its first. It takes three quarters of the budget, subtracts what the other leases hold, and lets
-// this lease grow to at most a quarter of the rest. Responses therefore shrink as memory gets
-// scarce.
+// GrowSpare adds n bytes to a request's share of the memory budget only if memory is plentiful, and
+// reports whether it did. It is for bytes that a response can do without, such as the records after
+// its first, so responses shrink as memory gets scarce. The lease may grow to at most (3/4 of the
+// budget - the bytes of all other leases) / 4.
 func (l *Lease) GrowSpare(n int) bool {
 	b := l.budget
 	b.mu.Lock()

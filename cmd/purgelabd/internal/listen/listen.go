@@ -95,8 +95,9 @@ func Limit(l net.Listener, connections int, config *tls.Config) *Listener {
 	return &Listener{Listener: l, tls: config, limit: int64(connections)}
 }
 
-// Accept implements net.Listener. It returns the next connection, and closes those that exceed the
-// limit by more than spare.
+// Accept implements net.Listener. It returns the next connection. It still returns a few (the
+// constant spare) beyond the connection limit, so that the caller can send them a refusal, and closes
+// any further ones at once.
 func (l *Listener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
@@ -129,7 +130,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite lets net/http deliver a refusal to a client that is still sending.
+// CloseWrite closes the sending half of the TCP connection. net/http calls it so that a client that
+// is still sending its request receives the error response instead of a connection reset.
 func (c *conn) CloseWrite() error {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()

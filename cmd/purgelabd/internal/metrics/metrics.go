@@ -63,8 +63,9 @@ func New(c Config) *Registry {
 	return r
 }
 
-// Request counts a request that began at a time and has now ended. No label may be a client's
-// text, or clients could add series without limit. r may be nil.
+// Request records the count and latency of a finished client request that started at the time began.
+// The string arguments become Prometheus labels, so they must not hold text that a client chose, or
+// clients could add series without limit. r may be nil.
 func (r *Registry) Request(protocol, operation, code string, began time.Time) {
 	if r != nil {
 		r.requests.WithLabelValues(protocol, operation, code).Inc()

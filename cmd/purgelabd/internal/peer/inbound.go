@@ -40,8 +40,8 @@ func (t *Transport) accept() {
 	}
 }
 
-// answer exchanges hellos on an accepted connection. It replies even to a hello that it
-// refuses, so that the dialling side can log the mismatch too.
+// answer performs the handshake (an exchange of Hello messages) on a connection that another node has
+// opened. It replies even if it rejects that node's Hello, so that both sides can log the mismatch.
 func (t *Transport) answer(conn net.Conn) (stream net.Conn, from int, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, 0, err
@@ -64,7 +64,8 @@ func (t *Transport) answer(conn net.Conn) (stream net.Conn, from int, err error)
 	return conn, h.From, conn.SetDeadline(time.Time{})
 }
 
-// receive passes on the messages of a node until the connection fails or a newer one replaces it.
+// receive reads the messages that another node sends on conn and passes them to Config.Receive, until
+// the connection fails or a newer connection from that node replaces it.
 func (t *Transport) receive(conn net.Conn, from int) error {
 	t.mu.Lock()
 	if old := t.inbound[from]; old != nil {

@@ -67,7 +67,8 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// New is Start without starting the nodes. Their Args also suit the program from Binary.
+// New configures a test cluster as Start does, but leaves its nodes stopped. A test can start them in
+// its own process, or pass each node's Args to the purgelabd executable that Binary builds.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{}
@@ -172,9 +173,10 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-// FreeAddr returns a free loopback address. Its port lies below the ephemeral range, so
-// that no outgoing connection takes it while a node is down, and below the probe's ports.
-// A UDP socket on the same port reserves it against other tests until this one ends.
+// FreeAddr returns a free loopback address for a test server. Its port lies below the ephemeral
+// range, so that no outgoing connection takes it while a node is down, and below the ports that
+// "purgelab probe" uses. A UDP socket on the same port reserves it against other tests until this one
+// ends.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	const first, count = 10000, 10000
@@ -194,8 +196,8 @@ func FreeAddr(t testing.TB) string {
 	return ""
 }
 
-// Binary builds the program and returns its path. Linking takes seconds, so a test should
-// call it once.
+// Binary builds the purgelabd executable and returns its path. Linking takes seconds, so a test
+// should call it once.
 func Binary(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "purgelabd")

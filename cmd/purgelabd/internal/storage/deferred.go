@@ -10,16 +10,16 @@ import (
 	"purgelab/impl/engine/store"
 )
 
-// Deferred is a database that is opened later, once the node has checked that it may use it,
-// because opening SlateDB fences any other process that has it open. Only Open and Close may be
-// called before Open has succeeded.
+// Deferred is a message database that is not opened until the node has checked that it may use it.
+// The delay matters for SlateDB, where opening a database stops any other process that has it open
+// from writing. Only Open and Close may be called before Open has succeeded.
 type Deferred struct {
 	URL string
 	Store
 }
 
-// Open opens the database. If opening would fence another process, Open first calls check with a
-// read-only view that fences nobody, and fails if check does.
+// Open opens the database. Opening SlateDB locks out its current writer, so for SlateDB, Open first
+// calls check with a read-only view that disturbs no writer, and fails if check does.
 func (d *Deferred) Open(ctx context.Context, check func(context.Context, store.Reader) error) (err error) {
 	if Kind(d.URL) == "slatedb" {
 		if err := d.checkSlateDB(ctx, check); err != nil {

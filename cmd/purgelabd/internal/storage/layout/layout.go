@@ -15,10 +15,12 @@ import (
 	"purgelab/model/op"
 )
 
-// Schema is the version of the tables, keys and objects of all drivers.
+// Schema is the version of the format in which the storage drivers (SQL, key-value and object stores)
+// lay out message logs in their tables, keys and objects.
 const Schema = 1
 
-// CheckSchema refuses a stored version, in decimal, other than Schema.
+// CheckSchema returns an error unless the format version that was read from a database, as a decimal
+// string, equals Schema.
 func CheckSchema(stored string) error {
 	found, err := strconv.Atoi(stored)
 	if err != nil {
@@ -38,7 +40,8 @@ func CheckName(log string) error {
 	return nil
 }
 
-// NoEffect marks an error as store.ErrNoEffect. It returns nil for nil.
+// NoEffect wraps err so that it matches store.ErrNoEffect, which tells the caller that the failed
+// storage call changed nothing and never will. It returns nil for nil.
 func NoEffect(err error) error {
 	if err == nil {
 		return nil
@@ -50,11 +53,11 @@ type noEffect struct{ error }
 
 func (e noEffect) Unwrap() []error { return []error{e.error, store.ErrNoEffect} }
 
-// batchHeader is the size of a batch's base, end, timestamp and length, which
-// precede its data as big-endian 64-bit integers.
+// batchHeader is the size in bytes of the header of an encoded batch of messages. It holds four
+// big-endian 64-bit integers: the first offset, the end offset, the timestamp and the data's length.
 const batchHeader = 32
 
-// EncodeBatches returns the batches one after the other.
+// EncodeBatches serializes batches of messages into one value, each as a header followed by its data.
 func EncodeBatches(batches ...store.Batch) []byte {
 	size := 0
 	for _, b := range batches {
@@ -84,8 +87,9 @@ func DecodeBatches(key string, value []byte) (batches []store.Batch, err error) 
 	return batches, nil
 }
 
-// Find implements store.Store.Find by a binary search over offsets, so that appends
-// maintain no index of timestamps.
+// Find returns a log's first batch that ends after the offset from and whose timestamp is at least
+// ts. Drivers use it to implement store.Store.Find. It does a binary search over offsets, so that
+// appends need not maintain an index of timestamps.
 func Find(ctx context.Context, s store.Store, log string, from op.Offset, ts op.Timestamp) (first store.Batch, found bool, err error) {
 	state, err := s.Load(ctx, log)
 	if err != nil {

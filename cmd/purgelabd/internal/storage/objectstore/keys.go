@@ -30,13 +30,14 @@ func (o object) key(log string) string {
 	return fmt.Sprintf("%s%019d.%d.%d.%d", batchesPrefix(log), o.end, o.base, o.version, o.writer)
 }
 
-// keyAfter returns a key from which to start a listing. It sorts after the log's objects that end
-// at or before the offset end, and before the log's other objects.
+// keyAfter returns the key after which a bucket listing must start in order to skip exactly those
+// objects of a log whose messages all lie below the offset end.
 func keyAfter(log string, end op.Offset) string {
 	return fmt.Sprintf("%s%019d_", batchesPrefix(log), max(end, 0))
 }
 
-// list returns the first objects of a log after a key, committed or not.
+// list returns up to limit of the bucket objects that hold a log's messages, in key order, starting
+// behind the key given as after. It includes objects whose write was never committed.
 func (s *Store) list(ctx context.Context, log, after string, limit int) ([]object, error) {
 	if err := layout.CheckName(log); err != nil {
 		return nil, err

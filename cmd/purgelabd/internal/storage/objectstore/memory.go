@@ -101,7 +101,8 @@ func (m *Memory) Delete(_ context.Context, keys []string) error {
 	return nil
 }
 
-// group returns a key up to and including its first dot. Groups sort as their keys do.
+// group returns a key up to and including its first dot, which is the prefix that the objects of one
+// log share. Memory keeps one sorted list of keys per prefix. The prefixes sort as their keys do.
 func group(key string) string {
 	if i := strings.IndexByte(key, '.'); i >= 0 {
 		return key[:i+1]

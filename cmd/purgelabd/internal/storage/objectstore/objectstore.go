@@ -40,8 +40,9 @@ type Store struct {
 	known  sync.Map // log → the record last read or written, which may be out of date
 }
 
-// Open checks the schema version of a bucket, or writes it if there is none. It
-// refuses a service that ignores the conditions of writes, which could not fence.
+// Open returns a Store that keeps its logs in the bucket b. It checks the bucket's format version, or
+// writes it if there is none. It refuses a service that ignores the preconditions of conditional
+// writes, because the Store relies on them to reject a stale writer.
 func Open(ctx context.Context, b Bucket) (*Store, error) {
 	err := prepare(ctx, b)
 	for attempt := 1; attempt < openAttempts && errors.Is(err, errBusy); attempt++ {
@@ -163,7 +164,8 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	return batches, nil
 }
 
-// getAll reads several objects at a time, because a slow producer leaves one object per batch.
+// getAll downloads the given objects of a log and returns their batches in order. It downloads
+// several in parallel, because a slow producer leaves many small objects, one per batch.
 func (s *Store) getAll(ctx context.Context, log string, objects []object) ([]store.Batch, error) {
 	batches := make([][]store.Batch, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
@@ -229,8 +231,8 @@ func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, l
 	return next, nil
 }
 
-// Logs implements store.Store. It lists a page of keys at a time, and skips the remaining keys of
-// the log in which a page ends.
+// Logs implements store.Store. It returns the sorted names of the logs that begin with prefix. When a
+// page of the bucket's listing ends within a log's objects, it skips the rest of them.
 func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err error) {
 	for after := ""; ; {
 		page, err := s.bucket.List(ctx, logsPrefix+prefix, after, keysPerListing)
