@@ -30,7 +30,7 @@ const SlateDBVariable = "PURGELABD_SLATEDB"
 // openTimeout bounds the wait for a database server that does not answer while a store is opened.
 const openTimeout = time.Minute
 
-// Store is an open database.
+// Store is an open database in which the server keeps its partitions' messages.
 type Store interface {
 	store.Store
 	Close() error
@@ -91,7 +91,8 @@ func open(ctx context.Context, url string) (Store, error) {
 	return nil, errors.New("unknown kind of URL; use " + Usage)
 }
 
-// locateSlateDB loads the native library and resolves what follows "slatedb:".
+// locateSlateDB loads SlateDB's native library and returns where the database is stored. location
+// is the part of the --storage URL after "slatedb:", either a directory or an s3:// URL.
 func locateSlateDB(ctx context.Context, location string) (at slatedb.Location, err error) {
 	library := os.Getenv(SlateDBVariable)
 	if library == "" {

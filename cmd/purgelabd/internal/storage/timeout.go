@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// callTimeout bounds one call of a database. The engine's tasks have no such bound,
-// because one of them may read thousands of small objects.
+// callTimeout limits each single call to the database. A whole background task of the storage
+// engine has no such limit, because it may make thousands of calls to read small objects.
 const callTimeout = 10 * time.Second
 
 // limited is a Store that applies callTimeout to every call.

@@ -11,7 +11,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/objectstore"
 )
 
-// Kind names the engine of a URL that Open accepts.
+// Kind returns the kind of database that a --storage URL selects, such as "postgres" or "s3".
 func Kind(raw string) string {
 	scheme, _, _ := strings.Cut(raw, ":")
 	if scheme == "postgresql" {

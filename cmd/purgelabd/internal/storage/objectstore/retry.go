@@ -18,8 +18,9 @@ const (
 	listTimeout = 10 * time.Second
 )
 
-// retrying repeats the requests that are safe to repeat. One read of a log takes up to hundreds
-// of requests, and would rarely succeed on a service that fails one in a hundred.
+// retrying is a Bucket that retries failed requests if they are safe to repeat. One read of a log
+// takes up to hundreds of requests, so without retries it would rarely succeed on a service that
+// fails one request in a hundred.
 type retrying struct{ Bucket }
 
 func (r retrying) Get(ctx context.Context, key string) (data []byte, tag string, err error) {

@@ -23,21 +23,23 @@ type record struct {
 	tag   string
 }
 
-// term records that Writer made a log's commits with the versions First to Last, and that their
-// batches end at the offset End.
+// term is a run of consecutive commits to a log by one writer (it is not a Raft term). The commits
+// have the versions First to Last, and their batches end at the offset End.
 type term struct {
 	Writer, First, Last int64
 	End                 op.Offset
 }
 
-// committed reports whether the commit that wrote an object took effect.
+// committed reports whether the batches in object o are part of the log. A commit writes that object
+// first and the log's state r afterwards, so a failed commit can leave one that readers must ignore.
 func (r record) committed(o object) bool {
 	return slices.ContainsFunc(r.Terms, func(t term) bool {
 		return t.Writer == o.writer && t.First <= o.version && o.version <= t.Last
 	})
 }
 
-// advance returns the log's state record as it will be after the commit of next.
+// advance returns the log's state record as it will be after a commit that sets the state to next.
+// It also notes which writer made that commit, so that readers accept the commit's batches.
 func (r record) advance(next store.State, hasBatches bool) record {
 	terms := slices.Clone(r.Terms)
 	if last := len(terms) - 1; last >= 0 && terms[last].Writer == next.Writer && terms[last].Last == r.Version {
@@ -92,8 +94,8 @@ func (s *Store) record(ctx context.Context, log string, goodEnough func(record) 
 	return r, nil
 }
 
-// pruneTerms drops the terms (runs of commits by one writer) whose batches lie below the log's
-// start offset and have all been removed from the bucket.
+// pruneTerms keeps the log's state record r small. It forgets each run of commits by one writer
+// whose batches lie below the log's start offset and have all been removed from the bucket.
 func (s *Store) pruneTerms(ctx context.Context, log string, r record) (record, error) {
 	first, err := s.list(ctx, log, "", 1)
 	r.Terms = slices.DeleteFunc(slices.Clone(r.Terms), func(t term) bool {

@@ -101,10 +101,11 @@ func withAdmin(at Location, use func(admin object) error) error {
 	return use(admin)
 }
 
-// The variants of a compaction's SourceId.
+// The numbers with which SlateDB's enum SourceId says whether an input of a compaction is a sorted
+// run or a single table.
 const sourceRun, sourceTable = 1, 2
 
-// tree describes the tables of the latest manifest.
+// tree summarizes the tables of the database's LSM tree, as SlateDB's latest manifest lists them.
 type tree struct {
 	sources   []byte // the serialized IDs of the level-0 tables and sorted runs, newest first
 	count     int

@@ -5,8 +5,8 @@ import "errors"
 // Kind is SlateDB's classification of an error.
 type Kind int
 
-// The kinds have the numbers of the library's variants. Fenced is the variant
-// Closed with the reason that another writer opened the database.
+// The kinds of SlateDB errors, numbered as in the native library's error enum. Only Fenced is not in
+// that enum: it stands for a Closed error whose reason is that another writer opened the database.
 const (
 	Transaction Kind = iota + 1
 	Closed
@@ -33,7 +33,8 @@ func KindOf(err error) Kind {
 	return 0
 }
 
-// reasonFenced is the variant of CloseReason that Fenced stands for.
+// reasonFenced is the value of SlateDB's enum CloseReason which says that another writer opened the
+// database.
 const reasonFenced = 2
 
 func decodeError(d decoder) error {

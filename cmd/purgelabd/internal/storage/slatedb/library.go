@@ -16,8 +16,8 @@ import (
 // Version is the release of SlateDB whose ABI this package calls.
 const Version = "0.17.0"
 
-// checksums holds the SHA-256 of the library in each wheel of that release.
-// The ABI is not stable, and a call into another build could corrupt memory.
+// checksums holds, for each platform, the SHA-256 of SlateDB's native library as shipped in the Python
+// wheel of release Version. The ABI is not stable, and a call into another build could corrupt memory.
 var checksums = map[string]string{
 	"linux/amd64":  "33e22f38d5f157e4fc386d1d8fbfd72cd9605128ad818d465c1b0c0c176a01b8",
 	"linux/arm64":  "ebb05c93e77814227acc618a30c63817c689656462a3423c646aeb64d24758af",

@@ -181,7 +181,8 @@ func (db *DB) Close(ctx context.Context) error {
 	return err
 }
 
-// use keeps Close from freeing the database during a call.
+// use runs call on the native database object, and keeps Close from freeing that object meanwhile.
+// It fails if the database is already closed.
 func (db *DB) use(call func(object) error) error {
 	db.mu.RLock()
 	defer db.mu.RUnlock()

@@ -30,10 +30,12 @@ func symbol[F any](name string) F {
 	return f
 }
 
-// exported returns a constructor or method of SlateDB.
+// exported looks up the named SlateDB constructor or method in the native library, and returns it
+// as a Go function of type F.
 func exported[F any](name string) F { return symbol[F]("uniffi_slatedb_uniffi_fn_" + name) }
 
-// builtin returns a function of the UniFFI runtime.
+// builtin looks up a support function of UniFFI, the generator of SlateDB's C interface, and
+// returns it as a Go function of type F.
 func builtin[F any](name string) F { return symbol[F]("ffi_slatedb_uniffi_" + name) }
 
 // buffer is a RustBuffer. Its address is not a Go pointer, because Rust gives
@@ -64,7 +66,8 @@ func (b buffer) view() []byte {
 	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.Address)), b.Length)
 }
 
-// appendBytes serializes a byte string.
+// appendBytes appends b to the slice "to" as the native library expects a byte string: a 32-bit
+// length, then the bytes.
 func appendBytes(to, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(to, uint32(len(b))), b...)
 }
@@ -106,7 +109,8 @@ type object struct {
 	handle uint64
 }
 
-// own takes ownership of the handle that a call returned, unless the call failed.
+// own wraps the handle of a Rust object that a native call returned, and counts the object as not
+// yet freed. If the call failed with err, own returns that error instead.
 func own(class string, handle uint64, err error) (object, error) {
 	if err != nil {
 		return object{}, err
@@ -128,21 +132,24 @@ func (o object) free() {
 // method returns the symbol of one of the object's methods.
 func (o object) method(name string) string { return "method_" + o.class + "_" + name }
 
-// construct calls a constructor whose only argument is serialized.
+// construct creates a Rust object of the given class, by calling the named constructor of the
+// native library with one serialized argument.
 func construct(class, name string, argument []byte) (object, error) {
 	var s status
 	handle := exported[func(buffer, *status) uint64]("constructor_"+class+"_"+name)(lower(argument), &s)
 	return own(class, handle, s.err())
 }
 
-// call calls a method that has one serialized argument and no result.
+// call calls the named method of the Rust object with one serialized argument. The method must
+// return no value.
 func (o object) call(name string, a []byte) error {
 	var s status
 	exported[func(uint64, buffer, *status)](o.method(name))(o.ref(), lower(a), &s)
 	return s.err()
 }
 
-// call2 calls a method that has two serialized arguments and no result.
+// call2 calls the named method of the Rust object with two serialized arguments. The method must
+// return no value.
 func (o object) call2(name string, a, b []byte) error {
 	var s status
 	exported[func(uint64, buffer, buffer, *status)](o.method(name))(o.ref(), lower(a), lower(b), &s)

@@ -21,8 +21,9 @@ const (
 
 var reclaimEvery = 30 * time.Second
 
-// settings make the garbage collector run every minute instead of every ten, and keep the inputs
-// of a compaction for five minutes instead of fifteen. No read lasts that long.
+// settings override SlateDB's defaults so that the space of deleted data is freed sooner. Garbage
+// collection runs every minute instead of every ten. The input files of a compaction are kept for
+// five minutes instead of fifteen, which is still longer than any read.
 var settings = map[string]string{
 	"compactor_options.checkpoint_lifetime":                `"300s"`,
 	"garbage_collector_options.compacted_options.interval": `"60s"`,

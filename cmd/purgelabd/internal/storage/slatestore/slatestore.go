@@ -81,7 +81,8 @@ func Open(ctx context.Context, at slatedb.Location) (*Store, error) {
 	return s, nil
 }
 
-// claim creates the schema if there is none, and records this process as the owner.
+// claim initializes a newly opened database. It checks or writes the schema version, and records
+// this process as the owner, so that a takeover by another process can be detected later.
 func (s *Store) claim(ctx context.Context, db *slatedb.DB) error {
 	existed, err := checkSchema(ctx, db)
 	if err == nil {
@@ -147,9 +148,10 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	return s.use(ctx, func(db *session) error { return s.swap(ctx, db, log, next.Version-1, nil, entries) })
 }
 
-// swap applies deletes and puts atomically if the log is at the given version, and flushes them. If
-// ctx ends, swap returns, but the write goes on and holds the log's lock until it finishes. It is
-// not cancelled, because SlateDB could still apply it after the next swap has checked the version.
+// swap is a compare-and-swap on a log: if the log is at the given version, it applies deletes and
+// puts atomically and flushes them. If ctx ends, swap returns, but the write goes on and holds the
+// log's lock until it finishes. The write is not cancelled, because SlateDB could still apply it
+// after the next swap has checked the version.
 func (s *Store) swap(ctx context.Context, db *session, log string, version int64, deletes [][]byte, puts []slatedb.Entry) error {
 	held, _ := s.locks.LoadOrStore(log, make(chan struct{}, 1))
 	lock := held.(chan struct{})
@@ -289,7 +291,8 @@ func (s *Store) Drop(ctx context.Context, log string, limit int) (bool, error) {
 	return true, nil
 }
 
-// scan visits the batches with after < End <= upTo.
+// scan calls visit, in order, for each batch of a log whose end offset is in (after, upTo], until
+// visit returns false. It reads page entries at a time.
 func (s *Store) scan(ctx context.Context, log string, after, upTo op.Offset, page int, visit func(slatedb.Entry) bool) error {
 	if err := layout.CheckName(log); err != nil || after >= upTo {
 		return err

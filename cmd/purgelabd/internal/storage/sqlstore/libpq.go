@@ -94,8 +94,8 @@ func newDialer(c *pgconn.Config) (_ *net.Dialer, err error) {
 	return d, err
 }
 
-// applyHostAddr connects to the given addresses instead of resolving the hosts, whose names
-// still verify certificates.
+// applyHostAddr implements libpq's parameter hostaddr: it makes c connect to the listed IP addresses
+// instead of resolving the host names. The names are still used to verify TLS certificates.
 func applyHostAddr(c *pgconn.Config) error {
 	list := take(c, "hostaddr", "PGHOSTADDR")
 	if list == "" {

@@ -57,8 +57,9 @@ func noteWarning(conn *pgconn.PgConn, n *pgconn.Notice) {
 	}
 }
 
-// postgresSession makes commits durable, frees the locks of a writer that vanished,
-// lets warnings through, and keeps the planner on the primary key while statistics are stale.
+// postgresSession is the SQL that configures each new Postgres connection. It makes commits
+// durable, times out idle transactions so that a dead writer's locks are freed, has the server send
+// warnings, and makes queries use the primary key even while the planner's statistics are stale.
 const postgresSession = `
 	SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';
 	SET idle_in_transaction_session_timeout = '20s';

@@ -9,7 +9,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 )
 
-// dialect holds all that differs between the databases.
+// dialect holds the SQL syntax and the behaviour that differ between Postgres, libSQL and Turso.
 type dialect struct {
 	name         string
 	parameter    string // precedes the number of a parameter

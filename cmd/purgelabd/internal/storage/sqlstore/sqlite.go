@@ -9,7 +9,8 @@ import (
 	"runtime"
 )
 
-// openSQLite opens a database of the SQLite family.
+// openSQLite opens a store on a SQLite-compatible database (libSQL or Turso). corrupt reports
+// whether an error of its driver means corruption.
 func openSQLite(ctx context.Context, name string, c driver.Connector, corrupt func(error) bool) (*Store, error) {
 	return open(ctx, sql.OpenDB(sqliteConnector{c}), dialect{
 		name:         name,

@@ -158,7 +158,9 @@ func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, l
 	return next, err
 }
 
-// remove deletes at most limit rows in one transaction, and stops with the row that reaches bytesPerDelete.
+// remove deletes, in one transaction, the lowest batches whose end offset is in (after, upTo]. It
+// stops after limit rows, or once their total size reaches bytesPerDelete, and returns the offset
+// after which to continue.
 func (s *Store) remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	next, count, size := upTo, 0, 0
 	err := s.query(ctx, func(rows *sql.Rows) error {

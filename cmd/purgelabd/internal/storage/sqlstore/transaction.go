@@ -103,7 +103,8 @@ func (s *Store) query(ctx context.Context, scan func(*sql.Rows) error, statement
 	return s.failedEarly(rows.Err())
 }
 
-// failedEarly classifies the error, if any, of a call that has not sent COMMIT.
+// failedEarly marks err as store.ErrNoEffect, for a call that failed before it sent COMMIT and so
+// changed nothing. It returns nil and store.ErrConflict unchanged.
 func (s *Store) failedEarly(err error) error {
 	if err == nil || err == store.ErrConflict {
 		return err

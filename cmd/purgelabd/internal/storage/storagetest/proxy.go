@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// proxy forwards TCP connections, so that one test can lose a server that others share.
+// proxy forwards TCP connections to a database server that several tests share, so that one test
+// can simulate an outage without disturbing the others.
 type proxy struct {
 	addr string
 

@@ -62,7 +62,8 @@ func (d slateDatabase) SetSchema(t testing.TB, version int) {
 	require.NoError(t, db.Close(t.Context()))
 }
 
-// Interrupt disconnects S3, or puts a file in place of the write-ahead log's directory.
+// Interrupt simulates an outage until the returned function is called. It cuts the connections to S3 or,
+// for a local database, makes writes fail by replacing the write-ahead log's directory with a file.
 func (d slateDatabase) Interrupt(t testing.TB) func() {
 	if d.proxy != nil {
 		return d.proxy.interrupt()

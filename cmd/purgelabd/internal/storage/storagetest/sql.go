@@ -76,7 +76,8 @@ func (d *sqlDatabase) SetSchema(t testing.TB, version int) {
 	execute(t, db, fmt.Sprint("UPDATE purgelab_schema SET version = ", version))
 }
 
-// Interrupt disconnects Postgres, or holds the write lock of a file.
+// Interrupt simulates an outage until the returned function is called. It cuts the connections to
+// Postgres, or blocks writes to a database file by holding its write lock.
 func (d *sqlDatabase) Interrupt(t testing.TB) func() {
 	if d.proxy != nil {
 		return d.proxy.interrupt()

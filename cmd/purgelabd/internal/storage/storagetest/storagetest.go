@@ -113,7 +113,8 @@ func (s *sharedServer) close() error {
 	return s.server.Close()
 }
 
-// location is a database's URL. It implements the methods of Database that need nothing else.
+// location is the URL of a test database. Types embed it to get those methods of the interface
+// Database that need only the URL.
 type location string
 
 func (l location) URL() string { return string(l) }
