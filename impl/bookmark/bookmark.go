@@ -88,7 +88,8 @@ type frame struct {
 	flags byte
 }
 
-// Log holds the bookmarks of one generation. It is not safe for concurrent use.
+// Log holds the bookmarks (consumer offsets) of one purge generation in memory, and persists their
+// changes in an append-only file. It is not safe for concurrent use.
 type Log struct {
 	o     Options
 	sum   uint32
@@ -124,7 +125,8 @@ func (l *Log) Get(k op.Key) (op.Position, bool) {
 // All returns a copy of all bookmarks, sorted by key.
 func (l *Log) All() []Entry { return slices.Clone(l.table) }
 
-// NewNames reports whether a file was created since the directory was last fsynced.
+// NewNames reports whether a bookmark log file was created since the last fsync of its directory.
+// If so, the caller must fsync the directory to make the file durable, and then call Named.
 func (l *Log) NewNames() bool { return l.newName }
 
 // Named records that the directory was fsynced, so that the names of new files are durable.
@@ -148,8 +150,9 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 	return nil
 }
 
-// Passed must be called after op n is applied. It fails if the log file holds a bookmark change of
-// an op up to n that journal replay did not repeat, because the file and the journal then disagree.
+// Passed checks the bookmark log against the journal, and must be called after op n is applied. It
+// reports corruption if the file holds a bookmark change of an op up to n that replaying the
+// journal did not make again.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
 		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}

@@ -9,7 +9,8 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Capture is the state of the log when a checkpoint began.
+// Capture is the state of the bookmark log at the start of a checkpoint, which that checkpoint must
+// make durable.
 type Capture struct {
 	// Number and Length are the log file and its size, to be stored in the checkpoint record.
 	Number uint32
@@ -17,11 +18,12 @@ type Capture struct {
 	table  []Entry // of a rewrite; nil when the file goes on
 }
 
-// DefaultSlack is the default of Options.Slack.
+// DefaultSlack is the default of Options.Slack: how many obsolete entries the log file may hold,
+// beyond one per bookmark, before a checkpoint compacts it.
 const DefaultSlack = 64
 
-// Capture begins a checkpoint of the current table. Only one may be in progress; end it with Sync
-// or Abandon. If the log has many obsolete frames, Sync will rewrite it.
+// Capture begins a checkpoint of the current bookmarks. Only one may be in progress; end it with
+// Sync or Abandon. If the log file has many obsolete entries, Sync will compact it.
 func (l *Log) Capture() Capture {
 	l.Abandon()
 	if l.h == nil {

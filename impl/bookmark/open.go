@@ -97,8 +97,9 @@ func (l *Log) checkHeader(name string, b []byte) error {
 	return nil
 }
 
-// fits checks the op number of f, the next frame in the file. In the checkpointed part of the file
-// it must not exceed the checkpoint's op. After that part, op numbers must be higher and ascending.
+// fits returns a corruption error if f, the next entry read from the log file, has an impossible op
+// number. In the part of the file that the checkpoint covers, no op may be above the checkpoint's
+// op. In the rest, ops must be above it and ascending.
 func (l *Log) fits(f frame) error {
 	bad := func(want string) error {
 		return &corrupt.Error{File: l.name(l.number), Offset: l.size + 16, What: "bookmark op", Want: want, Got: f.Op}

@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Table returns the bookmarks at the checkpoint in o, sorted by key, without opening the log for
-// writing.
+// Table reads the bookmarks as of the checkpoint that o describes, and returns them sorted by key.
+// It does not open the log for writing.
 func Table(o Options) ([]Entry, error) {
 	if o.Length == 0 {
 		return nil, nil

@@ -11,8 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Batch is the work that a member asks its caller to do, like raft's Ready. The package comment
-// gives the order. State, Entries and After may be reused after Advance. The caller owns the
+// Batch is the work that a Raft member asks its caller to do, like the raft library's Ready:
+// entries to write, messages to send and entries to apply. The package comment gives the order. The
+// memory of the fields State, Entries and After may be reused after Advance. The caller owns the
 // other slices, and entry data is never modified.
 type Batch struct {
 	// State is the hard state to write, or nil. It is written before Entries, so that a power
@@ -36,7 +37,8 @@ type Batch struct {
 	Reads []Read
 }
 
-// Read is the answer to ReadIndex. The read is linearizable once Index has been applied.
+// Read is the answer to a ReadIndex request. The caller can serve that read linearizably once it
+// has applied the log up to Index.
 type Read struct {
 	Ctx   uint64
 	Index op.Number

@@ -73,7 +73,8 @@ const (
 	maxCommittedBytes   = 256 << 10 // of committed entries in one batch
 )
 
-// bootstrapTerm is the term of op 1, and of a member that has seen nothing yet.
+// bootstrapTerm is the Raft term in which a new member starts, and the term of the implicit first
+// entry of every log.
 const bootstrapTerm = 1
 
 // Config is what one member of a raft group needs to start.
@@ -105,8 +106,8 @@ type Config struct {
 	Logger hclog.Logger
 }
 
-// ErrSuspect means that the log may have lost acknowledged data. The member must not vote or
-// acknowledge under its old ID.
+// ErrSuspect means that a Raft member's log may have lost data that the member had acknowledged.
+// The member must not vote or acknowledge entries under its old Raft ID.
 type ErrSuspect struct {
 	What       string // the fact that is missing
 	Have, Want uint64 // the log's value; the least value that would be sound

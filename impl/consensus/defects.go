@@ -41,8 +41,8 @@ func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
 
 // Promises before the fsync.
 
-// defectNoteCarried records whether a batch starts with an entry of an earlier term, so that
-// defectAckEarly wrongly acknowledges that batch before its fsync.
+// defectNoteCarried supports the injected bug that acknowledges entries from an earlier Raft term before
+// their fsync. If that bug is on, it records for defectAckEarly whether es begins with such an entry.
 func (n *Node) defectNoteCarried(es []*raftpb.Entry) {
 	n.carried = n.defects.Has(defect.AckCarried) && len(es) > 0 && es[0].GetTerm() < n.term
 }

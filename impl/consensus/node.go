@@ -237,8 +237,8 @@ func (n *Node) Propose(data ...[]byte) error {
 
 var proposalType = raftpb.MsgProp.Enum()
 
-// DropProposals makes every proposal fail with ErrDropped, and calls dropped for each. Passing
-// nil ends that.
+// DropProposals injects a fault for the simulator: every proposal fails with ErrDropped, and the
+// callback dropped is called for each. Passing nil ends the fault.
 func (n *Node) DropProposals(dropped func()) { n.drops = dropped }
 
 // ReadIndex starts a linearizable read. A later batch has a Read with the op to wait for. No

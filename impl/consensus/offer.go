@@ -28,7 +28,8 @@ import (
 // expires.
 const offerTimeouts = 4
 
-// Offer is a leader's offer of a snapshot that covers everything up to an op.
+// Offer is a leader's notice to a lagging follower that it can download a snapshot of the state up
+// to op Op. It carries no data.
 type Offer struct {
 	From uint64
 	Op   op.Number
@@ -41,7 +42,8 @@ type sentOffer struct {
 	left int // ticks of raft
 }
 
-// Offered returns and clears the latest snapshot offer, or returns false if there is none.
+// Offered returns the latest snapshot offer that this follower has received from its leader, and
+// forgets it. It returns false if there is none.
 func (n *Node) Offered() (Offer, bool) {
 	o := n.offer
 	n.offer = Offer{}
@@ -97,10 +99,10 @@ func (n *Node) ageOffers() {
 	}
 }
 
-// takeOffer handles a raft snapshot message, and reports whether to pass it on to raft. It does so
-// only if this member's log already has the snapshot's last op, so that raft merely acknowledges
-// it. Otherwise it saves the offer for Offered if it comes from the current leader, and drops it if
-// not.
+// takeOffer handles a leader's message that offers a snapshot. If this member's log already has the
+// snapshot's last op, it returns true: the caller passes m to the raft library, which merely
+// acknowledges it. Otherwise it saves an offer from the current leader for Offered to return, and
+// drops any other.
 func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	meta := m.GetSnapshot().GetMetadata()
 	o := Offer{From: m.GetFrom(), Op: op.Number(meta.GetIndex()), Term: meta.GetTerm()}

@@ -27,8 +27,8 @@ func (e *Error) Error() string {
 // Is makes errors.Is(err, ErrCorrupt) true.
 func (e *Error) Is(target error) bool { return target == ErrCorrupt }
 
-// Span is the byte range [From, To) of a file that is known to be durable, so that corruption in
-// it must be detected.
+// Span is a byte range [From, To) of a file whose contents are known to be fsynced. Damage in it
+// cannot be a torn write, so a replica must detect it as corruption.
 type Span struct {
 	File     string
 	From, To int64

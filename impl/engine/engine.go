@@ -40,7 +40,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Bootstrap is the first op of every log. It has no effect on the state.
+// Bootstrap is the number of the implicit first entry of every Raft log. That entry does not change
+// the partition's state.
 const Bootstrap op.Number = 1
 
 // ErrNotSynced means that a purge step failed to fsync a directory after unlinking files in it.
@@ -139,7 +140,8 @@ type Report struct {
 	Front     op.Number
 }
 
-// Marker is the durable record of a purge's progress.
+// Marker is the record on disk that says whether the latest purge has begun or completed, so that a
+// restart can finish an interrupted purge.
 type Marker = purge.Marker
 
 // BookmarkEntry is one bookmark and the op that set it.

@@ -7,9 +7,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// LayoutError means that Open found a purge record written by the other storage engine (flat or
-// tagged). It cannot interpret that record, and ignoring it would replay purged ops, so it refuses
-// the directory and changes nothing.
+// LayoutError means that a data directory holds a purge's progress file in the format of another
+// storage engine (package flat or package tagged). Open cannot interpret that file, and ignoring it
+// would replay purged ops, so Open refuses the directory and changes nothing.
 type LayoutError struct {
 	File, Layout string
 }
@@ -18,8 +18,8 @@ func (e *LayoutError) Error() string {
 	return fmt.Sprintf("engine: %s belongs to the %s storage layout; the directory was written by another purge design", e.File, e.Layout)
 }
 
-// RefuseLayout returns a *LayoutError if any of the given files, which belong to another engine,
-// exists.
+// RefuseLayout keeps a storage engine from opening another engine's data directory. It returns a
+// *LayoutError if any of the given files exists; only the engine named by layout writes them.
 func RefuseLayout(fs vfs.FS, layout string, files ...string) error {
 	for _, name := range files {
 		f, err := fs.Open(name)

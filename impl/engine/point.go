@@ -78,7 +78,7 @@ func (e *PointError) Error() string {
 	return fmt.Sprintf("engine: inconsistent snapshot: %s: expected %v, got %v", e.What, e.Want, e.Got)
 }
 
-// Check returns a *PointError if the point is inconsistent.
+// Check returns a *PointError if the fields of p, the description of a snapshot, are inconsistent.
 func (p *Point) Check() error {
 	bad := func(what string, want, got any) error { return &PointError{what, want, got} }
 	switch {

@@ -109,7 +109,8 @@ type Calls struct {
 	started []*Call
 }
 
-// Attach registers p, so that each Take lets p start store calls, until Detach.
+// Attach registers the background worker p with the queue. Until Detach, every Take first polls p,
+// so that p can queue its database calls.
 func (q *Calls) Attach(p Poller) { q.pollers = append(q.pollers, p) }
 
 // Detach undoes Attach.
@@ -133,7 +134,8 @@ func (q *Calls) Wait(do func(context.Context) error) error {
 	return c.err
 }
 
-// Tick advances by one tick the time that the queue passes to its pollers.
+// Tick advances the queue's logical clock by one tick. The attached Pollers use that clock to
+// decide which database calls are due.
 func (q *Calls) Tick() { q.now++ }
 
 // Take returns the store calls that are ready to run. The caller must Run and then Finish each.

@@ -17,7 +17,8 @@ func (r Removal) Add(other Removal) Removal {
 	return Removal{Bytes: r.Bytes + other.Bytes, Failures: r.Failures + other.Failures, Err: cmp.Or(r.Err, other.Err)}
 }
 
-// Backlogger is an Engine that knows how much Reclaim has left to remove from the local disk.
+// Backlogger is an Engine that can estimate how many bytes of deleted or purged data still wait on
+// the local disk for Reclaim to remove them.
 type Backlogger interface {
 	// Backlog returns an estimate in bytes.
 	Backlog() int64

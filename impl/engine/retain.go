@@ -1,8 +1,8 @@
 package engine
 
-// Retainer is a Remote engine that can retain the logs in its store that look obsolete.
-// A replica uses that until it has joined its Raft group. Such logs may belong to a data directory
-// that is only temporarily missing, and they may be the last copy of the data.
+// Retainer is a database-backed Engine that can be told not to drop the logs in its database that
+// look obsolete. A replica asks for that until it has joined its Raft group: such logs may belong
+// to a data directory that is only temporarily missing, and may be the last copy of the data.
 type Retainer interface {
 	// Retain must be up to date whenever a call finishes.
 	Retain(all bool)

@@ -31,7 +31,8 @@ import (
 // Castagnoli is the CRC-32C table that all checksums on disk use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Sum returns the seed for the checksums of a file's frames.
+// Sum returns the CRC-32C of its argument. A log passes the identity of a file's owner and seeds the
+// checksums of the file's frames with the result, so that another owner's frames fail the check.
 func Sum(owner []byte) uint32 { return crc32.Checksum(owner, Castagnoli) }
 
 // SealHeader appends the checksum to the header that begins at b[at:].
@@ -58,8 +59,8 @@ func CheckHeader(file, what string, b []byte, size int, magic uint32) error {
 	return nil
 }
 
-// Seal fills in the magic, length and checksum of frame f. fixed is the size of the frame's fixed
-// part.
+// Seal completes the encoded frame f by writing its magic number, length and checksum into its header.
+// fixed is the size of the frame's fixed part, which the length excludes, and sum seeds the checksum.
 func Seal(f []byte, fixed int, magic, sum uint32) {
 	binary.LittleEndian.PutUint32(f, magic)
 	binary.LittleEndian.PutUint32(f[4:], uint32(len(f)-fixed))
@@ -92,8 +93,8 @@ func Check(file, what string, at int64, b []byte, fixed int, magic, sum uint32) 
 	return b, nil
 }
 
-// Cut truncates a file to size and fsyncs it. The disk calls have label with the suffixes
-// .truncate and .sync.
+// Cut truncates a file to size and fsyncs it. The two disk calls are named label+".truncate" and
+// label+".sync", so that injected faults can select them.
 func Cut(h vfs.File, label vfs.Label, size int64) error {
 	if err := h.Truncate(label+".truncate", size); err != nil {
 		return err

@@ -127,8 +127,8 @@ func (c *Cluster[R]) stepOnce() (bool, error) {
 	return false, nil
 }
 
-// TickPlane goes through the machines in order. On each it reports every replica's recovery status
-// to the metadata plane, and then ticks the machine's metadata replica.
+// TickPlane advances the metadata plane by one tick. On each machine in turn, it reports the recovery
+// status of every partition replica to that machine's metadata replica, and then ticks the latter.
 func (c *Cluster[R]) TickPlane() error {
 	for _, m := range c.Machines[1:] {
 		for _, g := range c.Groups {

@@ -63,8 +63,8 @@ func Identity(id int, p op.Partition, i op.Incarnation) record.Identity {
 	return record.Identity{Cluster: ClusterID, Partition: p, Replica: uint32(id), Incarnation: i}
 }
 
-// Base returns the log that the partition's current incarnation continues from, as
-// the metadata plane chose it. It is nil for a first incarnation.
+// Base says which replica's log a partition's current incarnation inherits from an earlier
+// incarnation, as the metadata plane chose it. It returns nil for a first incarnation.
 func Base(p *meta.Partition) *replica.Base {
 	if p.Incarnation == p.First {
 		return nil
@@ -77,8 +77,8 @@ func Base(p *meta.Partition) *replica.Base {
 	return b
 }
 
-// Volatile reports whether, under design d and policy p, the log is lost and op numbers restart
-// when all machines lose power.
+// Volatile reports whether a partition with purge design d and durability policy p loses its Raft
+// log, so that op numbers restart, when all machines lose power.
 func Volatile(d replica.Design, p replica.Policy) bool {
 	return (&replica.Config{Design: d, Policy: p}).Volatile()
 }
@@ -95,10 +95,10 @@ func MayLose(p replica.Policy) (losses op.Losses) {
 	return losses
 }
 
-// FixedTimer returns a random generator that makes every election timeout the same, so that the
-// driver's ticks alone decide which replica campaigns. fraction places the timeout between the
-// shortest (0) and the longest (0xfff). boot, also of 12 bits, keeps the proposal IDs of different
-// boots distinct.
+// FixedTimer returns a random generator that gives a replica the same election timeout every time,
+// so that the caller decides which replica campaigns by choosing which one to tick. fraction places
+// the timeout between the shortest (0) and the longest (0xfff). boot, also of 12 bits, identifies
+// this start of the replica, so that its proposal IDs differ from those of other starts.
 func FixedTimer(fraction, boot uint64) *rand.Rand {
 	return rand.New(&counter{fraction<<52 | boot&0xfff<<40})
 }

@@ -39,8 +39,8 @@ func (m *Machine) FS() vfs.FS {
 	return m.Faults.Wrap(m.Disk.FS())
 }
 
-// Config completes the driver's settings c for this machine's replica of a partition:
-// identity, file system, data directory, boot ID and default timeouts.
+// Config returns the configuration for this machine's replica of partition p in incarnation i. It
+// is c with the identity, file system, data directory, boot ID and default timeouts filled in.
 func (m *Machine) Config(p op.Partition, i op.Incarnation, c replica.Config) replica.Config {
 	c.ID, c.Cluster, c.Partition, c.Incarnation = m.ID, ClusterID, p, i
 	c.FS, c.Dir, c.BootID = m.FS(), Dir(p, i), 1+m.powerLosses
@@ -73,8 +73,8 @@ func (m *Machine) PurgedTo(p op.Partition, i op.Incarnation) (op.Generation, err
 	return replica.PurgedTo(&c)
 }
 
-// Failure is a process crash, or a power loss together with the unsynced changes that
-// survive it.
+// Failure describes how a simulated machine crashes: by a process crash, or by a power loss with a
+// choice of which unsynced disk changes survive.
 type Failure struct{ losePower func(*crashfs.Disk) }
 
 // ProcessCrash returns a Failure that keeps the page cache, so every completed write survives.

@@ -35,8 +35,8 @@ func (n *Node[R]) Up() bool {
 	return n.Replica != none
 }
 
-// Config returns settings completed for the node's replica in its current incarnation: it adds the
-// default members, and what Machine.Config adds.
+// Config returns the configuration for the node's replica in its current incarnation. It is the given
+// settings with the default member list and the machine's own fields filled in (see Machine.Config).
 func (n *Node[R]) Config(settings replica.Config) replica.Config {
 	if settings.Members == nil {
 		settings.Members = Members(len(n.group.Nodes) - 1)
@@ -107,10 +107,10 @@ func (n *Node[R]) input(in replica.Input) error {
 	return n.group.driver.Step(n.ID, in)
 }
 
-// Inspect refreshes n.Copying and n.Shift, the difference between op numbers and raft indexes, from
-// the running replica. It reports whether the replica has finished copying the previous
-// incarnation's log (see HasBase). Call it after a boot, and after each step while n.Copying is
-// set.
+// Inspect updates two fields of n from the running replica: Copying, which says that it is still
+// copying the previous incarnation's log, and Shift, the difference between op numbers and raft
+// indexes. It reports whether that copy is complete (see HasBase). Call it after a boot, and after
+// each step while n.Copying is set.
 func (n *Node[R]) Inspect() (hasBase bool) {
 	v := n.Replica.View()
 	n.Copying = v.Copying

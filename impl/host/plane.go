@@ -11,9 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Standing converts a replica's recovery status to the form that the metadata plane takes. The
-// result describes the replica's log only if the replica may have lost acknowledged writes (is
-// suspect) or has stopped for a new incarnation (is sealed).
+// Standing converts a replica's recovery status to the report that the metadata plane takes. The
+// report describes the replica's log only if the replica may have lost acknowledged writes, or has
+// stopped because its incarnation is ending.
 func Standing(s replica.Standing) meta.Standing {
 	out := meta.Standing{Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless}
 	if s.Suspect || s.Sealed {
@@ -31,8 +31,8 @@ func Ending(p *meta.Partition) op.Incarnation {
 	return p.Incarnation - 1
 }
 
-// Plane is a metadata plane for scripted drivers. Its disks never fail, and each call
-// delivers all resulting messages in order before it returns.
+// Plane is a simulated metadata plane, for callers that script every step of a cluster. Its disks
+// never fail, and each method delivers all resulting messages in order before it returns.
 type Plane struct {
 	// Changed is set when a replica's state changes. The driver clears it.
 	Changed bool
@@ -101,8 +101,8 @@ func (p *Plane) Call(r meta.Request) (meta.Reply, error) {
 	return p.reply, err
 }
 
-// Force acts as an operator who ends incarnation i without waiting for a majority of intact
-// replicas. The metadata plane must have a leader.
+// Force sends the operator's command that ends incarnation i of a partition without waiting for a
+// majority of replicas with intact logs. The metadata plane must have a leader.
 func (p *Plane) Force(partition op.Partition, i op.Incarnation) (meta.Reply, error) {
 	if p.session == 0 {
 		reply, err := p.Call(meta.Request{Kind: meta.Register})

@@ -24,7 +24,7 @@ func Leader(n int, view func(id int) replica.View) int {
 	return leader
 }
 
-// ViewOf returns the view of r, or the zero View if r is nil.
+// ViewOf returns the read-only summary of replica r's state, or the zero View if r is nil.
 func ViewOf(r *replica.Replica) replica.View {
 	if r == nil {
 		return replica.View{}
@@ -51,8 +51,8 @@ func Acknowledges(m *raftpb.Message) (op.Number, bool) {
 	return op.Number(m.GetIndex()), m.GetType() == raftpb.MsgAppResp && !m.GetReject()
 }
 
-// IncarnationReply converts a NewIncarnation trace event to the reply that a client history records
-// for the operation op.NewIncarnation.
+// IncarnationReply converts the trace event e, which says that a partition began a new incarnation, to
+// the reply of the pseudo-operation op.NewIncarnation, which records that fact in a client history.
 func IncarnationReply(e *observe.Event) op.Reply {
 	agreed, err := op.ParsePosition(e.Key)
 	if err != nil {

@@ -25,9 +25,8 @@ type Supervisor struct {
 // Outdated reports whether the replica must be replaced by one of a later incarnation.
 func (s *Supervisor) Outdated(p *meta.Partition) bool { return p.Incarnation > s.Incarnation }
 
-// Seal reports whether the running replica must now be given Input.Seal, which stops it because the
-// metadata plane has ended its incarnation. Seal returns true at most once, and never because
-// another incarnation has ended.
+// Seal reports whether the caller must now stop the running replica with Input.Seal, because the
+// metadata plane has ended the replica's own incarnation. It returns true at most once.
 func (s *Supervisor) Seal(p *meta.Partition) bool {
 	if s.sealed || !p.Sealed || p.Incarnation != s.Incarnation {
 		return false
@@ -51,8 +50,9 @@ func (s *Supervisor) NewIntents(p *meta.Partition) []replica.Intent {
 // earlier incarnations be removed.
 func HasBase(v *replica.View) bool { return !v.Copying && !v.Sealed }
 
-// RejoinsAfterCorruption reports whether a replica that stopped on corruption is reopened as
-// a new member. That needs peers that can restore its data, or a policy that allows the loss.
+// RejoinsAfterCorruption reports whether a replica that stopped on corrupt data is reopened as a new
+// member of its Raft group. That needs peers that can restore its data, or a durability policy that
+// allows the loss. It never happens in the reset-record design, in which each replica purges on its own.
 func RejoinsAfterCorruption(d replica.Design, p replica.Policy, replicas int) bool {
 	return d != replica.ResetRecord && (replicas > 1 || p != replica.Policy{})
 }

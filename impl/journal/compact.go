@@ -48,7 +48,8 @@ type start struct {
 	state  raftlog.State
 }
 
-// firstStart is the start of a journal that was never compacted.
+// firstStart describes where a journal that was never compacted begins: in file 1, after the
+// implicit first op.
 var firstStart = start{number: 1, op: Bootstrap, term: 1, last: Bootstrap, state: raftlog.State{Term: 1, Commit: Bootstrap}}
 
 // startFile returns the path of a journal's start record.
@@ -90,7 +91,8 @@ func Begins(fs vfs.FS, dir string, id record.Identity) (op.Number, error) {
 	return s.op, err
 }
 
-// begun is a journal file with the state of the log just before it.
+// begun describes one journal file: its size, and the state of the log just before the file began.
+// Compaction needs that state when the file becomes the oldest one.
 type begun struct {
 	start
 	bytes int64 // of the file, once it is full
@@ -118,10 +120,10 @@ func (j *Journal) Below(bytes int64) op.Number {
 	return j.base
 }
 
-// BytesUpTo returns how many bytes compaction up to op n would free. It counts the files that hold
-// no later op, except the file being written; it counts none of them if there is no op up to n to
-// drop, because no compaction would run. It adds a full file's size for each file that is already
-// dropped and waits for Reclaim.
+// BytesUpTo returns how many bytes would be freed by compacting the journal up to op n and
+// reclaiming the dropped files. If the journal holds an op up to n, that includes every file
+// without a later op, except the one being written. Each file that is already dropped but not yet
+// removed counts as a full file.
 func (j *Journal) BytesUpTo(n op.Number) int64 {
 	bytes := int64(len(j.below)) * int64(j.o.FileBytes)
 	for i := 1; n >= j.First() && i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {

@@ -22,8 +22,8 @@ const (
 	hasState = 1
 )
 
-// identitySum returns the seed of each frame's checksum. It keeps a frame of another replica, or
-// one embedded in a payload, from being accepted.
+// identitySum derives the seed of each frame's checksum from the replica's identity. A frame of
+// another replica, or bytes in a payload that look like a frame, then fail the checksum.
 func identitySum(id record.Identity) uint32 {
 	return framed.Sum(id.Append(nil))
 }
@@ -54,7 +54,9 @@ func decodeFileHeader(file string, b []byte) (fileHead, error) {
 	}, nil
 }
 
-// appendFrame encodes one frame to b.
+// appendFrame appends to b one frame, the journal's checksummed unit of writing. It holds the
+// entries and, if state is not nil, Raft's hard state. seq numbers the frame, and synced is the
+// number of the last frame that was fsynced.
 func appendFrame(b []byte, sum uint32, inc op.Incarnation, seq, synced uint64, state *raftlog.State, entries []raftlog.Entry) []byte {
 	at := len(b)
 	b = append(b, make([]byte, frameHeader)...)

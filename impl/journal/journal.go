@@ -221,7 +221,8 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 	return nil
 }
 
-// addFrame indexes the entries of the frame at a position of the last file.
+// addFrame adds the entries of frame f to the journal's in-memory index. f begins at byte offset at
+// of the newest file.
 func (j *Journal) addFrame(at int64, f *frame) {
 	next := 0 // in f.body
 	f.entries(func(_ int, e raftlog.Entry) {

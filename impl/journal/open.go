@@ -147,7 +147,8 @@ func zeros(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 // omitted.
 func padded(b []byte, size int64) []byte { return append(b, make([]byte, size-int64(len(b)))...) }
 
-// load reads one journal file. headed means that its header is known to be durable.
+// load reads one journal file during recovery. last says that it is the newest file. headed says that
+// the file's header is known to be durable, so that a bad header is corruption and not a torn write.
 func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 	name := j.name(number)
 	f, b, size, err := j.readFile(name, last && j.o.Room)
@@ -229,8 +230,8 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	return nil
 }
 
-// proof reports whether b has an intact frame, at or after byte offset at, which records that the
-// frame numbered seq was fsynced.
+// proof tells corruption from a torn write. It reports whether the file contents b hold an intact
+// frame, at or after byte offset at, which records that the frame numbered seq was fsynced.
 func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 	for ; at+frameHeader <= int64(len(b)); at++ {
 		if b[at] != frameMagic&0xff {

@@ -46,7 +46,8 @@ const (
 	Barrier
 )
 
-// repeatable reports whether the command is idempotent and so needs no session.
+// repeatable reports whether commands of this kind are idempotent, and so need no client session to
+// deduplicate retries.
 func (k Kind) repeatable() bool { return k == ReportStanding || k == SealPartition }
 
 var kindNames = [...]string{"", "register", "create-partition", "delete-partition", "recreate-partition", "purge-partition", "purge-topic", "report-standing", "seal-partition", "force-incarnation", "create-topic", "delete-topic", "barrier"}
@@ -122,8 +123,8 @@ func (r *Request) valid() bool {
 }
 
 // Reply is the metadata plane's answer to a command. Its code is OK, SessionExpired, StaleSequence,
-// BadRequest, NotLeader, Transient or a refusal of a topic command (topic.go). Results has the
-// outcome for each partition.
+// BadRequest, NotLeader, Transient, or one of the codes in topic.go that refuse a command on a
+// topic. Results has the outcome for each partition.
 type Reply struct {
 	Code    op.Code    `cbor:"1,keyasint,omitempty"`
 	Session op.Session `cbor:"2,keyasint,omitempty"` // that Register opened
@@ -173,8 +174,8 @@ func decode(n op.Number, data []byte) (*command, error) {
 	return c, nil
 }
 
-// decodeStored decodes a value from the disk. A value that does not decode is corrupt,
-// unless a later version wrote it.
+// decodeStored decodes into v a value that was read from disk. It reports a decoding error as
+// corruption, unless the value is in a newer format version than this build can read.
 func decodeStored(b []byte, v any) error {
 	err := codec.Decode(b, v)
 	if err != nil && !errors.Is(err, framed.ErrVersion) {

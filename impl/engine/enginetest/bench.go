@@ -136,8 +136,8 @@ func (b *bench) reclaim() int {
 	}
 }
 
-// purge applies a purge that starts generation g as the next op, in a way that works for both the
-// tagged and the flat engine.
+// purge purges the engine under test as its next op, which starts generation g. It works both for
+// engines that count a finished purge as an applied op (tagged) and for those that do not (flat).
 func (b *bench) purge(g op.Generation) {
 	n := b.highest() + 1
 	b.journal = append(b.journal, engine.Effect{})

@@ -77,8 +77,8 @@ func (b *bench) importOptions() engine.ImportOptions {
 	return engine.ImportOptions{Options: b.options()}
 }
 
-// fill copies at most limit chunks of about size bytes into the import, and returns false if more
-// remain.
+// fill copies the messages of snapshot x into the import m, in at most limit chunks of about size
+// bytes. It returns false if it stopped at that limit.
 func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	in, err := m.Messages()
 	require.NoError(b, err)
@@ -95,7 +95,8 @@ func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	return false
 }
 
-// take imports the whole snapshot x, copies the journal of the fixture from, and opens the engine.
+// take installs snapshot x, which the fixture "from" exported, in b. It imports all of x, copies
+// the sender's journal, and opens b's engine.
 func (b *bench) take(imp Import, x engine.Export, from *bench) {
 	m := imp(b.importOptions(), x.Point())
 	require.NoError(b, m.Begin())

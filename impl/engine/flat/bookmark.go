@@ -45,7 +45,7 @@ const (
 
 var errFailed = fmt.Errorf("flat: unusable after a failed fsync: %w", vfs.ErrUnsure)
 
-// version is the value of a bookmark after one op.
+// version is the value of a bookmark as one op set it, or the fact that the op removed the bookmark.
 type version struct {
 	op  op.Number
 	set bool

@@ -17,9 +17,9 @@ import (
 // did not exist, instead of reporting the corruption.
 func (o *Options) defectIgnoreCorruptRecord() bool { return o.Defects.Has(defect.DamagedRecordAbsent) }
 
-// defectWrongFloor falsifies the floor, which is the last op that the latest purge covers. Depending
-// on the defect, it sets the floor to 0 or raises it to the floor of a deleted partition of the same
-// name.
+// defectWrongFloor injects a bug that falsifies the number of the last op that the latest purge
+// removed. Depending on the defect, it sets that number to 0, or raises it to the one that a
+// deleted partition of the same name had stored.
 func (e *Engine) defectWrongFloor() {
 	switch e.o.Defects {
 	case defect.FloorNotKept:
@@ -86,7 +86,8 @@ func (t *wipe) defectIgnoreCompletionError(err error) bool {
 	return t.ignores(defect.CompletionFailureIgnored, err)
 }
 
-// ignores reports whether err is an I/O error and defect d is switched on.
+// ignores reports whether the purge wrongly continues after err, which it does if err is an I/O
+// error and the injected bug d is switched on.
 func (t *wipe) ignores(d defect.Set, err error) bool {
 	return err != nil && t.e.o.Defects.Has(d) && vfs.Failed(err)
 }

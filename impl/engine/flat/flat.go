@@ -157,8 +157,8 @@ func (o *Options) segmentOptions(cp checkpoint) segment.Options {
 	}
 }
 
-// pending records in the engine's facts that a purge has removed the messages but not yet the
-// bookmarks.
+// pending marks the current purge as unfinished in the engine's state summary (Facts): the purge
+// has removed the messages but not yet the bookmarks.
 func (e *Engine) pending() {
 	f := &e.facts
 	f.Pending = &engine.Marker{State: purge.Begun, Generation: f.Generation, Before: f.Settled, Incarnation: f.Incarnation, Boundary: f.Boundary}
@@ -207,8 +207,9 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// Apply implements engine.Engine. If the last purge already covers op n, the op leaves the current
-// generation alone and changes only the saved copy of the state from before that purge.
+// Apply implements engine.Engine. It stores the effect of op n. In this engine a purge can run
+// before the ops that it removes are applied. Such a late op leaves the current generation alone,
+// and changes only the saved copy of the state from before the purge.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
@@ -284,8 +285,8 @@ func (e *Engine) versionsNeeded() [2]op.Number {
 	return [2]op.Number{e.cp.applied, e.cp.applied}
 }
 
-// Reclaim implements engine.Engine. It removes a segment below the checkpointed start, or the
-// file of a bookmark whose deletion is checkpointed.
+// Reclaim implements engine.Engine. It frees disk space by removing one file: a segment that lies below
+// the last checkpoint's start offset, or the file of a bookmark whose deletion that checkpoint covers.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	if !e.unclaimed || e.facts.Pending != nil {
 		return engine.Reclaimed{}, nil

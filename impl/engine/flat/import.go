@@ -22,7 +22,8 @@ type imported struct {
 	steps []func(*imported) error
 }
 
-// Importer writes a snapshot into a data directory, in this order:
+// Importer returns a function that starts the import of a snapshot. tagged makes the bookmark files
+// record their generation. An import writes the snapshot into a data directory in this order:
 //
 //	messages                     segment files, each fsynced
 //	bookmarks                    one file per step, each fsynced
@@ -30,8 +31,8 @@ type imported struct {
 //	checkpoint                   written atomically
 //	purge.reset, purge.gen       written atomically, if there was a purge
 //
-// The sender's floor (the last op that its latest purge covers) replaces the receiver's, because
-// the snapshot was built from the sender's ops.
+// The sender's number of the last purged op replaces the receiver's, because the snapshot was built
+// from the sender's ops.
 func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Import {
 	return func(o engine.ImportOptions, p *engine.Point) engine.Import {
 		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{

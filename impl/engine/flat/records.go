@@ -184,8 +184,9 @@ func (o *Options) write(label vfs.Label, file string, value []byte) error {
 	return record.Write(o.FS, label, file, o.Identity, value)
 }
 
-// DropFloor resets the floor (the last op that the latest purge covers) to 0 in the file
-// purge.reset, if that file exists. The engine must not be open.
+// DropFloor sets to 0 the stored number of the last purged op, if the file purge.reset has one.
+// Call it when op numbers restart, because new ops with low numbers would otherwise count as
+// purged. The engine must not be open.
 func DropFloor(o Options) error {
 	r, err := readReset(&o)
 	if err != nil || r.floor == 0 {

@@ -112,9 +112,9 @@ type wipe struct {
 	kind  op.ConsumerKind // whose directory is synced next
 }
 
-// Purge implements engine.Engine. It starts generation g and covers all ops up to n, the floor: they
-// have no effect in g, even if they are applied only later. If the purge for g is retried, the floor
-// of the first attempt stays.
+// Purge implements engine.Engine. It returns a task that starts generation g and purges all ops up
+// to n: they have no effect in g, even if they are applied only later. If the purge for g is
+// retried, the n of the first attempt stays in force.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()

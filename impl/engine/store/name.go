@@ -7,8 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Name identifies a log: one generation in one data directory of one replica. Replicas may
-// therefore share a store.
+// Name identifies a log in a Store. A log holds one purge generation of one data directory of one
+// replica, so several replicas can share a Store without a clash of names.
 type Name struct {
 	record.Identity
 	// Directory is 0 for the data directory that the replica was created with, and random for

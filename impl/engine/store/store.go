@@ -22,8 +22,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Store must be safe for concurrent use, except under a driver with a single thread. For
-// one log, a writer runs at most one Commit at a time, beside any number of other calls.
+// Store is a database that holds message logs, each with its batches and a versioned state. It must
+// be safe for concurrent use, unless its caller has a single thread, as the simulator does. For one
+// log, a writer runs at most one Commit at a time, beside any number of other calls.
 //
 // The name of a log has 1 to 128 characters from a-z, 0-9 and "-". Every method returns
 // soon after its context ends. No method changes or keeps the slices that it is given, and

@@ -40,7 +40,8 @@ func (e *Engine) defectReplayPurgedOps(m engine.Marker) {
 	}
 }
 
-// defectLoadOldBookmarks loads the bookmarks of purged generations or of deleted partitions.
+// defectLoadOldBookmarks injects a bug that brings back stale bookmarks at startup: depending on
+// the defect, those of purged generations or those of a deleted partition of the same name.
 func defectLoadOldBookmarks(o engine.Options, cp *checkpoint, into *bookmark.Log) error {
 	switch o.Defects {
 	case defect.BookmarkGenerationIgnored:
@@ -112,11 +113,12 @@ func loadDeletedBookmarks(o engine.Options, applied op.Number, into *bookmark.Lo
 
 // Deleting records.
 
-// defectStartFromRecords reports whether Facts wrongly takes the start offset from the first stored
-// batch.
+// defectStartFromRecords reports whether an injected bug makes the engine report the first offset
+// of its first stored batch as the start offset, although part of that batch may be deleted.
 func (e *Engine) defectStartFromRecords() bool { return e.o.Defects.Has(defect.EarliestFromRecords) }
 
-// factsFromRecords returns the engine's facts, but with the start offset of the first stored batch.
+// factsFromRecords returns the partition's state summary with a wrong start offset, for an injected
+// bug: the first offset of the batch that contains the true start offset.
 func (e *Engine) factsFromRecords() engine.Facts {
 	f := e.facts
 	if base, _, ok := e.msgs.BatchAt(f.Start); ok {

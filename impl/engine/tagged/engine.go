@@ -105,8 +105,8 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.msgs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// MarkerMismatchError means that the marker file of an unfinished purge gives an op number for the
-// purge, but the committed op with that number is not that purge.
+// MarkerMismatchError means that the disk and the Raft log disagree about an interrupted purge: the
+// purge's progress file names an op, but the committed op with that number is not that purge.
 type MarkerMismatchError struct {
 	Want engine.Marker
 	Got  op.Number
@@ -159,8 +159,8 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// Reclaim removes one obsolete item: a file or directory of another generation, a segment below
-// the checkpointed start, or a bookmark log that was rewritten.
+// Reclaim frees disk space by removing one obsolete item: a file or directory of another generation, a
+// segment below the last checkpoint's start offset, or a bookmark log file that compaction has replaced.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	if !e.unclaimed || e.defectKeepLeftovers() {
 		return engine.Reclaimed{}, nil

@@ -22,9 +22,9 @@ import (
 
 // Factory implements engine.Factory. Its zero value keeps messages in segment files.
 //
-// With a Store, the engine keeps the messages and the watermarks of each generation in a log of
-// that store, and is an engine.Remote. The marker, the checkpoint and the bookmarks stay in the
-// data directory, so a purge takes the same durable steps with any storage.
+// If the field Store is set, the engine keeps each generation's messages and its start and end offsets
+// in that database, and implements engine.Remote. The purge's progress file, the checkpoint and the
+// bookmarks stay in the data directory, so a purge takes the same durable steps with any storage.
 type Factory struct {
 	Store store.Store
 	// Kind names the kind of Store, such as "postgres". A data directory records it, and refuses

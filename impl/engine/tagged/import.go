@@ -123,9 +123,9 @@ func (m *imported) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names fsyncs the generation's directory before the checkpoint is written, so that the
-// checkpoint never names a missing file. This is only a precaution: the data directory is not
-// used until the install commits.
+// names fsyncs the generation's directory before the checkpoint is written, so that the checkpoint
+// never refers to a missing file. This is only a precaution, because the replica does not use the
+// data directory until the snapshot is completely installed.
 func (m *imported) names() (bool, error) {
 	if !m.defectSkipDirSyncs() {
 		if err := m.o.FS.SyncDir("transfer.names", m.generationDir()); err != nil {

@@ -27,7 +27,8 @@ type messageLog interface {
 	Close()
 }
 
-// mark is the state of the messages when a checkpoint begins.
+// mark identifies the point that the message log had reached when a checkpoint began, whether the
+// messages are in segment files or in a database.
 type mark struct {
 	segs segment.Mark
 	log  storelog.Mark
@@ -53,8 +54,8 @@ func (m *messageStore) now() mark {
 	return mark{segs: m.segs.Mark()}
 }
 
-// found returns the state of the messages as of the checkpoint from which they were opened. It must
-// be called before any op is applied.
+// found returns the point that the message log had reached at the checkpoint from which it was
+// opened. It must be called before any op is applied.
 func (m *messageStore) found() mark {
 	if m.log != nil {
 		return m.now()

@@ -11,8 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Proved lists the byte ranges of the current generation whose corruption Open or Check must
-// detect: the marker, the checkpoint and everything that it covers.
+// Proved lists the byte ranges of the current generation that are known to be durable, so that Open
+// or Check must detect their corruption: the purge's progress file, the checkpoint, and the
+// messages and bookmarks that the checkpoint covers.
 func Proved(o engine.Options) ([]corrupt.Span, error) {
 	m, err := purge.Read(o.FS, o.Dir, o.Identity)
 	if err != nil {

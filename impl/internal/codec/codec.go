@@ -55,9 +55,11 @@ func Decode(b []byte, v any) error {
 	return decMode.Unmarshal(b, v)
 }
 
-// Version2 is the prefix that marks an encoded value as version 2. It makes a version 1 reader
-// refuse a value that it would otherwise misinterpret.
+// Version2 is the CBOR tag that precedes a value, such as a log command, that is encoded in version
+// 2 of its format. It makes a release that knows only version 1 refuse the value instead of
+// misinterpreting it.
 const Version2 = versionTag + "\x02"
 
-// CutVersion2 removes the tag of version 2, and reports whether b had it.
+// CutVersion2 removes from the encoded value b the prefix that marks version 2 of its format, and
+// reports whether b had that prefix.
 func CutVersion2(b []byte) ([]byte, bool) { return bytes.CutPrefix(b, []byte(Version2)) }

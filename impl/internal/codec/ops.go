@@ -50,7 +50,7 @@ func AppendInt(b []byte, n int64) []byte {
 	return AppendUint(b, uint64(n))
 }
 
-// fields appends a map with small integer keys, omitting zero values.
+// fields builds a CBOR map with small integer keys, to encode a struct. It omits zero values.
 type fields struct {
 	b    []byte
 	head int // there are fewer than 24 fields, so this byte counts them
@@ -58,7 +58,7 @@ type fields struct {
 
 func beginFields(b []byte) fields { return fields{append(b, majorMap), len(b)} }
 
-// key appends a key and returns the bytes to which the caller appends its value.
+// key adds the key k to the CBOR map, and returns the encoding so far. The caller appends the value.
 func (f *fields) key(k byte) []byte {
 	f.b[f.head]++
 	return append(f.b, k)
@@ -160,7 +160,8 @@ func (d *Reader) fail() uint64 {
 	return 0
 }
 
-// head reads the head of an item of the given major type and returns its argument.
+// head reads the header of a CBOR item and returns the number in it, which is the item's value or
+// length. The Reader fails if the item has another major type or the number exceeds limit.
 func (d *Reader) head(major byte, limit uint64) uint64 {
 	if len(d.rest) == 0 || d.rest[0]&majorMask != major {
 		return d.fail()
@@ -184,7 +185,7 @@ func (d *Reader) head(major byte, limit uint64) uint64 {
 	return n
 }
 
-// expect reads the given byte.
+// expect consumes the next byte if it is c. Otherwise it marks the Reader as failed and returns false.
 func (d *Reader) expect(c byte) bool {
 	if len(d.rest) == 0 || d.rest[0] != c {
 		d.fail()

@@ -139,7 +139,8 @@ func (l *Log) state(ctx context.Context) (store.State, error) {
 	return state, err
 }
 
-// load returns the stored state after checking it against the checkpoint and the journal.
+// load reads this log's state from the database. It returns a corruption error if that state
+// contradicts the replica's local checkpoint or journal.
 func (l *Log) load(ctx context.Context) (store.State, error) {
 	state, err := l.state(ctx)
 	if err != nil || l.o.New {

@@ -61,9 +61,9 @@ func (t *table) unmeasured() int {
 	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
 }
 
-// measured updates the table after the first batches of the snapshot piece "of" were read from the
-// store. p describes those batches, with their size and checksum, and becomes a piece of its own.
-// measured returns false if a deletion has shortened "of" meanwhile.
+// measured records the size and checksum of a range of batches that a snapshot will send. The range
+// "of" lacked them, and p describes its first batches, just read from the database; p becomes a
+// range of its own. measured returns false if a deletion has shortened "of" meanwhile.
 func (t *table) measured(of, p segment.Piece) bool {
 	i := slices.Index(t.pieces, of)
 	switch {
@@ -120,7 +120,8 @@ func (l *Log) pollTable() {
 	})
 }
 
-// Mark is the state of a log when a checkpoint begins.
+// Mark identifies the point that a log had reached when a checkpoint began. Sync waits for the
+// database to commit up to that point, and a snapshot of the checkpoint ends there.
 type Mark struct {
 	applied op.Number
 	last    segment.Piece // which later appends may extend

@@ -64,7 +64,8 @@ type Options struct {
 	Defects    defect.Set
 }
 
-// Log holds the messages of one generation in a store. It is not safe for concurrent use.
+// Log holds the messages of one purge generation of a partition in a database (a store.Store). It
+// buffers changes and commits them in the background. It is not safe for concurrent use.
 type Log struct {
 	// Immutable.
 	o    Options
@@ -86,14 +87,15 @@ type Log struct {
 	defects defects // defects.go
 }
 
-// change is a buffered op that appended a batch, moved the start offset or, as a purge, ended the log.
+// change is the effect of one op, buffered until the database commits it: an appended batch, a new
+// start offset, or a purge that ends this generation's log.
 type change struct {
 	after store.State    // without Version and Writer
 	batch *segment.Batch // nil if the op appended nothing
 }
 
-// Open returns a log without calling the store. The log locks out (fences) earlier writers later,
-// in the background.
+// Open returns a Log at once, without any call to the database. The Log later makes itself the only
+// writer in the background, so that commits of earlier writers fail.
 func Open(o Options) *Log {
 	name := o.Name.String()
 	l := &Log{o: o, name: name, seed: framed.Sum([]byte(name)), applied: o.Checkpoint}
@@ -110,7 +112,8 @@ func (l *Log) Close() {
 	l.o.Calls.Detach(l)
 }
 
-// Poll implements engine.Poller.
+// Poll implements engine.Poller. It starts the background database calls that are due at tick now,
+// such as commits and the removal of deleted batches.
 func (l *Log) Poll(now int64) {
 	l.now = now
 	l.pollWriter()
@@ -153,8 +156,9 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	return nil
 }
 
-// Applied records that op n was applied, and the start offset after it. When journal replay reaches
-// the last op that the store holds, the replayed state must match the stored one.
+// Applied tells the log that op n has been applied, and that the start offset is now start. If n is
+// the last op that the database holds, as happens during journal replay, Applied returns a
+// corruption error unless the replayed state matches the stored one.
 func (l *Log) Applied(n op.Number, start op.Offset) error {
 	a := &l.applied
 	if a.Applied = n; start != a.Start {

@@ -30,7 +30,8 @@ const (
 	maxShrink = 12
 )
 
-// cleaner removes deleted batches and drops the logs that nothing needs.
+// cleaner is the state of the background work that frees space in the database, by removing deleted
+// batches and dropping obsolete logs.
 type cleaner struct {
 	running  bool
 	nextAt   int64 // earliest tick of the next call
@@ -74,8 +75,8 @@ func (l *Log) pollCleaner() {
 	}
 }
 
-// clean starts do, a store call that removes obsolete data or looks for it, and calls the callback
-// "then" if do succeeds.
+// clean runs do in the background, as a database call that removes obsolete data or looks for it.
+// If do succeeds, clean calls the callback "then", and the next such call waits for pause ticks.
 func (l *Log) clean(pause int64, do func(context.Context) error, then func() error) {
 	c := &l.cleaner
 	c.running = true

@@ -53,7 +53,8 @@ func (c *contents) above(o op.Offset) int {
 	return sort.Search(len(c.batches), func(i int) bool { return c.batches[i].End > o })
 }
 
-// Deliver lets the oldest delayed call take effect, and reports whether there was one.
+// Deliver executes the oldest call that an injected fault has delayed, although its caller has
+// already given up. It reports whether there was such a call.
 func (s *Store) Deliver() bool {
 	if len(s.delayed) == 0 {
 		return false
