@@ -46,8 +46,9 @@ func (s *State) defectBeginWithMinority() bool { return s.defects.Has(defect.Few
 // log it holds.
 func (s *State) defectBeginEarly() bool { return s.defects.Has(defect.TwoIncarnations) }
 
-// defectBeginAgain switches an incarnation that has already begun to another inherited log, when a
-// machine reports a more up-to-date one late.
+// defectBeginAgain makes the metadata plane change its mind about which log a partition's
+// incarnation continues from, after that incarnation has begun. It does so when a late report
+// describes a more up-to-date log.
 func (s *State) defectBeginAgain(r *Request) {
 	if !s.defectBeginEarly() || r.Kind != ReportStanding || !r.Standing.Sealed {
 		return

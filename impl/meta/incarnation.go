@@ -70,13 +70,14 @@ func (x *Standing) above(y *Standing) bool {
 	return a.above(b)
 }
 
-// vouches reports whether x describes an intact log that the machine wrote itself, with everything
-// that it acknowledged, as opposed to a log copied from other replicas.
+// vouches reports whether the machine that sent report x has an intact log that it wrote itself,
+// rather than copied from other replicas. Only such a log is sure to hold what the machine
+// acknowledged.
 func (x *Standing) vouches() bool { return x.Evidence.Intact && !x.Copied }
 
-// amendedBy reports whether x may replace the report that the same machine made after the
-// partition's incarnation ended. Such a report is normally final. It may be replaced only if it
-// showed no intact log that the machine wrote itself, and x shows either such a log or a more
+// amendedBy reports whether x, a machine's new report on its log of partition p, may replace that
+// machine's final report, which it made after the incarnation ended. That is allowed only if the
+// final report showed no intact log that the machine wrote itself, and x shows such a log or a more
 // up-to-date one.
 func (p *Partition) amendedBy(x *Standing) bool {
 	i := p.standing(x.Machine)
@@ -99,7 +100,8 @@ type Source struct {
 	Forced bool
 }
 
-// suspect reports whether a machine has reported that it may have lost data.
+// suspect reports whether the given machine has told the metadata plane that its replica of p may
+// have lost acknowledged writes.
 func (p *Partition) suspect(machine int) bool {
 	i := p.standing(machine)
 	return i >= 0 && p.Standings[i].Suspect
@@ -123,7 +125,8 @@ func (p *Partition) heard(x *Standing) bool {
 	return shown.Suspect == x.Suspect && shown.Baseless == x.Baseless
 }
 
-// baseless reports whether the log that the current incarnation was to continue from has been lost.
+// baseless reports whether a machine has found that the log which p's current incarnation must
+// inherit from an earlier one is lost.
 func (p *Partition) baseless() bool {
 	return slices.ContainsFunc(p.Standings, func(s Standing) bool { return s.Baseless })
 }
@@ -156,8 +159,8 @@ func (s *State) report(p *Partition, x Standing) {
 	s.begin(p, false)
 }
 
-// seal marks the current incarnation of p as ended, so that its replicas stop, and discards their
-// earlier reports.
+// seal marks the current incarnation of p as ended, which makes its replicas stop. It discards the
+// recovery status that they have reported so far, because each must now report its final log.
 func (s *State) seal(p *Partition) {
 	if !p.Sealed {
 		p.Sealed, p.Standings = true, nil
@@ -205,8 +208,9 @@ func (s *State) Choose(p *Partition) (source Source, safe bool) {
 	return Source{From: cmp.Or(best.Of, p.Incarnation), Machine: best.Machine, Term: best.Evidence.Term, Last: best.Evidence.Last}, enough && !few
 }
 
-// standing executes a ReportStanding, SealPartition or ForceIncarnation. The command affects only
-// the incarnation that it names.
+// standing executes one of the commands that recover a partition from lost writes: ReportStanding
+// records a replica's recovery status, and SealPartition ends the current incarnation. The command
+// affects only the incarnation that it names.
 func (s *State) standing(r *Request) Result {
 	p, refusal := s.existing(r)
 	if p == nil {

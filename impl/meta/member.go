@@ -40,14 +40,16 @@ import (
 // conclude from it which partitions exist; see Joining.
 type memberID = uint64
 
-// machineOf returns the machine of a member, which is the low byte of its ID. The ID of a
-// machine's first member is the machine's number.
+// machineOf returns the number of the machine on which the Raft member with this ID runs. That
+// number is the ID's low byte, and a machine's original Raft ID equals it.
 func machineOf(id memberID) int { return int(id & 0xff) }
 
-// rootDataDir is the data directory of a machine's first member: Config.Dir itself.
+// rootDataDir is the data directory that a metadata replica uses under its original Raft ID:
+// Config.Dir itself.
 const rootDataDir = "."
 
-// memberRecord is the contents of the file "member".
+// memberRecord is the contents of the file "member", which stores a metadata replica's current Raft
+// ID and the directory of its files.
 type memberRecord struct {
 	_       struct{} `cbor:",toarray"`
 	ID      memberID
@@ -114,9 +116,9 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// suspicious reports whether a startup error means that the member has lost its data and must
-// rejoin. That excludes another replica's disk, which is refused, and I/O errors, which are
-// retried.
+// suspicious reports whether a startup error means that this replica has lost its data and must
+// rejoin the Raft group under a new ID. It returns false if the disk belongs to another replica,
+// which fails the startup, and for an I/O error, after which startup is retried.
 func suspicious(err error) bool {
 	var (
 		foreign *record.ForeignError
@@ -130,7 +132,8 @@ func suspicious(err error) bool {
 	return errors.As(err, &lost) || errors.As(err, &removed) || errors.As(err, &suspect) || errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// renounce gives this replica a new member ID and an empty log, with which it must rejoin.
+// renounce gives this replica a new Raft ID and an empty log after it has lost data, so that it
+// never votes under the old ID again. The replica must then rejoin the Raft group.
 func (c *Config) renounce() error {
 	was := c.member.ID
 	for c.member.ID == was {
@@ -175,11 +178,12 @@ func (c *Config) removeOthers() error {
 	return nil
 }
 
-// Joining reports whether this replica lost its data and is not yet a voter again. Its state may
-// then be older than what its machine has already seen.
+// Joining reports whether this metadata replica lost its data and has not yet become a Raft voter
+// again. Its state may then be older than the state that it had before the loss.
 func (m *Machine) Joining() bool { return m.cfg.member.Joining }
 
-// Suspect returns the reason why this replica took a new member ID at startup, or nil.
+// Suspect returns the startup error, such as a corrupt or replaced disk, that made this replica
+// rejoin the Raft group under a new ID. It returns nil if the replica kept its ID.
 func (m *Machine) Suspect() error { return m.suspect }
 
 // join asks to add this replica to the metadata plane's Raft group. The request is repeated, because

@@ -23,15 +23,17 @@ type Local struct {
 	Standing    Standing
 }
 
-// dying counts the ticks for which a partition has been unable to recover in its current incarnation.
+// dying counts the ticks for which a partition has been unable to recover in its current
+// incarnation. After sealTicks, the metadata leader ends that incarnation.
 type dying struct {
 	of    op.Partition
 	in    op.Incarnation
 	ticks int
 }
 
-// Stands records the condition of one of this machine's partition replicas, to be reported at the
-// next tick. It fills in the machine number.
+// Stands records the recovery status of a partition replica that runs on this host, such as whether
+// it may have lost writes. The next tick reports that status to the metadata leader. Stands fills in
+// l.Standing.Machine.
 func (m *Machine) Stands(l Local) {
 	l.Standing.Machine = m.cfg.ID
 	if i := slices.IndexFunc(m.local, func(x Local) bool { return x.Partition == l.Partition }); i >= 0 {

@@ -164,8 +164,8 @@ func (s *State) execute(n op.Number, r *Request) (reply Reply, changed bool) {
 	return reply, slices.ContainsFunc(reply.Results, func(r Result) bool { return r.Code == op.OK })
 }
 
-// register opens a session, numbered by op n. A full table evicts its least recently used
-// session.
+// register opens a client session whose ID is n, the number of the op that requested it. If the
+// session table is full, it first evicts the least recently used session.
 func (s *State) register(n op.Number) {
 	if s.limit > 0 && len(s.sessions) >= s.limit {
 		oldest := 0

@@ -17,7 +17,8 @@ import (
 // would exceed it. The partitions of internal topics do not count.
 const MaxPartitions = 256
 
-// TopicSpec describes a named topic. The plane interprets only Partitions and Internal.
+// TopicSpec holds the settings with which a topic is created. The metadata plane interprets only
+// Partitions and Internal, and merely stores the rest.
 type TopicSpec struct {
 	Partitions int `cbor:"1,keyasint"`
 	// Design is a replica.Design; Messages and Bookmarks are each a replica.Durability.
@@ -36,8 +37,9 @@ type predecessor struct {
 	deleted     op.Number      // the op of the last deletion
 }
 
-// Retired reports whether a partition number was skipped, or belonged to a named topic that was
-// deleted. CreateTopic never uses such a number again, so a true result holds even if s is stale.
+// Retired reports whether partition number id is permanently out of use, because it was skipped or
+// its topic was deleted by name. CreateTopic never reuses such a number, so a true result holds even
+// if s is stale.
 func (s *State) Retired(id op.Partition) bool { return id < s.nextPartition && s.Partition(id) == nil }
 
 // NextPartition returns a bound on the partition numbers used so far. Every lower number either
@@ -48,7 +50,8 @@ func (s *State) named(name string) int {
 	return slices.IndexFunc(s.topics, func(t TopicState) bool { return t.Name == name })
 }
 
-// Room returns the number of partitions that topics other than internal ones may still add.
+// Room returns how many more partitions can be created before MaxPartitions is reached. The server's
+// internal topics do not count.
 func (s *State) Room() int { return s.room(true) }
 
 func (s *State) room(exemptInternal bool) int {
@@ -63,8 +66,8 @@ func (s *State) room(exemptInternal bool) int {
 	return room
 }
 
-// countsInternal reports whether the topic spec stays within MaxPartitions only because the
-// partitions of internal topics are not counted.
+// countsInternal reports whether creating the topic that spec describes is allowed only because the
+// server's internal topics are exempt from MaxPartitions.
 func (s *State) countsInternal(spec *TopicSpec) bool {
 	return spec.Partitions > s.room(false) && (spec.Internal || spec.Partitions <= s.Room())
 }
@@ -106,9 +109,9 @@ func (s *State) deleteTopic(n op.Number, r *Request) (reply Reply) {
 	return reply
 }
 
-// predates reports whether r would purge or delete a recreated topic under a session that was
-// registered before the old topic of that name was deleted. The command may have been meant for the
-// old topic.
+// predates reports whether command r would purge or delete a re-created topic, although its client's
+// session is older than the deletion of the previous topic with that name. The client may then have
+// meant the previous topic.
 func (s *State) predates(r *Request) bool {
 	return slices.ContainsFunc(s.topics, func(t TopicState) bool {
 		if op.Number(r.Session) >= t.since {

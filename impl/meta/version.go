@@ -8,7 +8,9 @@ import "purgelab/model/op"
 // another state. The leader uses version 2 only where the rules may differ, so that old and new
 // replicas can otherwise run together.
 
-// Version2 reports whether r was logged in version 2 of the command format.
+// Version2 reports whether command r is stored in the metadata log in format version 2. Rules that
+// were added after version 1 apply only to such commands, so that replaying an old log gives the
+// same state.
 func (r *Request) Version2() bool { return r.version2 }
 
 // needsVersion2 reports whether r must be logged in version 2 of the command format, because its

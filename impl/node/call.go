@@ -87,7 +87,8 @@ func (c *Call) finish(a replica.Answer, err error) {
 	close(c.done)
 }
 
-// resolve gives the call with this token its answer or error, unless it already has one.
+// resolve completes the pending client request whose ID is token with an answer or an error. It does
+// nothing if that request is already complete.
 func (t *callTable) resolve(token uint64, a replica.Answer, err error) {
 	t.mu.Lock()
 	c := t.byToken[token]
@@ -103,7 +104,8 @@ func (t *callTable) resolve(token uint64, a replica.Answer, err error) {
 
 func (t *callTable) release(c *Call) { t.count, t.bytes = t.count-1, t.bytes-c.size }
 
-// dequeue notes that calls have left the inbox, and returns those that were not cancelled.
+// dequeue records that the node has taken these client requests from its input queue, and returns
+// those that their callers have not cancelled.
 func (t *callTable) dequeue(calls []*Call) []*Call {
 	if len(calls) == 0 {
 		return nil

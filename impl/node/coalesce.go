@@ -24,7 +24,8 @@ type coalescer struct {
 	last []pendingMessage // at most one per receiver
 }
 
-// pendingMessage is the last message to a receiver, which has not been sent.
+// pendingMessage is the latest message for one replica. The coalescer holds it back so that the next
+// message can be merged into it.
 type pendingMessage struct {
 	replica.Message
 	bytes int  // of its entries

@@ -46,8 +46,8 @@ func (b *inbox) signal() {
 	}
 }
 
-// take moves the waiting inputs into the argument, and reuses the argument's old slices for later
-// inputs.
+// take empties the inbox and stores its waiting inputs in *into. To avoid allocations, the inbox
+// reuses the slices that *into held before.
 func (b *inbox) take(into *inputs) {
 	clear(into.calls)
 	clear(into.messages)

@@ -90,8 +90,8 @@ func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 	}
 }
 
-// sync runs an fsync that the replica asked for. If the next batch is ready when it returns,
-// that batch is written and synced at once, so that the disk does not idle.
+// sync runs call, an fsync that the replica asked for, and gives the replica the result. If more log
+// entries are waiting by then, they are written and fsynced at once, so that the disk does not idle.
 func (n *Node) sync(call func() error) {
 	for call != nil {
 		// The goroutines that send the last outputs are queued behind this one, and the scheduler
@@ -115,8 +115,8 @@ func (n *Node) sync(call func() error) {
 }
 
 // afterSync gives the replica the result of an fsync and lets it do its Raft work. If the replica
-// then has nothing to fsync or send, afterSync also lets it apply committed ops, which answers
-// clients without waiting for the node's other goroutine. n.mu must be held.
+// then has nothing to fsync or send, afterSync also lets it apply committed ops, so that clients are
+// answered without a switch to the goroutine of the node's main loop. n.mu must be held.
 func (n *Node) afterSync(result *replica.SyncResult) error {
 	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
 		return err

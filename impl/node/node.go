@@ -176,7 +176,8 @@ func recoverInTurn(c replica.Config) (*replica.Replica, error) {
 	return replica.Open(c)
 }
 
-// prepare locks Root, creates the replica's directory and completes its configuration.
+// prepare locks the directory o.Root and creates the replica's directory in it. It returns the
+// locked disk, and the replica's configuration with the defaults filled in.
 func (o *Options) prepare() (*Disk, replica.Config, error) {
 	c := o.Replica
 	fill(&c)
@@ -215,8 +216,8 @@ func fill(c *replica.Config) {
 // tick), so that a lagging replica cannot monopolize the leader's disk and network.
 const tickBudget = 4 << 20
 
-// stored reports whether a path is a segment or a bookmark log. Appends to those may be buffered,
-// because the journal can restore them.
+// stored reports whether path names a segment file or a log of bookmarks. Appends to those files may
+// be buffered in memory, because the journal can restore them after a crash.
 func stored(path string) bool {
 	name := filepath.Base(path)
 	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")

@@ -8,11 +8,12 @@ import (
 	"purgelab/impl/engine"
 )
 
-// storeTimeout limits the duration of one engine.Call, which may make thousands of requests to the
-// message store. The store has its own timeout for each request.
+// storeTimeout limits one call of the storage engine to the database that holds the messages, such
+// as Postgres or S3. One call may make thousands of requests, each with a timeout of its own.
 const storeTimeout = 10 * time.Minute
 
-// storeCalls runs the calls of an engine that keeps its messages in a store.
+// storeCalls runs the storage engine's calls to the database that holds the messages, such as
+// Postgres or S3, so that the replica does not block on them.
 type storeCalls struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -25,15 +26,15 @@ func newStoreCalls() *storeCalls {
 	return s
 }
 
-// run runs a call to completion.
+// run runs call c to the message database, and waits until it finishes or storeTimeout cancels it.
 func (s *storeCalls) run(c *engine.Call) {
 	ctx, cancel := context.WithTimeout(s.ctx, storeTimeout)
 	defer cancel()
 	c.Run(ctx)
 }
 
-// start runs a store call on its own goroutine, and then queues the finished call as an input of
-// the replica.
+// start runs call c to the message database on its own goroutine, and then queues the finished call
+// as an input of the replica.
 func (s *storeCalls) start(c *engine.Call, finished *inbox) {
 	s.running.Go(func() {
 		s.run(c)

@@ -62,7 +62,8 @@ type Marker struct {
 	Boundary    op.Number
 }
 
-// String prints a marker as begun(g3, i1:op 17, after g2).
+// String formats a purge marker, for example as "begun(g3, i1:op 17, after g2)": the purge from
+// generation 2 to 3, at op 17 of incarnation 1, has begun.
 func (m Marker) String() string {
 	return fmt.Sprintf("%s(g%d, i%d:op %d, after g%d)", m.State, m.Generation, m.Incarnation, m.Boundary, m.Before)
 }
@@ -116,8 +117,8 @@ func Write(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Write(fs, label(m), File(dir), id, m.Encode())
 }
 
-// WriteLoose is Write without the fsync of the directory, so a power loss may restore the
-// previous marker. Only a defect uses it.
+// WriteLoose stores the purge marker like Write, but does not fsync the directory, so a power loss
+// may restore the previous marker. Only an injected bug uses it.
 func WriteLoose(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Replace(fs, label(m), File(dir), id, m.Encode())
 }
@@ -182,8 +183,8 @@ func MakeFolder(fs vfs.FS, dir string, g op.Generation) error {
 	return nil
 }
 
-// RemoveSome removes one file of generation g, or the directory once it is empty. gone reports
-// the latter.
+// RemoveSome takes one step of deleting the directory of generation g: it removes one file, or the
+// directory itself once that is empty. gone is true if it removed the directory.
 func RemoveSome(fs vfs.FS, dir string, g op.Generation) (gone bool, err error) {
 	generationDir := Folder(dir, g)
 	names, err := fs.List(generationDir)

@@ -31,8 +31,8 @@ type State struct {
 	Commit op.Number
 }
 
-// Log is a replica's journal as consensus reads it. Every log implicitly begins with op 1 of term
-// 1, which has no entry, so First is 2 until the log is compacted.
+// Log is the read-only view of a replica's journal that the Raft layer uses. Every log implicitly
+// begins with op 1 of term 1, which has no entry, so First is 2 until the log is compacted.
 type Log interface {
 	// First is the lowest op that Entries can return, Last the highest stored
 	// one, First()-1 if there is none.

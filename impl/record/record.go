@@ -109,7 +109,8 @@ const (
 	crcAt      = 28
 )
 
-// Encode returns the bytes of a record.
+// Encode returns the contents of a record file: a header with the owner id and a checksum, followed
+// by value.
 func Encode(id Identity, value []byte) []byte {
 	b := make([]byte, 0, headerSize+len(value))
 	b = binary.LittleEndian.AppendUint32(b, magic)
@@ -120,8 +121,8 @@ func Encode(id Identity, value []byte) []byte {
 	return append(b, value...)
 }
 
-// Span returns the byte range of a record that holds value. A record is written atomically, so
-// corruption of any of its bytes must be detected.
+// Span returns the byte range that a record file with this value occupies, for tests that inject
+// corruption. The file is written atomically, so corruption of any of its bytes must be detected.
 func Span(file string, value []byte) corrupt.Span {
 	return corrupt.Span{File: file, To: int64(headerSize + len(value)), Of: corrupt.Record}
 }
@@ -130,9 +131,10 @@ func Span(file string, value []byte) corrupt.Span {
 // failed.
 var ErrNotSynced = errors.New("the file was renamed into place, but the directory fsync failed")
 
-// Write durably replaces the record in file with value. Its disk calls carry label with one of the
-// suffixes .discard, .create, .write, .sync, .rename and .dirsync. After an error the file holds
-// either the old or the new value; after ErrNotSynced it holds the new one.
+// Write atomically and durably replaces the contents of file with a checksummed record of value.
+// After an error the file holds either the old or the new value; after ErrNotSynced it holds the new
+// one. For fault injection, each disk call is named by label plus one of the suffixes .discard,
+// .create, .write, .sync, .rename and .dirsync.
 func Write(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) error {
 	if err := Replace(fs, label, file, id, value); err != nil {
 		return err
@@ -172,9 +174,9 @@ func Replace(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte)
 	return nil
 }
 
-// Read returns the value at file. The error is nil for Value and Absent, a
-// *ForeignError for Foreign, a *corrupt.Error for Damaged, and a
-// *framed.VersionError for Unsupported.
+// Read returns the value stored in a record file, and checks that its owner is want. The Answer
+// classifies the outcome and determines the error: nil for Value and Absent, a *ForeignError for
+// Foreign, a *corrupt.Error for Damaged, and a *framed.VersionError for Unsupported.
 func Read(fs vfs.FS, file string, want Identity) ([]byte, Answer, error) {
 	h, b, err := framed.ReadFile(fs, file)
 	if errors.Is(err, vfs.ErrNotExist) {

@@ -65,8 +65,8 @@ func (r *Replica) nextEntry() (_ *raftlog.Entry, err error) {
 	return &a.queue[0], nil
 }
 
-// queueCommitted keeps committed entries that consensus has just read from the journal, so that
-// applying them needs no second read. It skips small batches, which the journal caches anyway.
+// queueCommitted keeps in memory the committed entries that Raft has just read from the journal, so
+// that applying them needs no second read. It skips small batches, which the journal caches anyway.
 func (r *Replica) queueCommitted(entries []raftlog.Entry) {
 	a, next := &r.applier, r.applied+1
 	if n := len(a.queue); n > 0 {
@@ -156,9 +156,9 @@ func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) err
 	return nil
 }
 
-// applyFiltered executes a mutation that a purge overtook: in the reset-record design, a purge also
-// covers journaled ops that are not applied yet. The mutation runs against the state from before
-// the purge, and so has no visible effect.
+// applyFiltered executes op n, a mutation that was in the journal but not yet applied when a purge
+// began. That happens only in the reset-record design, where each replica purges outside the log's
+// order. The mutation runs against the state from before the purge, and so has no visible effect.
 func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	reply, eff, ok := r.purger.ExecuteFiltered(&c.Request, c.Time)
 	if err := r.eng.Apply(n, eff); err != nil {

@@ -40,10 +40,10 @@ type Past struct {
 	Dir         string
 }
 
-// BasePart is a message for copying the log that a new incarnation inherits from the previous one.
-// A BasePart without Segments requests the entries from op From on, and the response carries them.
-// First is the first op that the sender can supply. If it is above 2, the first op of any log, the
-// earlier ops are available only as a snapshot.
+// BasePart is the request and the response with which a replica copies the log that its incarnation
+// inherits from the previous one. A request has no Segments, and asks for the entries from op From
+// on. In a response, First is the earliest op that the sender can supply. An uncompacted log starts
+// at op 2, so a higher First means that the earlier ops are available only as a snapshot.
 type BasePart struct {
 	From     op.Number
 	First    op.Number

@@ -18,9 +18,9 @@ import (
 // the ops up to the end of the base. That checkpoint may already include ops of the new
 // incarnation; the base log is then empty, and the journal starts after the checkpoint.
 
-// needsSnapshot reports whether the replica would still accept a snapshot as the start of the log
-// that it is copying from the previous incarnation. That is normally so until it has copied
-// anything.
+// needsSnapshot reports whether a replica that is copying the previous incarnation's log can still
+// accept a snapshot in place of that log's compacted start. Normally it can only while it has copied
+// nothing.
 func (c *baseCopy) needsSnapshot() bool {
 	if c.snapshotOnly {
 		return !c.haveSnapshot
@@ -44,8 +44,9 @@ func (r *Replica) beginLocalSnapshot() error {
 	return r.beginBasePull(m)
 }
 
-// adopt rewrites the manifest of a snapshot from an earlier incarnation, so that it names the
-// current incarnation and the group's initial membership.
+// adopt rewrites the manifest of a snapshot from an earlier incarnation, so that the current
+// incarnation can start from it. The manifest then names the current incarnation and its initial
+// Raft members.
 func (r *Replica) adopt(m *transfer.Manifest) error {
 	p := &m.Point
 	p.Incarnation = r.cfg.Incarnation
@@ -62,8 +63,9 @@ func (r *Replica) adopt(m *transfer.Manifest) error {
 	return nil
 }
 
-// beginBasePull begins to store the snapshot that replaces the compacted start of the previous
-// incarnation's log. It needs no staging directory, because the active one is not in use yet.
+// beginBasePull begins to download the snapshot that replaces the compacted start of the previous
+// incarnation's log. It writes straight into the replica's data directory, which is not in use yet,
+// instead of a temporary one.
 func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	if err := datadir.RemoveAll(r.dir.FS, r.dir.JournalPath()); err != nil {
 		return err

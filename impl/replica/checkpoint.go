@@ -114,7 +114,8 @@ func (r *Replica) removeOldDirStep() error {
 	return r.removalFailed(err)
 }
 
-// verifyStep checks some of the stored messages that startup did not read for corruption.
+// verifyStep takes one step of the background scan for corruption, which covers the stored messages
+// that startup did not read.
 func (r *Replica) verifyStep() error {
 	more, err := r.eng.Check()
 	if err != nil {

@@ -27,8 +27,8 @@ type command struct {
 	Request op.Request
 }
 
-// Command returns the data of the log entry that a leader would propose for a request at
-// the given time. No client waits for it.
+// Command encodes req as the data of a log entry, as a leader would propose it at the given time.
+// Trace replay uses it to build a leader's entries, so no client waits for the result.
 func Command(req *op.Request, at op.Timestamp) []byte {
 	return encodeCommand(&command{Time: at, Request: *req})
 }

@@ -115,7 +115,9 @@ type TransferOptions struct {
 	ChunkBytes, Window, Budget int
 }
 
-// Volatile reports whether the log is lost, and op numbers restart, when all replicas lose power.
+// Volatile reports whether, under this configuration, a power loss of all replicas discards the
+// partition's log and restarts its op numbers. That depends on the purge design, and on whether
+// writes are acknowledged before their fsync.
 func (c *Config) Volatile() bool { return !c.design().Rejoins && c.Policy.acksBeforeSync() }
 
 func (c *Config) identity() record.Identity {

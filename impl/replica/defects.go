@@ -83,9 +83,9 @@ func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, 
 	}
 }
 
-// belowInheritedBoundary makes the faulty comparison of a defect. It reports whether op n, which is
-// new, seems to precede a purge of an earlier incarnation. The mistake is to compare n's raft
-// index, which restarts in each incarnation, with the purge's op number, which does not.
+// belowInheritedBoundary reports whether an injected bug mistakes the new op n for one that a purge
+// of an earlier incarnation has removed. The bug compares n's raft index, which restarts in each
+// incarnation, with the purge's op number, which does not.
 func (r *Replica) belowInheritedBoundary(n op.Number) bool {
 	b, l := r.eng.Facts().Boundary, r.lineage
 	return n > l.baseLast() && b <= l.baseLast() && l.indexOf(n) <= b
@@ -170,8 +170,8 @@ func (r *Replica) defectJoinOnce() {
 
 // State transfer.
 
-// defectOfferStaleState makes a leader that is behind offer its last checkpoint as a snapshot,
-// falsely labelled with the last committed op.
+// defectOfferStaleState makes a leader that has not applied all committed ops offer its last
+// checkpoint as a snapshot, and falsely claim that the snapshot includes those ops.
 func (r *Replica) defectOfferStaleState(state *engine.Engine, standing *transfer.Standing) {
 	if r.cfg.Defects.Has(defect.EmptyLeaderOverwrites) && r.applied < r.committed {
 		*state, standing.Applied = mislabeledEngine{r.eng, r.committed}, r.committed

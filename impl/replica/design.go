@@ -58,7 +58,8 @@ func (c *Config) design() design.Design {
 	return d
 }
 
-// Variants modify the reset-record design. The zero value is the unmodified design.
+// Variants are optional changes to the reset-record design, in which each replica purges on its own
+// instead of at an op in the log. The zero value is the unmodified design.
 type Variants struct {
 	// TaggedBookmarks stores its generation with each bookmark.
 	TaggedBookmarks bool

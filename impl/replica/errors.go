@@ -127,8 +127,8 @@ func publicError(err error) error {
 	return err
 }
 
-// ForgottenError means that the engine holds the effect of an op that is missing from the
-// journal.
+// ForgottenError means that the journal has lost ops that were already applied: the storage engine
+// holds the effect of op Front, but the journal ends at op Last.
 type ForgottenError struct{ Front, Last op.Number }
 
 func (e *ForgottenError) Error() string {
@@ -142,9 +142,9 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// StatelessError means that a snapshot is missing from the data directory: the log inherited from
-// the previous incarnation was compacted, and cannot be replayed without that snapshot. Used says
-// whether the member's journal was ever written.
+// StatelessError means that a replica cannot rebuild its state: the log inherited from the previous
+// incarnation was compacted, and the snapshot of the dropped ops is missing from the data directory.
+// Used says whether the replica has written to its journal under its current Raft ID.
 type StatelessError struct {
 	Used          bool
 	Applied, Base op.Number

@@ -72,10 +72,10 @@ func (r *Replica) traceStartup() {
 	}
 }
 
-// traceStartsAtSnapshot emits the NewIncarnation trace event for an incarnation that began exactly
-// where the copied snapshot ends. A replica normally emits that event when it applies the op at
-// that point, but one that starts from the snapshot never applies that op. A duplicate is possible,
-// because the replica cannot know whether another has emitted the event.
+// traceStartsAtSnapshot emits the NewIncarnation trace event that a replica would otherwise skip by
+// starting from a snapshot. The event is normally emitted when the last op of the preceding
+// incarnation is applied, but a snapshot that ends at that op already includes it. The event may be
+// a duplicate, because the replica cannot know whether another has emitted it.
 func (r *Replica) traceStartsAtSnapshot() {
 	l := r.lineage
 	for k := range l.starts {

@@ -12,15 +12,17 @@ import (
 // These functions examine the disk of a replica without starting it. They use only the
 // identity, the design, the base and the directory of the Config.
 
-// LastWord returns the recovery status that a replica would report if the metadata plane ended its
-// incarnation now.
+// LastWord reads a replica's disk and returns the recovery status, including the log that it holds,
+// which the replica would report if the metadata plane ended its incarnation now. The simulator uses
+// it.
 func LastWord(cfg Config) (Standing, error) {
 	dir := cfg.directory()
 	return cfg.survey(&dir, dir.Load())
 }
 
-// PurgedTo returns the generation of the last purge on the disk of a replica of the reset-record
-// design, or 0 if there was none.
+// PurgedTo reads a replica's disk and returns the generation of the last purge recorded there, or 0
+// if there was none. It applies only to the reset-record design, which records purges outside the
+// log.
 func PurgedTo(c *Config) (op.Generation, error) {
 	dir := c.directory()
 	if err := dir.Load(); err != nil {
@@ -29,8 +31,9 @@ func PurgedTo(c *Config) (op.Generation, error) {
 	return design.PurgedTo(inspectOptions(&dir))
 }
 
-// Proved lists the byte ranges on a replica's disk that are known to be durable. If one of them is
-// corrupted, the replica must detect that or no longer need it. Terms and votes are not listed.
+// Proved lists the byte ranges on a replica's disk that are known to be durable, so that the
+// simulator can choose where to inject corruption. The replica must detect corruption in any of
+// them, unless it no longer needs the data. Raft terms and votes are not listed.
 func Proved(cfg *Config) ([]corrupt.Span, error) {
 	dir := cfg.directory()
 	if err := dir.Load(); err != nil {
@@ -44,7 +47,8 @@ func Proved(cfg *Config) ([]corrupt.Span, error) {
 	return append(spans, more...), err
 }
 
-// inspectOptions locates the engine's files in the active data directory, without defects.
+// inspectOptions returns the options with which to access the storage engine's files in dir's active
+// data directory while the engine is closed. They enable no injected bugs.
 func inspectOptions(dir *datadir.Dir) engine.Options {
 	return engine.Options{FS: dir.FS, Dir: dir.ActivePath(), Identity: dir.Identity}
 }

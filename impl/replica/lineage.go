@@ -180,14 +180,16 @@ type inheritedEngine struct {
 	owner   op.Incarnation
 }
 
-// Facts returns the engine's facts, with the incarnation that wrote the last applied op.
+// Facts returns the storage engine's summary of the partition, such as its offsets and generation,
+// with Incarnation set to the incarnation that wrote the last applied op.
 func (e *inheritedEngine) Facts() engine.Facts {
 	f := e.Engine.Facts()
 	f.Incarnation = e.lineage.current
 	return f
 }
 
-// Bookmark returns the bookmark of k, with the incarnation that wrote the last applied op.
+// Bookmark returns the bookmark of consumer k. The position names the incarnation that wrote the
+// last applied op, rather than the one under which the engine stores it.
 func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	p, ok := e.Engine.Bookmark(k)
 	if ok {
@@ -196,7 +198,8 @@ func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	return p, ok
 }
 
-// Bookmarks returns all bookmarks, with the incarnation that wrote the last applied op.
+// Bookmarks returns all bookmarks. Their positions name the incarnation that wrote the last applied
+// op, rather than the one under which the engine stores them.
 func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	all := e.Engine.Bookmarks()
 	for i := range all {
@@ -205,8 +208,8 @@ func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	return all
 }
 
-// Apply passes the effect of op n to the engine. It stores a bookmark under the replica's own
-// incarnation.
+// Apply passes the effect of op n to the wrapped storage engine. If the op stores a bookmark, Apply
+// first sets its incarnation to the replica's current one, which all the engine's files carry.
 func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 	if eff.Kind == engine.Store {
 		eff.Position.Incarnation = e.owner

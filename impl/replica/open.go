@@ -78,7 +78,8 @@ type startupCause struct {
 	baseSnapshot bool  // a base that starts from a snapshot was just copied
 }
 
-// restart returns a startup with which r can reopen itself from its own directory.
+// restart returns the startup state with which the running replica r can reopen itself from its own
+// directory, for example to rejoin its Raft group under a new ID.
 func (r *Replica) restart() startup {
 	return startup{cfg: r.cfg, dir: r.dir, cause: startupCause{suspect: r.cause.suspect}}
 }
@@ -130,11 +131,11 @@ func (s *startup) recover() (r *Replica, err error) {
 	return s.openNewMember(err)
 }
 
-// restartOpNumbers recovers a reset-record replica from a power loss, under a policy that
-// acknowledges writes before an fsync. It discards the journal, the messages and the bookmarks, and
-// keeps only the records of purges. Op numbers then restart within the same incarnation. This
-// imitates the broker that the design models, which keeps no journal under such a policy. It is
-// sound only if the whole group loses power together.
+// restartOpNumbers recovers from a power loss in the reset-record design, which keeps purges outside
+// the log, if writes are acknowledged before their fsync. It discards the journal, the messages and
+// the bookmarks, and keeps only the records of purges. Op numbers then restart within the same
+// incarnation. This imitates the broker that the design models, which keeps no journal under such a
+// policy. It is sound only if all replicas lose power together.
 func (s *startup) restartOpNumbers() error {
 	return s.dir.Wipe(design.ResetFiles, func() error {
 		if s.cfg.Variants.KeepFloor || s.cfg.defectKeepFloor() {
@@ -305,9 +306,9 @@ func (r *Replica) resumeWork() error {
 	return nil
 }
 
-// bootLog is the journal as consensus sees it at startup. The saved commit index may lag, so
-// bootLog raises it to the last op that left an effect in the storage engine. That is safe because
-// only committed ops reach the engine.
+// bootLog wraps the journal that Raft reads at startup, to correct its commit index. The saved index
+// may lag, so bootLog raises it to the last op that left an effect in the storage engine. That is
+// safe because only committed ops reach the engine.
 type bootLog struct {
 	*journal.Journal
 	front op.Number

@@ -30,8 +30,9 @@ func ParseDurability(s string) (Durability, error) {
 // the fsync for an op of one kind also makes every earlier op of the other kind durable.
 type Policy struct{ Messages, Bookmarks Durability }
 
-// of returns the durability of a request. Registrations and deletions of records count
-// as messages. A purge affects both kinds, so it gets the stricter durability.
+// of returns the durability that req needs before it is acknowledged. Session registrations and
+// DeleteRecords use the setting for messages. A purge affects both messages and bookmarks, so it
+// uses the stricter of the two settings.
 func (p Policy) of(req *op.Request) Durability {
 	switch req.Kind {
 	case op.StoreBookmark, op.DeleteBookmark, op.Poll:

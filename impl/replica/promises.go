@@ -18,8 +18,9 @@ func (r *Replica) Vote() (term, member uint64) {
 	return s.Term, s.Vote
 }
 
-// Sessions calls each for every session as of the last applied op, with the sequence
-// number, reply and op of its last mutation. It reports whether the table is full.
+// Sessions calls the function each once per client session, as of the last applied op. It passes the
+// sequence number, reply and op number of the session's last write, and reports whether the session
+// table is full.
 func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.Reply, used op.Number)) (full bool) {
 	if !r.running() {
 		return false
@@ -34,9 +35,9 @@ func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.
 // ProducerBatch is one of the batches that the session table remembers of a Kafka producer.
 type ProducerBatch = session.Batch
 
-// Producers calls each for every idempotent Kafka producer as of the last applied op. It passes the
-// producer's recent batches, oldest first, and the op of the last batch. The method Sessions also
-// lists these producers, each with session ID 0.
+// Producers calls the function each once per idempotent Kafka producer, as of the last applied op.
+// It passes the producer's recent batches, oldest first, and the op of the last batch. The method
+// Sessions also lists these producers, with session ID 0.
 func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerBatch, used op.Number)) {
 	if r.running() {
 		r.sessions.Producers(each)

@@ -38,8 +38,9 @@ func (r *Replica) learnIntents(intents []Intent) {
 }
 
 // awaitPurge makes a client wait for the outcome of its purge request q, which the metadata plane
-// has already committed. q normally also tells the replica to carry out the purge. If Config.Plane
-// is set and the purge is conditional, the replica waits for the metadata plane's intent instead.
+// has already committed. Normally it also queues the purge. A conditional purge is not queued if the
+// metadata plane delivers every request itself (Config.Plane), because q might overtake an earlier
+// purge that must finish first.
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
 		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
@@ -78,9 +79,9 @@ func (r *Replica) purgeStep() error {
 	return nil
 }
 
-// UnmatchedError means that the marker file of an unfinished purge names an op of the log that is
-// not that purge. Either the marker belongs to another log, or the log was lost. The replica cannot
-// tell which, so it neither uses nor repairs its state.
+// UnmatchedError means that the on-disk record of an unfinished purge (its marker) disagrees with
+// the log: the op that the marker names is not that purge. Either the marker belongs to another log,
+// or the log was lost. The replica cannot tell which, so it neither uses nor repairs its state.
 type UnmatchedError struct {
 	Marker engine.Marker
 	Got    string // what was found instead of the purge

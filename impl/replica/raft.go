@@ -173,8 +173,8 @@ func (r *Replica) readyToLead() bool {
 	return r.raft.leading && own > 0 && r.applied >= r.lineage.opOf(own)
 }
 
-// DropProposals makes this replica drop every proposal and call dropped for each, until
-// it is called with nil. See consensus.Node.DropProposals.
+// DropProposals injects a fault for the simulator: from now on, every Raft proposal of this replica
+// fails, and the callback dropped is called for each. Passing nil ends the fault.
 func (r *Replica) DropProposals(dropped func()) {
 	if r.node != nil {
 		r.node.DropProposals(dropped)

@@ -10,11 +10,12 @@ import (
 	"purgelab/model/op"
 )
 
-// phase is the progress of a read. A read waits until the leader has confirmed its leadership
-// (raft's ReadIndex) and has applied every op that was committed when the read arrived. It then
-// passes through three phases, each in a step of its own, so that a purge or a deletion can fall
-// between any two. If that removes the offset range which the read has chosen, the read chooses
-// again. An auto-commit poll has already committed its range, so it is answered Gone instead.
+// phase is the progress of a client's read. A read first waits until the leader has confirmed its
+// leadership (raft's ReadIndex) and has applied every op that was committed when the read arrived.
+// It then chooses its offset range, reads the records and answers, in three separate steps, so a
+// purge or a deletion can fall between any two. If that removes the chosen range, the read chooses
+// again. An auto-commit poll has already committed its range, so it fails with the code Gone
+// instead.
 type phase uint8
 
 const (

@@ -36,7 +36,8 @@ type removal struct {
 	backlog engine.Backlogger // nil if the engine is none
 }
 
-// endMark records the partition's end offset as of one op.
+// endMark records the partition's end offset as of one op. Once the start offset reaches that
+// offset, the journal up to that op holds only deleted messages and can be dropped.
 type endMark struct {
 	op  op.Number
 	end op.Offset
@@ -46,9 +47,10 @@ func (r *Replica) dropsObsolete() bool { return r.cfg.PromptRemoval && r.cfg.Com
 
 func (r *Replica) journalFileBytes() int { return cmp.Or(r.cfg.JournalBytes, journal.DefaultFileBytes) }
 
-// noteApplied is called after each applied op, with the size of its log entry. About once per
-// journal file, it records the op with the partition's end offset. Once the start offset reaches
-// that end offset, the journal up to that op holds only deleted messages.
+// noteApplied is called after each applied op, with the size of its log entry, to track which
+// journal files a later deletion makes obsolete. About once per journal file, it records the op with
+// the partition's end offset. Once the start offset reaches that end offset, the journal up to that
+// op holds only deleted messages.
 func (r *Replica) noteApplied(bytes int) {
 	m := &r.removal
 	r.upkeep.bytesSinceCheckpoint += int64(bytes)

@@ -105,7 +105,8 @@ type Replica struct {
 	cause    startupCause // open.go
 }
 
-// replaceWith turns r into a freshly opened replica in the middle of a step.
+// replaceWith overwrites r with next, the same replica reopened from disk, for example after a
+// snapshot install. It keeps the time and the output of the Step call in progress.
 func (r *Replica) replaceWith(next *Replica) {
 	next.now, next.out = r.now, r.out
 	*r = *next

@@ -74,8 +74,8 @@ func (r *Replica) canInstall() bool {
 	return r.fetched() && r.sched.upkeepDelay == 0 && r.raft.stage == idle
 }
 
-// work does one stage of consensus or one piece of local work, alternating if both are
-// ready, and then advances the reads.
+// work does one step of Raft work, such as writing the journal, or one step of local work, such as
+// applying ops. It alternates if both are ready, and then advances the client reads in progress.
 func (r *Replica) work() error {
 	r.beginReadRound()
 	consensusWork, localWork := r.hasConsensusWork(), r.hasLocalWork()

@@ -53,7 +53,8 @@ type staged struct {
 	generation op.Generation
 }
 
-// offered handles raft's offer of a snapshot.
+// offered begins to download the snapshot that the Raft member with ID from has offered, unless a
+// download from that member is already in progress.
 func (r *Replica) offered(from uint64) {
 	if r.fetch != nil && r.fetch.from == from {
 		return
@@ -205,9 +206,8 @@ func (r *Replica) checkFresh(m *transfer.Manifest) error {
 	return nil
 }
 
-// heldUpTo returns the op up to which this replica has no need of snapshot m; m is accepted only if
-// it ends later. If the local log contains m's last op, the result is the end of that log.
-// Otherwise it is the last committed op.
+// heldUpTo returns the op number that snapshot m must exceed for this replica to accept it. That is
+// the end of the local log if the log contains m's last op, and otherwise the last committed op.
 func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
 	n := m.Point.Applied - r.lineage.shift
 	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {

@@ -30,7 +30,8 @@ type offers struct {
 	warnedTooBig bool      // "too large" was logged since the last successful offer
 }
 
-// catchUp is a member that has installed a snapshot and now needs the log above it.
+// catchUp tracks a follower that has installed a snapshot and now needs the log entries after it,
+// which the leader therefore must not compact yet.
 type catchUp struct {
 	member uint64
 	has    op.Number // last raft index that it holds
@@ -171,9 +172,9 @@ func (r *Replica) offerInstalled(member uint64) {
 	r.node.Fetched(member, true)
 }
 
-// tickOffers drops the snapshot offers that no member is fetching. An offer also ends when its
-// messages are deleted or cannot be read, so tickOffers resumes a compaction that such an offer
-// has held back.
+// tickOffers runs on each tick, and drops the snapshot offers that no follower is fetching. Because
+// an offer holds back log compaction, it also resumes compaction after an offer has ended for
+// another reason, such as that its messages were deleted or cannot be read.
 func (r *Replica) tickOffers() {
 	if r.offers.sender == nil {
 		return

@@ -31,8 +31,9 @@ type Space struct {
 	Reserve int64
 }
 
-// diskFullMark in the Vote field of a raft response says that the sender's disk is full. Raft does
-// not use that field between members, and earlier releases ignore it.
+// diskFullMark is the value that a follower puts in the Vote field of a raft response to tell the
+// leader that its disk is full. Raft does not use that field between members, and earlier releases
+// ignore it.
 const diskFullMark = 1
 
 var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full")

@@ -192,8 +192,9 @@ func (r *Replica) send(to int, m Message) {
 	r.out.Messages = append(r.out.Messages, m)
 }
 
-// answer replies to a client from the applied state. n is the op of the mutation that is
-// answered, or 0.
+// answer sends reply to the client request identified by token. If a database holds the messages,
+// the reply may first wait until that database has stored the ops applied so far. n is the op of the
+// write that is answered, or 0.
 func (r *Replica) answer(token uint64, reply op.Reply, n op.Number) {
 	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: token, Reply: reply, Op: n}, needs: r.applied})
 }

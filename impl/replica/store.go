@@ -79,9 +79,10 @@ func (r *Replica) answerOnceStored(a unsentAnswer) {
 	}
 }
 
-// tryAnswer sends a held-back answer if the message database has committed the ops that it depends
-// on, or if it answers an append and the database is keeping up. During a database outage it
-// refuses a read instead. It reports whether the client was answered.
+// tryAnswer tries to send a, an answer that waits for the message database, and reports whether the
+// client was answered. It sends a once the database has committed the ops that a depends on. For an
+// append, it is enough that the database is keeping up. During a database outage, a read is refused
+// instead.
 func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
 	switch {
 	case a.needs <= status.Stored, a.append && status.KeepingUp:
@@ -137,10 +138,10 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	return nil
 }
 
-// onlyBehindStore reports whether a restarted leader is ready to serve, except that its message
-// database holds ops which it has not applied again yet. Such a leader may still offer snapshots:
-// it must commit those ops again, and its quorum may depend on a follower that needs a snapshot
-// first.
+// onlyBehindStore reports whether all that keeps a restarted leader from serving is that its message
+// database is ahead of it, with ops that the leader has not reapplied yet. Such a leader may still
+// offer snapshots, because to commit those ops again it may need a follower that must first install
+// one.
 func (r *Replica) onlyBehindStore() bool {
 	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
 		r.purger.CanServe() && r.applied >= r.lineage.baseLast()

@@ -7,8 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Batch is an encoded batch outside a segment file. A store keeps batches in the same format
-// as the files, so a snapshot has one format whichever engine sends or receives it.
+// Batch is an encoded batch of messages that is held outside a segment file. A database that stores
+// the messages uses the same format as the files, so a snapshot has one format whichever storage
+// engine sends or receives it.
 type Batch struct{ b batch }
 
 // NewBatch encodes the messages of op n. seed is the initial value of the checksum, and ties the
@@ -54,11 +55,12 @@ func (b *Batch) Transferred(from op.Offset) []byte {
 	return data
 }
 
-// EmptyPiece returns a snapshot piece (a range of batches) that begins at offset base and has no
-// batch yet.
+// EmptyPiece returns a Piece, the description of a run of message batches in a snapshot, that begins
+// at offset base and has no batch yet.
 func EmptyPiece(base op.Offset) Piece { return Piece{Base: base, End: base, Size: FirstByte} }
 
-// Add extends the piece by one encoded batch, as Batch.Bytes or Batch.Transferred returns it.
+// Add updates the end offset, size and checksum of p, a run of message batches in a snapshot, for
+// one more batch. data is that batch, as Batch.Bytes or Batch.Transferred returns it.
 func (p *Piece) Add(data []byte) {
 	p.End += op.Offset(leUint32(data[12:]))
 	p.Size += int64(len(data))

@@ -78,8 +78,9 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 	return true, nil
 }
 
-// is returns a corruption error unless end and sum, computed by reading f, match the end offset and
-// checksum that the next file's header records for f.
+// is verifies segment file f after it has been read in full. It returns a corruption error unless
+// the end offset and checksum that were computed, end and sum, match those that the next file's
+// header records for f.
 func (f *file) is(end op.Offset, sum uint32) error {
 	if end != f.end {
 		return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: f.end, Got: end}

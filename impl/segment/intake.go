@@ -64,15 +64,16 @@ func NewIntake(o Options, after op.Number, pieces []Piece) (*Intake, error) {
 	return in, nil
 }
 
-// Sink takes the batches of a snapshot in place of segment files.
+// Sink receives the message batches of a downloaded snapshot when a database, rather than segment
+// files, stores the messages.
 type Sink interface {
 	Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error
 	// Full reports whether the sink should get no more batches for now.
 	Full() bool
 }
 
-// ErrAbandoned means that a piece of a snapshot turned out to be invalid after a Sink had stored
-// part of it.
+// ErrAbandoned means that a snapshot download cannot continue: some of its data proved invalid after
+// it had been passed to a Sink, which cannot discard data.
 var ErrAbandoned = errors.New("segment: a partly stored piece of the snapshot is wrong")
 
 // NewIntakeTo is like NewIntake, but passes the verified batches to sink, which must be empty,
@@ -87,13 +88,14 @@ func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake 
 // chunks of the snapshot.
 func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
 
-// Want returns the index of the snapshot piece, and the byte offset in it, that are needed next.
-// more is false if nothing is missing.
+// Want returns the position from which the snapshot download must continue: the index of a piece,
+// which is one segment file of the snapshot, and the byte offset in it. more is false if nothing is
+// missing.
 func (in *Intake) Want() (piece int, at int64, more bool) {
 	return in.at, in.size, in.at < len(in.pieces)
 }
 
-// begin starts to receive piece i of the snapshot from its first byte.
+// begin starts to receive the snapshot's segment file with index i, from its first byte.
 func (in *Intake) begin(i int) {
 	in.at, in.ends = i, in.last
 	in.reset()
@@ -223,8 +225,9 @@ func (in *Intake) Take(data []byte) error {
 	return nil
 }
 
-// write writes the buffer at byte offset from, and first creates the file with its header if
-// necessary.
+// write writes the received snapshot data in in.buf to the current segment file, at byte offset
+// from. It first creates the file with its header if necessary. If there is a Sink, the data goes
+// there instead.
 func (in *Intake) write(from int64) error {
 	if in.sink != nil {
 		return in.pass()
@@ -245,7 +248,8 @@ func (in *Intake) write(from int64) error {
 	return nil
 }
 
-// pass hands the batches in the buffer to the sink.
+// pass decodes the received snapshot batches in in.buf and appends them to the Sink, which stores
+// them in place of a segment file.
 func (in *Intake) pass() error {
 	for rest := in.buf; len(rest) > 0; {
 		x, err := decodeBatch(in.name(), 0, rest, in.sum)
@@ -260,7 +264,7 @@ func (in *Intake) pass() error {
 	return nil
 }
 
-// sync fsyncs the segment file just received, and moves on to the snapshot's next piece.
+// sync fsyncs the segment file just received, and moves on to the snapshot's next file.
 func (in *Intake) sync() error {
 	if in.sink == nil && !in.defectSkipSync() {
 		if err := in.h.Sync("transfer.chunk.sync"); err != nil {
@@ -295,7 +299,8 @@ func (in *Intake) fits(x *batch) error {
 	return nil
 }
 
-// take adds batch x, whose encoding is b, to the received part of the current snapshot piece.
+// take adds batch x, whose encoding is b, to the received part of the snapshot's current segment
+// file.
 func (in *Intake) take(x *batch, b []byte) {
 	in.size += x.size
 	in.got = addSum(in.got, b)

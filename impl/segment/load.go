@@ -65,7 +65,9 @@ func readFull(h vfs.File, n int64) ([]byte, error) {
 	return b, nil
 }
 
-// load reads one segment file. torn describes damage beyond what is known to be durable.
+// load reads and verifies one segment file for Open. Damage to messages that a checkpoint covers is
+// returned as err. Damage after them counts as a write that a crash interrupted, and is returned as
+// torn.
 func (l *Log) load(head *header, next *op.Offset, r *Report) (torn *corrupt.Error, err error) {
 	f := head.f
 	if head.damage != nil {

@@ -18,7 +18,8 @@ import (
 // format that field is therefore zero: the sender verifies the batch, and the receiver computes
 // its own checksum. Replicas with the same messages and file boundaries have the same pieces.
 
-// Piece is the unit of a snapshot's messages: one segment file, or a prefix of one.
+// Piece describes one segment file, or part of one, in a snapshot: its offset range, size and
+// checksum. A snapshot's messages are transferred and verified piece by piece.
 type Piece struct {
 	_         struct{} `cbor:",toarray"`
 	Base, End op.Offset
@@ -26,18 +27,20 @@ type Piece struct {
 	Sum       uint32 // CRC-32C of the batches as they travel
 }
 
-// FirstByte is the byte offset of the first batch in a segment file or a snapshot piece.
+// FirstByte is the byte offset of the first batch in a segment file. Offsets within a segment file
+// that a snapshot transfers also start there.
 const FirstByte = fileHeader
 
-// Mark is the end of the log at a checkpoint.
+// Mark records where the segment files ended when a checkpoint was taken, so that a snapshot of that
+// checkpoint can leave out later messages.
 type Mark struct {
 	known bool
 	last  Piece // zero if there was no file
 }
 
-// Mark returns the current end of the log, for a checkpoint. After a restart, the files can hold
-// batches that journal replay has not reached yet. Their end is then not that of the applied ops, so
-// the result is flagged as unknown.
+// Mark returns the current end of the segment files, to be kept with a checkpoint. After a restart,
+// the files can hold batches that journal replay has not reached yet. They then extend beyond the
+// applied ops, so the result is flagged as unknown.
 func (l *Log) Mark() Mark {
 	m := Mark{known: len(l.ahead) == 0}
 	if k := len(l.files); k > 0 {
@@ -46,12 +49,13 @@ func (l *Log) Mark() Mark {
 	return m
 }
 
-// Found returns the end of the log as of the checkpoint that Open was given.
+// Found returns where the segment files ended at the checkpoint from which Open recovered the log.
 func (l *Log) Found() Mark { return l.found }
 
 func (f *file) piece() Piece { return Piece{Base: f.base, End: f.end, Size: f.size, Sum: f.sum} }
 
-// addSum returns sum, the checksum of a snapshot piece, extended by the encoded batch b.
+// addSum extends sum, the running checksum of a segment file as a snapshot transfers it, by the
+// encoded batch b.
 func addSum(sum uint32, b []byte) uint32 {
 	sum = crc32.Update(sum, framed.Castagnoli, b[:8])
 	sum = crc32.Update(sum, framed.Castagnoli, noSum[:])
@@ -78,10 +82,10 @@ func NewReader(o Options) *Reader {
 // ErrGone means that the requested messages have been deleted.
 var ErrGone = errors.New("segment: the messages were deleted")
 
-// Read returns whole batches of the snapshot piece s from byte offset at, encoded for sending: as
-// many as fit in max bytes, but at least one. The caller owns the result. start is the log's current
-// start offset. If one of the messages is now below it, Read returns ErrGone without reading the
-// file.
+// Read returns the next chunk of a snapshot: whole batches of the segment file that s describes,
+// from byte offset at, encoded for sending. It returns as many as fit in max bytes, but at least
+// one, and the caller owns the result. start is the log's current start offset. If one of the
+// messages is now below it, Read returns ErrGone.
 func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, error) {
 	gone := func(o op.Offset) error {
 		return fmt.Errorf("%w: read of piece %d from offset %d: the start offset is %d", ErrGone, s.Base, o, start)
@@ -113,7 +117,8 @@ func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
 	return r.batches(s.rest+at-rest, s.rest+s.Size-rest, max)
 }
 
-// head re-encodes the batch that contains the start offset, without its deleted messages.
+// head returns the first batch to send from s when the log's start offset falls inside that batch.
+// It re-encodes the batch without the deleted messages below that offset.
 func (r *Reader) head(s *Source) ([]byte, error) {
 	b, err := r.some(s.cut, s.rest, 0)
 	if err != nil {
@@ -129,7 +134,8 @@ func (r *Reader) head(s *Source) ([]byte, error) {
 	return x.from(s.Base), nil
 }
 
-// some reads up to max bytes of the file from [at, end), or more if the first batch is longer.
+// some reads the beginning of the byte range [at, end) of the current segment file: at most max
+// bytes, or the whole first batch if that is longer.
 func (r *Reader) some(at, end int64, max int) ([]byte, error) {
 	b, err := r.bytes(at, int(min(int64(max), end-at)))
 	if err == nil && len(b) < batchHeader {

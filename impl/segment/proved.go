@@ -5,9 +5,9 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Proved lists the byte ranges whose corruption Open or Check must detect: the file headers and
-// batches that the checkpoint in o covers. It skips the files that lie wholly below the start
-// offset.
+// Proved lists the byte ranges whose corruption Open or Check must detect, for tests that inject
+// corruption. They are the file headers and batches that the checkpoint described by o covers,
+// except in files that lie wholly below the start offset.
 func Proved(o Options) ([]corrupt.Span, error) {
 	if o.Start == o.End {
 		return nil, nil

@@ -152,7 +152,8 @@ type Log struct {
 	buf     []byte
 }
 
-// LastOp returns the highest op after the checkpoint that has a batch on disk, or 0.
+// LastOp returns the highest op number among the batches on disk that are newer than the checkpoint,
+// or 0 if there are none.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
 // NewNames reports whether a file was created since the directory was last fsynced.
@@ -273,8 +274,9 @@ func (l *Log) Passed(n op.Number) error {
 	return nil
 }
 
-// SyncNext fsyncs the first file with unsynced bytes whose base offset is in [from, end). next is
-// the value of from for the following call. done is true if there was no such file.
+// SyncNext fsyncs one segment file, so that a caller can flush the log in small steps. It picks the
+// first file that has unsynced bytes and a base offset in [from, end). Pass next as from in the
+// following call. done is true if there was no such file.
 func (l *Log) SyncNext(from, end op.Offset) (next op.Offset, done bool, err error) {
 	if l.failed != nil {
 		return from, false, l.failed

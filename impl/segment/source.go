@@ -19,7 +19,8 @@ import (
 // The piece's checksum is derived from the file's, so an indexed file is read only between two
 // index points.
 
-// Source is a snapshot piece with its location in a segment file.
+// Source describes a segment file, or part of one, that a snapshot sends, and says where its bytes
+// lie on the sender's disk.
 type Source struct {
 	Piece
 	file op.Offset // base of the file
@@ -28,12 +29,12 @@ type Source struct {
 	rest int64     // where in the file the batches lie that travel as they are
 }
 
-// source returns the location on disk of snapshot piece p, which must be a whole segment file or a
-// prefix of one.
+// source returns the location on disk of the snapshot data that p describes, which must be a whole
+// segment file or a prefix of one.
 func (p Piece) source() Source { return Source{Piece: p, file: p.Base, rest: fileHeader} }
 
-// Travelling returns the snapshot pieces that sources describe, as they are sent: without their
-// locations on disk.
+// Travelling returns the list of segment files that a snapshot announces to its receiver: sources,
+// without their locations on the sender's disk.
 func Travelling(sources []Source) (out []Piece) {
 	for i := range sources {
 		out = append(out, sources[i].Piece)
@@ -73,8 +74,8 @@ func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	panic(fmt.Sprintf("segment: the last file of the checkpoint, with base offset %d, is missing", m.last.Base))
 }
 
-// above trims snapshot piece p, which is segment file f or a prefix of it, so that it begins at
-// offset start.
+// above trims the deleted messages below offset start from p, which describes segment file f, or a
+// prefix of it, for a snapshot. It returns what remains to be sent.
 func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	if err := l.indexed(f); err != nil {
 		return Source{}, err

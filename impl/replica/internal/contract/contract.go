@@ -58,8 +58,8 @@ func Position(f engine.Facts, o op.Offset) op.Position {
 	return op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: o}
 }
 
-// CheckExpected returns a refusal if req is conditional on an end position that differs from the
-// partition's.
+// CheckExpected checks a conditional request. It returns a Mismatch reply if req.Expected is set and
+// differs from the partition's end position, and nil otherwise.
 func CheckExpected(f engine.Facts, req *op.Request) *op.Reply {
 	if req.Expected == nil || *req.Expected == Position(f, f.End) {
 		return nil
@@ -124,8 +124,9 @@ func autoCommit(e State, key op.Key, from op.Offset, count uint32) engine.Effect
 	return engine.Effect{Kind: engine.Store, Key: key, Position: Position(e.Facts(), last)}
 }
 
-// Mutate returns the reply and the effect of a mutation. It does not handle session registrations,
-// or purges that start a new generation. stamp is the time at which the mutation was proposed.
+// Mutate computes the client's reply to a write request, such as an append, and the change that the
+// storage engine must make for it. It does not handle session registrations, or purges that start a
+// new generation. stamp is the time at which the request was proposed.
 func Mutate(e State, req *op.Request, stamp op.Timestamp) (op.Reply, engine.Effect, error) {
 	f := e.Facts()
 	switch req.Kind {

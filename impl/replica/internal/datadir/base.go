@@ -29,9 +29,9 @@ type Span struct {
 	Last, Agreed op.Number
 }
 
-// Shift returns the number to add to a raft index to get its op number. Raft indexes restart in
-// each incarnation, while op numbers continue after the inherited log, which spans describes. Raft
-// index 1, which has no entry, maps to the last inherited op.
+// Shift returns the number to add to a raft index to get its op number. Raft indexes restart in each
+// incarnation, while op numbers continue from the log inherited from earlier incarnations. spans are
+// the op ranges of that log. Raft index 1, which has no entry, maps to its last op.
 func Shift(spans []Span) op.Number {
 	if len(spans) == 0 {
 		return 0

@@ -70,7 +70,8 @@ type Dir struct {
 	Forgot bool
 }
 
-// Root is the name of the first member's data directory: the replica's directory itself.
+// Root names the data directory that a replica starts with, before any rejoin or snapshot install:
+// the replica's top-level directory itself.
 const Root = "."
 
 // ActivePath returns the path of the active data directory.
@@ -108,7 +109,8 @@ func (d *Dir) path(name string) string {
 
 func (d *Dir) journalPath(name string) string { return d.path(name) + "/journal" }
 
-// openJournal opens a journal other than the running replica's own.
+// openJournal opens the journal at path. It is for logs that are inspected or copied, not for the
+// journal to which the running replica appends.
 func (d *Dir) openJournal(path string) (*journal.Journal, error) {
 	jr, _, err := journal.Open(journal.Options{FS: d.FS, Dir: path, Identity: d.Identity, FileBytes: d.JournalBytes})
 	return jr, err
@@ -123,9 +125,9 @@ func Retryable(err error) bool {
 	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// IOError returns err if it leaves the stored data unknown: the disk or the message database could
-// not be read, or has an unsupported format. It returns nil if err says something definite about
-// the data, such as that a file is missing or corrupt.
+// IOError returns err if it means that the stored data could not be examined: the disk or the
+// message database is unreadable, or has an unsupported format. It returns nil for any other error,
+// such as a missing or corrupt file, which is a definite finding about the data.
 func IOError(err error) error {
 	if _, other := errors.AsType[*engine.StorageError](err); other || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) {
 		return err

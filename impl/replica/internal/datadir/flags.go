@@ -75,9 +75,9 @@ func (d *Dir) RecordShutdown(boot uint64) error {
 	return d.writeRecord("replica.stop", d.bootFile(), &bootRecord{Boot: boot, Clean: true})
 }
 
-// Wipe empties the active data directory after an unclean shutdown, except for the file "member",
-// the inherited log and the files named in keep. It then calls finish. It removes the boot record,
-// which is the evidence of the unclean shutdown, last, so that the next startup repeats an
+// Wipe empties the active data directory after an unclean shutdown, and then calls finish. It spares
+// the file "member", the log inherited from the previous incarnation, and the files named in keep.
+// The record of the unclean shutdown is removed last, so that the next startup repeats an
 // interrupted wipe.
 func (d *Dir) Wipe(keep []string, finish func() error) error {
 	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
@@ -145,8 +145,9 @@ func (d *Dir) Seal() error {
 	return record.Write(d.FS, "replica.seal", d.Path+"/sealed", d.Identity, nil)
 }
 
-// SyncSeal makes a flag file that Sealed has found durable. A process crash may have come between
-// its rename and the fsync of its directory.
+// SyncSeal fsyncs the directory of the flag file that marks this incarnation as ended. Call it when
+// Sealed finds that file at startup, because the process may have crashed between renaming the file
+// into place and fsyncing the directory.
 func (d *Dir) SyncSeal() error { return d.FS.SyncDir("replica.seal.dirsync", d.Path) }
 
 // Sealed reports whether Seal has recorded the end of this incarnation. A corrupt flag file counts

@@ -129,10 +129,10 @@ func (d *Dir) FindCorruption(name string) error {
 	return nil
 }
 
-// BestLog describes the log of a member that is about to give up its ID, and returns the name of
-// the data directory that holds it. d.Member names the root directory by default when the file
-// "member" is unreadable. If it names the root, BestLog therefore inspects every data directory and
-// picks the most up-to-date log.
+// BestLog finds the log to keep when a replica that may have lost data gives up its Raft ID. It
+// returns where that log ends, and the name of its data directory. That is normally the active
+// directory. If the active one is Root, which is also the default when the file "member" is
+// unreadable, BestLog inspects every data directory and picks the most up-to-date log.
 func (d *Dir) BestLog() (best Evidence, name string, err error) {
 	name = d.Member.DataDir
 	candidates := []string{name}
@@ -233,8 +233,8 @@ func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	return Holdings{}, nil
 }
 
-// started reports whether the directory holds a replica, as opposed to an unfinished copy of the
-// log inherited from the previous incarnation.
+// started reports whether this directory's incarnation got as far as running a replica. It returns
+// false if the copy of the log inherited from the previous incarnation is unfinished.
 func (d *Dir) started() (bool, error) {
 	if _, complete, err := d.ReadBase(); complete || err != nil {
 		return complete, IOError(err)

@@ -90,10 +90,10 @@ func (d *Dir) CheckOwner() error {
 	return IOError(err)
 }
 
-// Renounce replaces the current member ID with a new one, which has an empty data directory and
-// must join the Raft group. The previous data directory, named old, is kept in case a new
-// incarnation needs its log, which e describes. If an earlier Renounce kept a log that is at least
-// as up to date, that one is kept instead.
+// Renounce gives a replica that may have lost data a new Raft ID and an empty data directory, with
+// which it must rejoin the group. The previous data directory, named old, is kept in case a new
+// incarnation needs its log, whose end e describes. If an earlier Renounce kept a log that is at
+// least as up to date, that one is kept instead.
 func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	was := d.Member
 	next := Member{Joining: true, Kept: old, Evidence: e}

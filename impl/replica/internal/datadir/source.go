@@ -109,8 +109,9 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	return s, nil
 }
 
-// KeptCorruption returns the corruption error that explains why OpenKept found no checkpoint in the
-// data directory that the replica kept from its previous member ID.
+// KeptCorruption returns the error to report when a replica cannot restore its state from the data
+// directory that it kept from its previous Raft ID (see OpenKept). The error names the corruption
+// found there, or else says that the snapshot is missing.
 func (d *Dir) KeptCorruption() error {
 	if name := d.Member.Kept; name != "" {
 		if err := d.FindCorruption(name); err != nil {

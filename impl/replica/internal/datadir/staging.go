@@ -86,9 +86,9 @@ func (d *Dir) BeginStaging(resume bool) error {
 	return d.cleanStaging()
 }
 
-// cleanStaging durably removes the journal and the boot record from the staging
-// directory. The directory may have been active before, and the remains of its
-// journal must not become part of the new one.
+// cleanStaging durably removes the journal and the boot ID file from the directory into which a
+// snapshot will be downloaded. That directory may once have been the active data directory, and the
+// remains of its journal must not become part of the new one.
 func (d *Dir) cleanStaging() error {
 	path := d.path(d.Staging)
 	entries, err := d.FS.List(path)

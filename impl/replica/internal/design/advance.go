@@ -18,8 +18,9 @@ func Advance() Design {
 	}
 }
 
-// advance is the design in which a purge only moves the start offset. It reuses the rules of the
-// ordered design, but applies a purge as an ordinary mutation, without Purger.Apply.
+// advance implements the purge design in which a purge only moves the start offset, like Kafka's
+// DeleteRecords. It embeds ordered, the design that purges at an op in the log, but applies a purge
+// like any other write, without Purger.Apply.
 type advance struct{ ordered }
 
 func (advance) admit(*Purger, *op.Request) Admission { return Accept }

@@ -90,8 +90,9 @@ func (p *Purger) Apply(h Host, n op.Number, req *op.Request, proposal uint64) er
 	return p.defectPostponePurge(h)
 }
 
-// step takes the purge's next durable step: PurgeBegin, PurgeSwitch or PurgeComplete. A step that
-// fails is retried.
+// step takes the next durable step of the purge in progress: recording that it has begun, switching
+// to the new generation, or recording that it is complete. The specification calls these PurgeBegin,
+// PurgeSwitch and PurgeComplete. A step that fails is retried.
 func (ordered) step(p *Purger, h Host) (Progress, error) {
 	run := p.running
 	if run.task == nil {

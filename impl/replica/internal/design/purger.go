@@ -168,7 +168,8 @@ func (p *Purger) StepDown() {
 	}
 }
 
-// Route says how a committed op is applied.
+// Route says how a committed op is applied: normally, as a purge, without visible effect because a
+// purge covers it, or only after the purge in progress.
 type Route uint8
 
 const (

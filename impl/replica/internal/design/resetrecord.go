@@ -214,9 +214,9 @@ func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
 // when a power loss discards the log and op numbers restart.
 var ResetFiles = []string{"purge.reset", "purge.gen"}
 
-// DropFloor clears the stored floor (the last op that a purge covers) when op numbers restart in
-// the reset-record design. Otherwise new ops that reuse the lower numbers would count as purged.
-// The engine must be closed.
+// DropFloor erases the stored number of the last op that a purge covered. The reset-record design
+// needs that when a power loss discards the log and op numbers restart: new ops that reuse the lower
+// numbers would otherwise count as purged. The storage engine must be closed.
 func DropFloor(o engine.Options) error { return flat.DropFloor(flat.Options{Options: o}) }
 
 // PurgedTo returns the generation of the last purge that the reset-record design has recorded on

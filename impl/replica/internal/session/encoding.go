@@ -24,7 +24,8 @@ type (
 	}
 )
 
-// arrayOfTwo is the first byte of an encoded storedProducer.
+// arrayOfTwo is the CBOR header of a two-element array. It is the first byte of an encoded Kafka
+// producer (storedProducer), and distinguishes that from an encoded session.
 const arrayOfTwo = 0x82
 
 // MarshalCBOR encodes e as a storedSession or, if e is a Kafka producer, as a storedProducer.

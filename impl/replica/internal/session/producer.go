@@ -83,8 +83,8 @@ func (t *Table) recordBatch(n op.Number, req *op.Request, reply op.Reply) {
 	t.touch(e, n)
 }
 
-// Producers calls each for every Kafka producer in the table, with its recent batches. The caller
-// must not modify the batches.
+// Producers calls the function each once per Kafka producer in the table, with that producer's
+// recent batches. The caller must not modify the batches.
 func (t *Table) Producers(each func(id int64, epoch int16, batches []Batch, used op.Number)) {
 	for _, e := range t.entries {
 		if p := e.producer; p != nil {
