@@ -8,9 +8,10 @@ import (
 	"purgelab/model/op"
 )
 
-// trust registers, without reading them, the files that end before the checkpoint's end offset, and
-// checks that their numbers have no gap. It returns the files that Open must still read, beginning
-// with the one in which the checkpoint ends.
+// trust speeds up Open: it adds the segment files that end before the last checkpoint's end offset
+// to the log without reading them, and only checks that their sequence numbers have no gap. It
+// returns the base offsets of the files that Open must still read, beginning with the one in which
+// the checkpoint ends.
 func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) {
 	k := 0
 	for k+1 < len(bases) && bases[k+1] < l.needed {
@@ -44,8 +45,9 @@ func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) 
 	return bases[k:], nil
 }
 
-// learn fills in the size and checksum of a file that Open skipped, from the summary in the next file's
-// header. If that summary does not match the file's actual size, learn reads the file itself.
+// learn fills in the size and checksum of a segment file that Open did not read. It takes them from
+// the header of the next file, which summarizes its predecessor. If that summary does not match the
+// file's actual size, learn reads the file itself.
 func (l *Log) learn(f *file) error {
 	if !f.trusted {
 		return nil

@@ -47,8 +47,9 @@ func (c *Cluster) scheduleCommand() {
 	})
 }
 
-// sendAsAdmin sends a command to the metadata plane's leader. A read barrier goes to every machine,
-// to test that a deposed leader does not answer it.
+// sendAsAdmin sends a command of the simulated administrator to the metadata plane's leader. A
+// linearizable read (meta.Barrier) goes to every machine, to test that a deposed leader does not
+// answer it.
 func (c *Cluster) sendAsAdmin(r *meta.Request) {
 	leader := c.MetaLeader()
 	for id := 1; id <= c.o.Replicas; id++ {
@@ -82,9 +83,10 @@ func (c *Cluster) greetLeader(m *machine) {
 	}
 }
 
-// isolateLeader runs when a metadata replica has applied a topic deletion. If that replica leads
-// and the run injects stalls, its outgoing links are cut for a while, before the others learn that
-// the deletion is committed. This happens once per run.
+// isolateLeader tests the loss of the metadata plane's leader during a topic deletion. It is called
+// when machine id has applied a deletion. If that machine is the leader and Options.Stalls is set,
+// isolateLeader cuts its outgoing links for a while, before the followers learn that the deletion
+// is committed. This happens once per run.
 func (c *Cluster) isolateLeader(id int) {
 	a := &c.admin
 	if a.isolated || c.o.Stalls == 0 || c.patient || id != c.MetaLeader() {
@@ -97,7 +99,8 @@ func (c *Cluster) isolateLeader(id int) {
 	}
 }
 
-// adminAnswered handles the reply to a command of the administrator or the operator.
+// adminAnswered handles the metadata plane's reply to an administrative command. If the command
+// registered a session, the simulated administrator keeps that session for later commands.
 func (c *Cluster) adminAnswered(reply *meta.Reply) {
 	if reply.Session != 0 {
 		c.admin.sessions = append(c.admin.sessions, command{session: reply.Session})
@@ -172,9 +175,9 @@ func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 	return a.numbered(r)
 }
 
-// target chooses the partition for the administrator's next command, among those that exist only in
-// the metadata plane. It usually picks the oldest, so that one partition receives many of the
-// simulated recovery reports.
+// target chooses the partition for the simulated administrator's next command, from the test topics
+// that exist only as metadata and have no replicas. It usually picks the oldest, so that one partition
+// receives enough made-up replica reports to exercise the choice of a log after data loss.
 func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
 	for _, t := range s.Topics() {
 		if !slices.Contains(spareNames, t.Name) || found && a.rand.IntN(8) > 0 {
@@ -203,9 +206,9 @@ func (a *admin) drawSpec(s *meta.State) *meta.TopicSpec {
 	return spec
 }
 
-// drawStanding returns a random report of the log that a replica of p holds. The metadata plane
-// compares such reports to choose the log from which a new incarnation continues. The random logs
-// differ little, so that the choice often needs the last tie-breaking rule.
+// drawStanding makes up a report in which a replica of p tells the metadata plane what log it holds.
+// After data loss, the plane compares such reports to choose the log from which a new incarnation
+// continues. The made-up logs differ little, so that the choice often depends on tie-breaking.
 func (a *admin) drawStanding(p *meta.Partition, machines int) *meta.Standing {
 	oneIn := func(n int) bool { return a.rand.IntN(n) == 0 }
 	x := &meta.Standing{Machine: 1 + a.rand.IntN(machines), Suspect: oneIn(2), Sealed: p.Sealed != oneIn(8), Copied: oneIn(5), Baseless: oneIn(12)}

@@ -40,7 +40,8 @@ type Auditor interface {
 	PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State)
 }
 
-// noClient is a bit that is set in the token of a request or command if no client waits for the reply.
+// noClient is a flag bit in the token that matches a reply to its request or metadata command. It
+// is set if no simulated client waits for the reply.
 const noClient uint64 = 1 << 63
 
 // command identifies a metadata command by its session and sequence number.
@@ -95,8 +96,9 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 	}
 }
 
-// auditTick runs after each tick of machine m's replica of partition h. It informs the auditor and
-// checks the replica's background work.
+// auditTick runs after each tick of machine m's replica of partition h. It reports the tick to the
+// checker in Options.Audit, and fails the run if the replica's background work, such as cleanup or
+// a purge in progress, has broken an invariant.
 func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	s := &m.members[h]
 	if s.Replica == nil {
@@ -117,8 +119,9 @@ func (c *Cluster) auditStartup(m *machine, p op.Partition, suspect error) {
 	}
 }
 
-// suspicion returns why a replica concluded at startup that it may have lost acknowledged writes,
-// or nil. If mayForget is set, an unclean shutdown does not count.
+// suspicion returns the reason why a replica concluded at startup that it may have lost
+// acknowledged writes, or nil if it did not. With mayForget set, it also returns nil if the reason
+// is an unclean shutdown.
 func suspicion(m Member, mayForget bool) error {
 	reporter, ok := m.(interface{ Report() replica.Report })
 	if !ok {

@@ -22,8 +22,9 @@ import (
 // other bytes is indistinguishable from a torn write. A replica may keep running until it
 // reads the damage, and must then stop.
 
-// proved returns the byte ranges of machine m's replica of partition h that are known to be
-// durable. Faults corrupt only these, because the replica must be able to detect the damage.
+// proved returns the byte ranges that machine m's replica of partition h knows to be durable, from
+// its own files. Faults corrupt only these ranges, where the replica must detect the damage and
+// cannot mistake it for a write that a crash cut short.
 func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	cfg, d := c.config(m, c.runningShard(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)
@@ -97,8 +98,9 @@ func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
 	return fmt.Sprintf("%s byte %d", x.file, x.at)
 }
 
-// Misplace simulates a misdirected write: it zeroes a provably durable range and writes
-// its bytes over another. It returns a description, or "" if the fault is not allowed.
+// Misplace simulates a misdirected write on machine id's replica of partition h: it copies one
+// range of durable bytes over another, and zeroes the original. It returns a description, or "" if
+// the fault is not allowed.
 func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, h) {
@@ -150,9 +152,9 @@ func (c *Cluster) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), wh
 	return mend, fmt.Sprintf("%s byte %d", x.file, x.at)
 }
 
-// Deceive applies a fault rule that silently corrupts the disk calls of machine id's replica of
-// partition h, until mend is called. It calls hit, if not nil, for each corrupted call. It returns
-// nil if the fault is not allowed.
+// Deceive makes the disk of machine id's replica of partition h corrupt reads or writes without
+// returning an error, as rule specifies. It calls hit, if not nil, for each corrupted call. The
+// returned function ends the fault; it is nil if the fault is not allowed.
 func (c *Cluster) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()) {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, h) {

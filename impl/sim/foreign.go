@@ -86,7 +86,9 @@ func (c *Cluster) ownDisk(m *machine, down int64) {
 	m.foreign = nil
 }
 
-// usedBy returns a disk on which another replica ran alone until it became leader.
+// usedBy builds the disk for a fault that attaches the wrong disk to machine m. The disk holds the
+// files of a replica of another cluster, partition or replica ID, as whose selects. To write those
+// files, usedBy runs that replica alone until it is leader.
 func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.Disk, error) {
 	cfg := c.config(m, c.runningShard(m, h))
 	cfg.Variants, cfg.BootID, cfg.HeartbeatTicks, cfg.ElectionTicks, cfg.Rand = replica.Variants{}, 1, 1, 2, Split(c.o.Seed, "foreign")

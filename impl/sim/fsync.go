@@ -23,8 +23,8 @@ func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	})
 }
 
-// buffered buffers appends to segments and bookmark logs in the process, as package node
-// does (Options.WriteBuffer).
+// buffered wraps fs so that appends to segment files and bookmark logs are buffered in process
+// memory, as they are in the real server. It returns fs itself if Options.WriteBuffer is 0.
 func (c *Cluster) buffered(fs vfs.FS) vfs.FS {
 	if c.o.WriteBuffer == 0 {
 		return fs

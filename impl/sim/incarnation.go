@@ -39,8 +39,8 @@ func (c *Cluster) mayLoseWrites() bool { return c.o.Policy != (replica.Policy{})
 // mayIncarnate reports whether, in this run, a partition can restart as a new incarnation.
 func (c *Cluster) mayIncarnate() bool { return c.mayLoseWrites() || c.o.Repairs > 0 }
 
-// runningShard returns the partition and the incarnation that machine m runs, or ran last, for
-// shard h (one partition from its creation to its deletion).
+// runningShard returns the partition ID and the incarnation of the replica that machine m runs, or
+// ran last, for the simulator's partition number h.
 func (c *Cluster) runningShard(m *machine, h int) shard {
 	at := c.shards[h]
 	if i := m.members[h].Incarnation; i != 0 {
@@ -81,9 +81,9 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 }
 
-// opened runs after a replica boots, and after each step while it copies the log inherited from the
-// previous incarnation. Once the copy is complete, opened shows the replica to Options.Watch and
-// removes the files of earlier incarnations.
+// opened finishes a replica's startup, once the replica has copied any log that it inherits from the
+// previous incarnation. It then passes the replica to the checker in Options.Watch and removes the
+// files of earlier incarnations. It is called after a boot, and after each step during the copy.
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	hasBase := s.Inspect()
@@ -123,9 +123,9 @@ func (c *Cluster) setIncarnation(cl *client, r *op.Request) {
 	}
 }
 
-// learnIncarnation reports whether i is an incarnation of partition p, as opposed to one of a
-// partition that replaced p after its deletion. If so, the client switches to i and drops its
-// session.
+// learnIncarnation updates a client that a reply has told of incarnation i: the client switches to
+// i and drops its session with partition p. It returns false and changes nothing if i is not an
+// incarnation of p, for example because p was deleted and i belongs to its replacement.
 func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation) bool {
 	if l := &c.lines[p]; l.First == 0 || i < l.First || i > c.shards[p].incarnation {
 		return false
@@ -134,9 +134,9 @@ func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation)
 	return true
 }
 
-// Repeats is a Script that is notified when more than one copy of a request may reach the replicas,
-// because the client resent it or the network duplicated it. This applies only to requests that name
-// an incarnation. Such a request can take effect twice: if a new incarnation loses the first copy, a
+// Repeats is an optional interface of a workload Script. Again is called when a request that names
+// an incarnation is resent by its client or duplicated by the network. The history must record
+// this, because such a request can take effect twice: if a new incarnation loses the first copy, a
 // later copy may take effect at a different position.
 type Repeats interface{ Again(call *Call) }
 

@@ -13,10 +13,11 @@ type baseLoss struct {
 	hit  func()
 }
 
-// LoseBase arms a fault that replaces the data disk of the machine whose log was chosen for a new
-// incarnation to continue from, before any other replica has copied it. The fault fires at most
-// once, when all machines know of the incarnation, and only if the others can continue without an
-// operator. It then calls hit. The returned function disarms the fault.
+// LoseBase arms a fault that strikes while a partition recovers from data loss. A new incarnation
+// continues from the log of one chosen machine, and the fault wipes that machine's data disk before
+// another replica has copied the log. It fires at most once, when all machines know of the
+// incarnation, and only if the others can continue without an operator. It then calls hit. The
+// returned function disarms the fault.
 func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
 	l := &baseLoss{down, hit}
 	c.baseLoss = l

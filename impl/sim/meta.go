@@ -326,8 +326,9 @@ func (c *Cluster) invokeSiblings(cl *client) {
 	}
 }
 
-// accept ends the call for one partition of a topic purge, with the result that the metadata plane
-// returned for that partition.
+// accept ends a client's purge call for one partition of a topic, without waiting for the partition
+// to apply the purge. It records the call as accepted if the metadata plane's results show that the
+// purge request is committed, and otherwise as having no effect.
 func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	r := c.resultOf(results, call.Request.Partition)
 	if r.Code != op.OK {
@@ -339,8 +340,8 @@ func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	c.script.Returned(c.now, call, Accepted, promise(r))
 }
 
-// promise returns the reply that a purge will have when it takes effect. r is the result with which
-// the metadata plane accepted the purge.
+// promise predicts the reply of a purge that the metadata plane has committed, with result r, but that
+// the partition may not have applied yet. The reply names the generation that the purge starts.
 func promise(r meta.Result) op.Reply {
 	return op.Reply{Position: op.Position{Incarnation: r.Incarnation, Generation: r.Generation}}
 }

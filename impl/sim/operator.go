@@ -44,8 +44,9 @@ func (c *Cluster) scheduleRepair() {
 	})
 }
 
-// repair has the simulated operator start a random repair of partition h, and reports whether it
-// did. It does nothing if the partition might then need a second repair to become available.
+// repair has the simulated operator start a random recovery action on partition h: rebuild one
+// replica, or restart the partition as a new incarnation. It reports whether it started one. It
+// does nothing if the partition might then need a second such action to become available.
 func (c *Cluster) repair(h int) bool {
 	rand := c.operator.rand
 	m := &c.machines[1+rand.IntN(c.o.Replicas)]
@@ -66,8 +67,9 @@ func (c *Cluster) repair(h int) bool {
 	return true
 }
 
-// force waits until the first replica of the stopped (sealed) partition h has reported its log, and
-// then forces the next incarnation to start without waiting for the others.
+// force simulates an operator who forces the stopped partition h to restart as a new incarnation.
+// It polls, at most attempts times, until one replica has told the metadata plane what log it
+// holds, and then orders the restart without waiting for the other replicas.
 func (c *Cluster) force(h, attempts int) {
 	c.After(forcePause, func() {
 		s, ending := c.Plane(), c.lines[h].forced

@@ -29,8 +29,9 @@ import (
 // After a reboot the plane's replica may lag, so a machine can briefly run a deleted partition
 // for which it has no tombstone yet.
 
-// shard holds the partition number and the latest known incarnation of a shard, which is one partition
-// from its creation to its deletion. The zero value means that the shard has not been created.
+// shard identifies one partition, from its creation to its deletion, by its ID and its latest known
+// incarnation. A recreated partition is a new shard. The zero value stands for a partition that has
+// not been created yet.
 type shard struct {
 	partition   op.Partition
 	incarnation op.Incarnation
@@ -43,8 +44,8 @@ const (
 	removeLabel = "sim.retire.remove"
 )
 
-// Shards returns the most shards that a run can have. A shard is one partition from its creation to
-// its deletion.
+// Shards returns how many partition numbers the simulator may need in a run. A partition gets a new
+// number each time that it is recreated, or that a power loss restarts its op numbers.
 func (o *Options) Shards() int { return o.creatable() + o.Partitions*o.Losses }
 
 // creatable returns the number of partitions that the metadata plane can create in a run, counting
@@ -66,8 +67,9 @@ func (c *Cluster) initShards() {
 	}
 }
 
-// shardOf records the metadata p of a partition, and returns the partition's current shard number,
-// which changes with each recreation. It returns false if the run has no room for that many shards.
+// shardOf returns the number under which the simulator tracks the partition with metadata p, and
+// records that partition's incarnation. Each recreation of a partition gets a new number. The
+// result is false if the run has more recreations than its options allow.
 func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	h := int(p.Serial)
 	if h >= c.o.creatable() {
@@ -80,8 +82,8 @@ func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	return c.latestOf(h), true
 }
 
-// Live returns the shard number of each existing partition, in partition order, or nil while the
-// metadata plane has no leader. A recreated partition has a new shard number.
+// Live returns the simulator's number for each existing partition, in partition order, or nil while
+// the metadata plane has no leader. A partition gets a new number whenever it is recreated.
 func (c *Cluster) Live() []int {
 	plane := c.Plane()
 	if plane == nil {
@@ -97,8 +99,8 @@ func (c *Cluster) Live() []int {
 	return out
 }
 
-// Created returns the number of partitions created so far, counting each recreation. Their shard
-// numbers have no gaps.
+// Created returns how many partitions have been created so far, counting each recreation. The
+// simulator numbers them consecutively from 0.
 func (c *Cluster) Created() int {
 	n := 0
 	for h, s := range c.shards {
@@ -143,8 +145,8 @@ func (c *Cluster) loadTombstones(m *machine) error {
 	return nil
 }
 
-// incarnationOf returns the incarnation of shard h that is stored in the directory dir, or false if
-// there is none. A shard is one partition from its creation to its deletion.
+// incarnationOf returns the incarnation of partition h that keeps its files in the directory dir,
+// or false if there is none.
 func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 	at := c.shards[h]
 	for first := max(1, min(c.lines[h].First, at.incarnation)); at.incarnation >= first; at.incarnation-- {

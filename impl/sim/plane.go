@@ -42,8 +42,8 @@ func (c *Cluster) Plane() *meta.State {
 // is rejoining may have forgotten committed decisions.
 func (s *metaSlot) trusted() bool { return s.plane != nil && !s.joining }
 
-// openedMeta runs after a metadata replica boots. It makes the machine report the recovery status of
-// all its partition replicas to the metadata plane again.
+// openedMeta runs after machine m's replica of the metadata plane has booted. It makes each partition
+// replica on m tell the plane again whether it may have lost writes, and what log it holds.
 func (c *Cluster) openedMeta(m *machine) {
 	s := &m.meta
 	for h := range m.members {

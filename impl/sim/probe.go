@@ -61,9 +61,10 @@ func (c *Cluster) mayProbe(m *machine) bool {
 	return c.listener != nil && !c.volatile() && !m.mayBeCorrupt() && m.foreign == nil && m.store == nil
 }
 
-// watchCalls runs before a replica's step, and picks disk calls at which to test a power loss on a
-// copy of the disk. It picks the nth call with a given label with a chance of about 1/n, so that
-// rare calls are tested nearly as often as common ones.
+// watchCalls runs before a replica's step, and picks disk calls at which the simulator copies the
+// disk to test recovery from a power loss. The chance for a call is about 1/n if it is the nth with
+// its label (the name of its place in the code), so that rare calls are tested nearly as often as
+// common ones.
 func (c *Cluster) watchCalls(m *machine) {
 	p := &c.prober
 	m.Disk.Watch(func(label vfs.Label) {
@@ -77,9 +78,9 @@ func (c *Cluster) watchCalls(m *machine) {
 	})
 }
 
-// probeCall tests recovery from the copy of the disk that watchCalls took in the middle of a step,
-// if any. It must run before the step's messages are sent. Those may acknowledge writes made after
-// the copy, and the test would then wrongly expect the copy to hold them.
+// probeCall tests recovery from a power loss in the middle of a replica's step, if watchCalls copied
+// the disk during that step. It must run before the step's messages are sent: they may acknowledge
+// writes made after the copy, and the test would then wrongly expect the copy to hold those writes.
 func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	image := c.prober.image
 	c.prober.image = nil
@@ -159,8 +160,8 @@ func stepSafely(m Member, in replica.Input) (out replica.Output, err error) {
 	return m.Step(in)
 }
 
-// workAlone lets a restarted replica replay its journal and clean up, without messages or
-// ticks. It asks for checkpoints in between and at the end.
+// workAlone lets a restarted replica replay its journal and clean up, without messages or ticks. It
+// makes the replica write checkpoints at random points of that work, and once at the end.
 func (c *Cluster) workAlone(m Member) error {
 	jobs := []replica.Job{replica.ApplyOne, replica.Save, replica.NextJob, replica.NextJob, replica.NextJob, replica.NextJob}
 	job, saved := replica.NextJob, false
@@ -204,9 +205,9 @@ func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// probePlane runs after a metadata replica's step. It checks that the state behind the step's
-// messages is durable, by dropping all unsynced writes from a copy of the disk and looking for that
-// state there. It checks every vote, but acknowledgements and replies less and less often.
+// probePlane checks that a metadata replica has made its state durable before it sends the votes,
+// acknowledgements and replies in out. It drops all unsynced writes from a copy of the disk, and
+// looks for that state there. It checks every vote, and a decreasing share of the other messages.
 func (c *Cluster) probePlane(m *machine, out *meta.Output) {
 	if !c.o.PowerProbes || m.mayBeCorrupt() {
 		return

@@ -42,7 +42,8 @@ const (
 // ofProducer reports whether r is a batch of an idempotent producer.
 func ofProducer(r *op.Request) bool { return r.Batch != nil && r.Batch.Producer >= 0 }
 
-// mayRepeat reports whether two copies of r could both be appended.
+// mayRepeat reports whether resending the Kafka batch r could append it twice. That can happen if a
+// replica may evict the producer's deduplication state, and would then accept r as a first batch.
 func (c *Cluster) mayRepeat(r *op.Request) bool {
 	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && c.o.Sessions < neverEvicts
 }

@@ -1,6 +1,6 @@
 package sim
 
-// dropper is a Member whose proposals can be dropped.
+// dropper is a replica that can be made to drop its Raft proposals, as an injected fault.
 type dropper interface{ DropProposals(dropped func()) }
 
 // DropProposals makes the running replicas of a machine drop their proposals until mend is

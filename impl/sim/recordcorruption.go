@@ -12,9 +12,10 @@ import (
 	"purgelab/model/op"
 )
 
-// Damage corrupts a small durable record whose name matches pattern, by flipping a bit or cutting
-// off its second half. Like Rot, it is allowed only on a minority of the machines (or the only
-// one), and in one partition on each. It returns the file, or "" if the fault is not allowed.
+// Damage corrupts a small metadata file of machine id's replica of partition p, by flipping a bit
+// or cutting off its second half. The file's name matches pattern. Like all corruption, this is
+// allowed only on a minority of the machines (or the only one), and in one partition on each.
+// Damage returns the file's path, or "" if the fault is not allowed.
 func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, p) {

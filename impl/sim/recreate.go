@@ -54,9 +54,9 @@ func (c *Cluster) renewed(cl *client, r meta.Result) {
 	c.next(cl)
 }
 
-// moved tells the workload script that the partition numbered "from" was deleted and recreated. It
-// passes on the number of the new partition, which is the one that has the given incarnation. It
-// does nothing if there is no such partition.
+// moved tells the workload script that a partition was deleted and recreated, and gives it the
+// simulator's old and new numbers for that partition. The new number is that of the partition with
+// the given incarnation; if there is none, moved does nothing.
 func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	s, ok := c.script.(Mover)
 	if !ok || incarnation == 0 {
@@ -100,8 +100,8 @@ func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.finish(cl, call, o, answer)
 }
 
-// known returns the latest known shard number of each partition. A partition gets a new shard
-// number whenever it is recreated.
+// known returns the simulator's latest number for each partition of the topic. The simulator gives
+// a partition a new number whenever it is recreated.
 func (c *Cluster) known() []int {
 	latest := make([]int, c.o.Partitions)
 	for h, s := range c.shards {
@@ -112,6 +112,6 @@ func (c *Cluster) known() []int {
 	return latest
 }
 
-// Latest returns the latest known shard number of partition p. A partition gets a new shard number
-// whenever it is recreated.
+// Latest returns the simulator's latest number for partition p of the topic. The simulator gives a
+// partition a new number whenever it is recreated.
 func (c *Cluster) Latest(p int) int { return c.known()[p] }

@@ -13,9 +13,9 @@ const (
 	diskReserve = 1000
 )
 
-// spaceOf returns the function that reports a machine's free disk space to its replicas. It reports
-// a full disk in Options.FullDisks percent of all time periods. Writes still succeed, as they do
-// within a real disk's reserve.
+// spaceOf returns the function that reports a machine's free disk space to its replicas. That
+// function reports a full disk for a random Options.FullDisks percent of the time. Writes still
+// succeed then, as they do in the space that a real server keeps in reserve.
 func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 	if c.o.FullDisks == 0 {
 		return nil

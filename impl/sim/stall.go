@@ -34,8 +34,9 @@ func (c *Cluster) initStalls() {
 	}
 }
 
-// noteStallPoint is called for each trace event, and may schedule a pause in the replica's disk
-// work after it. After a commit event, only a leader pauses.
+// noteStallPoint is called for each trace event. If the event is of the kind that this run has
+// chosen, it may schedule a long pause in the replica's disk work, so that a leader change can fall
+// between two steps. After a commit event, only a leader pauses.
 func (c *Cluster) noteStallPoint(e *observe.Event) {
 	s := &c.stalls
 	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == c.trace.leader[e.Partition]) {

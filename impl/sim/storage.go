@@ -89,12 +89,13 @@ func (c *Cluster) MendDisk(id int) {
 // diskRestart is the typical duration of a reboot after a disk error.
 const diskRestart = 200 * Millisecond
 
-// restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The reboot is
-// simulated as a power loss, to discard cached data that never reached the disk.
+// restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The reboot
+// is simulated as a power loss, to discard cached data that never reached the disk.
 //
-// err can report both corruption and an I/O error, if a disk call failed while a corrupt replica was
-// rejoining its group. A server would try again, so the machine reboots then too, but only if
-// Options.Audit is set. Other runs leave the replica down, to keep their recorded digests valid.
+// err can report both corruption and an I/O error, if a disk call failed while a corrupt replica
+// was rejoining its group. A real server would try again, so the machine reboots then too, but only
+// if Options.Audit is set. Other runs leave the replica down, so that their seeds still reproduce
+// the runs that were recorded.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false

@@ -37,8 +37,8 @@ func (c *Cluster) planeID(h int) op.Partition {
 	return c.shards[h].partition
 }
 
-// shardWithID converts the metadata plane's number for a partition to the simulator's (its shard
-// number). It returns false if no machine runs that partition.
+// shardWithID converts the metadata plane's ID of a partition to the number under which the
+// simulator tracks it. It returns false if no machine runs that partition.
 func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
 	if !c.o.Topics {
 		return int(serial), true
@@ -51,8 +51,9 @@ func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
 	return 0, false
 }
 
-// planned returns what the metadata state s says about the partition with the given index in its
-// topic. In the result, ID is that index and Serial is the simulator's shard number.
+// planned returns the metadata, in state s, of the partition with the given index in the run's
+// topic. The result uses the simulator's numbering: ID is that index, and Serial is the number
+// under which the simulator tracks the partition.
 func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
 	if !c.o.Topics {
 		return s.Partition(index)

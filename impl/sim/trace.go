@@ -5,8 +5,9 @@ import (
 	"purgelab/model/op"
 )
 
-// recorder stamps events with the simulated time, tracks the commit index of each partition, counts
-// effects and forwards the events to the sink.
+// recorder collects the replicas' trace events. It stamps them with the simulated time and forwards
+// them to the run's event sink. It also uses them to track each partition's commit index and to
+// update the run's statistics.
 type recorder struct {
 	c         *Cluster
 	sink      observe.Sink

@@ -28,9 +28,10 @@ type transferFaults struct {
 	late    []latePacket // at most one per kind of message and pair of replicas
 }
 
-// A latePacket is a duplicate of a snapshot transfer message, kept to be delivered late. A kept
-// request or offer is delivered twice after each restart of its receiver. A kept offer or chunk is
-// also delivered just before a message of the same kind that belongs to another snapshot.
+// A latePacket is a duplicate of a snapshot transfer message that the simulator saves and delivers
+// later, to test the handling of stale messages. A saved chunk request or snapshot offer arrives
+// twice after each restart of its receiver. A saved offer or chunk also arrives just before an
+// offer or chunk, respectively, of another snapshot.
 type latePacket struct {
 	packet
 	offer uint64 // the ID of its offer; 0 for a request
@@ -73,11 +74,12 @@ func (c *Cluster) injectTransferFaults(p packet) packet {
 	return p
 }
 
-// flips limits the attempts to find a bit flip that yields a different, valid manifest.
+// flips limits the attempts to corrupt one bit of a snapshot manifest in such a way that it still
+// decodes, but as a different manifest.
 const flips = 200
 
-// flipped returns m with one bit of its encoding flipped, or nil if it finds no valid
-// result.
+// flipped returns a corrupted copy of snapshot manifest m, with one bit of its encoding flipped. It
+// returns nil if it finds no such change that still decodes.
 func flipped(m *transfer.Manifest, r *rand.Rand) *transfer.Manifest {
 	b := m.Encode()
 	for range flips {

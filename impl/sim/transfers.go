@@ -34,8 +34,9 @@ type transfers struct {
 	purged op.Number // the last purge that was counted
 }
 
-// note updates the transfer counters for a trace event. A purge counts when the first replica
-// applies it. In the "advance" design, every deletion of records counts as a purge.
+// note updates the snapshot transfer counters for a trace event. A purge during a transfer is counted
+// when the first replica applies it. Under the design replica.Advance, which purges by moving the start
+// offset as Kafka's DeleteRecords does, every deletion of records counts as a purge.
 func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 	pulling := p.on
 	end := func() {

@@ -96,8 +96,9 @@ func (p *Pull) Left() int64 {
 }
 
 // Ask returns the next request for chunks of the snapshot. It returns nil while the receiver's
-// message store is behind. It also returns nil while requested chunks are outstanding, unless again
-// is set to repeat the request. Any replica that offers the same snapshot can serve the request.
+// storage has a backlog of chunks to write. It also returns nil while requested chunks are
+// outstanding, unless the caller sets the argument again to resend the request. Any replica that
+// offers the same snapshot can serve the request.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
 	if !more || p.inflight > 0 && !again || p.in.Full() {
@@ -139,9 +140,9 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 // ErrMissing means that Step was called before all messages had arrived.
 var ErrMissing = errors.New("transfer: the snapshot is incomplete")
 
-// Step performs the next step of writing the remaining state, once all messages have arrived.
-// After the last step the install can be committed. Any error but engine.ErrPending ends the
-// download.
+// Step writes the part of a downloaded snapshot that is not messages, such as the bookmarks, one
+// step per call. Call it once all messages have arrived, until done is true; the install can then
+// be committed. engine.ErrPending means to call again later, and any other error ends the download.
 func (p *Pull) Step() (done bool, did observe.Action, err error) {
 	switch {
 	case p.failed != nil:

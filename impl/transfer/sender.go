@@ -38,7 +38,8 @@ type Sender struct {
 	left   int // of the budget of this tick
 }
 
-// offer is a checkpoint that is pinned for one receiver.
+// offer is a snapshot on offer to one receiver: a checkpoint whose data is kept for the transfer,
+// and the position of the next chunk to send.
 type offer struct {
 	to      uint64
 	id      uint64
@@ -61,9 +62,10 @@ func NewSender(o SenderOptions) *Sender {
 	return &Sender{o: o, left: o.Budget}
 }
 
-// Offer offers the last durable checkpoint of e, replacing any earlier offer to that receiver. term
-// returns the term of an op. The caller must first call Standing.Check. Offer returns
-// engine.ErrNoPoint if there is no checkpoint.
+// Offer prepares the last durable checkpoint of storage engine e as a snapshot for the receiver with
+// the given ID, and returns the manifest to send. It replaces any earlier offer to that receiver. The
+// callback term returns an op's Raft term. The caller must first check, with Standing.Check, that this
+// replica may send snapshots. Offer returns engine.ErrNoPoint if there is no checkpoint.
 func (s *Sender) Offer(to uint64, e engine.Engine, term func(op.Number) (uint64, error)) (*Manifest, error) {
 	held, err := e.Export()
 	if err != nil {
@@ -95,8 +97,8 @@ func (s *Sender) Manifest(to uint64) *Manifest {
 	return nil
 }
 
-// Lowest returns the op of the oldest offered checkpoint, or false if there is none. The journal
-// must keep the ops above it, so that the receiver can catch up after the install.
+// Lowest returns the last applied op of the oldest snapshot on offer, or false if there is none.
+// The journal must keep the later ops, so that the receiver can catch up after the install.
 func (s *Sender) Lowest() (n op.Number, any bool) {
 	for i, x := range s.offers {
 		if i == 0 || x.m.Point.Applied < n {

@@ -54,8 +54,9 @@ type Manifest struct {
 	Point engine.Point
 }
 
-// Request asks for consecutive chunks of a snapshot. They start at a byte offset in one piece (a
-// segment file or part of one) and may continue into later pieces.
+// Request asks the sender for consecutive chunks of a snapshot. Piece indexes the snapshot's list
+// of segment files (or parts of them), and At is the byte offset there at which the chunks start.
+// They may continue into later files.
 type Request struct {
 	Offer  uint64
 	Piece  int
@@ -63,8 +64,8 @@ type Request struct {
 	Chunks int
 }
 
-// Chunk holds whole message batches from one piece of a snapshot (a segment file or part of one),
-// in transfer format.
+// Chunk is the unit in which a snapshot's messages are sent. It holds whole message batches from
+// one segment file, which Piece identifies.
 type Chunk struct {
 	Offer uint64
 	Piece int
@@ -76,8 +77,9 @@ type Chunk struct {
 // Drop tells the receiver that a snapshot is no longer on offer.
 type Drop struct{ Offer uint64 }
 
-// Message holds one of an offer, a request, a chunk or a drop. With an offer, ID is the
-// manifest's ID as the sender computed it.
+// Message is one message of the snapshot transfer protocol: an offer of a snapshot, a request for
+// chunks, a chunk, or the withdrawal of an offer. With an offer, ID is the manifest's hash as the
+// sender computed it.
 type Message struct {
 	Offer   *Manifest
 	ID      uint64

@@ -10,10 +10,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// PowerLoss stops the machine and randomly chooses which unsynced changes survive; see the package
-// comment. The order of the random draws is fixed. It visits files and directories in creation
-// order, and for each draws a mode (see type draw) and then one decision per unsynced operation. A
-// write takes one decision per sector, and then one for the length if it extended the file.
+// PowerLoss simulates a power loss: it stops the machine and randomly chooses which unsynced
+// changes survive; see the package comment. The random draws have a fixed order, so that a seed
+// reproduces the result. For each file and directory, in creation order, it draws a survival
+// pattern (see type draw) and then one decision per unsynced operation. A write takes one decision
+// per sector, and then one for the length if it extended the file.
 func (d *Disk) PowerLoss(r *rand.Rand) {
 	d.boot++
 	d.crashed = false
@@ -26,8 +27,9 @@ func (d *Disk) PowerLoss(r *rand.Rand) {
 	}
 }
 
-// draw decides which unsynced operations survive a power loss. It uses one of five modes, because a
-// coin flip per operation alone would almost never keep all or none of a long list.
+// draw decides which unsynced operations on one file or directory survive a power loss: none, all,
+// a prefix, about half, or most. It picks one of these patterns first, because a coin flip per
+// operation would almost never keep all or none of a long list.
 type draw struct {
 	r     *rand.Rand
 	mode  int
@@ -72,8 +74,8 @@ func (n *node) loseBytes(r *rand.Rand) {
 	}
 }
 
-// keepBytes keeps the unsynced changes of a file for which draw returns true. It calls draw(i)
-// once for each part of change i.
+// keepBytes applies a power loss to a file, keeping the unsynced changes for which draw returns
+// true. It calls draw(i) for each part of change i that can survive alone: a sector or the length.
 func (n *node) keepBytes(draw func(i int) bool) {
 	written := n.rewind()
 	length := int64(len(n.data))

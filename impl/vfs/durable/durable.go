@@ -9,9 +9,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Mkdir creates dir and its parents, and fsyncs the parent of each. It does so even if they
-// exist, because they may not be durable yet. The labels are label+".mkdir" and
-// label+".mkdir-sync".
+// Mkdir creates dir and its parents, and fsyncs the parent of each. It does so even if they exist,
+// because they may not be durable yet. Fault injection sees its disk calls under the names
+// label+".mkdir" and label+".mkdir-sync".
 func Mkdir(fs vfs.FS, label vfs.Label, dir string) error {
 	if dir == "." {
 		return nil

@@ -69,7 +69,7 @@ const (
 	StaleRead   Action = "stale-read"
 )
 
-// mutating lists the calls that change the disk and carry a label.
+// mutating lists the calls that change the disk. Each carries a vfs.Label that a rule can match.
 var mutating = []string{"create", "rename", "remove", "mkdir", "link", "syncdir", "write", "sync", "truncate"}
 
 // fits maps each fault action to the kinds of disk call that it can affect.
@@ -116,7 +116,7 @@ func (a Action) argument() (name string, value int) {
 	return "", 0
 }
 
-// half is the default argument of short-write, which writes half of the bytes.
+// half is the default byte count of a short-write fault. It stands for half of the write's length.
 const half = -1
 
 // New returns a rule with action a and default parameters.

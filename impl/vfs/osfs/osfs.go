@@ -109,8 +109,8 @@ func (f *osFS) SyncDir(_ vfs.Label, path string) error {
 	return wrap(err)
 }
 
-// wrap classifies an error of the operating system, whatever its Go type. Every call passes
-// its error through it.
+// wrap makes an error of the operating system match one of the sentinel errors of package vfs, such
+// as vfs.ErrNoSpace or vfs.ErrFailed. Every disk call passes its error through it.
 func wrap(err error) error {
 	switch {
 	case err == nil || err == io.EOF:
@@ -123,7 +123,8 @@ func wrap(err error) error {
 	return failure{err, vfs.ErrFailed}
 }
 
-// failure is an error of the operating system that also matches its class in package vfs.
+// failure wraps an error of the operating system, so that errors.Is also matches class, a sentinel
+// error of package vfs.
 type failure struct{ cause, class error }
 
 func (f failure) Error() string   { return "osfs: " + f.cause.Error() }
