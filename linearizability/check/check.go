@@ -27,8 +27,9 @@ import (
 // Property is the name of the checked property in reports.
 const Property = "Linearizable"
 
-// Default limits per partition. DefaultMaxSteps applies to porcupine; the limit of the fast
-// search is higher and grows with the history.
+// Default limits on the search for a linearization, per partition. DefaultMaxSteps applies to the
+// Porcupine checker. The step limit of purgelab's own, faster checker is higher and grows with the
+// history.
 const (
 	DefaultMaxSteps = decide.DefaultSteps
 	DefaultMaxBytes = decide.DefaultBytes
@@ -119,8 +120,9 @@ func Total(partitions []Result) verdict.Result {
 	return total
 }
 
-// DecidedBy names the checkers that reached the overall verdict, or returns "" if it is
-// undecided. A pass is credited to both checkers only if both decided every partition.
+// DecidedBy names the linearizability checker that reached the overall verdict (Porcupine,
+// purgelab's own, or both), or returns "" if the verdict is undecided. A pass is credited to both
+// only if each of them passed every partition.
 func DecidedBy(partitions []Result) string {
 	total, checker := Total(partitions).Verdict, ""
 	for _, r := range partitions {

@@ -11,13 +11,14 @@ import (
 	"purgelab/model/search"
 )
 
-// ReplayLimit is the largest number of operations for which Partition double-checks a linearization on
-// the reference model, since that needs a second copy of the operations. Check always double-checks.
+// ReplayLimit is the largest history, in operations, for which Partition double-checks the
+// linearization that it found by replaying it on the sequential reference model. The replay needs a
+// second copy of the operations in memory. The function Check has no such limit.
 const ReplayLimit = 250_000
 
-// Partition checks the history of one partition of any broker; package contract builds p. A history
-// that records too little to show a violation is undecided. The returned linearization is nil
-// unless the fast search found one.
+// Partition checks that the history of one partition of any broker is linearizable; package contract
+// builds p. The verdict is undecided if the history records too little to show any violation. The
+// returned linearization is nil unless purgelab's own checker, rather than Porcupine, found one.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -67,8 +68,9 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 	return r
 }
 
-// replay executes the linearization of a passing history on the reference model, which is tested
-// against the specification. If the model rejects it, the result becomes undecided.
+// replay double-checks the linearization of a passing history by executing it on the sequential
+// model in package model, which is tested against the TLA+ specification. If that model rejects it,
+// the result becomes undecided.
 func (r *Result) replay(sem model.Semantics, ops []model.Operation) {
 	if err := model.Replay(sem, ops, r.Order); err != nil {
 		r.Result, r.Order, r.Evidence = decide.Internal(err).Summary(Property), nil, nil

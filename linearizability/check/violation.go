@@ -11,9 +11,9 @@ import (
 	"purgelab/model/broker"
 )
 
-// Violation is a broken guarantee, with the operations that show it. If the violation is
-// classified, those operations alone are not linearizable. Otherwise it cites the first reply that
-// no linearization explains.
+// Violation is a broken guarantee, with the operations that show it. If the checker recognized the
+// kind of violation, Class is set and those operations alone are not linearizable. Otherwise the
+// Violation cites the first reply that no linearization explains.
 type Violation struct {
 	Class   judge.Class     `json:"class,omitempty"`
 	Promise string          `json:"promise"`

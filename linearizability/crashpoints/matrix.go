@@ -129,9 +129,9 @@ func (r *Report) tryFirst(o *Options, first *Point) {
 	}
 }
 
-// recovery returns the disk calls that the replica made to recover from the first fault; a second
-// fault can be injected at each. A FailAfter fault lets the failing call reach the disk, so that
-// call heads the disk's log of calls, and recovery omits it.
+// recovery returns the disk calls that the replica made to recover from the first fault, so that a
+// second fault can be injected at each. If the first fault failed a call after it took effect
+// (FailAfter), the disk logged that call too, and recovery leaves it out.
 func (m *machine) recovery(first Kind) []crashfs.Call {
 	if m.struck == 0 || len(m.calls[1]) == 0 {
 		return nil

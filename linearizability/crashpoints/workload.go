@@ -5,9 +5,9 @@ import (
 	"purgelab/model/op"
 )
 
-// workload issues the client's requests in sequence. It reaches every labelled disk call:
-// it rolls journal, segment and bookmark files, takes checkpoints, purges several times,
-// reclaims space and deletes records.
+// workload issues the fixed sequence of client requests that each crash-point test case runs. To
+// reach every place where the replica writes to disk, it rolls journal, segment and bookmark files,
+// takes checkpoints, purges several times, reclaims space and deletes records.
 func (m *machine) workload() {
 	session := m.do(&op.Request{Kind: op.Register}).Session
 	sequence := op.Sequence(0)

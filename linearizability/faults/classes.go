@@ -2,9 +2,10 @@ package faults
 
 import "purgelab/impl/sim"
 
-// These are the fault classes of the guarantee matrix. Each generates only the faults that it
-// names, one at a time, and often enough to affect a run of a hundred operations. A crash that
-// targets a step of a purge waits for that step, and strikes at any disk call after a timeout.
+// These are the fault classes under which docs/guarantees.md tabulates each design's guarantees.
+// Each generates only the faults that it names, one at a time, and often enough to affect a run of
+// a hundred operations. A crash that targets a step of a purge waits for that step, and strikes at
+// any disk call after a timeout.
 const (
 	// Retry loses replies, duplicates requests and drops proposals, so that purges are
 	// retried.
@@ -35,7 +36,8 @@ const (
 	Transfer Class = "transfer"
 )
 
-// Matrix lists the classes of the guarantee matrix in table order.
+// Matrix lists the fault classes under which docs/guarantees.md tabulates each design's guarantees,
+// in the order of that table.
 var Matrix = []Class{
 	None, Retry, LeaderChange, OneProcess, PowerOne, PowerMinority, PowerMajority, PowerAll,
 	DirSync, SyncError, Damaged, Second, Topic, Transfer,

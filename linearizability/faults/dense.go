@@ -73,9 +73,10 @@ func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: pickReplicas(n, crashCount(n, r), r), Rule: rule.String()}}
 }
 
-// FailSteps picks the given number of disk steps that a replica retries after an error, and adds
-// faults that fail those steps throughout the plan. It leaves a plan without disk errors unchanged.
-// Pass a separate random generator, so that the rest of the plan does not change.
+// FailSteps adds recurring disk errors to a plan, to test a replica's retries. It picks as many
+// kinds of retried disk call as steps says, and fails calls of those kinds throughout the plan. A
+// plan without disk errors stays unchanged. Pass a separate random generator, so that the rest of
+// the plan does not change.
 func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
 	if !slices.Contains(p.Kinds(), DiskFault) {
 		return

@@ -31,10 +31,12 @@ var crashSteps = []string{
 	"bookmark", "bookmark.rewrite", "segment", "segment.roll", "journal", "journal.sync", "journal.roll",
 }
 
-// electionFaults is a pseudo-kind: when Draw picks it, drawElectionFaults generates the real faults.
+// electionFaults is a placeholder in Draw's lists of fault kinds, and never appears in a plan. When
+// Draw picks it, drawElectionFaults generates several faults that disturb a leader election.
 const electionFaults Kind = "ambush"
 
-// Draw generates a plan that covers span milliseconds for a cluster of n replicas.
+// Draw generates a random fault plan of the given class, which covers span milliseconds for a
+// cluster of n replicas.
 func Draw(class Class, n int, span int64, r *rand.Rand) (*Plan, error) {
 	p := new(Plan)
 	var kinds []Kind

@@ -31,8 +31,8 @@ func (p *Plan) Kinds() []Kind {
 	return slices.DeleteFunc(slices.Clone(Kinds), func(k Kind) bool { return !seen[k] })
 }
 
-// addKinds adds the plan's kinds of fault to seen. A permanently unreliable network counts as the
-// kind Storm.
+// addKinds adds the plan's kinds of fault to seen. If the plan's network loses, duplicates or
+// delays messages for the whole run, it also adds Storm, the kind that does so for a limited time.
 func (p *Plan) addKinds(seen map[Kind]bool) {
 	for i := range p.Faults {
 		seen[p.Faults[i].Kind] = true

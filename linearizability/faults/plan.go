@@ -135,8 +135,8 @@ type Plan struct {
 	Faults  []Fault     `json:"faults"`
 }
 
-// Shows records what a stored fault plan demonstrates: a run with Settings and that plan violates
-// Properties. Class is the fault class to which the plan's faults belong.
+// Shows describes the failure that a saved fault plan reproduces: a simulation with that plan and
+// the given Settings violates the listed Properties. Class is the fault class of the plan's faults.
 type Shows struct {
 	Says       string   `json:"says"`
 	Class      Class    `json:"class"`

@@ -12,7 +12,8 @@ import (
 // the designs in which a replica that lost its state can rejoin.
 const Memory Class = "memory"
 
-// stateLoss is a pseudo-kind: when Draw picks it, drawLoss chooses a real kind from stateLosses.
+// stateLoss is a placeholder in Draw's lists of fault kinds, and never appears in a plan. When Draw
+// picks it, drawLoss chooses a fault that destroys or replaces a machine's stored state.
 const stateLoss Kind = "loss"
 
 // stateLosses are the kinds of fault that destroy or replace a machine's stored state. A kind that
@@ -35,9 +36,9 @@ func drawLoss(n int, at int64, r *rand.Rand) Fault {
 	return f
 }
 
-// LoseMemory adds one to three losses of stored state to half of the plans of the classes
-// All, Storage and Swarm. Pass a separate generator, so that the rest of the plan does not
-// change.
+// LoseMemory adds one to three faults that destroy or replace a machine's stored state. It does so
+// for half of the plans, and only if class is All, Storage or Swarm. Pass a separate random
+// generator, so that the rest of the plan does not change.
 func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 	if class != All && class != Storage && class != Swarm || r.IntN(2) == 0 {
 		return
@@ -47,9 +48,10 @@ func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 	}
 }
 
-// LoseBases adds a LoseBase fault to a third of the plans of the classes All, Storage, Memory and
-// Mixed. That fault wipes the disk whose log was chosen for recovery after data loss. Pass a
-// separate random generator.
+// LoseBases adds a LoseBase fault to the plan with a chance of one in three, if class is All,
+// Storage, Memory or Mixed. When a partition recovers from data loss by copying one machine's log,
+// that fault wipes that machine's disk. Pass a separate random generator, so that the rest of the
+// plan does not change.
 func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 	if class != All && class != Storage && class != Memory && class != Mixed || r.IntN(3) > 0 {
 		return

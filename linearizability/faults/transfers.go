@@ -6,9 +6,9 @@ import (
 	"purgelab/impl/sim"
 )
 
-// SpoilTransfers adds a SpoilTransfer fault to three in four plans of the classes All,
-// Swarm and Mixed. Pass a separate generator, so that the rest of the plan does not
-// change.
+// SpoilTransfers adds a fault that corrupts or delays snapshot transfer messages. It does so for
+// three in four plans, and only if class is All, Swarm or Mixed. Pass a separate random generator,
+// so that the rest of the plan does not change.
 func (p *Plan) SpoilTransfers(class Class, span int64, r *rand.Rand) {
 	if class != All && class != Swarm && class != Mixed || r.IntN(4) == 0 {
 		return

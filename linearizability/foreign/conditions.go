@@ -9,10 +9,11 @@ import (
 	"purgelab/model/op"
 )
 
-// Conditions relate one operation to the fault injector's events in the history: faults, settled
-// events (all faults are healed) and fences (earlier requests can no longer take effect). Each
-// field is the logical time of such an event, or history.Never if there is none. An event at time t
-// comes after all calls and returns at times up to and including t.
+// Conditions holds the times of the fault injector's events that matter for checking one operation.
+// The events are faults, "settled" (all faults are healed) and "fence" (earlier requests can no
+// longer take effect). Each time is a position in the history's order of calls and returns, or
+// history.Never if there is no such event. An event at time t comes after all calls and returns at
+// times up to and including t.
 type Conditions struct {
 	// Settled is the settled event whose period contains the whole operation.
 	Settled int64
@@ -59,8 +60,8 @@ type settledPeriod struct {
 	nextFault int
 }
 
-// fence states that, by the time at, every request called up to calledBy has taken effect or never
-// will.
+// fence is an event in a history that bounds how late a request with an unknown outcome can take
+// effect. Every request that was sent by time f.calledBy has taken effect by time f.at, or never will.
 type fence struct{ calledBy, at int64 }
 
 // annotate sets the Conditions of each operation from the fault injector's events.
@@ -89,9 +90,10 @@ func (t *timeline) annotate(ops []Op) {
 	}
 }
 
-// untilWrites returns the settled periods (all faults are healed and the broker has caught up),
-// each shortened so that it overlaps no write. A period ends just before the earliest call among
-// the writes that were called or answered after the period began.
+// untilWrites returns the periods in which the broker is quiescent: all faults are healed, it has
+// caught up, and none of the given writes is in progress. Each begins at a "settled" event. It ends
+// at the next fault, or just before the call of the first write that was called or answered after
+// that event.
 func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	last := func(o *Op) int64 {
 		if o.Return == history.Never {

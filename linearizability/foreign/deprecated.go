@@ -10,8 +10,9 @@ import (
 
 var errNewIncarnation = errors.New("f: new-incarnation can only be checked in a replica's own history, under the strict restart or continue contract")
 
-// FromNative converts operations of package history into Ops. It skips session registrations, and
-// returns an *Error that names file for a new-incarnation operation. The result shares memory with ops.
+// FromNative converts operations recorded from purgelab's own replicas into the broker-independent
+// type Op. It skips session registrations. An operation that starts a new incarnation gives an
+// *Error, which cites the given file name. The result shares memory with ops.
 //
 // Deprecated: Use OfNative, which converts every operation.
 func FromNative(file string, ops []history.Op) ([]Op, error) {
@@ -26,10 +27,10 @@ func FromNative(file string, ops []history.Op) ([]Op, error) {
 	return out, nil
 }
 
-// withoutProtocol handles the operations that only purgelab's replicas have, when Reader.Protocol
-// is false. If the callback Reader.Native accepts the history, the whole history moves to
-// out.Native. Otherwise session registrations are dropped, and a new-incarnation operation is an
-// error.
+// withoutProtocol serves callers that leave Reader.Protocol false, and so do not expect the
+// operations that only purgelab's replicas have. It drops session registrations from out, and
+// returns an error for an operation that starts a new incarnation. If the callback Reader.Native
+// accepts the history, it instead moves the whole history to out.Native.
 func (r *Reader) withoutProtocol(out *Recording) error {
 	if r.Native != nil && out.Format == Purgelab && !slices.ContainsFunc(out.Ops, func(o Op) bool { return !o.IsNative() }) {
 		if ops := ToNative(out.Ops); r.Native(ops) {

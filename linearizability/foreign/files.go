@@ -8,8 +8,8 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// ReadFiles reads one history from files that history.Open can open, and returns the result of
-// Finish.
+// ReadFiles reads the files at paths and merges them into one history. It accepts any file that
+// history.Open does.
 func (r *Reader) ReadFiles(paths []string, format Format) (*Recording, error) {
 	if len(paths) == 0 {
 		return nil, errors.New("no history file was given")

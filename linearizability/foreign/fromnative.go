@@ -5,8 +5,8 @@ import (
 	"purgelab/model/op"
 )
 
-// OfNative converts an operation of package history (a replica's) into an Op. The result shares
-// memory with it.
+// OfNative converts an operation recorded from purgelab's own replicas into the broker-independent
+// type Op. The result shares memory with n.
 func OfNative(n *history.Op) Op {
 	o := Op{
 		Process: n.Process, F: n.Request.Kind.String(), Partition: n.Request.Partition, Ask: nativeAsk(n.Request),

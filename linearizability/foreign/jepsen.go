@@ -213,10 +213,10 @@ func (w *workload) send(s span, b batch, follows bool) {
 	}
 }
 
-// poll adds the records that a poll returned for one key. moved holds the consumer's positions
-// after the earlier polls of the same transaction. The records are checked even if that transaction
-// did not commit, with one exception: such a transaction may read the record of a failed send, and
-// that poll is skipped.
+// poll adds to the history the records that a Jepsen poll returned for one partition. The argument
+// moved holds the consumer's positions after the earlier polls of the same transaction. The poll is
+// added even if that transaction did not commit, unless it then read the record of a failed send,
+// which an uncommitted transaction may do.
 func (w *workload) poll(s span, b batch, moved consumer) {
 	from, ok := moved[b.key]
 	if !ok {

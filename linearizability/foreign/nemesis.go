@@ -11,9 +11,10 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// These are the process name of the fault injector (the nemesis) and the names of its events, which
-// describe the test and are not operations. Every event of that process counts as a fault, except
-// "settled", "fence", "contract" and "omitted".
+// These are the names that a history file uses for the fault injector's process (Jepsen's nemesis) and
+// for its events, which describe the test and are not operations. Every event of that process counts as
+// a fault, except "settled" (all faults are healed), "fence" (earlier requests can no longer take
+// effect), "contract" (declares what to check) and "omitted" (operations were left out).
 const (
 	nemesis       = fields.Nemesis
 	settledEvent  = "settled"
@@ -45,9 +46,9 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 	return r.addNemesis(f, time, time)
 }
 
-// addNemesis records an event of the fault injector. The time of a fault is needed to end the
-// period that a "settled" (all faults are healed) event begins. In a history without such events, a
-// fault's time may therefore be missing or malformed.
+// addNemesis records an event of the fault injector, named f. A fault needs a valid time only if
+// the history also has "settled" events, which say that all faults are healed: the fault then ends
+// that fault-free period. In other histories, a fault's time may be missing or malformed.
 func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	fault := f != settledEvent && f != fenceEvent && f != omittedEvent
 	c := &r.clock
@@ -72,8 +73,9 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	return nil
 }
 
-// applyNemesis sets the Conditions of all operations from the fault injector's events. If such an event
-// has the same time as a call or return, it assumes the order that constrains the broker less.
+// applyNemesis notes in each operation's Conditions the faults and other events of the fault
+// injector that matter for checking it. If such an event has the same time as a call or return,
+// applyNemesis assumes the order that constrains the broker less.
 func (r *Reader) applyNemesis(ops []Op) error {
 	if len(r.nemesis) == 0 {
 		return nil

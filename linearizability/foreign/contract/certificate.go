@@ -18,7 +18,8 @@ import (
 )
 
 // HasCertificates reports whether a pass under this contract can be saved as a certificate, a file
-// that lists the linearization. Only the contracts of logs support that.
+// that lists the linearization. That is possible for brokers that are modelled as a log with
+// offsets, such as Kafka, but not for streams or queues.
 func (c *Contract) HasCertificates() bool { return c.base.Kind == broker.Log }
 
 // WriteCertificate writes the linearization of each partition of a history that passed. Every

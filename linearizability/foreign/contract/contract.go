@@ -47,8 +47,8 @@ type Contract struct {
 // may drop the message.
 const DefaultDeliveryLimit = 20
 
-// Option is an allowance: it waives one guarantee of a contract, for a broker that does not give
-// it.
+// Option names one guarantee of a contract that a user can waive with --allow, to check a broker
+// that does not give that guarantee.
 type Option struct {
 	Name string
 	Says string

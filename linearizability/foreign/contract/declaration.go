@@ -8,7 +8,8 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// The values of Declaration.Commits.
+// The values of Declaration.Commits, which say whether a committed consumer offset is that of the
+// last message read or of the next one to read.
 const (
 	LastRead   = "last-read"
 	NextOffset = "next-offset"

@@ -31,10 +31,10 @@ func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, 
 	return h, nil
 }
 
-// readsAsOurs reports whether a history is treated as a history of purgelab's own replicas. It is
-// if it uses a feature that only those replicas have, or if its replies omit no field. There is one
-// exception: under the contract restart, the reply to a purge may omit its position, provided that
-// other replies have plain offsets.
+// readsAsOurs reports whether ReadMerged should treat a history as recorded from purgelab's own
+// replicas rather than from another broker. That is so if the history uses sessions or incarnations,
+// which only those replicas have, or if its replies omit no field. Under the contract named "restart",
+// a purge's reply may omit its position, provided that some other reply has an offset.
 func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	var incomplete, unplacedPurge, offsets bool
 	for i := range ops {
@@ -55,8 +55,8 @@ func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	return !incomplete && (offsets || !unplacedPurge)
 }
 
-// Claims is a history translated into the operations of docs/contract.md. The linearizations in a
-// Report refer to these operations.
+// Claims is a broker's history, translated into the operations of purgelab's own client contract
+// (docs/contract.md). The linearizations in a Report refer to the translated operations.
 //
 // Deprecated: Use Contract.WriteCertificate and Contract.VerifyCertificate.
 type Claims struct {
@@ -65,8 +65,9 @@ type Claims struct {
 	Wrongs []check.Result
 }
 
-// Claims translates each operation of a log's history into one operation of docs/contract.md. The
-// result ok is false for a stream or a queue.
+// Claims translates each operation of a broker's history into one operation of purgelab's own
+// client contract (docs/contract.md). ok is false if c models the broker as a stream or a queue
+// rather than as a log.
 //
 // Deprecated: Use WriteCertificate and VerifyCertificate.
 func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
@@ -88,7 +89,8 @@ func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
 	return claims, true, nil
 }
 
-// Verify is VerifyCertificate. It ignores the claims.
+// Verify checks a history against a saved linearization by calling VerifyCertificate. It ignores
+// its *Claims argument.
 //
 // Deprecated: Use VerifyCertificate.
 func (c *Contract) Verify(ctx context.Context, h *History, _ *Claims, certificate io.Reader) (verdict.Result, int, error) {

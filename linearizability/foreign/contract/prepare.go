@@ -13,7 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Semantics are the parameters of package model that match the contract.
+// Semantics returns the settings of the sequential reference model (package model) that match the
+// contract: whether offsets restart or continue after a purge.
 func (c *Contract) Semantics() model.Semantics {
 	if c.base.Kind == broker.Log && !c.base.Restarts {
 		return model.Semantics{Numbering: model.Continue}
@@ -70,7 +71,8 @@ func (c *Contract) Validate(h *History) error {
 	return err
 }
 
-// rules combines the contract, its allowances and its settings.
+// rules returns the rules against which history h is checked: those of the contract, without the
+// guarantees that the user waived, and with settings such as retention limits.
 func (c *Contract) rules(h *History) (broker.Rules, error) {
 	r := c.base.With(true, c.allowances()...)
 	r.NextOffsetCommits, r.DeliveryLimit = c.NextOffsetCommits, *cmp.Or(c.DeliveryLimit, new(DefaultDeliveryLimit))
@@ -122,7 +124,8 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	return l, err
 }
 
-// prepare returns the rules and the operations from which package broker builds its model.
+// prepare returns the inputs for checking history h: the contract's rules and the history's operations.
+// It returns an error if a setting is invalid or the contract does not define one of the operations.
 func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 	rules, err := c.rules(h)
 	if err != nil {

@@ -66,7 +66,8 @@ func newHistory(path string, r *foreign.Recording) *History {
 // Len returns the number of operations.
 func (h *History) Len() int { return len(h.Ours) + len(h.Foreign) }
 
-// Locate maps the Line of an operation to its file and the line in that file.
+// Locate converts an operation's Line, which counts through all merged files, to the name of its
+// file and the line number in that file.
 func (h *History) Locate(line int) (file string, fileLine int) {
 	file, fileLine = h.source.Locate(line)
 	return cmp.Or(file, h.Path), fileLine
@@ -84,8 +85,9 @@ func (h *History) TimeText(instant int64) string { return h.source.TimeText(inst
 // WriteWithTimes writes operations as JSON lines, keeping the times of the original files.
 func (h *History) WriteWithTimes(w io.Writer, ops []foreign.Op) error { return h.source.Write(w, ops) }
 
-// delayed returns a function that maps the logical time of an event to that of the last event
-// which, by the file's clock, is at most the given delay later.
+// delayed returns a function that computes deadlines, such as that of a purge which a broker may
+// apply late. Given an event's position in the history, the function returns the position of the
+// last event that is at most the given delay later by the file's timestamps.
 func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
 
 // Operations returns the history's operations: h.Foreign, or h.Ours converted to that type.
