@@ -21,8 +21,8 @@ import (
 	"purgelab/model/op"
 )
 
-// These are the operations that the history of another broker may have. Those that docs/history.md
-// describes have the names used there.
+// These constants name the operations (Op.F) that may occur in the history of a broker other than
+// purgelab's own. Where docs/history.md describes an operation, the name is the one used there.
 const (
 	Append         = "append"
 	Poll           = "poll"
@@ -142,8 +142,9 @@ type Record struct {
 	Timestamp *op.Timestamp
 }
 
-// Position names a message as a system does: by a number; by incarnation,
-// generation and offset, i1:g0:5; by ledger and entry, 12:5; or by an opaque text.
+// Position identifies a message in one of the forms that brokers use: an offset (5); an
+// incarnation, a generation and an offset (i1:g0:5); a Pulsar ledger and entry (12:5); or arbitrary
+// text, such as a Redis stream ID.
 type Position struct {
 	Incarnation op.Incarnation // 0: it has none
 	Generation  op.Generation

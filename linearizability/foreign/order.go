@@ -44,11 +44,11 @@ const noProcess = -1
 // rank assigns the logical times 1, 2, ... to events that are already sorted with byTime.
 //
 // Among events of equal time, calls come before returns, so that their operations count as
-// concurrent. With processOrder, one process keeps its events in file order. They go after the
-// other processes' calls and before their returns, so they stay concurrent with those operations.
-// Only one process can be treated so: if two processes each return and then call again, any
-// sequence of these events puts one's return before the other's call, which the file does not
-// imply.
+// concurrent. If processOrder is set, a process that returns and then calls again at the same time
+// keeps its events in file order. They go after the other processes' calls and before their
+// returns, so they stay concurrent with those operations. This works for only one process per time:
+// with two, any order of the events would put one's return before the other's call, which the file
+// does not imply.
 func (r *Reader) rank(marks []*mark, processOrder bool) {
 	times := make([]stamp, 0, len(marks))
 	for len(marks) > 0 {
@@ -97,8 +97,9 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 	return first
 }
 
-// useTimesAsInstants uses the file's own times as logical times if they are distinct positive
-// integers. The operations then have the same times as when package history reads the file.
+// useTimesAsInstants sets each event's logical time to the time written in the file, and reports
+// whether it could: those times must be distinct positive integers. The operations then have the
+// same times as when package history reads the file.
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {

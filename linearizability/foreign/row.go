@@ -122,7 +122,8 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 	return t.clock.parse(cell)
 }
 
-// set decodes a non-empty CSV cell into e or v, unless its column is ignored or read elsewhere.
+// set decodes a non-empty CSV cell: the partition into operation e, and a request or reply field
+// into v. It skips unknown columns, and those that the caller reads (process, call, return and f).
 func (t *table) set(e *Op, v *fields.Values, column string, cell *form.Value) (err error) {
 	switch column {
 	case "process", "call", "return", "f":
@@ -163,9 +164,10 @@ func parseRecord(part string) fields.Record {
 	return fields.Record{Payload: op.Payload(part)}
 }
 
-// nemesisRow reads a row of the fault injector. The event's time is in the call column. A fence
-// (earlier requests can no longer take effect) may also fill the return column. The fence then
-// happens at the return time, and applies to the requests that were sent before the call time.
+// nemesisRow reads a CSV row that records an event of the fault injector, whose time is in the call
+// column. A "fence" event, which declares that pending requests can no longer take effect, may also
+// have a return time. It then means that no request sent before the call time takes effect after
+// the return time.
 func (t *table) nemesisRow(cells []form.Value) error {
 	f, time := strings.ToLower(cells[t.f].Text), &cells[t.call]
 	if f == fenceEvent && cells[t.end].Text != "" {

@@ -9,8 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// IsNative reports whether the operation is a request of docs/contract.md, so that ToNative
-// loses nothing of it.
+// IsNative reports whether the operation uses only what purgelab's own replicas support (see
+// docs/contract.md), so that ToNative converts it without loss.
 func (o *Op) IsNative() bool {
 	q, a := &o.Ask, &o.Answer
 	unnumbered := func(p *Position) bool { return p != nil && (p.Entry() || p.Opaque()) }
@@ -53,8 +53,9 @@ func (o *Op) kind() op.Kind {
 // group-N.
 const firstNamedKey = 1 << 31
 
-// ToNative converts the operations of a log, one for one, into those of purgelab's own replicas. It
-// assigns IDs to consumers with free-form names, and drops the fields that replicas do not use.
+// ToNative converts parsed operations, one for one, into history.Op, the form used for purgelab's
+// own replicas. It assigns IDs to consumers with free-form names, and drops the fields that
+// replicas do not use.
 func ToNative(ops []Op) []history.Op {
 	out, named := make([]history.Op, len(ops)), map[string]op.Key{"": {}}
 	for i := range ops {

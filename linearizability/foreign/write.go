@@ -59,10 +59,10 @@ func moments(ops []Op) []moment {
 	return endSettledPeriods(all, ops)
 }
 
-// endSettledPeriods inserts "omitted" events, which end a settled period (one in which the broker
-// counts as caught up). When only part of a history is written, the fault or write that ended such
-// a period may be left out. Without a replacement, later replies would wrongly fall inside the
-// period.
+// endSettledPeriods adds "omitted" events to a history that is written only in part. After a
+// "settled" event the checker assumes that the broker has caught up, until the next fault or write.
+// If that fault or write was left out, an "omitted" event takes its place, so that the assumption
+// is not wrongly applied to later replies.
 func endSettledPeriods(all []moment, ops []Op) []moment {
 	out, since := make([]moment, 0, len(all)), int64(history.Never)
 	for _, m := range all {

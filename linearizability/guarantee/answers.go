@@ -22,10 +22,11 @@ type Claim struct {
 	Cells []Ref
 }
 
-// Ref selects cells of the guarantee matrix for one configuration, and states the outcome that they
-// must have. Nil Classes or Properties select all that were checked. If Somewhere is set, it is
-// enough that each property has that outcome under one of the fault classes. Lost states whether
-// the runs lost acknowledged operations.
+// Ref is the evidence for a documented claim: it selects results of one configuration in the
+// guarantee matrix, and states the outcome that they must have. Nil Classes or Properties select
+// all that were checked. If Somewhere is set, it is enough that each property has that outcome
+// under one of the fault classes. Lost states whether the simulated runs lost acknowledged
+// operations.
 type Ref struct {
 	Subject    Subject
 	Classes    []faults.Class

@@ -60,7 +60,7 @@ func (m *Matrix) Verdict() verdict.Verdict {
 	return v
 }
 
-// Summary counts the cells of a matrix.
+// Summary holds the overall verdict of the guarantee matrix and the counts of its cells.
 type Summary struct {
 	Verdict   verdict.Verdict `json:"verdict"`
 	Cells     int             `json:"cells"`

@@ -17,9 +17,10 @@ type config struct {
 	invariants, properties []string
 }
 
-// config reads the model's TLC configuration, overrides its constants, and removes the properties
-// listed in known. It also removes the refinement properties, except those that the variable
-// modelNames maps to a property of the guarantee matrix.
+// config builds the TLC configuration of model l: it reads the base .cfg file, overrides its
+// constants, and removes the properties listed in known, which are already known to be violated. It
+// also removes the refinement properties, unless the guarantee matrix lists them under another name
+// (see modelNames).
 func (l *level) config(dir string, known []string) (*config, error) {
 	raw, err := os.ReadFile(tlc.Locate(dir, l.cfg))
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// summarize renders a counterexample as its actions, each with the replica and the kind of
-// op if the variable `last` has them. Consecutive repeats are counted.
+// summarize renders a TLC counterexample as a one-line list of its actions. Each action names its
+// replica and its kind of log entry, if the specification's variable `last` records them. An action
+// that repeats is shown once, with a count.
 func summarize(trace []tlc.Step) string {
 	var words []string
 	for i := range trace {

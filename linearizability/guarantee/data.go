@@ -10,7 +10,8 @@ import (
 // Document is the page of the manual that lists the expected violations.
 const Document = "docs/guarantees.md"
 
-// Data is the path of the embedded matrix, relative to the root of a checkout.
+// Data is the path of the file with the precomputed guarantee matrix that the program embeds,
+// relative to the root of a checkout.
 const Data = "linearizability/guarantee/guarantees.json"
 
 //go:embed guarantees.json

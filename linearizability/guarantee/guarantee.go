@@ -69,7 +69,8 @@ const (
 	NotMet Outcome = "not met"
 )
 
-// Finding is the result of TLC or of the simulation for one cell of the matrix, with its evidence.
+// Finding is the result of TLC or of the simulation for one cell of the guarantee matrix, with its
+// evidence.
 type Finding struct {
 	Outcome Outcome `json:"outcome"`
 	// Runs counts simulated runs, or the distinct states that TLC explored.

@@ -25,7 +25,8 @@ type level struct {
 	refutes []string
 }
 
-// modelNames maps the names of properties in models to their names in the matrix.
+// modelNames maps the names of properties in TLA+ models to their names in the guarantee matrix,
+// where the two differ.
 var modelNames = map[string]string{
 	"RefinesPartition":         "Linearizable",
 	"NextContractOfConsumer":   "NextContract",
@@ -74,10 +75,10 @@ func levels(s Subject, class faults.Class) []*level {
 }
 
 // replicatedLevels returns the TLC models of a configuration that acknowledges some writes before
-// fsync. Under fault classes without a power loss, these are the models of the configuration that
-// fsyncs first, which behaves the same. Under the other classes (a reboot after a disk error counts
-// as a power loss), the models let replicas rejoin, or restart the partition from a surviving log.
-// No model covers a single replica whose journal lacks entries that it has applied.
+// fsync. Without a power loss it behaves like the configuration that fsyncs first, so it shares
+// that configuration's models. Under fault classes with a power loss or a reboot after a disk
+// error, it gets models in which replicas rejoin, or the partition restarts from a surviving log.
+// No model covers a single replica whose journal has lost entries that it had applied.
 func replicatedLevels(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.None, faults.Retry, faults.LeaderChange, faults.OneProcess:
@@ -130,8 +131,8 @@ func succession(s Subject) *level {
 // crashes returns the TLA+ crash actions that model a fault class, the maximum number of crashes,
 // and whether they may occur during recovery. A corrupt metadata file is modelled as a process
 // crash, because the replica then stays down. A failed fsync is modelled as a power loss, because
-// it either causes a reboot or has no visible effect before one. A power loss needs no process
-// crash beside it: one that preserves all unsynced data is the same as a process crash.
+// it either causes a reboot or has no visible effect before one. The action PowerLoss also covers
+// process crashes, because it may preserve all unsynced data.
 func crashes(class faults.Class) (names []string, most int, inRecovery bool) {
 	switch class {
 	case faults.OneProcess, faults.Damaged:
@@ -199,7 +200,8 @@ func orderedGroup(s Subject, class faults.Class) *level {
 	return l
 }
 
-// advanceGroup is orderedGroup with delete-records in place of purges.
+// advanceGroup returns the TLC model of a replica group in the "advance" design, where a purge only
+// moves the start offset. It is the model of orderedGroup with delete-records in place of purges.
 func advanceGroup(s Subject, class faults.Class) *level {
 	l := orderedGroup(s, class)
 	l.set["Untagged"] = boolean(false) // there is one generation: see MatrixAdvance
@@ -262,11 +264,12 @@ func purges(s Subject, class faults.Class) []*level {
 	return []*level{s.sized(&level{name: "MCLiveness", module: "MCLiveness", cfg: "MCLiveness.cfg", set: map[string]string{}})}
 }
 
-// inconclusive returns the properties for which a pass of the reset-record design's TLC models
-// proves nothing. That is GenerationMonotone in the variant keep-floor, where the last purge can
-// wrongly hide a new append, whose reply then carries the previous generation. That reply is a
-// violation only if the append was requested after the purge, and the models do not record when it
-// was requested.
+// inconclusive returns the properties that TLC's models can show to be violated for configuration
+// s, but cannot show to hold.
+//
+// The only one is GenerationMonotone, in the reset-record design's variant keep-floor. There an
+// earlier purge can wrongly hide a new append, whose reply then carries the previous generation.
+// That is a violation only if the append was sent after the purge, which the models do not record.
 func (s Subject) inconclusive() []string {
 	if s.has("keep-floor") {
 		return []string{"GenerationMonotone"}
@@ -274,10 +277,11 @@ func (s Subject) inconclusive() []string {
 	return nil
 }
 
-// resetLocal returns the TLC model of one replica of the reset-record design. It enables a design
-// variant only under the faults that make it matter. For retry-sync that is a failed directory
-// fsync; a failed file fsync is harmless, because the retry writes a new file. For keep-floor it is
-// a power loss that restarts the log indexes.
+// resetLocal returns the TLC model of one replica of the reset-record design, in which each replica
+// purges on its own. A variant of the design is enabled only under the fault that exposes it. The
+// variant retry-sync, which retries a failed fsync, needs a failed directory fsync; a failed file
+// fsync is harmless, because the retry writes a new file. The variant keep-floor, which keeps the
+// last purge's cutoff index, needs a power loss that restarts the log indexes.
 func resetLocal(s Subject, class faults.Class) *level {
 	var more []string
 	restartsOps := s.Messages == replicated && class == faults.PowerAll

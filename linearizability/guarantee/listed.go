@@ -33,10 +33,10 @@ func (m *Matrix) Listed(s Subject, property string) bool {
 	return false
 }
 
-// standsFor reports whether the results in b can substitute for those of configuration s, which is
-// not simulated under b's fault class. They can if that class is process crashes or leader changes,
-// and b's configuration is s with every write fsynced before acknowledgement: without a power loss,
-// the durability policy makes no difference.
+// standsFor reports whether the results in b also apply to configuration s, which is not simulated
+// under b's fault class. They do if the faults are only process crashes or leader changes, and b's
+// configuration differs from s only in that it fsyncs every write before acknowledging it. Without
+// a power loss, that makes no difference.
 func standsFor(b *Block, s Subject) bool {
 	ofProcesses := b.Class == faults.LeaderChange || b.Class == faults.OneProcess
 	return ofProcesses && b.Subject == s.family() && Unasked(s, b.Class) != "" && Unasked(b.Subject, b.Class) == ""

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Options configure Make.
+// Options configure Make, which computes the guarantee matrix.
 type Options struct {
 	Subjects []Subject      // default: Subjects
 	Classes  []faults.Class // default: faults.Matrix
@@ -61,7 +61,8 @@ type task struct {
 	models bool
 }
 
-// Make computes the matrix. If ctx ends, it returns an error, and finished runs remain in
+// Make computes the guarantee matrix: the result of each property for each configuration and fault
+// class. If ctx ends, it returns an error, and the finished simulations remain in the directory
 // Options.State.
 func Make(ctx context.Context, o Options) (*Matrix, error) {
 	o.complete()

@@ -27,7 +27,8 @@ type Block struct {
 	Models []*Model `json:"-"`
 }
 
-// Directed is a violation that a stored fault plan reproduces.
+// Directed is a violation that was found by running a stored fault plan instead of random faults,
+// with the command that reproduces it.
 type Directed struct {
 	Command string `json:"command"`
 	Reason  string `json:"reason"`

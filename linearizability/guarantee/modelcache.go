@@ -17,7 +17,8 @@ import (
 // cacheFormat must be raised when the format or the wording of cached results changes.
 const cacheFormat = "1"
 
-// cacheKey returns the hash of everything that TLC reads.
+// cacheKey returns the key under which the result of a model is cached: a hash of the TLC build and
+// of everything that TLC reads.
 func (m *Models) cacheKey(l *level, c *config) (string, error) {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q\n", cacheFormat, m.tool.Build, l.module, c.String())

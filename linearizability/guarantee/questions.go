@@ -34,8 +34,8 @@ var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "No
 // carries an offset from before a purge.
 var progress = []string{"NoLateProgress", "NextContract"}
 
-// Answers are the conclusions that docs/findings.md explains. Each sentence is checked
-// against its cells whenever the matrix is rendered.
+// Answers are the conclusions about purge designs that docs/findings.md explains. Whenever the
+// guarantee matrix is rendered, each sentence is checked against the results that it cites.
 var Answers = []Question{
 	{"Must offsets restart at zero after a purge, or may numbering continue and only the start advance?", []Claim{
 		{"Offsets may continue. When a purge only advances the start, every property holds under every class of faults.",

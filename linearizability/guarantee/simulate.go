@@ -19,8 +19,9 @@ const DefaultRuns = 500
 // runOps is the number of operations per run: enough for several purges and faults.
 const runOps = 200
 
-// compactOps is the number of journal entries at which runs of the fault class transfer compact the
-// journal. It is low enough that a replica which misses one or two purges needs a snapshot.
+// compactOps is the journal length, in entries, that triggers compaction in the simulated runs that
+// test snapshot transfer. It is low enough that a replica which misses one or two purges needs a
+// snapshot.
 const compactOps = 15
 
 // Settings returns the settings of one simulated run of configuration s under a fault class.
@@ -125,8 +126,8 @@ func (m *Simulated) add(class faults.Class, r *run.Result) {
 	}
 }
 
-// answered reports whether a run has any operation to check. It has none if the only
-// replica refuses a corrupt disk before its first reply, and such a run is ignored.
+// answered reports whether a simulated run has any operation to check. A run has none, and is
+// ignored, if its only replica stops on disk corruption before its first reply.
 func answered(r *run.Result) bool {
 	return slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
 }

@@ -16,7 +16,7 @@ const (
 	replicated = "replicated"
 )
 
-// Subjects lists the configurations that the matrix covers.
+// Subjects lists the configurations that the guarantee matrix covers.
 var Subjects = []Subject{
 	{"ordered", "", "tagged", persisted, persisted, 0},
 	{"ordered", "", "bare", persisted, persisted, 0},

@@ -91,8 +91,8 @@ func (m *Models) levels(ctx context.Context, list []*level, known []string) ([]*
 	return out, nil
 }
 
-// conclusive returns a copy of TLC's result x that does not list the properties in l.refutes as
-// holding. For those, a violation in this model is real, but a pass proves nothing.
+// conclusive returns a copy of TLC's result x without the passes that prove nothing. Those are the
+// passes of the properties in l.refutes, which model l can show to be violated but not to hold.
 func (l *level) conclusive(x *Model) *Model {
 	out := *x
 	if out.Open == "" {

@@ -35,8 +35,8 @@ type Weakness struct {
 // Weaknesses returns the embedded fault plans.
 func Weaknesses() ([]Weakness, error) { return readWeaknesses(plans, "weaknesses", Folder) }
 
-// WritePlans copies the embedded fault plans into dir, so that the evidence of the matrix
-// can be replayed without a checkout.
+// WritePlans copies the embedded fault plans into dir, so that a user can reproduce the violations
+// in the guarantee matrix without a checkout.
 func WritePlans(dir string) error {
 	entries, err := plans.ReadDir("weaknesses")
 	if err != nil {

@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// Declaration is the contract that a history file declares. Every field except Excerpt
-// corresponds to the flag of purgelab check with the same name.
+// Declaration is a history file's own statement of the broker semantics and guarantees against
+// which to check it. Every field except Excerpt corresponds to the flag of purgelab check with the
+// same name.
 type Declaration struct {
 	Semantics     string   `json:"semantics"`
 	Allow         []string `json:"allow,omitempty"`

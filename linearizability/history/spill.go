@@ -35,7 +35,8 @@ func (r *Recorder) SpillError() error {
 	return fmt.Errorf("history: write: %w", r.spill.err)
 }
 
-// take writes e to the file. It returns false instead if e must stay in memory.
+// take writes event e to the recorder's file and returns true. For the event of a purge, which may
+// be updated later and so stays in memory, it only notes its place in the file and returns false.
 func (s *spill) take(e Event) bool {
 	if e.Kind == op.Purge {
 		s.offsets = append(s.offsets, s.size)

@@ -79,8 +79,9 @@ type delivery struct {
 // maxIdleTicks is how many ticks a leader may stay idle while it has a purge request to propose.
 const maxIdleTicks = 5
 
-// Audit returns the auditor of a run of the ordered or the advance design, whose session tables
-// have the given size. Call it once.
+// Audit returns the checker of requests and replies for a run of design d, which must be
+// replica.Ordered or replica.Advance. sessions is the capacity of each replica's table of client
+// sessions. Call it once.
 func (c *Checker) Audit(d replica.Design, sessions int) *Audit {
 	a := &Audit{c: c, sessions: sessions, intents: d.Intents(), requests: map[uint64]*op.Request{}, copies: map[mutation]*copies{}}
 	for _, p := range c.parts {
@@ -247,8 +248,8 @@ func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 	return ""
 }
 
-// LostData implements sim.Auditor. It reports the loss, which the other replicas would hide from
-// the clients.
+// LostData implements sim.Auditor. It reports a violation when a replica has lost data although no
+// fault damaged its disk. Clients would not notice, because the other replicas still have the data.
 func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
 	const text = "lost data on a disk that no fault has damaged: %v"
 	if a.c.now = at; part == meta.OwnPartition {
@@ -267,6 +268,6 @@ func (a *Audit) Forced(part op.Partition) {
 	}
 }
 
-// Rebuilt implements sim.Auditor. It makes the checker stop assuming that disks keep all synced
-// data.
+// Rebuilt implements sim.Auditor. It is called before an operator replaces a replica with a new
+// Raft member. From then on, the checker no longer assumes that disks keep all fsynced data.
 func (a *Audit) Rebuilt() { a.c.sound = false }

@@ -106,7 +106,8 @@ func (c *Checker) checkRejoinedLog(p *reference, r *replicaState, id int, v *rep
 	}
 }
 
-// Stepped checks a running replica between two steps.
+// Stepped checks the invariants on the state of a running replica, m, after it has processed an
+// input.
 func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 	c.now = at
 	if v := m.View(); c.parts[part].concerns(&v) {

@@ -42,7 +42,8 @@ func (a *clientView) gen(g op.Generation) *known {
 	return &a.at[len(a.at)-1]
 }
 
-// end is one more than the highest known offset of a generation.
+// end returns the end offset of purge generation g as far as clients have seen it: the highest
+// offset in any reply, plus one.
 func (a *clientView) end(g op.Generation) op.Offset { return op.Offset(len(a.gen(g).payloads)) }
 
 // checkPayload checks that a position never changes its payload, and that a payload has

@@ -8,9 +8,10 @@ import (
 	"purgelab/model/op"
 )
 
-// digest is the part of a replica's state that no trace event shows. It depends only on the applied
-// log entries, so all replicas must have the same digest at the same log index, even after a
-// restart or a snapshot install.
+// digest holds the parts of a replica's state that trace events do not report: its Raft members,
+// its last handled purge and its last timestamp. They depend only on the applied log entries, so
+// all replicas must have the same digest at the same log index, even after a restart or a snapshot
+// install.
 type digest struct {
 	members   consensus.Membership
 	settled   op.Generation

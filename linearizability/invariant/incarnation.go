@@ -42,9 +42,9 @@ func (c *Checker) referenceFor(e *observe.Event) *reference {
 	return p
 }
 
-// concerns reports whether the replica with view v is checked against the expected log p. It is if
-// it belongs to the same incarnation, has not stopped for good, and is not still copying its
-// initial state.
+// concerns reports whether a replica, whose state is v, should be checked against the expected log
+// p. The replica must belong to the same incarnation of the partition, must not have stopped for
+// good, and must have finished copying its initial state.
 func (p *reference) concerns(v *replica.View) bool {
 	return !v.Sealed && !v.Copying && (p.incarnation == 0 || v.Incarnation == p.incarnation)
 }

@@ -250,8 +250,9 @@ func (p *reference) boundary(g op.Generation) op.Number {
 	return 0
 }
 
-// For returns the properties that are checked for a design. In the advance design a purge only
-// moves the start offset, so the properties about generations and purge boundaries do not apply.
+// For returns the properties that are checked for a purge design. The design replica.Advance purges
+// by moving the start offset only, so the properties about generations and purge boundaries do not
+// apply to it.
 func For(d replica.Design) []string {
 	switch d {
 	case replica.Ordered:
@@ -264,8 +265,8 @@ func For(d replica.Design) []string {
 	})
 }
 
-// Names lists the properties that a run checks on replicas. Package run checks one of them,
-// NoStuckReplica, itself.
+// Names lists the properties that are checked on the replicas of a simulated run. For
+// NoStuckReplica, a liveness property, the main check is in package run.
 var Names = []string{
 	"CommittedPrefixSafe", "AckDurable", "BoundaryAgreement", "BoundaryScope", "HistoryAgreement",
 	"NoFreshLoss", "NoHiddenFresh", "NoResurrectedMessage", "NoResurrectedBookmark", "RetryIdempotent",

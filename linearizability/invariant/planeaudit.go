@@ -121,9 +121,9 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 	}
 }
 
-// checkSeal checks that a partition is sealed (stopped for recovery from data loss) only with good
-// reason. Either a client asked for that, or the partition lacked a quorum, or it had lost the log
-// from which it was to recover.
+// checkSeal checks that a command to seal a partition, which stops it for recovery from data loss,
+// is justified. Either a client asked for it, or the partition lacked a quorum, or the partition
+// had lost the log from which it was to recover.
 func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	s := &a.plane
 	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {
@@ -145,8 +145,9 @@ func sameCommandReply(a, b *meta.Reply) bool {
 	return a.Code == b.Code && a.Session == b.Session && slices.Equal(a.Results, b.Results)
 }
 
-// PlaneOutput implements sim.Auditor. It checks the replies of a replica of the metadata plane, and
-// that the replica tells its machine when a topic has changed.
+// PlaneOutput implements sim.Auditor. It checks the replies of a replica of the metadata plane. It
+// also checks that the replica notifies the node that hosts it, by setting changed, whenever it has
+// changed a topic.
 func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed bool) {
 	s := &a.plane
 	a.c.now = at

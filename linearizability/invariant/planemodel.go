@@ -64,8 +64,8 @@ func wellFormedCommand(r *meta.Request) bool {
 }
 
 // execute applies the metadata command at log index n to the model and returns its reply. version2
-// selects the newer rules on two points: the limit on the number of partitions, and whether a
-// machine may correct its report on its replica's log.
+// says that the command was logged in version 2 of the command format. That version has different
+// rules for the limit on partitions, and lets a node correct its report about its replica's log.
 func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.Reply {
 	switch r.Kind {
 	case meta.Register:
@@ -283,10 +283,10 @@ func (m *planeModel) onPartition(n op.Number, r *meta.Request, version2 bool) me
 	return result
 }
 
-// report records what a machine says about its replica's log. A report that is made after the
-// replica has stopped for recovery from data loss is final, with one exception under version2: a
-// machine that had no log of its own may report that it now has one, or has a better copy of
-// another's.
+// report records x, a node's report about its replica's log, from which the metadata plane chooses
+// the log to recover from after data loss. Once the replica has stopped for that recovery, its
+// report is final. The exception is a command in format version 2: a node that had no log of its
+// own may then report that it now has one, or has a better copy of another node's.
 func (m *planeModel) report(p *meta.Partition, x meta.Standing, version2 bool) {
 	if p.Sealed && !x.Sealed {
 		return
@@ -309,8 +309,8 @@ func (m *planeModel) begin(p *meta.Partition, forced bool) {
 
 func ownLog(x *meta.Standing) bool { return x.Evidence.Intact && !x.Copied }
 
-// compareLogs ranks the logs in two machines' reports. Intact logs compare by incarnation, term and
-// length, and rank above all others.
+// compareLogs compares the logs that two nodes have reported, as sources for recovering a partition
+// after data loss. Intact logs rank above all others, and compare by incarnation, term and length.
 func compareLogs(a, b *meta.Standing) int {
 	key := func(x *meta.Standing) []uint64 {
 		if !x.Evidence.Intact {
@@ -321,8 +321,9 @@ func compareLogs(a, b *meta.Standing) int {
 	return slices.Compare(key(a), key(b))
 }
 
-// choose returns the best reported log for a partition to recover from; the lowest machine ID breaks
-// ties. The choice is safe if all machines have reported, and a majority have a log of their own.
+// choose returns the log from which a partition should recover after data loss: the best of those
+// that the nodes have reported, with ties going to the lowest node ID. The choice is safe if all
+// nodes have reported, and a majority have an intact log that is not a copy of another node's.
 func (m *planeModel) choose(p *meta.Partition) (source meta.Source, safe bool) {
 	best, own := &meta.Standing{}, 0
 	for i := range p.Standings {

@@ -6,7 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Probed checks a replica that recovered from a copy of its disk.
+// Probed checks the result r of a trial recovery: the simulator copied a running replica's disk,
+// applied a failure such as a power loss to the copy, and booted a replica from it.
 func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
 	p, found := c.parts[part], len(c.list)
 	c.now = at

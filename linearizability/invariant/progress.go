@@ -24,8 +24,9 @@ type stored struct {
 	late     bool // computed in another generation
 }
 
-// storeLog holds the writes of each consumer offset. Normally all replicas share element 0. Under
-// the reset-record design, whose replicas may diverge, each replica has its own element.
+// storeLog holds the history of writes to each consumer offset. Normally one map, at index 0,
+// serves all replicas. In the reset-record design, where each replica purges on its own and may
+// diverge, there is one map per replica.
 type storeLog []map[op.Key][]stored
 
 func (a storeLog) add(who int, key string, x stored) {

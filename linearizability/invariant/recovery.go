@@ -87,9 +87,9 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 }
 
 // wonUnheard reports whether a replica campaigned in a term but has sent nothing as that term's
-// leader. The other replicas' votes can elect a candidate before it has fsynced the new term, and
-// it sends nothing as leader until it has. If a power loss comes first, nobody has seen it lead, so
-// it may safely win the same term again.
+// leader, in which case winning the term a second time is not a violation. A candidate can be
+// elected before it has fsynced the new term, and it sends nothing as leader until it has. If it
+// loses power in between, it forgets the term, and no other replica has seen it lead.
 func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
 // recovered checks a replica that has restarted or installed a snapshot, and has not served
@@ -224,5 +224,7 @@ type session struct {
 	id   op.Session
 }
 
-// Evicted reports whether a replica refused the session of r after evicting it correctly.
+// Evicted reports whether a "session expired" reply to request r is legitimate: a replica has
+// refused r's client session, and the checker found that it was rightly evicted from the session
+// table.
 func (c *Checker) Evicted(r *op.Request) bool { return c.evicted[session{r.Partition, r.Session}] }

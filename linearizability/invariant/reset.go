@@ -40,9 +40,9 @@ type floorChoice struct {
 	floor   op.Number
 }
 
-// inheritedFloor checks where replica id got its floor, the log index up to which the purge to
-// generation g discards entries. It returns floor if another replica chose that value, so that a
-// snapshot may have brought it. Otherwise it returns 0.
+// inheritedFloor returns floor if replica id may have received that value in a snapshot, because
+// another replica chose it for the purge to generation g. Otherwise it returns 0. A floor is the
+// log index up to which a purge discards entries.
 func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.Number {
 	if slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor }) {
 		return floor
@@ -58,7 +58,8 @@ type execution struct {
 	filtered bool
 }
 
-// resetReplica is what the checker knows of one reset-record replica.
+// resetReplica is what the checker knows of one replica under the reset-record design, in which
+// each replica purges on its own.
 type resetReplica struct {
 	last       op.Number // last op that took effect since the boot
 	now        state
@@ -119,7 +120,8 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	}
 }
 
-// change is a write or deletion of a consumer offset that a replica has deferred.
+// change is a write or deletion of a consumer offset that a replica has deferred until its current
+// purge completes.
 type change struct {
 	kind, key string
 	at        op.Offset // of a store
@@ -149,7 +151,8 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 	}
 }
 
-// observeReset handles the events of the reset-record design.
+// observeReset checks a replica's trace event against the invariants of the reset-record design, in
+// which each replica purges on its own instead of through the Raft log.
 func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	a := c.resets[p.id]
 	r := &a.replicas[e.Replica]

@@ -8,10 +8,11 @@ func (c *Checker) Promises(messages, bookmarks bool) { c.promises = [2]bool{mess
 // Sound declares that the disks of this run never lose synced data.
 func (c *Checker) Sound() { c.sound = true }
 
-// SequenceLost implements sim.Sequences. It is called when a power loss has restarted a partition's
-// log indexes. The checker then tracks the partition under a new number, to, in place of from, and
-// carries over only each replica's purge progress. The loss of messages and bookmarks is a
-// violation only if the durability policy promised to keep them.
+// SequenceLost implements sim.Sequences. It is called when a power loss on all machines has made a
+// partition's log indexes start over. Because the indexes now repeat, the checker tracks partition
+// number "from" afresh as partition number "to", and carries over only each replica's purge
+// progress. The loss of messages and consumer offsets is a violation only if the durability policy
+// promised to keep them.
 func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	c.now = at
 	p, next := c.parts[from], c.parts[to]

@@ -24,7 +24,8 @@ type Verdict struct {
 	GaveUp          error
 }
 
-// Judge runs the fast search on the operations of one partition.
+// Judge checks whether the operations of one partition are linearizable, with purgelab's own
+// checker and not with Porcupine.
 //
 // Deprecated: Use check.Check.
 func Judge(sem model.Semantics, ops []model.Operation) Verdict {
@@ -59,7 +60,8 @@ func reasons(d decide.Decision) (out []Reason) {
 	return out
 }
 
-// Explain returns the earliest violation that has a class, or nil.
+// Explain returns the earliest linearizability violation in ops that is of a known kind (a Class),
+// or nil.
 //
 // Deprecated: Use check.Check.
 func Explain(sem model.Semantics, ops []model.Operation) *Reason {

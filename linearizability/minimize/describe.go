@@ -15,8 +15,9 @@ import (
 // This file renders operations in the scenario language (docs/simulation.md). An operation
 // that the language cannot express gets a description that the parser rejects.
 
-// stepText renders a step without its client and partition, and reports whether the text
-// is valid in a scenario.
+// stepText renders a workload step in the syntax of a scenario script, without its client and
+// partition. valid is false if a script cannot express the step, so that the text is only for
+// reading.
 func stepText(s *workload.Step) (words string, valid bool) {
 	r := s.Request
 	switch {

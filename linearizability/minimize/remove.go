@@ -52,8 +52,9 @@ func withoutNetwork(c *runCase) *runCase {
 	return c.withPlan(plan)
 }
 
-// withoutAndLower removes a purge or an append and lowers the positions of later requests
-// to match. Otherwise they would name a missing generation or an offset beyond the end.
+// withoutAndLower returns a copy of the run without step i, a purge or an append, and with the
+// generations or offsets in later requests lowered to match. Otherwise they would name a missing
+// generation or an offset beyond the end. It returns nil if the change does not apply.
 func withoutAndLower(c *runCase, i int) *runCase {
 	gone := c.steps[i]
 	if k := gone.Request.Kind; gone.Recreate || k != op.Purge && k != op.Append {

@@ -92,8 +92,9 @@ func (t *converter) header(name string) string {
 	return b.String()
 }
 
-// write renders the scenario with the expected replies, and with the replies under the
-// defect where those differ.
+// write renders the text of a scenario script. After each request it gives the reply of a correct
+// replica, from the list right, and also the reply with the defect enabled, from the list wrong, if
+// that differs.
 func (t *converter) write(name string, right, wrong []string) string {
 	var b strings.Builder
 	b.WriteString(t.header(name) + "\n")

@@ -94,7 +94,8 @@ func (t *converter) convert() {
 	t.steps = append(t.steps, scenarioStep{text: "poll first", hasReply: true}, scenarioStep{text: "earliest", hasReply: true}, scenarioStep{text: "latest", hasReply: true})
 }
 
-// asyncKinds are the requests that a scenario can split into begin and end.
+// asyncKinds are the requests that a scenario script can send in one step ("begin") and await in a
+// later one ("end"), so that other steps can overlap them.
 var asyncKinds = []op.Kind{op.Append, op.Poll, op.DeleteRecords, op.Purge}
 
 // clientPrefix returns the prefix of a client's steps, which is empty if there is only one
@@ -165,7 +166,8 @@ func (t *converter) fault(f *faults.Fault) {
 	}
 }
 
-// restart adds a restart after the other steps of the same time.
+// restart adds the script steps that restart machine id at the given time. They go after any other
+// steps with that time.
 func (t *converter) restart(at int64, id int) {
 	for _, s := range t.restartSteps(id) {
 		s.at, s.after = at, true

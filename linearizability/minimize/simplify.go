@@ -131,7 +131,8 @@ var faultChanges = []func(f *faults.Fault) bool{
 	zeroProbability(func(n *sim.Network) *float64 { return &n.Slow }),
 }
 
-// changeRule applies a change to the rule of a disk fault.
+// changeRule returns a simplification for disk faults: a function that applies change to the
+// fault's rule, which says what disk calls fail, and reports whether the rule changed.
 func changeRule(change func(*faultfs.Rule)) func(*faults.Fault) bool {
 	return func(f *faults.Fault) bool {
 		r, err := faultfs.Parse(f.Rule)

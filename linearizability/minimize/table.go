@@ -38,8 +38,9 @@ func (r *Row) Small() bool {
 	return r.Trouble == "" && r.Ops <= GoalOps && r.Faults <= GoalFaults
 }
 
-// Defect minimizes the first run that shows a defect, and saves its inputs in a subdirectory of dir
-// that is named after the defect. The argument made holds saved progress, from which it resumes.
+// Defect finds the first simulated run that exposes the known bug t, minimizes that run, and
+// returns the result as a table row. It saves the minimized inputs in a subdirectory of dir that is
+// named after the bug. It resumes from, and updates, the saved progress in the argument made.
 func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows) Row {
 	if row, ok := made.finished.Get(t.Name); ok {
 		return row
@@ -97,7 +98,8 @@ func Verdict(rows []Row) verdict.Verdict {
 	return verdict.Fail
 }
 
-// replayLine is the format of the lines below the table, which give each row's replay command.
+// replayLine is the format of the Markdown list item that gives a defect's name and the command
+// that replays its minimized run.
 const replayLine = "* %s: `%s`\n"
 
 var replayPattern = regexp.MustCompile("(?m)^\\* ([a-z-]+): `(purgelab run [^`]+)`$")
@@ -154,8 +156,8 @@ func Read(text string) []Row {
 	return out
 }
 
-// Merge combines two lists of rows in the order of teeth.Table. If both have a row for a defect,
-// the one in the list now wins.
+// Merge combines an older and a newer list of minimization results, in the order of the list of all
+// defects (teeth.Table). If both have a row for a defect, the newer row wins.
 func Merge(old, now []Row) []Row {
 	var out []Row
 	for _, t := range teeth.Table {

@@ -183,7 +183,8 @@ func (d *driver) runWorkload(ctx context.Context) error {
 	return d.nemesis.Run(ctx, stop, due)
 }
 
-// await calls f, which tries until its context is done. It gives up when a node exits.
+// await runs f, an attempt that retries until its context is done, and returns its error. It
+// cancels f when the time limit d.patience has passed or a node of the broker exits.
 func (d *driver) await(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, d.patience)
 	defer cancel()

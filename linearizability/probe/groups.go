@@ -12,8 +12,10 @@ import (
 	"purgelab/linearizability/probe/internal/nemesis"
 )
 
-// Group is a set of failed probes whose scripts show the same class of violation, need the same
-// settings, and have the same outline, on one node or on a cluster.
+// Group is a set of failed probes that probably hit the same bug. Their shrunk scripts show the
+// same class of violation, need the same broker settings, and have the same sequence of faults and
+// of requests other than appends and reads. Probes of one node and of a cluster are grouped
+// separately.
 type Group struct {
 	Class    string   `json:"class"`
 	Cluster  bool     `json:"cluster"`
@@ -47,7 +49,8 @@ func (g *Group) Title() string {
 	return title
 }
 
-// maxUnreproduced is how many probes with one symptom a sweep tries to reproduce before it gives up.
+// maxUnreproduced is how many failed probes with similar violations a sweep tries to reproduce as a
+// script. If none of them reproduces, it stops trying for that kind of violation.
 const maxUnreproduced = 3
 
 // grouping decides which failed probes to shrink, and groups them.
@@ -95,10 +98,11 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	return f
 }
 
-// deservesScript reports whether to shrink another probe with a symptom. Until one of them has been
-// reproduced, up to maxUnreproduced are shrunk. After that, they must have taken less than budget
-// in total. A probe waits for the others' results unless it has one client, which makes it the
-// easiest to reproduce.
+// deservesScript reports whether a failed probe is worth shrinking to a script, given the earlier
+// probes with the same symptom, that is, with a similar violation. Until one of those has been
+// reproduced, up to maxUnreproduced are shrunk. After that, more are shrunk while their total time
+// is below budget. A probe is skipped while a similar one is still being shrunk, unless none has
+// been reproduced yet and it has only one client, which makes it the easiest to reproduce.
 func (g *grouping) deservesScript(symptom string, clients int, budget time.Duration) bool {
 	tried, pending, reproduced := 0, false, false
 	for _, f := range g.failures {

@@ -73,8 +73,9 @@ func (s *Search[C]) Try(ctx context.Context, change func(C) C) bool {
 	return s.takeFirst(ctx, 1, func(int) C { return change(best) }) == 0
 }
 
-// First tests n unrelated candidates, makes the first failing one the new Best and returns
-// its index, or -1 if none fails.
+// First tests the inputs candidate(0) to candidate(n-1), which need not derive from s.Best, the
+// smallest failing input so far. The first that fails replaces s.Best. First returns its index, or
+// -1 if none fails.
 func (s *Search[C]) First(ctx context.Context, n int, candidate func(i int) C) int {
 	return s.takeFirst(ctx, n, candidate)
 }
@@ -98,8 +99,10 @@ func (s *Search[C]) TryEach(ctx context.Context, length func(C) int, change func
 	}
 }
 
-// RemoveChunks removes ranges of a list within Best, halving their size down to single
-// elements. without returns a candidate that lacks the range [from, to).
+// RemoveChunks shrinks a list in the smallest failing input so far, by removing each range without
+// which the input still fails. The ranges halve in size, down to single elements. The function
+// length returns the list's length, and the function without returns a copy of c that lacks the
+// range [from, to).
 func (s *Search[C]) RemoveChunks(ctx context.Context, length func(C) int, without func(c C, from, to int) C) {
 	for size := length(s.Best); size >= 1 && s.Active(ctx); {
 		for at := 0; at < length(s.Best) && s.Active(ctx); {

@@ -10,13 +10,14 @@ import (
 	"purgelab/model/broker"
 )
 
-// Replay checks that the history of a log is linearizable in the given order. The fast search
-// supplies only what an order does not state: the log's initial end offset, the second phases of
-// operations, and unknown outcomes.
+// Replay verifies a certificate, which is a saved linearization: it checks that a log's history is
+// linearizable in the given order. It searches only for what an order does not state: the log's
+// initial end offset, the later steps of operations that take effect in several, and unknown
+// outcomes.
 //
-// Replay also runs a full check, without the order, in two cases. One is an order that omits
-// replies, as the certificates of earlier releases do. The other is a pass that may prove nothing,
-// for example because guarantees are waived.
+// In two cases Replay also runs a full check that ignores the order: if the order omits answered
+// operations, as the certificates of earlier releases do, and if the pass may prove nothing, for
+// example because guarantees are waived.
 func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allowances []broker.Allowance) error {
 	switch {
 	case len(p.Violations) > 0:
@@ -48,7 +49,8 @@ func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allo
 	return nil
 }
 
-// linearize returns an error unless the fast search finds a linearization of p's history.
+// linearize returns an error unless purgelab's own checker (Fast) finds a linearization of p's
+// history.
 func linearize(ctx context.Context, p *broker.Partition) error {
 	problem := &p.Problem
 	found := Run(ctx, problem, Options{Checker: Fast})

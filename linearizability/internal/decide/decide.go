@@ -20,7 +20,8 @@ const (
 	Fast      = "fast"
 )
 
-// Values of Outcome.Checker other than the checkers that a caller can select.
+// Further values of Outcome.Checker, which says what reached the verdict: both checkers, or the
+// rules that find a violation without a search.
 const (
 	Both  = "porcupine and fast"
 	Rules = "rules"

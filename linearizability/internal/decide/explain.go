@@ -16,9 +16,10 @@ import (
 // maxRounds limits how many times one failing history is searched for another violation to report.
 const maxRounds = 6
 
-// furtherLimits returns the limits for finding more violations after the first. All those searches
-// share one such budget, and each search that locates a violation gets another. The limits are low,
-// because the first violation already explains the verdict.
+// furtherLimits returns the step and memory budget for finding more violations after the first. The
+// searches for whether another violation exists share one such budget, and each search for its
+// location gets its own. The budget is small, because the first violation already explains the
+// verdict.
 func furtherLimits(p *search.Problem) search.Limits {
 	return search.Limits{Steps: 100_000 + 2*int64(len(p.Steps)), Bytes: DefaultBytes}
 }

@@ -38,8 +38,9 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 	return d
 }
 
-// solve decides whether p is linearizable. It runs the checkers only if p is supported and the
-// rules that need no search have found no violation.
+// solve decides whether the history in p is linearizable. It skips the search if a violation was
+// already found while p was built, or if the history uses something that the checkers do not
+// support.
 func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 	switch {
 	case len(p.Violations) > 0:
@@ -50,8 +51,8 @@ func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 	return Run(ctx, &p.Problem, o)
 }
 
-// Accepts reports whether the fast search finds a linearization, and the history exercises enough
-// for that pass to prove something.
+// Accepts reports whether a history passes: purgelab's own checker (Fast) finds a linearization,
+// and the pass is not vacuous (see Vacuous).
 func Accepts(ctx context.Context, p *broker.Partition) bool {
 	d := Decision{Outcome: solve(ctx, p, Options{Checker: Fast})}
 	if d.Verdict != verdict.Pass {
@@ -61,8 +62,9 @@ func Accepts(ctx context.Context, p *broker.Partition) bool {
 	return Vacuous(ctx, p, &d) == ""
 }
 
-// Vacuous returns the reason why a pass proves nothing, or "". One reason is that a waived
-// guarantee excuses everything, unless the history also passes without the waiver.
+// Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.
+// For example, no poll may have returned a message, with a guarantee that the user waived excusing
+// them all. Such a pass counts only if the history also passes without that waiver.
 func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
 	if reason := p.Blank(); reason != "" {
 		return reason

@@ -18,8 +18,8 @@ import (
 // blame the wrong message. A verifier therefore checks the cited operations by themselves,
 // and cites more of them if they have an order.
 
-// Violation describes why a history is not linearizable. It has a class only if its explanation has
-// been verified.
+// Violation describes why a history is not linearizable. Its Class, such as a lost write, is set
+// only if a separate check of the cited operations has confirmed the explanation.
 type Violation struct {
 	broker.Violation
 	// Support lists the operations that reproduce the violation when they are checked alone, as
@@ -74,10 +74,10 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 	return Violation{}, false
 }
 
-// withMore tries to verify the violation by citing more operations, called up to the time horizon.
-// Failing that, it accepts the operations first cited if they fail by themselves, even if a request
-// between them could explain them. The verdict does not depend on this, because the whole history
-// has already failed.
+// withMore tries to confirm the explanation of a violation by citing more operations, from those
+// called no later than horizon. If that fails, it settles for the operations first cited, provided
+// that they are not linearizable by themselves, even if another request between them could explain
+// them. Only the explanation is at stake: the whole history has already failed.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
 		v.steps = 0
@@ -97,12 +97,14 @@ func unexplained(reply int32, certain bool) Violation {
 	return Violation{Violation: broker.Violation{Note: note, Ops: []int32{reply}}}
 }
 
-// edit changes the rules or the operations of a subset of the history before it is checked. find
-// maps the index of an operation in the partition to its copy in the subset, or to nil.
+// edit is a function that alters an excerpt of a history, or the rules for checking it, to test
+// whether the violation then remains. find maps the index of an operation in the partition to its
+// copy in the excerpt, or to nil.
 type edit func(rules *broker.Rules, find func(int32) *foreign.Op)
 
-// check decides whether the cited operations alone are linearizable. cited must be sorted, and kind
-// says which operations such a subset may lack.
+// check decides whether the excerpt of the history that has only the cited operations is
+// linearizable. cited holds their indexes, sorted. kind tells the checker which operations may be
+// missing, so that it does not blame their absence.
 func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdict.Verdict, []broker.Violation) {
 	if v.steps > verifierSteps {
 		return verdict.Undecided, nil
@@ -142,9 +144,9 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	return verdict.Fail, found
 }
 
-// shows reports whether the cited operations alone are not linearizable, and fail at the same reply
-// as the violation being verified. Unless kind is Sparse, the class of violation must match too,
-// because the omitted operations could otherwise be the cause of the failure.
+// shows reports whether the cited operations alone reproduce the violation being verified: they are
+// not linearizable, and fail at the same reply. Unless kind is broker.Sparse, the class of
+// violation must match too, because the failure could otherwise be due to the omitted operations.
 func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, bool) {
 	_, found := v.check(v.Support(cited, kind), kind, nil)
 	for _, f := range found {
@@ -155,8 +157,8 @@ func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, 
 	return broker.Violation{}, false
 }
 
-// effect says how the requests between the cited operations, such as purges, affect the
-// violation.
+// effect says whether a violation remains when the operations that it cites are checked together
+// with the other requests that ran between them, such as purges.
 type effect uint8
 
 const (
@@ -187,8 +189,9 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 	return obscured
 }
 
-// grow adds to the operations that a violation cites more and more of those called by time horizon,
-// latest first, until together they show the violation. It then drops the unneeded ones.
+// grow looks for a set of operations that reproduces a violation when checked alone. It starts with
+// those that the violation cites, and adds ever more of those called no later than horizon, latest
+// first. Once the violation shows, it drops the additions that are not needed.
 func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {

@@ -13,13 +13,16 @@ const (
 	maxMessage = 400
 )
 
-// Value shortens one name or value. It does not escape it.
+// Value shortens a name or value from the input for quoting in an error message, by cutting out its
+// middle if it is long. It does not escape it.
 func Value(s string) string { return shorten(s, maxValue) }
 
-// Name shortens one name or payload and escapes it.
+// Name makes a name or payload safe to print: it cuts out the middle of a long one, and escapes
+// unprintable characters.
 func Name(s string) string { return Escape(Value(s)) }
 
-// Message shortens a message and escapes it.
+// Message makes a longer text, such as an error message, safe to print: it cuts out the middle if
+// the text exceeds maxMessage bytes, and escapes unprintable characters.
 func Message(s string) string { return Escape(shorten(s, maxMessage)) }
 
 // Escape replaces unprintable characters and invalid UTF-8 with Go escapes.

@@ -50,7 +50,7 @@ const (
 	Note
 )
 
-// OfRequest holds the fields of a request.
+// OfRequest is the set of all request fields. They are the bits below Code, the first reply field.
 const OfRequest = Code - 1
 
 // Names lists the fields in the order of their bits. A JSON value and the columns of a
@@ -69,7 +69,7 @@ var byName = func() map[string]Set {
 	return index
 }()
 
-// Named returns the field with a canonical name, or 0.
+// Named returns the field that has the given name, spelled as in Names, or 0 if there is none.
 func Named(name string) Set { return byName[name] }
 
 // String returns the name of the first field in the set.

@@ -47,8 +47,9 @@ func OfNemesis(v *form.Value) bool {
 	return Where(v, "process").Text == Nemesis && IsNemesisEvent(Where(v, "f").Text)
 }
 
-// IsNemesisEvent reports whether an event named f that the fault injector logged describes the
-// test, and is not a client operation.
+// IsNemesisEvent reports whether f is a valid name for an event of the fault injector (the
+// nemesis): any name but that of a client operation, except that the names in Lifecycle serve for
+// both.
 func IsNemesisEvent(f string) bool {
 	return !slices.Contains(Functions, f) || slices.Contains(Lifecycle, f)
 }

@@ -19,7 +19,8 @@ func CanonicalName(name string) string {
 
 var nameSeparators = strings.NewReplacer("-", "_", " ", "_", "?", "")
 
-// ordinaryWords are common extra fields that happen to resemble a known one.
+// ordinaryWords are field names that users often add to a history. They resemble known fields, but
+// are not reported as misspellings.
 var ordinaryWords = []string{"node", "mode", "core", "round", "env", "account", "processor"}
 
 // IgnoreField records an unknown field as ignored. It returns an error instead if the name looks
@@ -70,7 +71,8 @@ func withinEdits(a, b string, n int) bool {
 	return withinEdits(a[1:], b, n-1) || withinEdits(a, b[1:], n-1) || withinEdits(a[1:], b[1:], n-1)
 }
 
-// hasField returns a test for the presence of a canonical name in a map.
+// hasField returns a function that reports whether map v has a field with a given name. The map's
+// keys are normalized with CanonicalName before the comparison.
 func hasField(v *form.Value) func(string) bool {
 	return func(name string) bool {
 		for i := 0; i < len(v.Items); i += 2 {

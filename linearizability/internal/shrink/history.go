@@ -276,7 +276,8 @@ func (w *wrong) fails(ctx context.Context, l *left) (bool, error) {
 	return r.Verdict == verdict.Pass, err
 }
 
-// closed reports whether ops includes the append of every message that they read.
+// closed reports whether a subset of the history is self-contained: for every message that an
+// operation in ops reads, ops also has the append, if the whole history has one.
 func (w *wrong) closed(ops []int) bool {
 	there := map[op.Payload]bool{}
 	for _, i := range ops {

@@ -36,9 +36,10 @@ func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op
 // writes may be lost.
 func (r *Recorder) Force(p op.Partition) { r.pending[p][len(r.pending[p])-1].MayLose |= op.LosesSynced }
 
-// Begin records that partition p has restarted: it completes the oldest open new-incarnation
-// operation with reply. That operation also covers the ends of the incarnations that were skipped,
-// as happens when the log chosen for one is lost before it begins.
+// Begin records that partition p has restarted in a new incarnation: it completes the partition's
+// pending new-incarnation operation in history h with reply. If incarnations in between never
+// started, as when the log chosen for one was lost first, their operations are merged into that
+// one.
 func (r *Recorder) Begin(h *history.Recorder, at int64, p op.Partition, reply op.Reply) {
 	pending, previous := r.pending[p], max(r.begun[p], reply.Agreed.Incarnation)
 	ended := min(max(int(reply.Position.Incarnation)-int(previous), 1), len(pending))

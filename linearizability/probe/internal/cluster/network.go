@@ -24,7 +24,8 @@ type Network struct {
 // Source tells which node opened a connection. It may peek at the first bytes.
 type Source func(*bufio.Reader) (node int, err error)
 
-// From is the Source of a proxy that only one node uses.
+// From returns a Source that attributes every connection to the given node. It is for a proxy that
+// only that node dials.
 func From(node int) Source { return func(*bufio.Reader) (int, error) { return node, nil } }
 
 func newNetwork() *Network {
@@ -33,8 +34,8 @@ func newNetwork() *Network {
 	return n
 }
 
-// Proxy returns the address at which other nodes reach addr, on which node number to listens. If n
-// is nil, there is no proxy and it returns addr.
+// Proxy starts a proxy in front of addr, the listen address of the node with index "to", and
+// returns the address that other nodes should dial. If n is nil, it starts none and returns addr.
 func (n *Network) Proxy(source Source, to int, addr string) (string, error) {
 	if n == nil {
 		return addr, nil
@@ -70,7 +71,8 @@ func (n *Network) Peers(node int, listeners []string) (addrs []string, err error
 	return addrs, nil
 }
 
-// DeadEnd returns an address that closes every connection.
+// DeadEnd returns the address of a listener that closes every connection. A node can advertise it
+// to keep its peers from bypassing the proxies.
 func (n *Network) DeadEnd() (string, error) {
 	return n.Proxy(func(*bufio.Reader) (int, error) { return 0, net.ErrClosed }, 0, "")
 }

@@ -54,9 +54,10 @@ type declaration struct {
 	Fences bool `json:"fences"`
 }
 
-// Resolver implements target.Fencing. An append that is acknowledged after a restart proves that all
-// earlier requests are decided, but only if the adapter program declares that this holds for its
-// broker.
+// Resolver implements target.Fencing. It returns a test for whether a write that was acknowledged
+// after a restart proves that an earlier request of unknown outcome has taken effect or never will.
+// Any append passes the test if the adapter program declares that this is true of its broker;
+// otherwise no write does.
 func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return b.fences && o.F == foreign.Append }
 }

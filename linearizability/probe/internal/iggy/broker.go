@@ -15,9 +15,10 @@ import (
 // Target probes a single Apache Iggy server.
 var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: open}
 
-// broker owns an Iggy stream with one topic of the same name. It cannot tell the checker when a
-// request of unknown outcome is decided (a fence), because a committed purge applies later, even
-// after a restart, and no reply shows that it has.
+// broker is the probe's handle on an Iggy server, where it owns a stream with one topic of the same
+// name. It does not implement target.Fencing, because it can never tell that a request of unknown
+// outcome has taken effect or never will: Iggy applies a committed purge later, even after a
+// restart, and no reply shows that it has.
 type broker struct {
 	target.Config
 
@@ -109,7 +110,8 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, errors.Join(errors.New("cannot tell whether the server has a purge"), err)
 }
 
-// durable returns the options with which a server since 0.9.0 syncs before it acknowledges.
+// durable returns the options that make Iggy 0.9.0 or newer fsync messages and consumer offsets
+// before it acknowledges them.
 func durable() map[string]string {
 	return map[string]string{"durability": "persisted", "consumer_offset_durability": "persisted", "messages_required_to_save": "1"}
 }

@@ -24,12 +24,13 @@ const (
 	lookPause = 5 * time.Millisecond
 )
 
-// segments implements delete-records with Iggy's DeleteSegments, for a server without a purge.
+// segments holds the state for emulating delete-records with Iggy's DeleteSegments, on a server
+// that has no purge.
 //
-// DeleteSegments takes a number of segments, not an offset. Each message is therefore padded to fill
-// one segment, so that the number is the cutoff offset minus the start offset. The server removes
-// the segments one by one after its reply. No contract allows a partial deletion, so polls wait
-// meanwhile.
+// DeleteSegments takes a number of segments, not an offset. Each message is therefore padded to
+// fill one segment, so that the number is the cutoff offset minus the start offset. The server
+// removes the segments one by one after its reply. The checker would count a partial deletion as a
+// violation, so polls wait until the deletion has finished.
 type segments struct {
 	// A re-creation holds both locks, and a deletion holds mu. An append holds topic for
 	// reading, and a poll mu.

@@ -48,7 +48,7 @@ func open(config target.Config) (target.Broker, error) {
 	return &broker{config, options}, nil
 }
 
-// dial returns a client that starts at one node.
+// dial returns a Kafka client that uses the given node as its bootstrap broker.
 func (b *broker) dial(node int) (*client, error) {
 	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addrs[node%len(b.Addrs)])}, b.options...)...)
 	return &client{broker: b, kafka: kafka, topic: b.Topic, coordinators: map[string]*kgo.Broker{}}, err
@@ -90,15 +90,17 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
-// Resolver implements target.Fencing: it says which acknowledgement after a restart proves that a
-// request of unknown outcome has taken effect or never will. On a single server any append does,
-// because the server recovers its logs, start offset and committed offsets before it serves them.
+// Resolver implements target.Fencing. It returns a test for whether the writes acknowledged after a
+// restart resolve a request of unknown outcome: prove that it has taken effect or never will. On a
+// single server any append does, because the server recovers its logs, start offset and committed
+// offsets before it serves them.
 //
-// In a cluster, an append with acks=all decides earlier appends, because it moves the high watermark
-// past everything that the leader had. A commit likewise decides its group's earlier commits. A
-// deletion is not in any log, so a former leader may keep a higher start offset and show it when it
-// leads again. That start cannot exceed the offset of the first new append, so the deletion is
-// decided once a later one reports a low watermark at or above that offset.
+// In a cluster, an append with acks=all resolves earlier appends, because it moves the high
+// watermark past everything that the leader had. An offset commit likewise resolves its group's
+// earlier commits. A DeleteRecords is not in any log, so a former leader may keep a higher start
+// offset and show it when it leads again. That start cannot exceed the offset of the first new
+// append, so the request is resolved once a later DeleteRecords reports a low watermark at or above
+// that offset.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	switch key := unknown.Ask.Key; {
 	case b.Replicas == 1 || unknown.F == foreign.Append:

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ReplicaFiles limits the wipe fault to the topic's directories. Each node is also a controller,
-// and a controller that loses its metadata log may not rejoin a static quorum.
+// ReplicaFiles returns the pattern of the files that the "wipe" fault deletes from a node: only the
+// topic's directories. The rest must stay, because each node is also a KRaft controller, and a
+// controller that loses its metadata log may not rejoin a static quorum.
 func (b *broker) ReplicaFiles() string { return b.Topic + "-*" }
 
 // Elect implements target.Electing. It makes the node the preferred replica, and then asks for

@@ -12,8 +12,9 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// bookmark works on the committed offset of a group without members. The history records
-// the last offset read, which is the committed offset minus one.
+// bookmark commits, fetches or deletes the offset of a Kafka consumer group without members, as
+// operation o asks. The history records the last offset read, which is Kafka's committed offset
+// minus one.
 func (c *client) bookmark(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
 	group := c.topic + "-" + o.Ask.Key
 	coordinator, err := c.coordinator(ctx, group)

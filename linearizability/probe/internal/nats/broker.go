@@ -107,11 +107,12 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, err
 }
 
-// Resolver implements target.Fencing: it says which acknowledgement after a restart proves that a
-// request of unknown outcome has taken effect or never will. On a single server any append does,
-// because the server recovers the stream and its consumers before it answers. In a cluster it must
-// come from the same Raft log, whose earlier entries are by then applied or overwritten: an append
-// for appends and purges, and an ack by the same consumer for deliveries and acks.
+// Resolver implements target.Fencing. It returns a test for whether a write acknowledged after a
+// restart proves that a request of unknown outcome has taken effect or never will. On a single
+// server any append does, because the server recovers the stream and its consumers before it
+// answers. In a cluster the write must go through the same Raft log as the request, because that
+// log's earlier entries are by then applied or overwritten. So an append or a purge needs a later
+// append, and a delivery or an ack needs a later ack by the same consumer.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation, key := foreign.Append, unknown.Ask.Key
 	if b.Replicas > 1 && key != "" {

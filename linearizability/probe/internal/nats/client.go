@@ -192,9 +192,9 @@ func (c *client) pull(ctx context.Context, ask *foreign.Ask) (foreign.Answer, er
 	return answer, err
 }
 
-// CaughtUp implements target.Lagging. It requires each consumer's count of pending messages, which
-// a no-wait pull relies on, to equal the number of messages that the stream's leader holds beyond
-// the consumer's position.
+// CaughtUp implements target.Lagging. It reports whether every consumer has seen all appends and
+// purges: its count of pending messages, on which a no-wait pull relies, must equal the number of
+// messages that the stream's leader holds beyond the consumer's position.
 func (c *client) CaughtUp(ctx context.Context) (bool, error) {
 	for _, key := range target.Keys {
 		info, err := c.api(ctx, "CONSUMER.INFO."+c.stream+"."+key, nil)

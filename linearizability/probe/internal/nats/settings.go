@@ -26,8 +26,9 @@ var settings = []target.Setting{
 // (fileStoreMsgSize, memStoreMsgSize).
 const fileOverhead, memoryOverhead = 30, 16
 
-// maxOverhead is an upper bound on the stored size of a message without padding: the store's
-// overhead, the subject and the payload.
+// maxOverhead bounds the bytes that NATS stores for a message of the probe, apart from the padding
+// that the setting payload-bytes adds. It covers the store's overhead, the subject and the unpadded
+// payload.
 const maxOverhead = 100
 
 func check(c *target.Config) error {

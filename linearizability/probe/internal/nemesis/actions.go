@@ -168,8 +168,9 @@ func (n *Nemesis) losePower(a *active) error {
 	return err
 }
 
-// endFsyncErrors cuts the power, so that the writes whose fsync failed are lost, and repairs
-// the disks. A node may have stopped by itself, which is a correct response to the error.
+// endFsyncErrors heals the fault that makes fsyncs fail. It simulates a power loss, so that the
+// writes whose fsync failed are lost, then restarts the nodes on working disks. A node may already
+// have stopped by itself, which is a correct response to the error.
 func (n *Nemesis) endFsyncErrors(ctx context.Context, a *active) error {
 	n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
 	failed := n.Cluster.FailFsyncs(a.nodes, false)
@@ -189,9 +190,10 @@ func (n *Nemesis) startAgain(stopped []int) error {
 	return n.Cluster.StartAll()
 }
 
-// Elect makes the node of the latest fault the leader, and records that as an event. If the
-// broker has no request for that, Elect restarts the leader until the node wins. The event has
-// no effect if the node does not lead within electTimeout.
+// Elect moves leadership to the node that the latest fault hit, so that clients see that node's
+// data, and records the attempt as an event. If the broker has no request to transfer leadership,
+// Elect restarts the current leader until the node wins an election. The event is marked as having
+// had no effect if the node does not lead within electTimeout.
 func (n *Nemesis) Elect(ctx context.Context) (err error) {
 	if _, ok := n.Broker.(target.Replicated); !ok || len(n.victims) != 1 || len(n.Cluster.Nodes) == 1 {
 		return nil
@@ -224,7 +226,8 @@ func (n *Nemesis) Elect(ctx context.Context) (err error) {
 	return err
 }
 
-// shell runs a command, if there is one. What it starts in the background, such as a broker, lives on.
+// shell runs the shell command that the user gave with the named flag, unless it is empty.
+// Processes that the command starts in the background, such as a broker, keep running.
 func (n *Nemesis) shell(ctx context.Context, flag, command string) error {
 	if command == "" {
 		return nil

@@ -29,7 +29,8 @@ const (
 	Command      = "command"
 )
 
-// Elect is the name of the event that makes the affected node the leader after a Lag or Wipe fault.
+// Elect is the name of the event that moves leadership to a node which a fault has just made fall
+// behind (Lag) or lose its data (Wipe).
 const Elect = "elect"
 
 // Names lists the faults of a local cluster.
