@@ -222,7 +222,8 @@ func (o *Options) complete() error {
 	return o.completeRemote()
 }
 
-// placeholder matches a word in braces, unless it is a variable of the shell.
+// placeholder matches a placeholder of the form {name} in --node-command, but not a shell variable
+// of the form ${name}.
 var placeholder = regexp.MustCompile(`(?:^|[^$])\{([a-z][a-z_-]*)\}`)
 
 func (o *Options) checkNodeCommand() error {

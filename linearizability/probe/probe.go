@@ -177,7 +177,7 @@ func (p *probe) explainFailure(ctx context.Context) error {
 	return nil
 }
 
-// usageError matches ErrUsage without adding to the text.
+// usageError wraps an error so that it matches ErrUsage in errors.Is, without changing its message.
 type usageError struct{ error }
 
 func (e usageError) Unwrap() []error { return []error{e.error, ErrUsage} }

@@ -28,8 +28,8 @@ const (
 	remoteAttempts = 3
 )
 
-// record runs the broker and writes the history. The error says why the recording is
-// incomplete; what was recorded up to then can still show a violation.
+// record runs the workload against the broker, which it starts if necessary, and writes the history. An
+// error says why the history is incomplete; the recorded part can still show a violation.
 func (p *probe) record(ctx context.Context) error {
 	config := p.config()
 	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, p.warnNow

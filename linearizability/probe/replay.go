@@ -56,7 +56,8 @@ func (o *Options) useScript(s *script.Script) {
 	}
 }
 
-// repeat makes the options those of the nth repetition of a replay, with other random choices.
+// repeat adjusts the options for the nth repetition of a script's replay. It changes the seed, so
+// that each repetition makes different random choices.
 func (o *Options) repeat(n int) { o.Seed, o.repeated = o.Seed+uint64(n), n > 0 }
 
 // play runs the steps of the script in place of a workload.

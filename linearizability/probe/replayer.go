@@ -41,8 +41,8 @@ func (r *replayer) jobs() int {
 	return 1
 }
 
-// prepare returns the probe of one replay, or nil if the script does not suit the options.
-// The caller must remove its output directory.
+// prepare returns a probe that replays s with the options of the failed probe, or nil if that is
+// not possible. The caller must remove the new probe's temporary output directory.
 func (r *replayer) prepare(s *script.Script) *probe {
 	o := r.failed.Options
 	o.Log, o.Progress, o.Force, o.Server.Design = nil, nil, false, ""

@@ -144,7 +144,8 @@ func (p *probe) reproduce(ctx context.Context) error {
 }
 
 // confirm measures how often a script reproduces its violation on freshly started brokers, and
-// writes the script and the bug report. If some replays pass, it runs more until limited is done.
+// writes the script and the bug report. If some replays miss the violation, it runs a few more
+// rounds, unless the context limited is done.
 func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *script.Script, v check.Violation) error {
 	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
 	if p.target.SlowStart {

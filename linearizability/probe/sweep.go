@@ -23,9 +23,9 @@ const SweepFile = "probes.json"
 // MaxJobs bounds Sweep.Jobs.
 const MaxJobs = 64
 
-// shrinkShare limits the time spent on shrinking probes whose violation resembles an earlier one to
-// 1/shrinkShare of the sweep's time. Such probes are worth some time, because similar violations may
-// have different causes.
+// shrinkShare limits how long a sweep spends on minimizing failures that resemble an earlier one:
+// at most 1/shrinkShare of its time. They are worth some time, because similar violations may have
+// different causes.
 const shrinkShare = 8
 
 // Sweep runs one probe for each seed in a range. Options.Seed, Log and Progress are not used.

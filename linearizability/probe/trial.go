@@ -12,8 +12,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// errEarlyViolation ends a recording before the workload. The check that follows reports the
-// violation, and this text as a warning.
+// errEarlyViolation stops a probe before its workload, because the trial requests to an adapter
+// program already show a violation. The probe reports that violation, and this text as a warning.
 var errEarlyViolation = errors.New("the first requests already break the contract, with one client and no fault, so the workload did not run; " +
 	"check the adapter and the semantics that it declares")
 

@@ -7,7 +7,8 @@ import (
 	"purgelab/impl/observe"
 )
 
-// action explains an action of the specification, which is also a trace event.
+// action holds the report's description of one action of the TLA+ specification. Trace events are
+// named after these actions, and use the same descriptions.
 type action struct {
 	text string
 	// kind selects the symbol on the timeline. The stepper can skip routine actions.

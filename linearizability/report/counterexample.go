@@ -49,8 +49,8 @@ func Counterexample(o models.Outcome, replay string) Run {
 	return r
 }
 
-// fieldRows maps the fields of a replica in the specification to the row names that the page uses
-// for a trace, in the same order.
+// fieldRows maps the fields of a replica in the TLA+ specification to row labels in the page's table of
+// replica states. A counterexample thus has the same rows, in the same order, as a simulated run.
 var fieldRows = []struct{ field, row string }{
 	{"up", "status"}, {"gen", "generation"}, {"boundary", "boundary"}, {"floor", "boundary"},
 	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"},
@@ -154,7 +154,8 @@ func (c *collector) splitState(s tlc.Step) modelState {
 
 var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "replay": "recovering", "FALSE": "down"}
 
-// replicaCell formats one field of a model's replica in the same way as for a trace.
+// replicaCell returns the row label and the cell text for one field of a replica in a TLC state. It
+// formats the value as the page does for a simulated run.
 func replicaCell(field string, v tlc.Value) (row, text string) {
 	row, text = field, plain(v)
 	for _, f := range fieldRows {
@@ -223,7 +224,8 @@ func plain(v tlc.Value) string {
 	return "{" + text + "}"
 }
 
-// parameterWords gives readable names to the fields of the specification's variable last.
+// parameterWords gives the word to print before each parameter of a counterexample's step. The keys
+// are fields of the TLA+ variable "last", which records the latest action and its parameters.
 var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
 
 func (c *collector) modelStep(number int, s tlc.Step) (step, int) {

@@ -15,7 +15,7 @@ import (
 	"purgelab/model/op"
 )
 
-// runData is the JSON from which the scripts draw one run.
+// runData is the JSON from which the page's JavaScript draws one run.
 type runData struct {
 	Unit       Unit            `json:"unit"`
 	End        int64           `json:"end"`
@@ -229,8 +229,8 @@ func (v *Violation) concerns(partition int) bool {
 	return v.Partition == partition || v.Partition == AnyPartition
 }
 
-// involvement finds the violations that involve operation o. It maps the index of each to the row
-// that o has in that violation's table of operations; see opData.Involved.
+// involvement returns the violations in which operation o takes part, as a map from the violation's
+// index to o's row in the table that the page shows for that violation; see opData.Involved.
 func (c *collector) involvement(o *Operation) (rows map[int]int) {
 	for i := range c.run.Violations {
 		v, row := &c.run.Violations[i], -1

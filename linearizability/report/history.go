@@ -22,8 +22,8 @@ import (
 // unknownReply stands for the reply of an operation whose outcome is unknown.
 const unknownReply = "unknown"
 
-// ReadOperations streams the history of a simulated run, whose times are thousandths of
-// a millisecond. It holds only the operations in flight.
+// ReadOperations returns an iterator over the client operations in a simulated run's history, whose
+// times are in microseconds. It keeps only the operations in flight in memory.
 func ReadOperations(in *history.Reader) iter.Seq2[Operation, error] {
 	return func(yield func(Operation, error) bool) {
 		inFlight := map[int]history.Event{}
@@ -67,9 +67,9 @@ func simulated(call, end *history.Event, outcome string) Operation {
 	return o
 }
 
-// Checked returns the page section for a history that was checked against a contract. Pass the unit
-// Microseconds if the file's times are known to be microseconds, and otherwise Order. The caller
-// adds the name, the verdict and the replay command.
+// Checked returns the report's section for a history file whose linearizability was checked. The
+// argument unit is Microseconds if the file's times are known to be microseconds, and otherwise
+// Order. The caller adds the name, the verdict and the replay command.
 func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
 	ops := h.Operations()
 	clock := clockOf(h, ops, unit)
@@ -99,8 +99,8 @@ func Checked(h *contract.History, partitions []check.Result, unit Unit) Run {
 	return r
 }
 
-// Basis lists what a check exercised and what it could not check, as entries for Run.Settings.
-// evidence may be nil.
+// Basis returns the lines of a report that say what a verdict rests on: what the history exercised,
+// and what could not be checked. They are entries for Run.Settings. evidence may be nil.
 func Basis(evidence *check.Evidence, notChecked []contract.NotJudged) []Setting {
 	var out []Setting
 	if evidence != nil {
@@ -133,8 +133,8 @@ func clockOf(h *contract.History, ops []foreign.Op, unit Unit) func(instant int6
 	}
 }
 
-// retimed converts an operation's times to the timeline's clock. With the unit Order, the times of
-// the file are kept as labels.
+// retimed converts an operation's call and return times into positions on the page's timeline. If
+// the timeline shows only the order of events (unit Order), the original times are kept as labels.
 func retimed(s verdict.Shown, unit Unit, clock func(int64) int64) verdict.Shown {
 	if _, _, s.CallTime, s.ReturnTime = s.Labels(); unit != Order {
 		s.CallTime, s.ReturnTime = "", ""

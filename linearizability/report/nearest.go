@@ -7,14 +7,15 @@ import (
 	"slices"
 )
 
-// anchors are the times, in ascending order, around which a page shows detail.
+// anchors are the points of interest in a run, such as its violations, as times in ascending order.
+// If a run is too large for the page, the page keeps the operations and events closest to them.
 type anchors []int64
 
-// pinned is a special distance. An item that has it is kept in preference to all others when the
-// page has no room for everything.
+// pinned is the distance given to an operation or event that the page should always show. When the
+// page is full, the items with the greatest distance from a point of interest are dropped first.
 const pinned = -1
 
-// distance is how far the interval [from, to] is from the nearest anchor.
+// distance returns the time between the interval [from, to] and the nearest of the times in a.
 func (a anchors) distance(from, to int64) int64 {
 	i, _ := slices.BinarySearch(a, from)
 	d := int64(math.MaxInt64 - 1)
@@ -46,7 +47,8 @@ func newNearest[T any](budget int) *nearest[T] {
 	return &nearest[T]{budget: budget, radius: math.MaxInt64}
 }
 
-// offer considers the next item of the stream. It calls build only if the item is near enough.
+// offer submits the next operation or event for the page, with its distance in time from the nearest
+// point of interest. It calls build to construct the item only if it is near enough to be kept.
 func (n *nearest[T]) offer(distance int64, build func() (item T, size int)) {
 	if n.offered++; distance >= n.radius {
 		return

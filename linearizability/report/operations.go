@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Operations summarizes a history that is in memory, in the order of the calls. The
-// history's times are thousandths of a millisecond. An operation of unknown outcome ends
+// Operations converts a history's events into the operations of a report's timeline, in call order.
+// It converts their times from microseconds to milliseconds. An operation of unknown outcome ends
 // where its client gave up, and one without a reply lasts to the end of the history.
 func Operations(events []history.Event) []Operation {
 	var out []Operation

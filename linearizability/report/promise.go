@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// promises states each property of docs/guarantees.md, and whatever else TLC can report,
-// for a reader who does not know the project's terms.
+// promises maps the name of each checked property to one plain sentence that explains it in a
+// report. It covers the properties of docs/guarantees.md, and whatever else TLC can report.
 var promises = map[string]string{
 	"AckDurable":             "An acknowledged write survives every fault that its durability policy covers.",
 	"AutoCommitMonotone":     "An auto-commit never moves a consumer's bookmark backwards.",

@@ -33,7 +33,7 @@ type replicaState struct {
 	bookmarks   *bookmarks
 }
 
-// bookmarks is an immutable version of a replica's bookmarks.
+// bookmarks is an immutable copy of a replica's stored consumer offsets at one point of a trace.
 type bookmarks struct {
 	offsets    map[string]op.Offset
 	partial    bool      // there are others, whose values the trace does not give
@@ -163,7 +163,8 @@ func (t *tracker) apply(s *replicaState, e *observe.Event) {
 	t.setBookmarks(e.Replica-1, s, b)
 }
 
-// setBookmarks makes b the replica's bookmarks, and forgets the versions that it replaces.
+// setBookmarks stores the consumer offsets b in state s of replica i, and adds them to the replica's
+// list of earlier versions. It drops the versions from op b.since onwards, which b supersedes.
 func (t *tracker) setBookmarks(i int, s *replicaState, b bookmarks) {
 	b.generation, s.bookmarks = s.generation, &b
 	list := t.versions[i]

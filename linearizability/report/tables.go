@@ -26,7 +26,7 @@ func Label(verdict string) string {
 	return class(verdict)
 }
 
-// share is the length of a counter's bar, as a percentage of the longest.
+// share returns the length of the bar for count n in a bar chart, as a percentage of the longest bar.
 func share(n int, all []Counter) int {
 	most := 1
 	for _, c := range all {

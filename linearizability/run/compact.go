@@ -5,8 +5,8 @@ import (
 	"purgelab/impl/sim"
 )
 
-// shape lets the seed choose the file sizes and the checkpoint interval. It then applies the
-// compaction settings and the low-level parameters in s.Tune.
+// shape sets the simulator's storage options in o. The seed chooses the file sizes and the checkpoint
+// interval; the compaction settings and the low-level parameters in s.Tune then override them.
 func (s *Settings) shape(o *sim.Options) {
 	shape := sim.Split(s.Seed, "shape")
 	o.CheckpointOps, o.SegmentBytes, o.JournalBytes = []int{4, 12, 40, 100}[shape.IntN(4)], 512<<(2*shape.IntN(3)), 4096<<(2*shape.IntN(3))
@@ -23,8 +23,8 @@ func (s *Settings) Shape() (checkpoint, segment, journal int) {
 }
 
 // compact turns on journal compaction if CompactOps is set. The seed chooses small journal files
-// and chunks, so that a state transfer has many chunks. In the durability sweeps (Policies), one
-// run in eight compacts by size instead of by entry count.
+// and chunks, so that a state transfer has many chunks. In the sweeps that test durability
+// policies, one run in eight compacts by size instead of by entry count.
 func (s *Settings) compact(o *sim.Options) {
 	if s.CompactOps == 0 {
 		return

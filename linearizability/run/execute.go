@@ -95,8 +95,8 @@ func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func
 }
 
 // runSeed simulates one seed. Normally only a run that does not pass needs its trace, so runSeed
-// first runs without recording one, and repeats the run with recording if it did not pass. If the
-// previous run did not pass either (see failing), it records the trace the first time.
+// first runs without recording one, and repeats the run with recording if it did not pass. The flag
+// failing says that the previous run did not pass; runSeed then records the trace at once.
 func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) (r *Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {

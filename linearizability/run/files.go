@@ -147,9 +147,9 @@ func (r *Result) WriteTrace(w io.Writer) error {
 	return err
 }
 
-// traceLines returns the lines of the trace and its number of events. The header in those lines is
-// an empty placeholder: the real header states the number of events, which is known only at the
-// end.
+// traceLines returns a reader of the run's trace as NDJSON, and the number of its events. The
+// header line is an empty placeholder, because the real header states the number of events, which
+// is known only at the end.
 func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 	if r.spill != nil {
 		return fromStart(r.spill.trace), r.spill.traceLen, nil

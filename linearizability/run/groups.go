@@ -27,10 +27,9 @@ type Group struct {
 	Others []string `json:"others,omitempty"`
 }
 
-// Groups groups failed runs by probable cause, and orders the groups by the length of their
-// shortest run. Runs whose first failed check (their symptom) is the same are in one group. One bug
-// often fails several checks in varying order, so two groups are joined if a run of one also fails
-// the first check of the other.
+// Groups groups failed runs by probable cause, and orders the groups by the length of their shortest
+// run. Runs with the same first failed check are in one group. One bug often fails several checks in
+// varying order, so two groups are joined if a run of one also fails the first check of the other.
 func Groups(list []Red) []Group {
 	first := make([]string, len(list))
 	joined := map[string]string{} // a first symptom -> another of its group, or itself
@@ -82,13 +81,14 @@ func Groups(list []Red) []Group {
 }
 
 // circumstances matches the parts of a normalized failure reason that vary between failures of the
-// same check: who failed and when, the kind of recovery probe, details in brackets, files, and the
-// kind of request.
+// same check: the replica or client and the time, the kind of crash after which recovery was
+// tested, details in brackets, file names, and the kind of request.
 var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
 	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
 	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
 
-// symptom names the check that a failure comes from.
+// symptom returns a key that is equal for failures of the same check: the property, followed by the
+// reason without the details that vary between runs.
 func symptom(property, reason string) string {
 	return property + ": " + circumstances.ReplaceAllString(Shape(reason), "")
 }

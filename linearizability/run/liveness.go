@@ -42,8 +42,8 @@ func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 }
 
 // finishAlone keeps the quiescent cluster running, without new requests, until it has answered the
-// requests that clients abandoned and finished its background work. It applies only to runs with an
-// invariant.Audit.
+// requests that clients abandoned and finished its background work. It does nothing unless the run
+// checks that replicas answer every request; see invariant.Audit.
 func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
 	if m.audit == nil {
 		return "", nil
@@ -57,8 +57,8 @@ func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) 
 	})
 }
 
-// within runs the cluster until done returns true. After the given number of ticks it
-// returns the reason that done gave.
+// within runs the cluster until the function done returns true, for at most the given number of
+// ticks. If time runs out, stuck is the explanation that done returned last.
 func (m *simulation) within(ctx context.Context, ticks int64, done func() (bool, string)) (stuck string, err error) {
 	c := m.cluster
 	err = c.RunUntil(ctx, ticks*sim.Tick, func() bool {
@@ -101,7 +101,8 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck string, err 
 	})
 }
 
-// probe makes one client append to every available partition and then purge it.
+// probe queues the requests that test liveness at the end of a run: one client appends to every
+// available partition and then purges it.
 func (s *script) probe(c *sim.Cluster) {
 	s.quiet, s.probing = true, true
 	for _, p := range c.Live() {

@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Kept decodes the run settings that are stored in a fault plan file, under which the plan
-// reproduces its failure. The stored settings omit default values and the plan itself.
+// Kept decodes the run settings that a fault plan file stores so that it can reproduce a failure.
+// The stored settings omit default values and the plan itself.
 func Kept(shows *faults.Shows) (Settings, error) {
 	var s Settings
 	d := json.NewDecoder(bytes.NewReader(shows.Settings))

@@ -14,9 +14,10 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// Policies is a set of sweeps that tests the durability policies. It has one sweep for each combination
-// of design (ordered and advance), cluster size, policy for messages, policy for consumer offsets, and
-// compaction on or off. Every event in PolicyTable.Met must occur in some sweep.
+// Policies is a set of sweeps (runs of many seeds) that tests the durability policies, which say
+// whether a write is fsynced before it is acknowledged. It has one sweep for each combination of
+// purge design ("ordered" or "advance"), cluster size, policy for messages, policy for consumer
+// offsets, and compaction on or off. Every event in PolicyTable.Met must occur in some sweep.
 type Policies struct {
 	Settings Settings // shared; Design, Replicas, Messages, Bookmarks and CompactOps are overridden
 	From, To uint64   // seeds of each sweep
@@ -48,7 +49,8 @@ func (s *PolicySweep) Name() string {
 // transfers common.
 const compactOps = 6
 
-// PolicyTable holds the durability sweeps with compaction, or those without. Met lists the events
+// PolicyTable is one table of results of the sweeps that test durability policies: either all
+// sweeps with journal compaction, or all without. Met lists the events, such as state transfers,
 // that must occur in at least one of them; otherwise some guarantee was never tested.
 type PolicyTable struct {
 	Log    string // whole or compacted
@@ -76,8 +78,9 @@ var wholeLogEffects = []string{
 
 // compactedLogEffects lists the events that sweeps with compaction must produce: each outcome of a
 // state transfer, and each reason for refusing a snapshot that is common among correct replicas.
-// Two reasons are not required. A snapshot that would roll back committed state needs a bug, and
-// one from a later incarnation of the partition can arrive only during a very short window.
+// The list omits two rare reasons: that the snapshot would roll back committed state, which takes a
+// bug, and that it is from a later incarnation of the partition, which is possible only during a
+// very short window.
 func compactedLogEffects() []string {
 	out := []string{"transfers started", "transfers interrupted", "transfers resumed", "transfers resumed elsewhere", "transfers completed", "purges amid a transfer"}
 	for _, r := range []transfer.Reason{

@@ -124,8 +124,8 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 	s.work.Learn(c.Request, learned, o != sim.Unknown, s.timeouts[c.Client])
 }
 
-// Moved implements sim.Mover. It tells the workload that a partition was re-created under a new
-// number.
+// Moved implements sim.Mover. It tells the workload that a partition was deleted and re-created,
+// and that the history gives it a new partition number.
 func (s *script) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	s.work.Moved(from, to, incarnation)
 }
@@ -150,9 +150,10 @@ func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 }
 
 // SequenceLost implements sim.Sequences. It is called when all machines have lost power and a
-// partition that acknowledges before fsync has restarted its log indexes. The history continues
-// that partition under the new number to. There it records the last purge that survived, and then
-// each unfinished purge with an unknown outcome, because those may still take effect.
+// partition that acknowledges before fsync has restarted its log indexes. In the history, partition
+// number from then continues as partition number to. Under the new number, SequenceLost records the
+// last purge that survived, and then each unfinished purge with an unknown outcome, because those
+// may still take effect.
 func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	if g > 0 {
 		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: g})

@@ -184,8 +184,9 @@ func (s *Settings) Complete() error {
 	return nil
 }
 
-// volatile reports whether log indexes restart after a power loss, as they do in the reset-record
-// design without fsync. With such settings, every power loss in a fault plan must hit all machines.
+// volatile reports whether log indexes restart after a power loss, as they do in the purge design
+// "reset-record" if writes are acknowledged before fsync. With such settings, every power loss in a
+// fault plan must hit all machines.
 func (s *Settings) volatile() bool {
 	return s.Design == "reset-record" && (s.Messages == "replicated" || s.Bookmarks == "replicated")
 }
@@ -330,8 +331,8 @@ func (s *Settings) Replay() string {
 	return s.command("run", "--seed", strconv.FormatUint(s.Seed, 10))
 }
 
-// ReplayOf returns the command that checks a property of this run again. For TraceAccepted, the
-// command is a sweep of one seed.
+// ReplayOf returns the command that checks a property of this run again. For the property that TLC
+// accepts the run's trace, it is "purgelab sweep --traces" with a single seed.
 func (s *Settings) ReplayOf(property string) string {
 	if property != TraceAccepted {
 		return s.Replay()

@@ -18,10 +18,10 @@ import (
 // LongOps is the number of operations above which Stream keeps a run's records on disk.
 const LongOps = 50_000
 
-// Stream is Run with less memory. If the run has more than LongOps operations, it writes
-// the history, the trace and the workload to temporary files in dir, or in the system's
-// directory if dir is empty. History, Trace and Workload of the result are then empty, and
-// its methods read the files. The caller must close the result.
+// Stream simulates and checks one run as Run does, but uses less memory. If the run has more than
+// LongOps operations, it writes the history, the trace and the workload to temporary files in dir,
+// or in the system's directory if dir is empty. History, Trace and Workload of the result are then
+// empty, and its methods read the files. The caller must close the result.
 func Stream(ctx context.Context, s Settings, dir string) (*Result, error) {
 	if err := s.Draw(); err != nil {
 		return nil, err
@@ -72,8 +72,8 @@ type spill struct {
 // drainAt is how many trace events gather in memory before drain writes them.
 const drainAt = 4096
 
-// drain moves the trace and the workload from memory to the files, if there are at least
-// the given number of events. It reports whether all writes have succeeded so far.
+// drain moves the recorded trace and workload from memory to the temporary files, once the trace
+// has at least the given number of events. It reports whether all writes have succeeded so far.
 func (sp *spill) drain(m *simulation, events int) bool {
 	if len(m.trace.events) >= events && sp.err == nil {
 		for i := range m.trace.events {

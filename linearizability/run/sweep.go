@@ -100,8 +100,9 @@ func (s *Summary) Verdict() verdict.Verdict {
 	return verdict.Pass
 }
 
-// stateFile is rewritten at the end and after every stateEvery runs, or after each percent
-// of a longer sweep.
+// stateFile holds a sweep's progress, so that an interrupted sweep can resume. It is rewritten at
+// the end and after every stateEvery runs, or after each percent of a longer sweep. maxRuns limits
+// the number of seeds in a sweep.
 const (
 	stateFile  = "sweep.json"
 	stateEvery = 50

@@ -68,10 +68,10 @@ func TuningNames() []string {
 	return names
 }
 
-// KeepToSpecification keeps a run with Vary from choosing write buffers, clean shutdowns or
-// database storage.
+// KeepToSpecification stops --vary from enabling write buffers, clean shutdowns or database
+// storage, which restricts a run to a subset of what the TLA+ specification models.
 //
-// Deprecated: The specification models them, so the traces of such runs are accepted.
+// Deprecated: The specification models all three, so TLC accepts the traces of such runs.
 func (s *Settings) KeepToSpecification() {
 	for _, name := range []string{"write-buffer", "clean-shutdown", "stores"} {
 		if !strings.Contains(s.Tune, name+"=") {
@@ -168,8 +168,8 @@ func (s *Settings) mayDraw(name string) bool {
 	return true
 }
 
-// audited reports whether the run needs an invariant.Audit: the parameter "audit" is set, or one of
-// the parameters that depend on it.
+// audited reports whether the run must check each replica's replies against the requests that it
+// received; see invariant.Audit. The parameter "audit" turns that on, as do those that depend on it.
 func (t tuning) audited() bool {
 	return t["audit"]+t["producers"]+t["stray-requests"]+t["topic-commands"]+t["plane-sessions"]+t["plane-commands"]+t["repairs"] > 0
 }

@@ -110,9 +110,9 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 	r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 }
 
-// separateTraceFailure returns an additional failure for a run whose trace was not accepted, if the
-// run's main failure concerns another property. Otherwise it returns nil. Without the additional
-// failure, an expected violation of a design would hide the rejected trace.
+// separateTraceFailure returns a second failure to report for a run whose trace TLC did not accept,
+// if the given failure concerns another property. Otherwise it returns nil. Without it, a violation
+// that the purge design is known to have would hide the rejected trace.
 func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {

@@ -67,9 +67,9 @@ func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 	}
 }
 
-// drawn returns s with the settings that the user did not fix chosen by the seed. It avoids the two
-// choices that have known violations: the reset-record design, and plain offsets where a purge
-// restarts the offsets.
+// drawn returns a copy of s in which the seed has chosen every setting that the user did not fix.
+// It avoids the two choices that have known violations: the purge design "reset-record", and
+// offsets without a generation in a design whose purge restarts the offsets.
 func (s *Settings) drawn() Settings {
 	d := *s
 	if d.PurgeAck == "" || d.PurgeAck == "applied" {

@@ -80,14 +80,14 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 }
 
 // unanswered reports whether the history passed only because no request got a reply, as when the
-// only replica stops on corruption. Such a pass is not attributed to any linearizability checker,
-// and the liveness properties decide whether the run is acceptable.
+// only replica stops on corruption. The result then names no linearizability checker, since there
+// was nothing to check, and the liveness properties decide whether the run is acceptable.
 func unanswered(all []check.Result) bool {
 	return !slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
 }
 
-// CheckOptions returns the options for the linearizability check. Under the advance
-// design, offsets continue after a purge.
+// CheckOptions returns the options for the linearizability check. If the run's purge design only
+// advances the log's start offset, they say that offsets continue after a purge.
 func (r *Result) CheckOptions() check.Options {
 	o := check.Options{Timeout: r.Settings.Timeout, Checker: r.Settings.Checker}
 	if r.design() == replica.Advance {

@@ -141,7 +141,7 @@ func (w *partition) attempt(k *call) {
 	w.step(w.nodes[to], replica.Input{Request: &replica.Request{Token: k.token, Incarnation: k.incarnation, Op: k.req}})
 }
 
-// arrive releases a delayed request.
+// arrive runs an "arrive" step: it delivers the client's request that a "delay" step held back.
 func (w *partition) arrive(c *client) string {
 	if c.open != nil {
 		c.open.delayed = false
@@ -210,10 +210,10 @@ func (w *partition) end(c *client) string {
 	return w.words(k.req, k.reply)
 }
 
-// endStale ends a call to a partition that has since been deleted or restarted after data loss. It
-// records an unknown outcome if the request may still have had an effect, through an earlier
-// attempt or as a committed purge request. Otherwise it records that the call had no effect; if the
-// reply was StaleIncarnation, it records that reply for the checker.
+// endStale records the end of a request to a partition that has since been deleted, or restarted
+// after data loss. The outcome is unknown if the request may still have had an effect, through an
+// earlier attempt or as a committed purge request. Otherwise the history gets the reply if that is
+// StaleIncarnation, and else a failure without effect.
 func (w *partition) endStale(c *client, k *call) {
 	if w.Plane != nil {
 		c.incarnation, c.session = max(c.incarnation, k.reply.Position.Incarnation), 0

@@ -121,8 +121,8 @@ func recode(from, to any) error {
 	return json.Unmarshal(text, to)
 }
 
-// keptBy returns the later NewIncarnation request that rolls the partition back to its state after
-// acts[0], or nil if there is none.
+// keptBy looks ahead in a TLC behaviour for a data loss that rolls the partition back to its state
+// after the action acts[0]. It returns that NewIncarnation request, or nil if there is none.
 func keptBy(acts []specAct) *specRequest {
 	for _, a := range acts[1:] {
 		if reflect.DeepEqual(a.Q.Kept, acts[0].after) {
@@ -208,8 +208,8 @@ func (k *contractSteps) split(next *specRequest) error {
 	return nil
 }
 
-// begin adds steps that restart the partition with data loss, and then poll the positions of the
-// lost messages.
+// begin adds the scenario steps that start a new incarnation: all replicas lose power, and the
+// partition restarts with data loss. Further steps poll the positions of the lost messages.
 func (k *contractSteps) begin(who string, a *specAct, was *specState) {
 	k.names = k.apart
 	k.do("power-loss r1 keep=all at-once", "power-loss r2 at-once", "power-loss r3 at-once", "heal at-once", "restart all", "wait 1500")
@@ -219,7 +219,8 @@ func (k *contractSteps) begin(who string, a *specAct, was *specState) {
 	}
 }
 
-// request renders a request as a step, and adds the messages that it appends to names.
+// request returns the text of the scenario step for request q of the TLA+ specification. For an
+// append, it also names the new messages and records them in the map names.
 func (k *contractSteps) request(q specRequest, was *specState, names map[message]string) (string, error) {
 	expects, key := q.Expected.I != 0, specKey(q.Key)
 	switch {

@@ -30,14 +30,14 @@ type Counterexample struct {
 	Calm, Red *Result
 }
 
-// Reproduced reports whether the implementation agrees with the TLA+ model on the counterexample.
-// That always requires a decided result, and that the run without a defect has only expected
-// violations. The rest depends on which field of c is set:
+// Reproduced reports whether the Go replica agrees with the TLA+ model on the counterexample. No run
+// may be undecided, and the run without a defect may have only expected violations. The rest
+// depends on which field of c is set:
 //
-//   - With Limit, the replica must follow the behaviour and violate that property.
-//   - With Shows, it must follow the behaviour.
-//   - With Defect, the defect must cause an unexpected violation.
-//   - Otherwise the replica, which has no such defect, must deviate from the behaviour.
+//   - With Limit, the replica must follow the counterexample's steps and violate that property.
+//   - With Shows, it must follow the counterexample's steps.
+//   - With Defect, enabling the defect must cause an unexpected violation.
+//   - Otherwise the replica lacks the model's defect, and must deviate from the counterexample.
 func (c *Counterexample) Reproduced() bool {
 	switch {
 	case c.Undecided() != "" || len(c.Calm.unlisted()) > 0:
@@ -60,9 +60,10 @@ func (c *Counterexample) Undecided() string {
 	return c.Calm.Undecided
 }
 
-// subjects returns the configurations of the guarantee matrix that a run of the scenario may match. A
-// script can send both full positions and plain offsets. A script of specification actions ("take"
-// steps) matches the plain-offset configuration only if one of its actions uses a plain offset.
+// subjects returns the configurations under which to look up the scenario's expected violations in
+// the table of docs/guarantees.md. There is one for clients that send the generation with each
+// offset, and one for clients that send plain offsets. A scenario of TLA+ actions ("take" steps)
+// gets the second only if one of its actions uses a plain offset.
 func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	all := []string{"tagged", "bare"}
 	if s.driven && !slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.Bare(x.act) }) {
@@ -81,8 +82,9 @@ func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	return list
 }
 
-// list sets s.Listed to the violations that occur without any defect and that the guarantee matrix
-// expects. If the counterexample has a defect, it omits the property that the defect violates.
+// list sets s.Listed, the scenario's expected violations, to those that occur with no defect
+// enabled and that docs/guarantees.md lists for the design. If the counterexample has a defect, it
+// omits the property that the defect violates.
 func (c *Counterexample) list(s *Scenario, property string) {
 	for _, x := range c.Calm.Red {
 		if (c.Defect == "" || x.Property != property) && slices.ContainsFunc(s.subjects(s.Ways()[0]), func(of guarantee.Subject) bool { return guarantee.Listed(of, x.Property) }) {
@@ -94,9 +96,9 @@ func (c *Counterexample) list(s *Scenario, property string) {
 	}
 }
 
-// inImplementation returns the implementation's name for a defect of the specification, or "". The
-// names differ because the implementation shares defects between designs, and says "boundary" where
-// the specification says "floor".
+// inImplementation translates the name of a defect in the TLA+ specification into the name of the
+// same defect in the Go replica, or "" if there is none. The names differ because the Go code
+// shares defects between purge designs, and says "boundary" where the specification says "floor".
 func inImplementation(name string) string {
 	plain := strings.TrimPrefix(name, "reset-")
 	for _, name := range []string{name, plain, strings.Replace(plain, "floor", "boundary", 1)} {
@@ -107,21 +109,21 @@ func inImplementation(name string) string {
 	return ""
 }
 
-// These are parts of descriptions. In the manifest of models, the description of a model that only
-// shows a state to be reachable begins with the constant reached. The description of the scenario
-// made from such a model ends with the constant nothing.
+// Some TLC models only show that a legal state is reachable. These strings mark them: the first
+// begins such a model's description in the list of models (manifest.json), and the second ends the
+// description of the scenario that is generated from it.
 const (
 	reached = "can be reached: "
 	nothing = ", and nothing is violated"
 )
 
-// limited matches the description, in the manifest of models, of a model whose counterexample shows
-// that a design cannot give some guarantee even without a defect.
+// limited recognizes, by its description in manifest.json, a TLC model whose counterexample shows
+// an inherent limit of a purge design: a guarantee that fails even without a defect.
 var limited = regexp.MustCompile(`^what .* cannot give: `)
 
-// FromCounterexample converts b, which violates property in a model, into a scenario and
-// runs it. name is the model's defect or, if it has none, the model's name. why is the
-// model's description in the manifest.
+// FromCounterexample converts the TLC counterexample b, which violates property, into a scenario
+// and runs it on the Go replica. The argument name is the defect that the TLC model enables or, if
+// there is none, the model's name. The argument why is the model's description in manifest.json.
 func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, property, why string) (*Counterexample, error) {
 	c := &Counterexample{Name: "tlc-" + name}
 	c.Defect = inImplementation(name)
@@ -191,8 +193,9 @@ type draftStep struct {
 	act    int    // the index of the action that requires it
 }
 
-// steps converts behaviour b into scenario steps, and returns the durability policy to run them
-// under. If b models replicas, it also sets c.Difference.
+// steps converts the TLC behaviour b into scenario steps, and returns the durability policy to run
+// them under. If b describes replicas and not only what clients see, steps also replays it on the
+// Go replica, and stores the first deviation in c.Difference.
 func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []draftStep, policy replica.Policy, err error) {
 	if b.OfContract() { // the replicated policy permits every loss that the contract allows
 		steps, err = stepsOfContract(b)
@@ -214,7 +217,8 @@ func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []draftStep, poli
 	return steps, replay.PolicyOf(b), err
 }
 
-// render formats steps with their answers, and with the answers under the defect.
+// render formats steps as lines of a scenario file, each with its expected answer. If a step's answer
+// with the defect enabled, in wrong, is different, it follows on a line that begins with "!!".
 func render(steps []draftStep, answers, wrong []string) string {
 	width := 0
 	for _, x := range steps {

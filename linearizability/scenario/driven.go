@@ -26,7 +26,8 @@ import (
 // After the last step the replica settles, loses power with all unsynced data, and settles
 // again. Under a replicated policy (reset-record only) the only power loss is BeginSequence.
 
-// readTake parses an action of the specification.
+// readTake parses the rest of a "take" step: an action of the TLA+ specification, with its
+// arguments, for a replica to perform.
 func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {
 	from := r.at
 	var words []string
@@ -75,8 +76,9 @@ func (d *driven) Observe(e observe.Event) {
 	d.watch.Observe(e)
 }
 
-// leaderShown reports whether a scenario that drives a single replica has an action that can be
-// checked only against the events of that replica's leader. The trace must then include the leader.
+// leaderShown reports whether the trace of a single-replica scenario must also include the events
+// of that replica's leader. It must if one of the scenario's TLA+ actions can be checked only
+// against those events.
 func (s *Scenario) leaderShown() bool {
 	return s.driven && slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.NeedsLeader(x.act) })
 }
@@ -155,8 +157,8 @@ func (d *driven) take(a *behaviours.Act) string {
 	return d.holds()
 }
 
-// describeError returns the answer of a step that failed. An error of the driver, as
-// opposed to one of the replica, makes the result undecided.
+// describeError returns the answer of a step that failed. An error in the test harness, as opposed
+// to one that stopped the replica, makes the result undecided.
 func (r *Result) describeError(err error) string {
 	if replay.Stopped(err) {
 		return "stops: " + cause(err)
@@ -224,8 +226,8 @@ func (d *driven) settle() string {
 	return ""
 }
 
-// sequences returns how many times the scenario's log indexes start from the beginning, including
-// the first.
+// sequences returns how many separate logs the scenario goes through: one, plus one for each step
+// that restarts the log indexes after data loss or re-creates the partition.
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
@@ -236,7 +238,8 @@ func (r *Result) sequences() int {
 	return n
 }
 
-// restartOpNumbers reports to the invariant checker that op numbers restart.
+// restartOpNumbers tells the invariant checker that the replica's log indexes start over, and
+// continues under a new partition number.
 func (d *driven) restartOpNumbers() error {
 	g, err := d.PurgedTo()
 	d.watch.SequenceLost(d.now, d.part, d.part+1, g)

@@ -76,8 +76,9 @@ func (d *drivenGroup) Booted(id int, r *replica.Replica) {
 	d.watch.Booted(d.now, id, 0, r)
 }
 
-// Stepped implements replay.Watch. A replica counts as rebooted when it gets a new Raft member ID,
-// or finishes copying the log from which the partition recovers.
+// Stepped implements replay.Watch. After a replica has processed an input, it runs the invariant
+// checker and records the replica's replies. The checker treats the replica as rebooted if it has a
+// new Raft member ID, or has finished copying the log from which the partition recovers.
 func (d *drivenGroup) Stepped(id int, r *replica.Replica, answers []replica.Answer) {
 	v := r.View()
 	if was := &d.booted[id]; was.Member != v.Member || was.Copying && !v.Copying {

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// labelGroups lists the labels of a replica's disk calls: each stem followed by each
-// suffix of its group. TestLabelsMatchTheImplementation keeps the list current.
+// labelGroups lists the labels, such as "journal.sync", by which a scenario names the disk call at
+// which to inject a fault. Within a group, every stem combines with every suffix to form a label.
+// TestLabelsMatchTheImplementation keeps the list current.
 var labelGroups = []struct{ suffixes, stems []string }{
 	{ // single calls
 		suffixes: []string{""},
@@ -67,8 +68,8 @@ var labelGroups = []struct{ suffixes, stems []string }{
 	},
 }
 
-// completions lists the labels that begin with prefix, each shortened to the end
-// of the dot-separated component in which the prefix ends.
+// completions returns the disk call labels that begin with prefix, each cut at the next dot, as a
+// shell completes a path. For example, "journal.ro" gives "journal.roll".
 func completions(prefix string) []string {
 	var found []string
 	for _, group := range labelGroups {

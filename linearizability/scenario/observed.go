@@ -8,9 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Observed returns the history as the bug report describes it: the recorded history, with replies
-// replaced by the wrong answers on the scenario's !! and ~~ lines. ok reports whether any reply was
-// replaced.
+// Observed returns the history that the buggy broker would have produced, for a scenario that retells a
+// bug report. It is the recorded history, with replies replaced by the wrong answers that the scenario
+// file gives on lines that begin with "!!" or "~~". ok reports whether any reply was replaced.
 func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 	events = append(events, r.History...)
 	asked := map[int]*op.Request{} // by process

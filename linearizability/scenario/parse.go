@@ -126,8 +126,8 @@ func orPersisted(list []replica.Durability) []replica.Durability {
 	return list
 }
 
-// header parses a line of the form "name: value". It appends durability values to
-// policies.
+// header parses one header line of a scenario file, of the form "name: value". If the line lists
+// durability policies, it appends them to policies[name].
 func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*[]replica.Durability) error {
 	name, value, ok := strings.Cut(r.text, ":")
 	at := len(name) + 2
@@ -311,7 +311,8 @@ func (s *Scenario) step(r *reader) error {
 	return nil
 }
 
-// wrong parses a !! line: the previous step's answer under the defect.
+// wrong parses a line that begins with "!!". It gives the answer that the previous step is expected
+// to get when the scenario's defect is enabled.
 func (s *Scenario) wrong(r *reader, text string) error {
 	at := strings.Index(r.text, "!!") + 1
 	switch {
@@ -328,7 +329,8 @@ func (s *Scenario) wrong(r *reader, text string) error {
 	return nil
 }
 
-// seen parses a ~~ line: the previous step's answer in a bug report.
+// seen parses a line that begins with "~~". It gives the wrong answer to the previous step that a
+// bug report describes.
 func (s *Scenario) seen(r *reader, text string) error {
 	at := strings.Index(r.text, "~~") + 1
 	if len(s.Steps) == 0 || s.Steps[len(s.Steps)-1].Want == "" {

@@ -18,8 +18,8 @@ func (c *cluster) tickPlane() {
 	c.follow()
 }
 
-// follow makes every machine act on its copy of the cluster metadata: it reboots replicas that are
-// outdated, and stops those whose partition is to be recovered.
+// follow makes every machine act on its copy of the cluster metadata: it reboots the replicas whose
+// partition has a newer incarnation, and stops those whose incarnation has been ended.
 func (c *cluster) follow() {
 	for c.Plane.Changed {
 		c.Plane.Changed = false
@@ -51,9 +51,9 @@ func (w *partition) recordEnds(p *meta.Partition) {
 	}
 }
 
-// started checks a replica that has become ready, and removes the files of the partition's earlier
-// incarnations. It is called after a boot, and after each step of a replica that is still copying
-// the log to recover from.
+// started runs the invariant checker on a replica that has become ready, and removes the files of the
+// partition's earlier incarnations. It does nothing for a replica that is still copying another's log
+// after data loss, so it is called after a boot and again after each step of such a copy.
 func (w *partition) started(n *node) {
 	if !n.Inspect() {
 		return

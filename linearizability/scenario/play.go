@@ -78,7 +78,7 @@ func (r *Result) Trouble() string {
 	return fmt.Sprintf("%s: defect %s should violate %s but violated %s", s.File, s.Defect, s.Red, got)
 }
 
-// unlisted returns the violations that are not expected of the design.
+// unlisted returns the run's violations other than those that the scenario file lists as expected.
 func (r *Result) unlisted() (list []verdict.Result) {
 	for _, x := range r.Red {
 		if !slices.Contains(r.Scenario.Listed, x.Property) {

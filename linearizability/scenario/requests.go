@@ -55,7 +55,9 @@ func (r *reader) position(w word) (at op.Position, bare bool, err error) {
 	return at, !tagged, nil
 }
 
-// readAsk parses a request and an optional "via" replica.
+// readAsk parses a scenario step that sends a request and waits for the reply, and returns the
+// function that runs it. The function passed as "of" parses the request itself. An optional "via"
+// names the replica to send it to.
 func readAsk(r *reader, s *Scenario, client int, of func(*reader) (func(*partition, *client) *op.Request, error)) (func(*partition) string, error) {
 	req, via, err := readVia(r, s, of)
 	if err != nil {
@@ -71,7 +73,8 @@ func readVia(r *reader, s *Scenario, of func(*reader) (func(*partition, *client)
 	return req, via, err
 }
 
-// readBegin parses a request that is sent without waiting for its reply.
+// readBegin returns the parser of a "begin" step, which sends a request without waiting for its reply.
+// If delayed is set, it parses a "delay" step, whose request is held back until an "arrive" step.
 func readBegin(delayed bool) func(*reader, *Scenario, int) (func(*partition) string, error) {
 	return func(r *reader, s *Scenario, client int) (func(*partition) string, error) {
 		return readSent(r, s, client, delayed)
@@ -131,7 +134,8 @@ func readAppend(r *reader) (func(*partition, *client) *op.Request, error) {
 	return fixed(op.Request{Kind: op.Append, Payloads: list})(r)
 }
 
-// readPoll parses "next KEY", "first", "last" or "at POSITION", and the options.
+// readPoll parses the arguments of a "poll" step: "next KEY", "first", "last" or "at POSITION", and
+// the options. It returns a function that builds the request.
 func readPoll(r *reader) (func(*partition, *client) *op.Request, error) {
 	q := op.Request{Kind: op.Poll, Max: 100}
 	w, err := r.next("next, first, last or at")
@@ -204,7 +208,8 @@ func readDelete(r *reader) (func(*partition, *client) *op.Request, error) {
 	return fixed(q)(r)
 }
 
-// readPurge parses a purge, with the options "again" and "expecting POSITION".
+// readPurge parses a "purge" step, and returns a function that builds the request. The option
+// "again" repeats the latest purge, and "expecting POSITION" makes the purge conditional.
 func readPurge(r *reader) (func(*partition, *client) *op.Request, error) {
 	q := op.Request{Kind: op.Purge}
 	again := r.flag("again")
@@ -228,8 +233,8 @@ func readPurge(r *reader) (func(*partition, *client) *op.Request, error) {
 	}, nil
 }
 
-// readPurgeTopic parses a purge of all partitions. Its answer lists their replies in
-// order.
+// readPurgeTopic returns the function that runs a "purge-topic" step. That function purges all
+// partitions, and returns their replies in order.
 func readPurgeTopic(_ *reader, _ *Scenario, client int) (func(*partition) string, error) {
 	return func(w *partition) string {
 		var out []string
@@ -243,7 +248,8 @@ func readPurgeTopic(_ *reader, _ *Scenario, client int) (func(*partition) string
 	}, nil
 }
 
-// readRepeat parses a retry of the client's last request that had a sequence number.
+// readRepeat returns the function that builds the request of a "repeat" step: a copy of the
+// client's last request that had a sequence number.
 func readRepeat(*reader) (func(*partition, *client) *op.Request, error) {
 	return func(_ *partition, c *client) *op.Request {
 		if c.last == nil {

@@ -77,7 +77,7 @@ type Scenario struct {
 	driven   bool     // the steps are actions of the specification
 }
 
-// Way is one combination of design and policy under which a scenario runs.
+// Way is one combination of purge design and durability policy under which a scenario runs.
 type Way struct {
 	Design replica.Design
 	Policy replica.Policy
@@ -156,7 +156,8 @@ func (s *Scenario) Defects() defect.Set {
 	return d
 }
 
-// Reclaimed names the property that a disk holds no more files than a scenario's "files" step expects.
+// Reclaimed is the name of the property that obsolete files get deleted. It is violated if a
+// scenario's "files" step counts more files on a disk than it expects.
 const Reclaimed = "SpaceReclaimed"
 
 // Error is a syntax or validation error in a scenario file.

@@ -7,10 +7,10 @@ import (
 	"purgelab/model/op"
 )
 
-// checkSequenceLoss is called after a power loss. In the reset-record design without fsync, log
-// indexes restart once all machines are off. The history then continues under a new partition
-// number, starting with the last purge that is on disk. Messages in flight are lost, and open
-// requests have unknown outcomes.
+// checkSequenceLoss is called after a power loss, and handles the case that log indexes restart. They
+// do so once all machines are off, if the purge design is "reset-record" and writes are acknowledged
+// before fsync. The history then continues under a new partition number, starting with the last purge
+// that is on disk. Messages in flight are lost, and open requests have unknown outcomes.
 func (w *partition) checkSequenceLoss() {
 	if !host.Volatile(w.design, w.policy) {
 		return

@@ -241,7 +241,8 @@ func readFiles(r *reader) (func(*partition, *node) string, error) {
 	return func(w *partition, n *node) string { return w.count(n, p.text) }, err
 }
 
-// readRot parses the file and offset of a byte to corrupt.
+// readRot parses a "rot" step, which gives the file and offset of a byte to corrupt. It returns the
+// function that runs the step.
 func readRot(r *reader) (func(*partition, *node) string, error) {
 	file, err := r.next("a file")
 	if err != nil {
@@ -260,7 +261,8 @@ func readRot(r *reader) (func(*partition, *node) string, error) {
 	}, err
 }
 
-// readReplace wraps a verb so that it marks the scenario as replacing disks.
+// readReplace returns the parser of a "replace-disk" step. It parses the step as v does, and also
+// notes that the scenario replaces disks, so that replicas may lose acknowledged writes.
 func readReplace(v verb) func(*reader, *Scenario, int) (func(*partition) string, error) {
 	return func(r *reader, s *Scenario, client int) (func(*partition) string, error) {
 		s.replaces = true
@@ -282,7 +284,8 @@ func readRecreate(_ *reader, s *Scenario, _ int) (func(*partition) string, error
 	return func(w *partition) string { w.recreate(); return "" }, nil
 }
 
-// readWait parses a duration in milliseconds.
+// readWait parses a "wait" step, and returns a function that advances simulated time by the step's
+// number of milliseconds.
 func readWait(r *reader, _ *Scenario, _ int) (func(*partition) string, error) {
 	w, err := r.next("milliseconds")
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// Event is one line of the fault timeline. Times are those of the history.
+// Event describes one fault in the probe's list of injected faults. Its times are on the clock of
+// the recorded history, in microseconds.
 type Event struct {
 	Fault string   `json:"fault"`
 	Nodes []string `json:"nodes,omitempty"`
@@ -53,9 +54,10 @@ type Nemesis struct {
 	calm time.Duration
 }
 
-// Run injects faults until one of the contexts due and stop is done. If due ends, a fault in
-// progress runs its course; if stop ends, it is healed at once. When ctx is done, Run does not wait
-// for a node to shut down. The next call continues the sequence of faults.
+// Run injects faults one after another. Its three contexts end it with increasing urgency. When the
+// context due is done, a fault in progress runs its course. When stop is done, that fault is healed
+// at once. When ctx is done, Run does not even wait for a node to shut down. The next call
+// continues the sequence of faults.
 func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 	for ; n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
 		if len(n.Faults) == 0 {
@@ -69,7 +71,7 @@ func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 }
 
 // awaitPurge delays the next fault until another purge has been recorded, if AfterPurge is set. It
-// returns false if due is done first.
+// returns false if the context due is done first.
 func (n *Nemesis) awaitPurge(due context.Context) bool {
 	for n.AfterPurge && len(n.Faults) > 0 && n.Recorder.Counts().Purges <= n.purges {
 		if !traffic.Sleep(due, 5*time.Millisecond) {
@@ -80,7 +82,7 @@ func (n *Nemesis) awaitPurge(due context.Context) bool {
 }
 
 // awaitTurn waits a random time before the next fault, n.Interval on average. It returns false if
-// due is done first.
+// the context due is done first.
 func (n *Nemesis) awaitTurn(due context.Context) bool {
 	if n.calm == 0 {
 		n.calm = time.Duration(n.Rand.Int64N(2*int64(n.Interval) + 1))
@@ -112,7 +114,7 @@ func (n *Nemesis) awaitRecovery(stop context.Context) bool {
 	return true
 }
 
-// Exit is the name of the event for a node that ended without a fault.
+// Exit is the value of Event.Fault for a broker process that exited although no fault stopped it.
 const Exit = "exit"
 
 // restartExited records the nodes that have crashed, and starts them again.

@@ -17,7 +17,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// label tags the disk operations that the broker makes through the FUSE mount.
+// label is the tag that every vfs call requires, here for the disk operations that the broker makes
+// through the FUSE mount.
 const label vfs.Label = "fuse"
 
 // ErrUnavailable marks the error of a machine that cannot mount the disk.

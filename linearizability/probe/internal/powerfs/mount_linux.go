@@ -62,7 +62,8 @@ func (n *inode) lock() func() {
 	return n.disk.mu.Unlock
 }
 
-// fsync calls sync, unless the disk's fsyncs fail. The caller holds the lock.
+// fsync calls the function sync, or returns EIO while Disk.FailFsyncs is in force. The caller holds
+// the disk's lock.
 func (n *inode) fsync(sync func(vfs.Label) error) error {
 	if n.disk.failing {
 		n.disk.failed++
@@ -232,13 +233,15 @@ func (n *directory) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno 
 	return errno(n.fsync(func(l vfs.Label) error { return n.disk.files.SyncDir(l, n.join(".")) }))
 }
 
-// file holds its content open, so it keeps working after an unlink or a rename.
+// file is a regular file of a mounted Disk. It keeps the underlying file open, so it still works
+// after an unlink or a rename.
 type file struct {
 	inode
 	content vfs.File
 }
 
-// openFlags is the handle of an open file.
+// openFlags is the FUSE handle of an open file. It holds only the flags of the open call, so that a
+// write can honour O_DSYNC.
 type openFlags uint32
 
 var _ interface {

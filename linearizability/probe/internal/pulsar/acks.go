@@ -15,8 +15,9 @@ import (
 
 var acks = target.Setting{Name: "acks", Help: "individual: the consumers acknowledge messages", Values: []string{"none", "individual"}}
 
-// describeAcks adds acknowledgements to the profile if the setting "acks" is on. It omits naks,
-// because each poll attaches a new consumer, which gets every unacknowledged message again.
+// describeAcks adds consumer acknowledgements to the broker's features in p, if the setting "acks"
+// is on. It omits naks, because each poll attaches a new consumer, which gets every unacknowledged
+// message again.
 func (b *broker) describeAcks(p *target.Profile) {
 	if b.Settings[acks.Name] == "" {
 		return

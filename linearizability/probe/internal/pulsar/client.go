@@ -16,8 +16,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A poll ends after the duration quiet without a message, or after the duration patient if it still
-// expects a particular message.
+// These are the idle timeouts of a poll. A poll ends when no message has arrived for the time
+// quiet, or for the longer time patient if it still expects a particular message.
 const quiet, patient = 50 * time.Millisecond, 3 * time.Second
 
 var errBusy = errors.New("the subscription has another consumer")
@@ -33,7 +33,8 @@ type client struct {
 	ids    map[op.Payload][]byte // of the messages that subscriptions have delivered
 }
 
-// Expect names the newest message, so that a poll waits longer before it ends without that message.
+// Expect implements target.Streaming. It tells the client which message is the newest in the log,
+// so that a poll that has not yet received it waits longer before giving up.
 func (c *client) Expect(newest op.Payload) { c.newest, c.acked = newest, map[string]bool{} }
 
 // frame is a message of the WebSocket API: a publish result or a delivery.
@@ -115,8 +116,8 @@ func (c *client) publish(ctx context.Context, payload op.Payload) (answer foreig
 	return answer, err
 }
 
-// attached attaches an exclusive consumer for one request, so that no message waits in a
-// receiver queue between two polls.
+// attached connects an exclusive consumer to the subscription key, calls f, and disconnects. Each
+// request gets a new consumer, so that no message waits in a receiver queue between two polls.
 func (c *client) attached(ctx context.Context, key string, f func(*websocket.Conn) error) error {
 	select {
 	case c.turns[key] <- struct{}{}:

@@ -17,8 +17,8 @@ import (
 // statusTimeout bounds the wait for one node's status. A paused node does not answer.
 const statusTimeout = 500 * time.Millisecond
 
-// maxPollBytes is the size at which the server ends a poll. The probe asks for no more, so that
-// the checker can require every poll to be complete.
+// maxPollBytes is the server's limit on the size of a poll's reply. The probe never asks for more,
+// so that the checker can treat a reply that was cut short as a violation.
 const maxPollBytes = 1 << 20
 
 type broker struct {
@@ -133,10 +133,11 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, nil
 }
 
-// Resolver implements target.Fencing: it says which later acknowledgement proves that a request of
-// unknown outcome is decided. An append does, because it is applied after every earlier entry of
-// the partition's Raft log that will ever commit. A purge may be waiting in the metadata log
-// instead, so only a later purge decides it (docs/contract.md).
+// Resolver implements target.Fencing. It returns a test for the later requests whose
+// acknowledgement proves that the request unknown, whose outcome is not known, has taken effect or
+// never will. An append proves that, because it is applied after every earlier entry of the
+// partition's Raft log that will ever commit. A purge may still be waiting in the metadata log, so
+// for a purge only a later purge is proof (docs/contract.md).
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation := foreign.Append
 	if unknown.F == foreign.Purge {

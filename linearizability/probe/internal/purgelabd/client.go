@@ -14,8 +14,8 @@ import (
 	"purgelab/model/op"
 )
 
-// client works on partition 0. It stays with a node until that node redirects it, so a
-// deposed leader keeps getting requests.
+// client sends the probe's requests to the topic's last partition, whose history is recorded. It
+// stays with a node until that node redirects it, so a deposed leader keeps getting requests.
 type client struct {
 	*broker
 	http     *target.HTTP
@@ -51,7 +51,8 @@ type reply struct {
 	}
 }
 
-// temporary are the refusals that any request may get, whatever the state of the topic.
+// temporary lists the codes of transient errors, which any request may get whatever the state of
+// the topic.
 var temporary = []string{op.Transient.String(), op.NotLeader.String(), op.NotReady.String(), op.StorageError.String()}
 
 // final reports whether the reply gives the request's definite outcome, so that no retry is needed.
@@ -114,8 +115,8 @@ func (c *client) superseded(r *reply) bool {
 	return true
 }
 
-// refusal returns the error for a valid request that failed. If the server itself refused the
-// request, that is a violation.
+// refusal returns the error to report for a valid request that failed. That is err if the failure
+// may be transient, and a target.Violation if the server definitely rejected the request.
 func refusal(what string, r *reply, err error) error {
 	if !r.final() {
 		return err

@@ -43,7 +43,8 @@ type session struct {
 	first  reply
 }
 
-// acquire returns idle sessions of the current incarnation, or new ones.
+// acquire returns the deduplication sessions for a new connection. It reuses idle ones that belong
+// to the partition's current incarnation, or else creates new ones.
 func (b *broker) acquire() *sessions {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -66,8 +67,9 @@ func (b *broker) release(s *sessions) {
 	b.idle = append(b.idle, s)
 }
 
-// sendOnce numbers a request, and repeats it after an unknown outcome until the server
-// decides it. The history has one operation for all attempts.
+// sendOnce sends a request with a sequence number of session s, so that it executes at most once.
+// After an unknown outcome it retries until the server gives a definite reply. The history has one
+// operation for all attempts.
 func (c *client) sendOnce(ctx context.Context, s *session, req request) (reply, error) {
 	if err := errors.Join(c.register(ctx, s, c.send), c.repeat(ctx, s)); err != nil {
 		return reply{}, target.NoEffect(err)
@@ -164,8 +166,8 @@ func (c *client) attempt(ctx context.Context, req request) (reply, error) {
 	return c.send(ctx, req)
 }
 
-// insist tries the nodes in turn until one decides the request, or ctx is done. The wait
-// for an answer grows, so that a slow server can give one.
+// insist sends a request to the nodes in turn until one gives a definite reply, or ctx is done. The
+// timeout doubles whenever it expires, so that a slow server can still answer.
 func (c *client) insist(ctx context.Context, req request) (r reply, err error) {
 	for patience := attemptTimeout; ; {
 		c.node++

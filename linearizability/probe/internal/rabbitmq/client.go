@@ -16,14 +16,15 @@ import (
 	"purgelab/model/op"
 )
 
-// registration is the time that the server gets to store a new queue's Raft member.
+// registration is how long the probe waits after declaring a quorum queue, so that RabbitMQ has
+// stored the queue's Raft member before a fault kills the server.
 const registration = 2 * time.Second
 
 var errNotConfirmed = errors.New("the broker did not confirm the message")
 
-// broker manages a RabbitMQ queue. It cannot tell the checker when a request of unknown outcome is
-// decided (a fence): the queue requeues a closed channel's deliveries when it notices the closure,
-// and no reply shows when that has happened.
+// broker manages a RabbitMQ queue. It does not implement target.Fencing, because no reply proves
+// that a request of unknown outcome can no longer take effect: RabbitMQ requeues a closed channel's
+// deliveries whenever it notices the closure.
 type broker struct{ target.Config }
 
 func open(config target.Config) (target.Broker, error) { return &broker{config}, nil }

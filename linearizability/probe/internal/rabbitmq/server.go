@@ -26,8 +26,8 @@ var settings = []target.Setting{
 const erlangFlags = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} " +
 	"-syslog protocol {rfc3164,udp,[{ip,{127,0,0,1}}]} +sbwt none +sbwtdcpu none +sbwtdio none"
 
-// launch gives the server its own port mapper, cookie and files, so that it does not meet
-// an installation on the same machine.
+// launch prepares a RabbitMQ server for the probe to start. The server gets its own Erlang port
+// mapper, cookie and files, so that it does not interfere with an installation on the same machine.
 func launch(_ context.Context, c *cluster.Cluster, config *target.Config) error {
 	server, err := exec.LookPath(cmp.Or(config.ServerBin, "rabbitmq-server"))
 	if err != nil {

@@ -46,10 +46,10 @@ func (s *Script) messages() (names []op.Payload) {
 	return names
 }
 
-// repaired makes a script valid after steps or messages of the original were removed. A reference to
-// a removed message moves to the next message that remains, or past the last, so that a purge up to
-// that reference still removes the same remaining messages. Steps that no longer apply, such as an
-// ack of a removed message, are dropped.
+// repaired makes s valid again after the shrinker derived it from original by removing steps or
+// messages. A step that refers to a removed message now refers to the next remaining message, or to
+// the position after the last, so that a purge up to there still removes the same remaining
+// messages. Steps that no longer apply, such as an ack of a removed message, are dropped.
 func (s *Script) repaired(original *Script) *Script {
 	order := map[op.Payload]int{}
 	for i, name := range original.messages() {
@@ -124,8 +124,8 @@ func (s *Script) purgesFirst() *Script {
 	return c.sequential()
 }
 
-// onAllNodes returns the script with every node stopped by the faults that stop one. A node that
-// recovers wrongly then shows it at once, and not only when it next leads.
+// onAllNodes returns a copy of the script in which every kill, restart and power loss hits all
+// nodes. A node that recovers wrongly then shows the bug at once, not only when it next leads.
 func (s *Script) onAllNodes() *Script {
 	c := s.clone()
 	for i := range c.Steps {

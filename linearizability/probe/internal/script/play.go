@@ -28,7 +28,8 @@ type Stage struct {
 	Await func(context.Context, func(context.Context) error) error
 }
 
-// Played is what one step did.
+// Played is the result of running one step of a script: its lines in the history, or why it was
+// skipped.
 type Played struct {
 	// Lines holds the history's lines of the step's operations.
 	Lines []int
@@ -66,8 +67,9 @@ type play struct {
 	stored map[op.Payload]stored
 }
 
-// Play runs the steps, heals the broker and reads everything back. The result has an element
-// for each step, and a last one for those reads. It is valid also after an error.
+// Play runs the script against a broker, ends any active fault, and then reads all of the broker's
+// state. The result has an element for each step and a last one for those reads. It is valid even
+// if Play returns an error.
 func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) {
 	p := &play{
 		Stage: stage, Script: s, player: stage.Traffic.Player(s.highestNumber()),
@@ -90,7 +92,8 @@ func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) 
 	return p.played, err
 }
 
-// highestNumber bounds both the number of messages and the numbers in names such as m7.
+// highestNumber returns the largest number in the script's message names, such as 7 for m7, or the
+// number of messages if that is larger. Extra messages are numbered above it.
 func (s *Script) highestNumber() int {
 	messages := s.messages()
 	highest := len(messages)
@@ -149,8 +152,8 @@ func (p *play) afterHeal(ctx context.Context, f func(context.Context) error) err
 	return p.Await(ctx, f)
 }
 
-// race runs some requests, each on a connection of its own, and perhaps a fault after them.
-// It prepares all of them first, so that only their delays separate their beginnings.
+// race runs the concurrent steps [from, to): requests, each on its own connection, and optionally a
+// fault as the last step. It connects first, so that only the script's delays separate their starts.
 func (p *play) race(ctx context.Context, from, to int) (err error) {
 	var victims []int
 	if fault := &p.Steps[to-1]; fault.IsFault() {

@@ -40,7 +40,8 @@ const (
 	Wait    = "wait"
 )
 
-// verbs renames the requests whose names in a history would mislead in a script.
+// verbs maps the history's names "settle" and "return", which would mislead in a script, to the
+// words that a script uses for those requests.
 var verbs = map[string]string{foreign.Settle: "ack", foreign.Return: "nak"}
 
 // Script is a broker's configuration and the steps to run against a new topic. Its methods
@@ -72,7 +73,8 @@ type Step struct {
 	Line int
 }
 
-// Reference names a position or a timestamp relative to a message: that message's own, plus Offset.
+// Reference is how a script writes a position or a timestamp, which can differ between replays: as
+// the position or timestamp of Message, plus Offset.
 type Reference struct {
 	Message op.Payload
 	Offset  int64
@@ -91,7 +93,7 @@ func (s *Step) IsFault() bool { return slices.Contains(nemesis.Actions, s.Verb) 
 // IsRequest reports whether the step is a request.
 func (s *Step) IsRequest() bool { return slices.Contains(foreign.Functions, s.Verb) }
 
-// ofFault reports whether the step begins a fault or follows from one.
+// ofFault reports whether the step injects a fault, heals one, or is the election that follows one.
 func (s *Step) ofFault() bool { return s.IsFault() || s.Verb == Heal || s.Verb == Elect }
 
 func (s *Step) isAck() bool { return s.Verb == foreign.Settle || s.Verb == foreign.Return }
@@ -247,7 +249,8 @@ func (s *Script) Outline() (names []string) {
 	return names
 }
 
-// Writes lists the kinds of the requests on the given lines, other than appends and polls.
+// Writes lists the kinds of the state-changing requests on the given lines, other than appends and
+// polls.
 func (s *Script) Writes(lines []int) (kinds []string) {
 	for i := range s.Steps {
 		step := &s.Steps[i]
@@ -258,8 +261,8 @@ func (s *Script) Writes(lines []int) (kinds []string) {
 	return kinds
 }
 
-// MustPurge reports whether a replay can pass only if it shows a purge taking effect. That is so if
-// the script has a purge, and none of its faults is concurrent with a request.
+// MustPurge reports whether a replay of the script must observe a purge taking effect in order to
+// pass. It must if the script has a purge and none of its faults is concurrent with a request.
 func (s *Script) MustPurge() bool {
 	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
 }

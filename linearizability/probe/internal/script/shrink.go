@@ -29,10 +29,10 @@ type Shrinker struct {
 	tries int
 }
 
-// Reproduce looks for a part of whole, the script of a failed history, that shows the violation
-// when it is replayed. It returns nil if there is none. cited holds the history lines that explain
-// the violation. The cheapest candidates come first (one node, no faults, few steps), and each is
-// tried once per round in case the violation depends on timing.
+// Reproduce takes the script transcribed from a failed history, whole, and looks for a part of it
+// that shows the violation when replayed. It returns nil if it finds none. cited holds the history
+// lines that explain the violation. The cheapest candidates come first (one node, no faults, few
+// steps), and each is tried once per round in case the violation depends on timing.
 func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int, rounds int) *Script {
 	starts := k.starts(whole, cited)
 	for round := range rounds {

@@ -138,7 +138,8 @@ func storedBy(o *foreign.Op) (messages []stored) {
 	return messages
 }
 
-// moved returns the position at an offset from another, or nil if there is no way to tell.
+// moved returns the position at plus offset. It returns nil if at is nil, or if at is an opaque ID
+// and offset is not 0.
 func moved(at *foreign.Position, offset int64) *foreign.Position {
 	if at == nil || at.Opaque() && offset != 0 {
 		return nil
@@ -157,8 +158,8 @@ func distance(from, to *foreign.Position) (int64, bool) {
 	return offset, *moved(from, offset) == *to
 }
 
-// nearest returns a reference to the message whose distance, as the function offset gives it, is
-// closest to zero. Of equally near messages it picks the newest.
+// nearest expresses a position or a timestamp relative to the closest message. The function offset
+// gives its signed distance from each message. Of equally close messages, the newest is chosen.
 func nearest(messages []stored, offset func(stored) (int64, bool)) (best Reference) {
 	for _, m := range slices.Backward(messages) {
 		n, ok := offset(m)

@@ -54,9 +54,9 @@ func Status(err error) int {
 	return 0
 }
 
-// Call sends in as JSON, and decodes a response that is not empty into out. Both may be
-// nil, and an out of type *[]byte receives the body as it is. A failure to connect and a
-// refused login are NoEffect.
+// Call makes one HTTP request. It encodes the argument in as the JSON body, and decodes a non-empty
+// response into out. Either may be nil, and an out of type *[]byte receives the raw body. Errors
+// from a failure to connect or a refused login are marked with ErrNoEffect.
 func (h *HTTP) Call(ctx context.Context, method, path, token string, in, out any) error {
 	var body []byte
 	if in != nil {

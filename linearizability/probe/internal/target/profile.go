@@ -42,8 +42,8 @@ type Profile struct {
 // Has reports whether the broker supports a feature.
 func (p *Profile) Has(f Feature) bool { return slices.Contains(p.Features, f) }
 
-// Select computes the features that the workload uses. It adds those that p.Features imply, and
-// removes those listed in without or in p.Omitted.
+// Select sets p.Features to the features that the workload will use. It adds the features that
+// those in p.Features imply, and removes those named in p.Omitted or in the argument without.
 func (p *Profile) Select(without []string) {
 	without = slices.Concat(without, p.Omitted)
 	var selected []Feature
@@ -79,8 +79,8 @@ func (p *Profile) Expires() bool {
 // Restarts reports whether a purge restarts the offsets at 0.
 func (p *Profile) Restarts() bool { return p.Semantics == "restart" || p.Semantics == "iggy" }
 
-// Opaque reports whether positions have no arithmetic, so that a request may name only one
-// that the broker has returned.
+// Opaque reports whether the broker's positions are opaque IDs instead of numeric offsets. A
+// request may then use only a position that the broker has returned.
 func (p *Profile) Opaque() bool { return p.Semantics == foreign.OpaqueContract }
 
 // LatePurges reports whether a purge may apply after its acknowledgement.
@@ -123,7 +123,8 @@ const (
 	Channels Feature = "channels"
 )
 
-// Features that other features imply. They have names so that a user can leave them out.
+// These features come with another feature, as naks come with acks, so an adapter need not declare
+// them. They have their own names so that a user can exclude them from the workload.
 const (
 	Naks         Feature = "naks"
 	PurgeSubject Feature = "purge-subject"
@@ -159,7 +160,8 @@ const (
 
 var implied = map[Feature][]Feature{Acks: {Naks}, DeleteConsumer: {CreateConsumer}, Subjects: {PurgeSubject, PurgeBelow, PurgeKeep}}
 
-// Features lists the features that an adapter program can declare.
+// Features lists the broker features, such as kinds of poll and purge, that a user's adapter
+// program can declare as supported.
 var Features = []Feature{
 	PollOffset, PollFirst, PollLast, PollNext, AutoCommit, Bookmarks, DeleteBookmark,
 	ListOffsets, Timestamps, DeleteRecords, Purge, Subjects, PurgeKey, PurgeBelow, PurgeKeep, Acks, Channels,

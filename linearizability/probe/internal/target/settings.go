@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Setting is an option of the broker or of its topic, which --set fixes and --vary draws.
+// Setting is a configuration option of the broker or of its topic. The user gives it a value with
+// --set, or --vary chooses one at random.
 type Setting struct {
 	Name, Help string
 	// Values are those that a varied probe draws. The first is the default, which a number
@@ -51,8 +52,8 @@ func (s Settings) Int(name string) int {
 	return n
 }
 
-// PayloadBytes is a setting of every target. The clients pad each payload to this size, and
-// the history holds it without the padding.
+// PayloadBytes is the message size, a setting that every broker has. The clients pad each payload
+// to this size, and the history records the payload without the padding.
 var PayloadBytes = Setting{
 	Name: "payload-bytes", Help: "size to which each message is padded",
 	Values: []string{"0", "300", "3000", "10000"}, Min: 1, Max: 1_000_000,

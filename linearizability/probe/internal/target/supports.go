@@ -13,8 +13,8 @@ import (
 // PollFeatures maps the strategy of a poll to the feature that it needs.
 var PollFeatures = map[op.Strategy]Feature{op.Next: PollNext, op.AtOffset: PollOffset, op.First: PollFirst, op.Last: PollLast}
 
-// Supports returns an error unless the adapter can send a request as it is written. The
-// generator builds only such requests; a script may hold any.
+// Supports returns an error unless the broker supports request o with all its fields. The generated
+// workload has only supported requests, but a script may contain any.
 func (p *Profile) Supports(o *foreign.Op) error {
 	if p.Has(MessageKeys) && o.F == foreign.Append { // which may be any
 		unkeyed := *o

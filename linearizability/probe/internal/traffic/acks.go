@@ -66,7 +66,8 @@ func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
 	return nil
 }
 
-// confirmAcks completes the open acks and naks, after the broker has answered a later request.
+// confirmAcks records the client's pending acks and naks as successful. Some brokers never reply to
+// those, so a reply to a later request serves as their confirmation.
 func (c *client) confirmAcks() {
 	for i := range c.unconfirmed {
 		c.recorder.complete(&c.unconfirmed[i], nil)
@@ -74,8 +75,9 @@ func (c *client) confirmAcks() {
 	c.unconfirmed = nil
 }
 
-// abandonDeliveries records what closing the connection does. A broker with channels requeues
-// what the client held, at a time that the client does not learn.
+// abandonDeliveries records the effects of closing the connection. Unconfirmed acks and naks get an
+// unknown outcome. A broker with AMQP-style channels also requeues the client's unacknowledged
+// messages at an unknown time, so each of those is recorded as a nak of unknown outcome.
 func (c *client) abandonDeliveries() {
 	unsettled := slices.Concat(c.parked, c.held)
 	for _, o := range c.unconfirmed {

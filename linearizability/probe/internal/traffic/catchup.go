@@ -17,12 +17,13 @@ const (
 	minLookPause, maxLookPause = time.Millisecond, 500 * time.Millisecond
 )
 
-// catchUp appends new messages, waits until the broker has caught up, and begins a settled period,
-// in which the checker excuses no delay. It returns the last message. purged, if not empty, is a
-// message that the latest purge should remove.
+// catchUp appends new messages, waits until the broker has applied all writes, and then marks in
+// the history that reads must be up to date from now on. It returns the last appended message. The
+// argument purged, if not empty, is a message that the latest purge should remove.
 //
-// A contract without delays needs no wait. If the broker is still behind after
-// Options.SettleTimeout, the period begins anyway, and the checker judges the reads.
+// No wait is needed if the broker's contract allows neither stale reads nor late purges. If the
+// broker is still behind after Options.SettleTimeout, the mark is written anyway, and the checker
+// judges the reads.
 func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message, err error) {
 	w := &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
 	if s.profile.LatePurges() {
@@ -42,7 +43,7 @@ func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message
 }
 
 // beginPeriod waits until readers and consumers can get the last message. It then marks the start
-// of a settled period in the history, during which the checker excuses no delay.
+// of a settled period in the history: one in which the checker accepts no stale read or late purge.
 func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error {
 	if c, ok := s.conn.(target.Streaming); ok {
 		c.Expect(s.pad(last.payload))
@@ -60,10 +61,10 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 	return ctx.Err()
 }
 
-// awaitPurges waits until the acknowledged purges have been applied, which shows when the message
-// purged disappears. A purge of an empty log cannot be observed, so it also waits for a fixed time
-// after the last acknowledgement: Options.MaxPurgeDelay if set, or else twice the longest delay
-// seen.
+// awaitPurges waits until the broker has applied the purges that it acknowledged. It detects that
+// by reading until the message given as purged is gone. A purge of an empty log cannot be observed,
+// so it also waits for a fixed time after the last acknowledgement: Options.MaxPurgeDelay if set,
+// or else twice the longest delay seen.
 func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
@@ -91,7 +92,8 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 //
 // It avoids consuming messages, because the checker excuses stale reads during this wait and would
 // miss a consumer's bug. If the adapter cannot report the consumers' progress, it drains only one
-// consumer, a different one each time. Finally it waits as long again, for the other consumers.
+// consumer, a different one each time. Finally it sleeps for as long as it has waited, so that the
+// other consumers can catch up too.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has := time.Now(), s.profile.Has
 	if has(target.PollOffset) || has(target.PollFirst) {
@@ -129,7 +131,8 @@ func (s *settling) ask(ctx context.Context, c target.Lagging) (bool, error) {
 	return ok, err
 }
 
-// wait is the shared deadline of all waits for the broker to catch up before one read-back.
+// wait is a deadline that consecutive waits for a lagging broker share, before a client reads the
+// broker's whole state.
 type wait struct {
 	deadline time.Time
 	expired  bool // a condition did not come true

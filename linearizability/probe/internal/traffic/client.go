@@ -57,7 +57,8 @@ func (c *client) run(ctx, stop context.Context) {
 	}
 }
 
-// retry connects and calls f, until both succeed or stop is done.
+// retry connects and calls f, with backoff, until both succeed or the context stop is done. If
+// eager is set, the attempts during the first eagerPeriod follow each other quickly.
 func (c *client) retry(ctx, stop context.Context, eager bool, f func() error) error {
 	var last error
 	for begin, pause := time.Now(), minBackoff; ; pause = min(2*pause, maxBackoff) {

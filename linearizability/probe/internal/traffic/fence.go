@@ -7,19 +7,18 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// fencer finds the instants by which requests of unknown outcome have taken effect or never
-// will. The argument has two halves.
+// fencer finds the times by which requests of unknown outcome, such as those that timed out, have
+// taken effect or never will. Proving that for a request takes two steps.
 //
-// First, the request must be in no process's memory. That holds once its client has given
-// up, which closes the connection, and all nodes have then been down at the same time. Socket
-// buffers and the proxy's connections end with the processes. The faults kill-all and power
-// do that, as do kill-purge, kill-bookmark and restart when they choose all nodes, and any
-// kill or restart of a single server. The other faults prove nothing: a node that survives a
-// kill of its peer, a pause or a partition may hold a request for any time, and the probe does
-// not know what a user's command does.
+// First, the request must be in no process's memory. That holds once its client has given up, which
+// closes the connection, and all nodes have then been down at the same time. Socket buffers and the
+// proxy's connections end with the processes. The faults kill-all and power do that, as do kill-purge,
+// kill-bookmark and restart when they choose all nodes, and any kill or restart of a single server. The
+// other faults prove nothing: a node that survives a kill of its peer, a pause or a partition may hold
+// a request for any time, and the probe does not know what a user's command does.
 //
-// Second, the request may be on a disk, in a log that has yet to commit or drop it. The
-// adapter says which later acknowledgements rule that out; see target.Fencing.
+// Second, the request may be on a disk, in a log that has yet to commit or drop it. The adapter
+// says which later acknowledgements rule that out; see target.Fencing.
 type fencer struct {
 	broker target.Fencing
 	// inFlight holds the call time of each process's current write.
@@ -39,8 +38,8 @@ type unknownWrite struct {
 
 func (f *fencer) invoked(o *foreign.Op) { f.inFlight[o.Process] = o.Call }
 
-// allDown records, for each request of unknown outcome, that all of the broker's nodes were down at
-// time now. A request that already has such a time keeps it.
+// allDown notes that all of the broker's nodes were down at time now, so that no process still holds an
+// earlier request of unknown outcome in memory. Each such request keeps the first such time.
 func (f *fencer) allDown(now int64) {
 	for i := range f.unknown {
 		if w := &f.unknown[i]; w.down == 0 {
@@ -49,9 +48,9 @@ func (f *fencer) allDown(now int64) {
 	}
 }
 
-// completed records that the write o has ended. It returns ok if this proves, for more writes of
-// unknown outcome, that they have taken effect or never will. The proof then covers every such write
-// that was called before the returned time.
+// completed records that the write o has ended, and checks whether that resolves earlier writes of
+// unknown outcome. If it does, ok is true, and every write of unknown outcome that was called
+// before the returned time has taken effect or never will.
 func (f *fencer) completed(o *foreign.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
 	delete(f.inFlight, o.Process)
 	if unknown {

@@ -94,7 +94,8 @@ func (g *generator) next() foreign.Op {
 	}
 }
 
-// draw returns a random request, or false if the broker or the variation rules that request out.
+// draw returns a random request. It returns false if the request should be skipped, for example
+// because the broker does not support it or the workload has had its share of purges.
 func (g *generator) draw() (foreign.Op, bool) {
 	if g.atEdge {
 		g.atEdge = false
@@ -246,7 +247,8 @@ func bounded(n, limit int) int {
 	return min(n, limit)
 }
 
-// learn lets the workload aim its next requests at the positions in an answer.
+// learn updates the generator's estimate of the log's start and end offsets from the completed
+// operation o, so that later requests use realistic offsets.
 func (g *generator) learn(o *foreign.Op) {
 	if o.Answer.Code != op.OK || o.F == foreign.Poll {
 		return

@@ -15,8 +15,8 @@ const (
 	briefReads = 16
 )
 
-// inspect reads the bounds, the messages and the bookmarks, and changes nothing. If all is
-// set, it reads the log to its end.
+// inspect reads the log's start and end offsets, its messages and the consumer offsets, and changes
+// nothing. It reads the log to its end if all is set, and otherwise polls at most briefReads times.
 func (c *client) inspect(ctx context.Context, all bool) error {
 	_, err := c.readLog(ctx, all)
 	for _, key := range target.Keys {
@@ -27,8 +27,8 @@ func (c *client) inspect(ctx context.Context, all bool) error {
 	return err
 }
 
-// maxPolls bounds a read to the end, so that a broker which invents messages or offsets
-// cannot keep it going.
+// maxPolls limits the number of polls for reading the whole log, so that the read ends even if the
+// broker invents messages or offsets.
 func (c *client) maxPolls() int { return 2*c.generator.appended() + briefReads }
 
 // readLog reads the log from its start, and returns the payloads.

@@ -89,16 +89,16 @@ func (g *generator) label(ask *foreign.Ask) {
 	}
 }
 
-// settled resets the tracking of deletions after a read-back, which has restored every consumer and
-// read the topic.
+// settled makes the generator forget which consumers it deleted and whether it re-created the topic. It
+// is called when all consumers exist again, before a client reads the broker's whole state.
 func (g *generator) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.deleted, g.recreated = nil, false
 }
 
-// restore prepares a settled period, in which the checker excuses no delay. It creates the missing
-// consumers, and waits until every unacknowledged message is due for redelivery.
+// restore prepares the broker for a read of its whole state. It creates the consumers that the
+// workload deleted, and waits until every unacknowledged message is due for redelivery.
 func (s *settling) restore(ctx context.Context, w *wait) error {
 	for _, key := range target.Keys {
 		if !s.profile.Has(target.CreateConsumer) {
@@ -116,8 +116,8 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 	return nil
 }
 
-// awaitRedelivery begins another settled period (one in which the checker excuses no delay), and
-// reads again. The broker must then redeliver the messages that the client left unacknowledged.
+// awaitRedelivery waits until the ack timeout has passed and the broker has caught up, and then reads
+// everything again. The broker must redeliver the messages that the client left unacknowledged.
 func (s *settling) awaitRedelivery(ctx context.Context) error {
 	s.parked = nil
 	_, err := s.catchUp(ctx, "")

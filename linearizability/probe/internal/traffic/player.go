@@ -50,9 +50,9 @@ func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
 	return err
 }
 
-// Send sends one request on a connected client, and records it. It fills in what the
-// generator would: a poll's limit and filter, and the subject of an append. The error says
-// why the request was not sent. Its outcome is in the history.
+// Send sends one request of a script on a connected client, and records it. It fills in defaults: a
+// poll's limit and filter, and the subject of an append. It returns an error only if the request
+// could not be sent; the outcome of a request that was sent is in the history.
 func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 	c := p.clients[client]
 	if c.conn == nil {
@@ -93,8 +93,8 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 	return nil
 }
 
-// sent updates, after a request, the newest message that CatchUp can wait for. After a failure, the
-// broker no longer counts as caught up.
+// sent is called after each request of a script. It keeps track of the newest message, which
+// CatchUp waits for. If the request failed, it records that the broker may be lagging again.
 func (p *Player) sent(o *foreign.Op, failure error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -127,8 +127,8 @@ func (p *Player) retry(ctx context.Context, f func() error) error {
 	})
 }
 
-// Recover waits until the broker answers after a fault, and reads its state as a client of the
-// workload does. A broker that can be read only by consuming gets an append instead.
+// Recover waits until the broker answers after a fault, by retrying a read of its log and consumer
+// offsets. If the broker can be read only by consuming, Recover retries an append instead.
 func (p *Player) Recover(ctx context.Context) error {
 	p.newest = message{}
 	for _, c := range p.clients[1:] {
@@ -144,9 +144,9 @@ func (p *Player) Recover(ctx context.Context) error {
 	})
 }
 
-// CatchUp begins a settled period, in which the checker excuses no delay. If the broker's contract
-// allows delays, it first waits until the newest message is readable, and appends one if there is
-// none to wait for.
+// CatchUp marks in the history that reads must be up to date from now on. If the broker's contract
+// allows stale reads, it first waits until the newest message is readable, and appends one if there
+// is none to wait for.
 func (p *Player) CatchUp(ctx context.Context) error {
 	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.LateReads()) })
 }

@@ -52,10 +52,10 @@ func (g *generator) purgeKinds(subject string, cutoff *foreign.Position, keep ui
 	return kinds
 }
 
-// edgePurge returns a purge of any kind, seldom of everything, and if possible of another kind than
-// its previous one. Its position is 0, the start, the last message, the end, one of their
-// neighbours, beyond the end, or anywhere in the log, which may be in a gap. The number of messages
-// that it keeps lies near 0 or near the size of the log.
+// edgePurge returns a purge whose arguments are boundary values. It is seldom a purge of
+// everything, and if possible of another kind than the previous one. Its position is 0, at or next
+// to the log's start or end, beyond the end, or anywhere in the log, even in a gap. The number of
+// messages to keep is near 0, near the size of the log, or half of that.
 func (g *generator) edgePurge() (foreign.Op, bool) {
 	has, size, last := g.profile.Has, max(g.end-g.start, 0), g.end-1
 	anyOf := func(values ...int64) int64 { return max(values[g.rand.IntN(len(values))], 0) }
@@ -85,8 +85,9 @@ func (g *generator) edgePurge() (foreign.Op, bool) {
 	return o, true
 }
 
-// settlingPurge returns the purge for a read-back phase, cycling through the kinds that the broker
-// offers. A partial purge spares the newest messages, which begin at cutoff if that is not nil.
+// settlingPurge returns the purge that Settle sends between its two full reads of the broker,
+// cycling through the kinds that the broker offers. A partial purge spares the last messages: as
+// many as the argument newest says, or those from cutoff on.
 func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (foreign.Op, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

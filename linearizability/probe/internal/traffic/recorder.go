@@ -84,8 +84,8 @@ func (r *Recorder) Declare(d *history.Declaration) {
 	r.lines++
 }
 
-// Fault records the beginning of a fault and returns its time. The broker then no longer counts as
-// caught up.
+// Fault records the beginning of a fault and returns its time. From then on, the checker again
+// accepts the stale reads and late purges that the broker's contract allows.
 func (r *Recorder) Fault(name, note string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,9 +104,10 @@ func (r *Recorder) settled() {
 // have taken effect or never will. It must be called before the first request.
 func (r *Recorder) Fence(b target.Fencing) { r.fencer = &fencer{broker: b, inFlight: map[int]int64{}} }
 
-// AllDown records that no node of the broker is running, and must be called while that is so. It
-// first waits briefly for the writes in flight to fail. A write that is still in flight could reach
-// a restarted node, so this outage would prove nothing about it.
+// AllDown records that no node of the broker is running, and must be called while that is so. Such
+// an outage helps to prove that earlier writes of unknown outcome can no longer take effect. The
+// proof excludes writes still in flight, which could reach a restarted node, so AllDown first waits
+// briefly for them to fail.
 func (r *Recorder) AllDown() {
 	if r.fencer == nil {
 		return
@@ -179,7 +180,8 @@ func (r *Recorder) write(o *foreign.Op, kind string, value []byte, err error) {
 	}
 }
 
-// tick returns the time of the next event.
+// tick returns the timestamp for a new event: the current time in microseconds, raised if necessary
+// so that timestamps strictly increase.
 func (r *Recorder) tick() int64 {
 	r.last = max(r.last+1, r.Micros(time.Now()))
 	return r.last

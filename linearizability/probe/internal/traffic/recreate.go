@@ -20,13 +20,13 @@ var (
 	errOldTopic = errors.New("the message was delivered from a deleted topic")
 )
 
-// succession assigns requests to the partitions of the history, which has one partition for each
-// creation of the topic.
+// succession tracks which life of the topic each request belongs to, when the workload deletes and
+// re-creates the topic. The history records each life as a separate partition.
 //
 // If a request overlaps a re-creation, its reply does not tell which topic it reached. It is
-// therefore recorded with an unknown outcome in the new partition, and also in the old one if it was
-// called before the re-creation. To keep such requests few, each client sends at most one, and then
-// waits until the re-creation and all requests that overlap it have ended.
+// therefore recorded with an unknown outcome in the new partition, and also in the old one if it
+// was called before the re-creation. To keep such requests few, each client sends at most one, and
+// then waits until the re-creation and all requests that overlap it have ended.
 type succession struct {
 	mu        sync.Mutex
 	partition op.Partition
@@ -50,8 +50,8 @@ type flight struct {
 	overlaps bool
 }
 
-// enter records the call of a request. The client first gets a new connection if its own
-// belongs to a deleted topic.
+// enter records in the history that the client is about to send request o. If the client's
+// connection was opened for a topic that has since been deleted, it first reconnects.
 func (c *client) enter(ctx context.Context, o *foreign.Op) error {
 	for s := &c.topics; ; {
 		s.mu.Lock()

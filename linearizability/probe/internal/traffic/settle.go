@@ -33,10 +33,11 @@ type message struct {
 	at      *foreign.Position
 }
 
-// Settle records two settled periods, in which the checker excuses no delay. In each, one client
-// reads the log and the consumer offsets, and drains the consumers. The first shows the state that
-// the workload left. The second follows a purge that is sent while there are undelivered messages,
-// naks, unacknowledged deliveries and stored consumer offsets.
+// Settle reads the broker's whole state twice, each time after the broker has caught up, so that
+// the checker can reject any stale read. One client reads the log and the consumer offsets, and
+// drains the consumers. The first read shows the state that the workload left. The second follows a
+// purge that is sent while there are undelivered messages, naks, unacknowledged deliveries and
+// stored consumer offsets.
 //
 // All faults must be healed, and Run must have returned. After an error Settle starts again until
 // ctx is done, and then returns the last error.
@@ -107,8 +108,8 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 	return messages, nil
 }
 
-// readEverything reads the log and the consumer offsets, and drains the consumers. If the broker
-// has naks, each consumer leaves up to park messages unacknowledged.
+// readEverything reads the log and the consumer offsets, and drains the consumers. If the broker has
+// naks or an ack timeout, each consumer leaves its newest messages unacknowledged; park says how many.
 func (s *settling) readEverything(ctx context.Context, park int) error {
 	if !s.profile.Has(target.Naks) && s.profile.AckWait == 0 {
 		park = 0
@@ -163,9 +164,9 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 	return nil
 }
 
-// purge appends a backlog, stores each consumer's offset at the message given as bookmark, naks some
-// deliveries, and then purges. It returns a message that the purge should remove, or the zero value
-// if no purge succeeded.
+// purge creates state that a purge could mishandle, and then purges. It appends a backlog, commits
+// the position of the argument bookmark for each consumer, and naks some deliveries. It returns a
+// message that the purge should remove, or the zero value if no purge succeeded.
 func (s *settling) purge(ctx context.Context, bookmark message) (message, error) {
 	backlog, err := s.append(ctx, backlogMessages)
 	if err != nil {

@@ -118,8 +118,8 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 	return t.ReadAll(ctx)
 }
 
-// Overdue returns how many read-backs (settled periods) began after a timeout, before the broker
-// had caught up.
+// Overdue returns how often the wait for the broker to catch up timed out, so that a client read
+// the broker's whole state while it was still lagging.
 func (t *Traffic) Overdue() int { return t.overdue }
 
 // Close closes all connections.
@@ -174,8 +174,8 @@ type waiter struct {
 	hit chan Call
 }
 
-// AwaitCall returns when a client sends a request that the aim selects. The result ok is
-// false if ctx was done first.
+// AwaitCall blocks until a client sends a request of the kind that aim names, so that a fault can
+// be injected during that request. It returns false if ctx is done first.
 func (t *Traffic) AwaitCall(ctx context.Context, aim Aim) (call Call, ok bool) {
 	a := &waiter{aim, make(chan Call, 1)}
 	t.waiter.Store(a)
