@@ -11,7 +11,9 @@ import (
 // versionField matches the format version, which is the first field of an object if it is given.
 var versionField = regexp.MustCompile(`^\s*\{(\s*"` + textfile.VersionField + `"\s*:\s*([^,}\s]+)\s*,?)`)
 
-// withoutVersion checks the format version of a text and replaces that field with spaces.
+// withoutVersion checks that this program can read the file format version that a JSON text
+// declares, if any. It replaces that field with spaces, so that the decoder does not see it and
+// errors keep their line numbers.
 func withoutVersion(text []byte) ([]byte, error) {
 	m := versionField.FindSubmatchIndex(text)
 	if m == nil {

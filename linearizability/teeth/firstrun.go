@@ -8,7 +8,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// ByRuns reports whether simulated runs must catch the defect.
+// ByRuns reports whether the defect must be caught in simulated runs, by an invariant or by the
+// linearizability check.
 func (t *Tooth) ByRuns() bool { return t.must(Boot) || t.must(History) }
 
 // Shown returns the first run in which the defect violates one of the properties listed for it, and

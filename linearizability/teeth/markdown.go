@@ -10,13 +10,14 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// notRun is the text of a cell that no run has filled in yet.
+// notRun is shown in the Markdown table of defects and checking methods where a method has not been
+// tried on a defect yet.
 const notRun = "not run"
 
-// Markdown renders the matrix, merged with old, which is an earlier result of Markdown or empty.
-// Cells that were not checked or were interrupted keep their old text. Set the argument some if m
-// covers only some defects: the rows of the other defects, and the results of the checks with no
-// defect enabled, are then kept from old too.
+// Markdown renders the table of which checking methods caught which defects, as an update of old, an
+// earlier result of Markdown or "". A cell that was not checked or was interrupted keeps its old
+// text. Pass some=true if m covers only a subset of the defects: the other defects' rows, and the
+// results of the checks with no defect enabled, are then kept from old too.
 func (m *Matrix) Markdown(old string, some bool) string {
 	table := batch.Table{Header: m.Header()}
 	rows := parseRows(old, table.Header)
@@ -62,8 +63,8 @@ func (m *Matrix) Markdown(old string, some bool) string {
 	return page
 }
 
-// parseRows returns the table rows of a Markdown page by defect, with their cells in the order of
-// header. A column that the page lacks reads as notRun.
+// parseRows reads back a page that Matrix.Markdown wrote. It returns the table rows by defect name,
+// with their cells in the order of header. A column that the page lacks reads as "not run".
 func parseRows(page string, header []string) map[string][]string {
 	rows := map[string][]string{}
 	for _, t := range batch.ParseTables(page) {

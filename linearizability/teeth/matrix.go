@@ -12,10 +12,10 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// DefaultRuns is the default limit on the runs per defect.
+// DefaultRuns is the default limit on the simulated runs that are tried in order to catch one defect.
 const DefaultRuns = 2000
 
-// Options configure Make.
+// Options select the defects and the checking methods that Make tests, and supply its tools and limits.
 type Options struct {
 	Teeth  []Tooth
 	Layers []Layer
@@ -97,13 +97,14 @@ func (m *Matrix) Verdict() verdict.Verdict {
 	return v
 }
 
-// builder computes a Matrix.
+// builder runs each checking method on each defect, and collects the results in a Matrix.
 type builder struct {
 	o         Options
 	done, all int // cells
 }
 
-// cellDone counts one more finished cell of the matrix, and reports the count to Options.Progress.
+// cellDone records that one more checking method has finished with one defect, and reports the total
+// so far to Options.Progress.
 func (m *builder) cellDone() {
 	m.done++
 	if m.o.Progress != nil {
@@ -169,8 +170,8 @@ func Make(ctx context.Context, o Options) *Matrix {
 	return out
 }
 
-// searchSeeds looks, for every defect, for simulated runs in which the invariants (the boot layer)
-// and the linearizability check (the history layer) catch it.
+// searchSeeds simulates runs with each defect enabled, seed after seed, until the invariants and the
+// linearizability check have caught it as required, or the limit on runs is reached.
 func (m *builder) searchSeeds(ctx context.Context) []*seedSearch {
 	var searches []*seedSearch
 	for _, t := range m.o.Teeth {
@@ -265,7 +266,8 @@ func (m *builder) traceLayer(ctx context.Context, tool tlc.Tool, missing error, 
 	return control
 }
 
-// unavailable marks the unfinished cells of a checking method as undecided because of err.
+// unavailable handles a checking method that cannot run because of err, such as a missing TLC. It
+// marks the method's outstanding results, one cell per defect, as undecided.
 func (m *builder) unavailable(l Layer, err error, cells []*Cell) Control {
 	for _, c := range cells {
 		if c.Outcome == "" {

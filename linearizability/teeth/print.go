@@ -48,7 +48,8 @@ func (m *Matrix) Header() []string {
 	return h
 }
 
-// Text returns the cells of the row, in the order of Header.
+// Text returns one defect's row of the results table: its name, design and violated property, and
+// then the result of each checking method.
 func (r *Row) Text() []string {
 	line := []string{r.Tooth.Name, r.Tooth.Design, r.Tooth.Property}
 	for i := range r.Cells {
@@ -73,7 +74,7 @@ func (c *Control) String() string {
 	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), outcome)
 }
 
-// Sum counts the cells in which a method must catch a defect, in total and by outcome.
+// Sum counts the pairs of a defect and a checking method that must catch it, in total and by outcome.
 func (m *Matrix) Sum() (must, caught, missed, undecided int) {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {

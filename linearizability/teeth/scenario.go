@@ -30,8 +30,9 @@ func scenariosOf(list []*scenario.Scenario, name string) []*scenario.Scenario {
 	return out
 }
 
-// scenarioLayer records in cells which defects the scenarios catch, and returns their result with no
-// defect enabled. Each variant of a scenario must match its file, with the defect and without it.
+// scenarioLayer plays the scripted scenarios that enable each defect, and records in cells whether
+// they catch it. It returns the result of playing them with no defect enabled. In both cases, every
+// variant of a scenario must end as the scenario's file expects.
 func (m *builder) scenarioLayer(ctx context.Context, teeth []Tooth, cells []*Cell) Control {
 	control := Control{Of: string(Scenario), Outcome: Holds}
 	for i, c := range cells {

@@ -61,9 +61,9 @@ func (h *seedSearch) caughtAt(seed uint64) []string {
 	return out
 }
 
-// controlFailure returns the reason why a run with its defect disabled is not clean, or "". The run
-// must have no unexpected violation. Nor may it violate any property in the list caught, whose
-// violation was attributed to the defect.
+// controlFailure checks a run that was repeated with its defect disabled, and returns why it fails,
+// or "". The run fails if it has a violation that is not expected of its design, or if it violates a
+// property in caught, which lists the violations that were blamed on the defect.
 func controlFailure(r *run.Result, caught []string) string {
 	of := guarantee.SubjectOf(&r.Settings)
 	for _, p := range r.Violated() {
@@ -122,9 +122,9 @@ func (h *seedSearch) record(r *run.Result) {
 	}
 }
 
-// invariantViolation returns the first violation other than that of linearizability. It
-// skips violations that are expected of the design, unless the table lists them for the
-// defect.
+// invariantViolation returns the first property other than linearizability that run r violated, and
+// the reason. It skips properties that the design is expected to violate even without a defect,
+// unless defect t is known to violate them too.
 func invariantViolation(r *run.Result, t *Tooth) (property, reason string) {
 	of := guarantee.SubjectOf(&r.Settings)
 	counts := func(property string) bool { return t.lists(property) || !guarantee.Listed(of, property) }

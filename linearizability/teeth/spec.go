@@ -52,8 +52,9 @@ func modelOf(name string, list []models.Model) (models.Model, bool) {
 	return list[i], true
 }
 
-// controlModels returns the models that TLC checks with no defect enabled. For each TLA+ module
-// that a model in the second argument uses, it picks the fastest model in list that should pass.
+// controlModels selects models with no defect, to confirm that TLC passes when the defects are off.
+// The second argument holds the models with defects. For each TLA+ module that they use,
+// controlModels picks from list the fastest model that should pass.
 func controlModels(list, of []models.Model) []models.Model {
 	var out []models.Model
 	for _, m := range of {

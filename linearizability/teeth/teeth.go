@@ -70,7 +70,8 @@ const (
 // Layers lists all checking methods.
 var Layers = []Layer{Spec, History, Trace, Boot, Scenario}
 
-// Tooth describes one defect and how it must be caught.
+// Tooth describes one defect (a known bug that a flag switches on), the properties that it violates
+// and the checking methods that must catch it.
 type Tooth struct {
 	// Name is the defect's name in package defect or in spec/manifest.json.
 	Name   string
@@ -127,7 +128,7 @@ func (t *Tooth) settings(seed uint64) run.Settings {
 // sameDefect reports whether a and b name the same defect. Either may be a former name of it.
 func sameDefect(a, b string) bool { return defect.CurrentName(a) == defect.CurrentName(b) }
 
-// Select returns the rows with the given names, or all rows if there are no names.
+// Select returns the defects in table that have the given names, or all of them if names is empty.
 func Select(table []Tooth, names []string) ([]Tooth, error) {
 	if len(names) == 0 {
 		return table, nil
@@ -174,8 +175,8 @@ type Cell struct {
 	Replay string `json:"replay,omitempty"` // a command that reproduces the result
 }
 
-// newCell returns a cell that has no outcome yet. Its outcome is NotExpected instead if checking
-// method l is not selected or need not catch the defect.
+// newCell returns the initial result of checking method l for defect t. Its outcome is empty if the
+// check is still to be run, and NotExpected if l is not in layers or need not catch the defect.
 func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	c := Cell{Defect: t.Name, Layer: l}
 	if !t.must(l) || !slices.Contains(layers, l) {
@@ -184,8 +185,8 @@ func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	return c
 }
 
-// violated records a violation as the cell's result. The argument named says whether the defect is
-// known to violate that property.
+// violated records that the checking method found a violation of property. That counts as catching
+// the defect only if named is true, which means that the defect is known to violate this property.
 func (c *Cell) violated(named bool, property, reason, replay string) {
 	c.Outcome, c.Property, c.Reason, c.Replay = Caught, property, reason, replay
 	if !named {

@@ -16,9 +16,9 @@ import (
 // traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// failingRounds is how many traces per defect are validated from runs in which another check found
-// a violation. After them, as many traces are validated from the lowest seeds, whether or not those
-// runs failed, because a trace can show a defect that no other check sees.
+// failingRounds is how many traces trace validation tries per defect, from each of two sources. The
+// first is runs in which another check found a violation. The second is the runs with the lowest
+// seeds, failed or not, because a trace can show a defect that no other check sees.
 const failingRounds = 6
 
 // validateFunc validates a batch of traces, as traces.Validate does.
@@ -85,9 +85,9 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 	return nil, nil
 }
 
-// rejected validates traces of runs with defects, in rounds, and records the results in the
-// unfinished cells. Only a rejected trace catches a defect. If none is rejected and one was
-// undecided, the cell is undecided.
+// rejected tests whether trace validation catches each defect that has no result in cells yet. It
+// validates traces of runs with the defect enabled, and the defect is caught only if TLC rejects
+// one. If TLC rejects none and reaches no verdict on one, the result is undecided.
 func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*seedSearch, cells []*Cell) error {
 	searches := make([]traceSearch, len(seeds))
 	for i, h := range seeds {

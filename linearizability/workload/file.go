@@ -20,7 +20,7 @@ import (
 //	{"client":2,"at":403020,"f":"purge","value":{},"partition":0,"patience":50000}
 //	{"client":1,"at":510000,"f":"recreate","partition":0,"inTwo":true}
 
-// line is the JSON form of a step.
+// line is one line of a workload script file: the JSON form of one client operation.
 type line struct {
 	Client    *int            `json:"client"`
 	At        int64           `json:"at"`

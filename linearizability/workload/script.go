@@ -74,8 +74,9 @@ func (s *Script) Play() *Player {
 	return p
 }
 
-// Next returns the client's next operation at the given time, or false if it has none
-// left. now maps a partition's original number to its current one.
+// Next returns the client's next scripted operation, or false if it has none left. at is the current
+// time, from which Next computes the pause before the operation. A partition gets a new number when
+// it is re-created, so the callback now must map a script's partition number to the current one.
 func (p *Player) Next(client int, at int64, now func(op.Partition) op.Partition) (Choice, bool) {
 	if client >= len(p.left) || len(p.left[client]) == 0 {
 		return Choice{}, false
@@ -90,8 +91,9 @@ func (p *Player) Next(client int, at int64, now func(op.Partition) op.Partition)
 	return c, true
 }
 
-// Note converts an operation that was chosen for a client at the given time into a script step.
-// Call it before the simulator fills in the request.
+// Note converts operation c, which was generated for a client at the given time, into a step of a
+// Script, so that the run's workload can be replayed. Call it before the simulator modifies the
+// request to send it.
 func (w *Workload) Note(client int, at int64, c Choice) Step {
 	r := *c.Request
 	r.Partition = w.original(r.Partition)

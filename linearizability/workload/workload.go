@@ -333,8 +333,8 @@ func (w *Workload) partition(id op.Partition) *partition {
 	return nil
 }
 
-// Moved reports that a partition was re-created under a new number. The generator keeps
-// the old partition's positions for reuse.
+// Moved tells the workload that a partition was re-created under a new number. The workload
+// remembers positions in the old partition, so that later requests can name stale positions.
 func (w *Workload) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	p := w.partition(from)
 	if p == nil {
