@@ -123,8 +123,9 @@ func (p *Problem) Model(ctx context.Context) porcupine.Model {
 	return m
 }
 
-// Interrupted names the limit that stopped porcupine's run on the model that Model last returned.
-// If the result is empty, a run that found no order proves that there is none.
+// Interrupted names the limit that stopped the porcupine checker, in its run on the result of the
+// latest call to p.Model. It returns "" if none did, and only then does porcupine's failure to find
+// a linearization prove that there is none.
 func (p *Problem) Interrupted() string {
 	if err := p.adapter.Err(); err != nil {
 		return err.Error()
@@ -135,8 +136,9 @@ func (p *Problem) Interrupted() string {
 // Steps returns the number of steps executed by the model that Model last returned.
 func (p *Problem) Steps() int64 { return p.adapter.Steps() }
 
-// Cut runs the fast search to save porcupine work. If the search finds an order, Cut clears
-// Operations. Cut returns true if the history is not linearizable.
+// Cut runs purgelab's own linearizability search (search.Fast) to spare porcupine, the slower
+// checker, some work. If that search finds a linearization, Cut clears p.Operations, which leaves
+// porcupine nothing to check. Cut returns true if the history is not linearizable.
 //
 // Deprecated: Use search.Fast.
 func (p *Problem) Cut(ctx context.Context) (refuted bool) {
@@ -187,8 +189,9 @@ func (p *Problem) Until(time int64) []porcupine.Operation {
 	return slices.DeleteFunc(slices.Clone(p.Operations), func(o porcupine.Operation) bool { return o.Call > time })
 }
 
-// Kept returns the state after the given number of entries of the order, or nil if a Cut (the
-// rollback before a new incarnation) may not return to that state.
+// Kept returns the model state after the given number of entries of the linearization being
+// verified. It returns nil if a new incarnation, which may lose the latest writes, may not roll back
+// to that state.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.
 func (p *Proof) Kept(entries int) *State {
@@ -198,9 +201,9 @@ func (p *Proof) Kept(entries int) *State {
 	return p.incarnations.states[entries]
 }
 
-// Since returns the place in the order, counted from 1, of operation i's latest entry, or 0 if it
-// has none. It also reports whether a Cut (a rollback) discarded that entry. The history must have
-// a new incarnation.
+// Since returns where operation i last took effect in the linearization being verified, counted from
+// 1, or 0 if it has not. lost is true if the rollback to a new incarnation discarded that effect.
+// Call it only for a history that has a new incarnation.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.
 func (p *Proof) Since(i int32) (place int, lost bool) {

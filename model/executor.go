@@ -38,7 +38,8 @@ func newExecutor(sem Semantics, ops []Operation) *executor {
 
 func (e *executor) initial() *State { return e.usage.withPreexisting(create(e.firstIncarnation)) }
 
-// execute calls Step, but leaves out the sessions that cannot affect a reply.
+// execute runs request r on the model, as Semantics.Step does. To keep the state small, it does not
+// track the client sessions that cannot affect any reply of the history.
 func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply) {
 	request, sessions := *r, s.sessions
 	if e.usage.ignoresSession(s, r) {
@@ -79,8 +80,8 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 
 // mayBeOvertaken reports whether the conditional purge o may have been answered ok although its
 // condition failed. That happens if a purge to a higher generation takes effect before o's reply.
-// The case matters only if a concurrent purge to a lower generation was rejected, since no other
-// reply can reveal it.
+// Only the rejection of a concurrent purge to a lower generation can reveal this, so the result is
+// false if there is no such rejection.
 func (e *executor) mayBeOvertaken(o *Operation) bool {
 	r := o.Request
 	if r.Kind != op.Purge || r.Expected == nil || r.Intent == 0 || o.Reply == nil || o.Reply.Code != op.OK {

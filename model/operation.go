@@ -31,10 +31,10 @@ type Operation struct {
 const forever = math.MaxInt64
 
 // firstIncarnation returns the incarnation in which a history begins, and whether the history has a
-// new-incarnation operation. If so, the first incarnation is the one that this operation ends.
-// Otherwise it is the highest one named by a reply, or by a request that was not rejected as stale.
-// The promise of an accepted purge does not count if a new-incarnation has no reply, because it may
-// name the incarnation that never began.
+// new-incarnation operation. If such an operation was answered, the result is the incarnation that
+// it ended. Otherwise it is the highest one named by a reply, or by a request that was not rejected
+// as stale. The early acknowledgement of a purge (Operation.Promise) is ignored if a new-incarnation
+// operation has no reply, because it may name an incarnation that never began.
 func firstIncarnation(ops []Operation) (i op.Incarnation, reincarnated bool) {
 	i = 1
 	var promised op.Incarnation

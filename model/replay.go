@@ -159,8 +159,9 @@ func (p *Proof) Complete() error {
 }
 
 // requiredReply returns the reply that the model must give for o, or nil if any reply is acceptable.
-// For a purge that was acknowledged before it was applied, that is o.Promise. In a history with new
-// incarnations the promise is not checked, because the purge may be applied, lost and applied again.
+// For a purge that was acknowledged before it was applied, that is the reply which the
+// acknowledgement promised (o.Promise). If the history has new incarnations, any reply to such a
+// purge is acceptable, because it may be applied, lost and applied again.
 func (p *Proof) requiredReply(o *Operation) *op.Reply {
 	if o.Reply == nil && p.incarnations == nil {
 		return o.Promise

@@ -46,7 +46,8 @@ func (t *incarnationTracker) successor(i op.Incarnation) *Operation {
 	return nil
 }
 
-// saveOnlyFor makes the tracker save only the states to which a Cut entry of order rolls back.
+// saveOnlyFor reduces memory use when the whole linearization is known in advance: the tracker then
+// saves only the states to which a rollback (a Cut entry) in order returns.
 func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 	t.wanted = map[int]bool{}
 	for _, x := range order {
@@ -82,8 +83,9 @@ func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
 	}
 }
 
-// cut rolls the partition back to its state after the first kept entries, in preparation for
-// the new incarnation o. It returns the reason if that is not allowed, or "".
+// cut models the loss of writes before the new-incarnation operation o. It rolls the partition back
+// to an earlier state of the linearization; kept is the number of entries that survive. It returns
+// the reason if that rollback is not allowed, or "".
 func (p *Proof) cut(o *Operation, kept int64) string {
 	t := p.incarnations
 	s := t.states[int(kept)]
@@ -128,10 +130,10 @@ func (t *incarnationTracker) lost(i int32) bool {
 
 // checkRepeat returns the reason why operation i may not take effect again, or "" if it may.
 //
-// A request that a rollback discarded may be repeated if the client sent it more than once, because
-// another copy may be in the log from which the new incarnation starts. A purge request that the
-// metadata plane has committed is retried until it is decided, so it may be repeated if it was
-// discarded or was concurrent with a new incarnation.
+// A request that was lost in the rollback to a new incarnation may be repeated if the client sent it
+// more than once, because another copy may be in the log from which that incarnation starts. The
+// metadata plane retries a committed purge request until the partition applies or refuses it, so
+// such a purge may be repeated if it was lost or was concurrent with the start of a new incarnation.
 func (p *Proof) checkRepeat(i int32) string {
 	o, t := &p.ops[i], p.incarnations
 	intent := o.Request.Kind == op.Purge && o.Request.Intent != 0 && p.sem.Numbering == Restart

@@ -122,8 +122,8 @@ func (s *State) bounds(code op.Code) op.Reply {
 	return op.Reply{Code: code, Position: s.position(-1), Start: s.start, End: s.End()}
 }
 
-// stale returns the error code for a request whose position is no longer valid, or op.OK. A
-// bare offset is never stale.
+// stale returns the error code for a request whose position is no longer valid, or op.OK. A request
+// that gives only an offset, without incarnation and generation, is never stale.
 func (s *State) stale(r *op.Request) op.Code {
 	switch {
 	case r.Bare || s.isValid(r.At):

@@ -8,7 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// Evidence counts what a passing history exercised, in the linearization that the search found.
+// Evidence shows how much a passing history tested: it counts the messages read, the purges whose
+// effect a reply showed, and the replies that were valid only because a guarantee was waived.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int
@@ -22,9 +23,9 @@ type Evidence struct {
 	Excused map[Allowance][]int32
 }
 
-// Evidence counts what a passing history exercised in the linearization order, which may be nil.
-// That includes the replies that are valid only because of one of the given allowances (waived
-// guarantees), or because a purge took effect after its reply.
+// Evidence measures how much a passing history tested, by walking its linearization, order. That
+// includes finding the replies that are valid only because one of the given guarantees is waived, or
+// because a purge took effect after its reply. If order is nil, it counts only messages and purges.
 func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
 	var e Evidence
 	for _, m := range p.all {

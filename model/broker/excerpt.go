@@ -82,9 +82,10 @@ func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
 	}
 }
 
-// Support returns ops, sorted, with the other operations that a partial history needs to explain
-// them: the appends of the first and the last message of each poll, the deliveries that a queue's
-// consumer acknowledges or returns, and the new incarnations between them.
+// Support completes an excerpt of a history, so that the excerpt can be checked alone. It returns
+// ops, sorted, with the operations that they depend on: the appends of the first and the last
+// message of each poll, the deliveries that a queue's consumer acks or nacks, and any start of a new
+// incarnation during ops.
 func (p *Partition) Support(ops []int32, e Excerpt) []int32 {
 	out := slices.Clone(ops)
 	first, last := p.window(ops)
@@ -135,8 +136,8 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 }
 
 // Between lists the operations outside ops, such as purges, that may have changed the state while
-// ops ran. If e is Sparse, which tolerates missing appends, it lists appends only if they can
-// trigger a size limit.
+// ops ran. If e is Sparse, the kind of excerpt that may omit any append, it lists appends only if
+// they can trigger a retention limit on size.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)

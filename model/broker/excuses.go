@@ -33,8 +33,9 @@ type excuseWatch struct {
 	counted   map[*message]bool // dropped messages of a queue
 }
 
-// floatingRead is an observation in a reply that has no search step of its own, and may be true at
-// any instant between the operation's call and return.
+// floatingRead is a read, or the read-only part of a reply, that may take effect at any instant
+// between its call and return. It counts as needing a waived guarantee only if the strict contract
+// rejects it at all of those instants.
 type floatingRead struct {
 	execution
 	excuse Allowance // that explains it in the first state in which it was tried
@@ -142,9 +143,10 @@ func (w *excuseWatch) step(step int32, before, after search.State) {
 	}
 }
 
-// latePurges counts the reply of x if it is valid only because an acknowledged purge has not been
-// applied yet. The search postpones such a purge until a reply needs it, so latePurges also treats a
-// purge as applied once applying it would change nothing.
+// latePurges records the reply of x if it is valid only because a purge that was already
+// acknowledged has not taken effect yet. The linearizability search places such a purge as late as
+// it can, which would overstate this. latePurges therefore treats a purge as applied as soon as
+// applying it would change nothing.
 func (w *excuseWatch) latePurges(x execution, before search.State) {
 	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= x.Return; n++ {
 		purge := execution{Op: &w.Ops[w.unapplied[n]], index: w.unapplied[n]}
@@ -187,7 +189,8 @@ func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allow
 	return ""
 }
 
-// undoes reports whether a reply contradicts a deletion that an earlier reply has shown.
+// undoes reports whether the reply of x shows that a deletion of records was undone: an earlier
+// reply showed the deletion's effect, and this one is valid only without it.
 func (w *excuseWatch) undoes(x execution, s *logState) bool {
 	other := *s
 	if other.unsure = 0; len(w.model.apply(&other, x, nil)) == 0 {
@@ -225,7 +228,9 @@ func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
 	return ""
 }
 
-// advance checks which pending reads are valid under the strict contract in the current state.
+// advance tests the reads that are in progress against s, the next state of the linearization. It
+// drops those that are valid there with no guarantee waived. A read that has returned without ever
+// being valid in that way is recorded as needing a waived guarantee.
 func (w *excuseWatch) advance(s search.State) {
 	if w.latest == nil {
 		return
@@ -248,7 +253,8 @@ func (w *excuseWatch) advance(s search.State) {
 	w.open = open
 }
 
-// next advances the watch for waived guarantees past one step of the linearization.
+// next moves past one step of the linearization, and tests whether the reads in progress are valid
+// in the resulting state without a waived guarantee.
 func (w *excuseWatch) next(step int32, after search.State) {
 	w.taken, w.now = w.taken+1, max(w.now, w.Steps[step].Call)
 	w.advance(after)

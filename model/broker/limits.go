@@ -133,8 +133,8 @@ func (p *Partition) addExpiries() {
 	}
 }
 
-// noCause returns the phrase of a violation report that says that no request, and no retention
-// limit, removed a message. object is appended to the phrase.
+// noCause returns the words "no request removed", or "no request or limit removed" if retention
+// limits are set, for a report of a missing message. It appends object, such as " it", to them.
 func (p *Partition) noCause(object string) string {
 	if p.Limits.isSet() {
 		return "no request or limit removed" + object

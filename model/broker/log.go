@@ -185,8 +185,8 @@ func (m *logModel) deletes(o *foreign.Op) bool {
 
 func deletesAll(o *foreign.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
-// ranged reports whether a poll that failed with op.Gone (its records were removed before the
-// reply) reports which offsets it had read.
+// ranged reports whether o is a poll that failed with op.Gone, because its records were removed
+// before the reply was sent, and whose reply still says which range of offsets it had read.
 func (m *logModel) ranged(o *foreign.Op) bool {
 	a := &o.Answer
 	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
@@ -210,8 +210,9 @@ func (m *logModel) informative(o *foreign.Op) bool {
 	return answered(o) && (o.Answer.Position != nil || o.Answer.Found != nil)
 }
 
-// keyOf returns the search key of an operation: its consumer, or search.Shared. Sequence numbers
-// link the operations of different consumers, so if they matter, every operation is Shared.
+// keyOf returns the consumer whose stored offset operation o uses, or search.Shared if there is none,
+// so that the search can order the operations of different consumers independently. If the history's
+// session sequence numbers matter, they link those operations, and the result is always Shared.
 func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	keyed := consumes(o) || o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark || o.F == foreign.DeleteBookmark
 	if !keyed || len(m.sessions.sequenced) > 0 {
@@ -220,8 +221,9 @@ func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	return m.keys[o.Ask.Key]
 }
 
-// classSuffix returns what distinguishes a request of unknown outcome from others with the same
-// arguments. The search treats requests with equal arguments and suffixes as interchangeable.
+// classSuffix describes the session, sequence number and incarnation of a request of unknown
+// outcome, and whether it was resent, as far as they matter. The linearizability search treats two
+// such requests as interchangeable only if both their arguments and these descriptions are equal.
 func (m *logModel) classSuffix(o *foreign.Op) string {
 	if !m.Protocol {
 		return ""

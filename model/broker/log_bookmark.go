@@ -83,7 +83,7 @@ func (x *logStep) bookmarkIn(shown span) bool {
 }
 
 // earlierCommit finds, for a violation report, the latest operation that may have stored the
-// consumer's offset before the purge.
+// consumer's offset before the most recent purge.
 func (x *logStep) earlierCommit() int32 {
 	found, ops := int32(noOp), x.model.Ops
 	for i := range int32(len(ops)) {
@@ -183,8 +183,9 @@ func (x *logStep) deleteBookmark() bool {
 	return true
 }
 
-// bookmarkOutOfRange assumes that the consumer's stored offset is below the log's start or beyond its
-// end, as x.variant selects. It narrows the state accordingly, and reports whether that is possible.
+// bookmarkOutOfRange reports whether the consumer's stored offset can be outside the log: below its
+// start or beyond its end, whichever case the search is trying (x.variant). The state holds such
+// offsets as ranges of possible values, which this narrows to fit.
 func (x *logStep) bookmarkOutOfRange() bool {
 	if x.variant == aboveEnd {
 		return x.mark.narrow(atLeast(x.end))
@@ -210,8 +211,9 @@ func (x *logStep) resumesIn(from span) bool {
 	return x.Ask.Reset == op.Earliest && x.startFits(from)
 }
 
-// blindPoll applies an auto-commit poll whose records the history does not show. Variant 0 is the
-// case in which the poll was answered and read nothing.
+// blindPoll applies an auto-commit poll whose records the history does not show. The search tries
+// two cases, which x.variant selects: the poll was answered and read nothing (0), or it read
+// messages and committed the last one's offset (1).
 func (x *logStep) blindPoll() bool {
 	if x.variant != 1 {
 		return x.variant == 0 && answered(x.Op)

@@ -93,8 +93,9 @@ func (m *logModel) neededStart(i int32) span {
 	return span{0, at}
 }
 
-// canWait reports whether the search can postpone an append of unknown outcome, which no poll read,
-// until after the step required. It can if that step does not need a longer log, either itself or
+// canWait reports whether the linearizability search can skip trying one step (optional) before
+// another (required), because trying it afterwards is enough. That holds if optional is an append of
+// unknown outcome that no poll read, and required does not need a longer log, either itself or
 // through another request of unknown outcome.
 func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	if m.endMatters || m.compacts() || !m.Steps[optional].Is(search.Forced) {
@@ -185,8 +186,9 @@ func (m *logModel) findNamed() {
 	m.named = slices.Compact(m.named)
 }
 
-// namedAbove lists the offsets beyond the end at which an append without a recorded position may
-// have been stored, after a hole. Only offsets that some operation mentions need to be tried.
+// namedAbove lists the offsets above end at which the search should try to place an append whose
+// offset was not recorded, if the broker may skip offsets. Only offsets that some operation mentions
+// need to be tried.
 func (m *logModel) namedAbove(end int64) []int64 {
 	first, _ := slices.BinarySearch(m.named, end+1)
 	last := len(m.named)

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/search"
 )
 
-// The indexes of the quantities in a search.Clock, which never decrease, for a log or a stream.
-// timeClock is declared separately.
+// These constants index a search.Clock, a vector of quantities that never decrease, such as the end
+// and start offsets of a log or a stream. The search uses them to rule out orders of operations. One
+// more index, timeClock, is declared separately.
 const (
 	endClock   = 0
 	startClock = 1
@@ -24,8 +25,9 @@ const (
 
 const anyGeneration = math.MaxUint32
 
-// pack combines (era, major, minor) into one number with the same lexicographic order. Values
-// that are too large saturate, which makes a bound weaker but not wrong.
+// pack combines a phase of the history e, a major value such as a generation, and a minor value such
+// as an offset into one number that sorts as the triple does. Values that are too large saturate,
+// which makes a bound on that number weaker but not wrong.
 func (e era) pack(major, minor int64) int64 {
 	const eraMax, majorMax, minorMax = 1<<9 - 1, 1<<22 - 1, 1<<32 - 1
 	switch {
@@ -51,7 +53,8 @@ func (e era) first() logPoint                   { return e.at(0, 0, 0) }
 func (e era) through(generation int64) logPoint { return e.at(generation, infinite, infinite) }
 func (e era) last() logPoint                    { return e.through(anyGeneration) }
 
-// clock returns the search.Clock values that stand for the end and start offsets at p.
+// clock encodes the end and start offsets of log state p as two numbers that never decrease, as the
+// search needs them (search.Clock), even if a purge or a new incarnation resets the offsets.
 func (m *logModel) clock(p logPoint) (end, start int64) {
 	if m.monotone {
 		return p.end, p.start

@@ -30,8 +30,9 @@ func (p *Partition) superseded(entries []entry) (out []entry) {
 	return out
 }
 
-// readCompacted calls read, which checks a poll or a list-offsets, on the log without the messages
-// that compaction may have removed and that the reply does not show.
+// readCompacted checks a poll or a list-offsets request against a log that may be compacted. It
+// hides the messages that compaction may have removed, except those in the reply, and then calls
+// read to do the check.
 func (x *logStep) readCompacted(read func() bool) bool {
 	if !x.model.compacts() {
 		return read()
@@ -59,9 +60,9 @@ func (x *logStep) readCompacted(read func() bool) bool {
 	return ok
 }
 
-// passed returns the range of offsets whose missing messages a read proves to be compacted for
-// good. The range is empty if another replica may serve a later read, because each replica
-// compacts independently.
+// passed returns the range of offsets that a poll read through. Messages in it that the poll skipped
+// were compacted, so no later read may return them. The range is empty if another replica may serve
+// a later read, because each replica compacts independently.
 func (x *logStep) passed() span {
 	n := len(x.Answer.Records)
 	if n == 0 || x.model.UndoneCuts || x.model.StaleReads {

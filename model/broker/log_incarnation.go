@@ -76,7 +76,8 @@ func (s *logState) incarnation() op.Incarnation {
 	return s.model.successions[s.era/2-1].Answer.Position.Incarnation
 }
 
-// incarnationBy returns the operation that shows the current incarnation, or noOp.
+// incarnationBy returns the index of the operation that started or revealed the partition's current
+// incarnation, for a violation report to cite, or noOp if there is none.
 func (s *logState) incarnationBy() int32 {
 	if s.era < 2 {
 		return s.model.bornBy
@@ -116,8 +117,8 @@ func (m *logModel) addSuccessions() {
 	}
 }
 
-// earliestDivergence returns the earliest time from which the new incarnation s may have lost
-// writes. That is the call time of the latest acknowledged write that s is not allowed to lose.
+// earliestDivergence returns the earliest time from which writes may be missing in the new
+// incarnation s. That is the call time of the latest acknowledged write that s is required to keep.
 func (m *logModel) earliestDivergence(s *succession) int64 {
 	first, kept := s.Call, int64(math.MinInt64)
 	for i := range m.Ops {
@@ -158,8 +159,8 @@ func (p *Partition) unanswered(i int32) *foreign.Op {
 	return p.copies[i]
 }
 
-// addRetries adds the steps by which a request that was sent more than once takes effect
-// again after it was lost. It reports whether there are any.
+// addRetries adds the search steps in which a request that the client sent more than once takes effect
+// a second time, after a new incarnation lost its first effect. It reports whether it added any.
 func (m *logModel) addRetries(original *search.Step) (added bool) {
 	o := &m.Ops[original.Op]
 	if !o.Again || isRead(o) || m.hasIntent(o) || o.F == foreign.Register {

@@ -72,8 +72,9 @@ func (p *Partition) late(o *foreign.Op) bool {
 	return o.F == foreign.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == history.Accepted)
 }
 
-// delay extends the interval of a purge or deletion that may take effect after its reply. Without
-// a deadline it may do so after the history ends, so its step becomes Optional.
+// delay lets the search place a purge or a deletion after its reply, if the broker may acknowledge
+// it before applying it. Without a deadline it may even take effect after the history ends, so its
+// step is then marked Optional: the search may leave it out.
 func (m *logModel) delay(s *search.Step) {
 	o := &m.Ops[s.Op]
 	if !m.late(o) {
@@ -89,14 +90,15 @@ func (m *logModel) delay(s *search.Step) {
 	}
 }
 
-// promised reports whether o is an acknowledged purge that must succeed when it is applied, which
-// may be after its reply. A conditional purge to a higher generation must then be decided after o.
+// promised reports whether o is an acknowledged, unconditional purge that must succeed when it is
+// applied, which may be after its reply. A conditional purge that requests a higher generation can
+// then be applied or refused only after o.
 func (m *logModel) promised(o *foreign.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
 
-// beginsGeneration reports whether some reply shows the generation that purge o requests, and only
-// o's own search step can have begun that generation.
+// beginsGeneration reports whether purge o must be the one that began the generation that it requests:
+// some reply shows that generation, and no other purge, nor a second execution of o, can have begun it.
 func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 	_, seen := m.purges.firstSeen[int64(o.Ask.Intent)]
 	repeatable := func(s succession) bool {
@@ -108,8 +110,8 @@ func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 
 // settledApart reports whether the conditional purge o may have been answered ok although its
 // condition failed. That happens if a purge to a higher generation takes effect before o's reply.
-// The case matters only if a concurrent purge to a lower generation was refused, since no other
-// reply can reveal it.
+// Only the refusal of a concurrent purge to a lower generation can reveal this, so the result is
+// false if there is no such refusal.
 func (m *logModel) settledApart(o *foreign.Op) bool {
 	if !m.hasIntent(o) || o.Ask.Expected == nil || !granted(o) {
 		return false
@@ -151,9 +153,9 @@ func (m *logModel) addRestart(s search.Step) {
 	m.pushWithRetries(s, part{})
 }
 
-// addIntent adds a search step for each incarnation in which purge i may take effect without a
-// reply. The search may repeat such a step freely, because it is valid only until the generation
-// that the purge requests has been decided.
+// addIntent adds the search steps, one per incarnation, in which purge i takes effect without the
+// client seeing a reply. The search may repeat such a step freely, because it is valid only until a
+// purge to the requested generation has been applied or refused.
 func (m *logModel) addIntent(i int32) {
 	o := &m.Ops[i]
 	if answered(o) && o.Answer.Code == op.StaleIncarnation {
@@ -176,9 +178,10 @@ func (m *logModel) addIntent(i int32) {
 	}
 }
 
-// generationsAbove lists the generations that a purge may skip to if its outcome is unknown and its
-// request names no generation. They lie above settled+1, where settled is the last generation
-// decided. It is used only if the history's replies have all their fields.
+// generationsAbove lists the generations that the search tries, besides settled+1, for a purge of
+// unknown outcome whose request names none. settled is the highest generation to which a purge was
+// applied or refused, and the list holds those above settled+1 that some reply shows. It is used
+// only if the history's replies have all their fields.
 func (m *logModel) generationsAbove(settled int64) []int64 {
 	first, _ := slices.BinarySearch(m.purges.generations, settled+2)
 	return m.purges.generations[first:]
@@ -227,8 +230,8 @@ func (x *logStep) restart() bool {
 	return true
 }
 
-// refusedIntent checks a conditional purge that was answered op.Mismatch, and marks its target
-// generation as decided.
+// refusedIntent checks that a conditional purge could have been refused with op.Mismatch in this
+// state. It records that the generation which the purge requested is used up.
 func (x *logStep) refusedIntent() bool {
 	g := int64(x.Ask.Intent)
 	if g == 0 {
@@ -243,9 +246,9 @@ func (x *logStep) refusedIntent() bool {
 	return true
 }
 
-// LateErasures counts the acknowledged appends that a late purge erases in the given linearization.
-// An append counts if it was called after the acknowledgement of every purge that could have erased
-// it.
+// LateErasures counts the acknowledged appends that are erased, in the given linearization, by a
+// purge that takes effect after its own acknowledgement. An append counts only if it was called
+// after the acknowledgement of every purge that could have erased it.
 func (p *Partition) LateErasures(order *search.Order) (count int) {
 	// latest[n] is the latest time at which step n of the order can take effect.
 	latest := make([]int64, len(order.Taken)+1)

@@ -24,8 +24,8 @@ func (p *Partition) malformed(o *foreign.Op) bool {
 		p.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }
 
-// admit checks a request's incarnation, form and session as docs/contract.md requires, and then
-// executes it.
+// admit checks that a request was refused if docs/contract.md requires that: if it targets another
+// incarnation, is malformed, or has an invalid session. It executes any other request.
 func (x *logStep) admit() bool {
 	switch code := x.Answer.Code; {
 	case x.misdirected():
@@ -107,7 +107,8 @@ func (x *logStep) refusalHolds() bool {
 	return false
 }
 
-// checkReplies reports the replies of purgelab's own replicas that are wrong in every state.
+// checkReplies records a violation for replies that no order of the operations could explain, such as
+// one whose fields do not fit its request. It applies only to histories of purgelab's own replicas.
 func (m *logModel) checkReplies() {
 	removals := m.activityOf(func(o *foreign.Op) bool { return o.Removes() || o.F == foreign.NewIncarnation })
 	for i := range int32(len(m.Ops)) {

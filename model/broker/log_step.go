@@ -8,8 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// logStep applies one step to a copy of a state. Its methods return false if the reply
-// contradicts the state.
+// logStep applies one step of the linearizability search, usually a whole operation, to a copy of
+// the log model's state. Its methods return false if the recorded reply contradicts that state.
 type logStep struct {
 	execution
 	logState
@@ -99,7 +99,8 @@ func (x *logStep) run() bool {
 	return x.admit() && (x.kept == nil || x.mayBeLost())
 }
 
-// execute applies a request whose incarnation, form and session admit has already checked.
+// execute applies a request to the state and checks its recorded reply. The caller has already
+// checked that the request is well formed and has a valid incarnation and session.
 func (x *logStep) execute() bool {
 	switch {
 	case refused(x.Op):
@@ -216,9 +217,9 @@ func (x *logStep) startFits(shown span) bool {
 	return true
 }
 
-// undoable returns the highest start offset that a reply may show although a later leader reports a
-// lower one. That includes a start that retention has advanced, because each replica enforces
-// retention independently.
+// undoable returns the highest offset to which the log's start may have advanced only temporarily,
+// so that a later leader may report a lower start again. That covers deletions that may be undone,
+// and also retention, because each replica enforces retention independently.
 func (x *logStep) undoable() int64 {
 	if x.model.UndoneCuts && x.model.Limits.isSet() && !x.Settled() {
 		return max(x.unsure, min(x.expirable, x.end))
@@ -302,9 +303,9 @@ func (x *logStep) append() bool {
 	return true
 }
 
-// follows checks that m, a message without a recorded position, is being appended directly after the
-// message that precedes it in the polls. This only prunes the search: a wrong order would also be
-// rejected at those polls, but much later.
+// follows checks that message m, whose offset was not recorded, is being appended directly after the
+// message that polls returned just before it. This only prunes the search: a wrong order would also
+// be rejected at those polls, but much later.
 func (x *logStep) follows(m *message) bool {
 	var last *message
 	if n := len(x.entries); n > 0 && (x.model.Holes || x.entries[n-1].offset == x.end-1) {

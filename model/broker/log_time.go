@@ -30,8 +30,9 @@ func (p *Partition) askedTime(o *foreign.Op) int64 {
 	return int64(*o.Ask.Timestamp)
 }
 
-// timeFacts summarize what the replies of a history show about the timestamps of unanswered
-// appends, if those replies have all their fields.
+// timeFacts hold the offsets and timestamps that a history mentions, from which the search chooses
+// the timestamps to try for an append that got no reply. They are used only if the history's replies
+// have all their fields.
 type timeFacts struct {
 	// ends is the highest end that any operation may need in a generation, or in anyGeneration.
 	ends map[int64]int64

@@ -163,8 +163,8 @@ func (p *Partition) sight(payload op.Payload, timestamp int64) {
 	}
 }
 
-// mayBeCopy reports whether a poll may have read a second copy of m, which a new incarnation stored
-// because the append had no reply or was resent.
+// mayBeCopy reports whether a poll may have read a duplicate of message m. A new incarnation may
+// store m a second time if its append had no reply or was resent.
 func (p *Partition) mayBeCopy(poll *foreign.Op, m *message) bool {
 	if !p.rollsBack || m.append == noOp {
 		return false
@@ -344,10 +344,10 @@ func (p *Partition) base(i int32) int64 {
 	return unknown
 }
 
-// appendStep returns the search step of an append to a log or a stream, and whether the search needs
-// that step. An append of unknown outcome that no poll read only takes up offsets, so equal ones are
-// interchangeable. If offsets may have gaps anyway, such an append needs no step, unless a purge's
-// count may include it (Rules.Opaque).
+// appendStep returns the search step of append i to a log or a stream, and whether the search needs
+// that step. An append of unknown outcome that no poll read has no effect but to use up offsets, so
+// such appends of equal size are interchangeable. If the broker may skip offsets anyway, they need
+// no step, unless a purge's count of removed messages may include them (Rules.Opaque).
 func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {

@@ -83,8 +83,9 @@ func (s span) String() string {
 // manyMessages is larger than the number of messages that any purge can remove.
 const manyMessages = 1 << 32
 
-// initialEnds lists the end offsets that the log may have had when the recording began, the most likely
-// first. Each is an end that an early reply shows, minus the messages appended at unrecorded positions.
+// initialEnds lists the end offsets that the log may have had when the recording began, the most
+// likely first. Each is an end offset that an early reply shows, minus some of the messages that
+// were appended by then and whose offsets were not recorded.
 func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	if p.creation != noOp {
 		return []int64{empty}

@@ -73,9 +73,9 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 	})
 }
 
-// Chain returns a copy of a log's partition whose operations are constrained to the given order.
-// Resent requests and new incarnations stay unconstrained. It also reports whether the order
-// omits an operation that has a reply.
+// Chain returns a copy of p in which the operations can take effect only in the given order, so that
+// a search of the copy verifies that order. Resent requests and new incarnations stay unconstrained.
+// It also reports whether the order omits an operation that has a reply. p's model must be a log.
 func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err error) {
 	c := *p
 	c.Model, c.Steps, c.parts = &c, nil, nil

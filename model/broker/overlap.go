@@ -8,8 +8,8 @@ import (
 // activity holds the periods in which at least one operation of a set may take effect.
 type activity highWater
 
-// activityOf returns the periods in which some operation that passes the filter selects may take
-// effect.
+// activityOf returns the periods of time in which at least one selected operation may take effect.
+// An operation is selected if the callback returns true for it.
 func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 	var until int64
 	for _, i := range p.effectiveByCall(func(o *foreign.Op) bool { return !refused(o) && selects(o) }) {

@@ -137,7 +137,9 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	return p
 }
 
-// checkSupported detects a history that lacks the data needed to check retention limits or a new topic.
+// checkSupported sets p.Unsupported to the reason why the history cannot be checked, if there is
+// one: retention limits are set but an acknowledged append has no position, or a recreate-topic
+// operation does not succeed exactly once, before all others.
 func (p *Partition) checkSupported() {
 	switch {
 	case p.Limits.isSet() && p.any(func(o *foreign.Op) bool { return o.F == foreign.Append && granted(o) && o.Answer.Position == nil }):
@@ -170,8 +172,9 @@ func (p *Partition) Apply(s search.State, step int32, out []search.State) []sear
 	return p.model.apply(s, p.execution(step), out)
 }
 
-// CanWait reports whether a step of unknown outcome that takes effect in s, before a required step,
-// could as well follow that required step. It implements search.Postponer.
+// CanWait reports whether the search can skip trying a step of unknown outcome (optional) in state
+// s, before a step that must take effect (required), because trying it afterwards is enough. It
+// implements search.Postponer.
 func (p *Partition) CanWait(s search.State, optional, required int32) bool {
 	return !p.parts[required].isInstant() && p.model.canWait(unfenced(s), optional, required)
 }
@@ -213,9 +216,10 @@ func (p *Partition) Counts() (checked, unknown, replies int) {
 	return checked, unknown, replies
 }
 
-// timeClock is the index in a search.Clock of the earliest time at which a state can exist. A
-// message cannot be removed before its last read was called, so removing it raises this time to that
-// call. That keeps the fast search from trying a purge too early.
+// timeClock is the element of a search.Clock (a vector of quantities that never decrease) that holds
+// the earliest time at which a model state can exist. A message cannot be removed before its last
+// read was called, so removing it raises this time to that call. That keeps the search from trying a
+// purge too early.
 const timeClock = 2
 
 // step returns a search step for operation i that may take effect from its call to its deadline.
@@ -253,8 +257,9 @@ func (p *Partition) class(description ...any) int32 {
 	return p.classes[name]
 }
 
-// report records a violation that was found without a search, unless an earlier violation has the
-// same class or already cites the decisive operation.
+// report records a violation that was found without a search. decisive is the index of the operation
+// whose reply is wrong. The violation is dropped if an earlier one has the same class or already
+// cites that operation.
 func (p *Partition) report(class Class, decisive int32, others cite, format string, args ...any) {
 	if !slices.ContainsFunc(p.Violations, func(v Violation) bool { return v.Class == class || slices.Contains(v.Ops, decisive) }) {
 		p.Violations = append(p.Violations, newViolation(class, decisive, others, format, args...))
@@ -297,8 +302,8 @@ func (p *Partition) mergeRetries() {
 	}
 }
 
-// IsComplete reports whether every reply has its position, and either all or none of the
-// positions have a generation.
+// IsComplete reports whether a history's replies are recorded in full: none lacks its position in
+// the log, and either all or none of those positions include the purge generation.
 func IsComplete(ops []foreign.Op) bool {
 	var tagged, bare bool
 	for i := range ops {
@@ -339,7 +344,8 @@ func (p *Partition) stale(o *foreign.Op) bool {
 	return p.StaleReads && !o.Settled() && (o.F == foreign.Poll && !consumes(o) || o.F == foreign.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
 }
 
-// lagging reports whether a poll may show a consumer that has not seen the latest writes.
+// lagging reports whether the contract lets poll o miss the latest writes, because the broker's
+// consumers may lag behind the log.
 func (p *Partition) lagging(o *foreign.Op) bool {
 	return p.LaggingConsumers && consumes(o) && !o.Settled()
 }

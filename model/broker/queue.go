@@ -134,8 +134,9 @@ func (m *queueModel) add(i int32) {
 }
 
 // enqueuedBy returns the time by which a publish or a nack has enqueued its messages, if it ever
-// does. A fence (a deadline for requests of unknown outcome) bounds only a publish. Even if a nack
-// is lost, the broker requeues its message when the channel closes, which may be after the fence.
+// does. That is its return or, for a publish, any earlier deadline that the history sets for
+// requests of unknown outcome (its Fence). That deadline does not bound a nack: even if the nack is
+// lost, the broker requeues its message when the channel closes, which may be later.
 func enqueuedBy(o *foreign.Op) int64 {
 	if o.F == foreign.Append {
 		return min(o.Return, o.Under().Fence)
@@ -143,8 +144,8 @@ func enqueuedBy(o *foreign.Op) int64 {
 	return o.Return
 }
 
-// addLanding adds the step at which an operation's messages are enqueued, at the time that
-// enqueuedBy gives.
+// addLanding adds the search step that enqueues the messages of operation i, a publish or a nack, at
+// the latest time at which they can reach the queue. Until then the model treats them as in flight.
 func (m *queueModel) addLanding(i, after int32) {
 	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != foreign.Settle {
 		s := search.Step{Op: i, Call: enqueuedBy(o), Return: enqueuedBy(o), After: after, Hi: search.Unbounded}
@@ -166,9 +167,9 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 	return false
 }
 
-// contested reports whether it can matter when operation i, a delivery, ack or nack of the message
-// named, takes effect, as when a concurrent operation concerns the same message. If not, the search
-// takes the step as early as possible, without branching.
+// contested reports whether the search must try several places in the order for operation i, which
+// delivers, acks or nacks the given message. It must if, for example, a concurrent operation
+// concerns the same message. Otherwise it applies the operation as early as possible.
 func (m *queueModel) contested(i int32, named *message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
 	if m.releasedBlindly(named) {
@@ -204,9 +205,10 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether the search can postpone the step optional until after the step required.
-// It can if optional is a delivery that the history does not record, and required is valid without
-// it. required must not be a purge, because only a message that is delivered first survives a purge.
+// canWait reports whether the linearizability search can skip trying one step (optional) before
+// another (required), because trying it afterwards is enough. That holds if optional is a delivery
+// that the history does not record, and required is valid without it. It never holds if required is
+// a purge, because a message survives a purge only if it is delivered first.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
 	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
 }
@@ -225,8 +227,8 @@ func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest 
 	return earliest
 }
 
-// maxBlindDeliveries bounds the search steps of a poll whose results are unrecorded. Such a poll
-// that asks for more may deliver any number of messages.
+// maxBlindDeliveries limits the search steps, one per message, that stand for a poll whose results were
+// not recorded. If the poll asks for more messages than this, the model lets it deliver any number.
 const maxBlindDeliveries = 100
 
 // addPoll adds one search step for each message that a poll delivers.

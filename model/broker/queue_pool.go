@@ -70,9 +70,9 @@ func (p *pool) send(it item) {
 	p.flying, p.hash = slices.Insert(slices.Clip(p.flying), i, it), p.hash+it.hash()
 }
 
-// land enqueues the items of operation op that are still in flight. It need not update the hash,
-// because the steps taken so far, which the search also compares, determine which items are
-// enqueued.
+// land moves the messages of operation op that were sent but not yet enqueued to the back of the
+// queue. It leaves the state's hash unchanged: the search also compares the steps taken so far, and
+// those determine which messages are enqueued.
 func (p *pool) land(op int32) {
 	var flying []item
 	for _, it := range p.flying {

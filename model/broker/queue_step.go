@@ -76,9 +76,9 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// classified returns the item, marked to stay in flight (never enqueued) if no later operation
-// mentions it and it may be missing from the queue, for example through retention. Such an item
-// blocks no delivery, but a purge may still count it.
+// classified returns the queue item, marked as never reaching the queue if no later operation
+// mentions its message and the message may be missing anyway, for example through retention. Such an
+// item blocks no delivery, but a purge may still count it as removed.
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
@@ -148,8 +148,8 @@ func (x *queueStep) deliver(m *message) bool {
 	return ok
 }
 
-// mayRelease reports whether operation i, an ack or a nack, can refer to a delivery of the current
-// poll.
+// mayRelease reports whether operation i, an ack or a nack, can refer to a message that the poll being
+// applied delivers: it comes from the same consumer and was called or answered after the poll began.
 func (x *queueStep) mayRelease(i int32) bool {
 	o := &x.model.Ops[i]
 	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
@@ -176,9 +176,9 @@ func (x *queueStep) blindDelivery(out []search.State) []search.State {
 	return out
 }
 
-// worthHiding lists the messages whose unrecorded delivery could explain a reply: the head of the
-// queue, one that must survive a purge, one that blocks the rest of its batch, and one that its
-// consumer acks without a recorded delivery.
+// worthHiding lists the messages that the search tries as the result of a poll whose results were
+// not recorded. Only these can explain another reply: the head of the queue, one that must survive a
+// purge, one that blocks the rest of its batch, and one that is acked without a recorded delivery.
 func (x *queueStep) worthHiding(p *pool) []item {
 	var out []item
 	head, _ := p.head()

@@ -11,8 +11,9 @@ import (
 	"purgelab/model/search"
 )
 
-// streamModel is a log from which a purge may remove the messages of single subjects, and
-// whose consumers have a read position apart from their acknowledgements.
+// streamModel is the sequential model of a stream, as in NATS JetStream: a log in which a purge may
+// remove only the messages of some subjects, and in which each consumer's read position is tracked
+// separately from its acknowledgements.
 type streamModel struct {
 	*Partition
 	initial []search.State
@@ -168,8 +169,9 @@ func newStream(p *Partition) *streamModel {
 
 func (m *streamModel) Initial() []search.State { return m.initial }
 
-// canWait reports whether the search can postpone a publish of unknown outcome, which no poll read,
-// until after the step required. It can if that step needs neither a higher sequence nor more
+// canWait reports whether the linearizability search can skip trying one step (optional) before
+// another (required), because trying it afterwards is enough. That holds if optional is a publish of
+// unknown outcome that no poll read, required needs neither a higher sequence number nor more
 // messages, and no purge of unknown outcome can remove the message in between.
 func (m *streamModel) canWait(from search.State, optional, required int32) bool {
 	s, i := from.(*streamState), m.Steps[required].Op

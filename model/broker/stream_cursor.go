@@ -63,7 +63,8 @@ func (x *streamStep) advance(to int64) {
 	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
 }
 
-// nothingDue checks that no message below the position before is waiting for delivery to the consumer.
+// nothingDue checks that the consumer has no message waiting for delivery: none that it has nakked,
+// and no new one at a position lower than the argument.
 func (x *streamStep) nothingDue(before int64) bool {
 	for _, at := range x.cursor.returned {
 		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].message) != noOp && !x.noneIn(at, at+1, "") {

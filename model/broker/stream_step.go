@@ -174,8 +174,8 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 	return x.reject(StartBack, by(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.position(at), x.model.Ops[shown].Answer.Position)
 }
 
-// noneIn checks that a range holds no message that matches a filter. If retention is allowed, it
-// expires just the messages that contradict that.
+// noneIn checks that the stream holds no message in the positions [from, to) whose subject matches
+// filter. If it finds one that retention may have removed, it removes that message instead of failing.
 func (x *streamStep) noneIn(from, to int64, filter string) bool {
 	for {
 		found := x.selectLive(from, to, filter, 1)
@@ -256,8 +256,8 @@ func (x *streamStep) find(m *message) (at int64, live bool) {
 	return x.live[i].offset, true
 }
 
-// readable checks that a poll may return a message. A reader that is behind may also
-// return one that was removed.
+// readable checks that a poll may return message m, and returns m's position. The message must still
+// be stored, unless behind is true, which means that the reader may lag and see removed messages.
 func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 	at, live := x.find(m)
 	switch {
@@ -400,9 +400,9 @@ func (x *streamStep) purge() bool {
 	return true
 }
 
-// closeLedgers lets a Pulsar truncation remove all ledgers but the one in use. The ledger of the
-// newest message is known to be in use only if a later message goes into it: a full ledger, or one
-// from before a restart, is already closed.
+// closeLedgers applies a Pulsar truncation, after which the messages of every ledger (storage segment)
+// but the open one may disappear. The newest message's ledger counts as open only if a later message
+// goes into it, because a full ledger, or one from before a restart, is already closed.
 func (x *streamStep) closeLedgers() {
 	current := x.end - 1
 	if x.model.ledgers {

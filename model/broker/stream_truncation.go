@@ -17,8 +17,9 @@ import (
 // the two ends. So B may as well wait for A. The exception is a subscription that may not exist
 // yet, which a truncation can miss.
 
-// purgeOrder fixes one order among the search steps of concurrent Pulsar purges, whose orders are
-// equivalent. For each subscription, last holds the steps that have no successor yet.
+// purgeOrder chains the search steps of concurrent Pulsar purges that give the same result in any
+// order, so that the search tries only one order. Its field last holds the ends of those chains for
+// each subscription.
 type purgeOrder struct {
 	last map[search.Key][]int32
 	// exists is an instant by which a reply has shown the subscription.

@@ -106,7 +106,8 @@ func newViolation(class Class, decisive int32, others cite, format string, args 
 	return Violation{class, fmt.Sprintf(format, args...), append(slices.Compact(ops), decisive)}
 }
 
-// execution is the context that every model needs while it applies one step.
+// execution describes the search step that a log, stream or queue model is applying: its operation,
+// which of its possible outcomes is being tried, and where to record the reason for a rejection.
 type execution struct {
 	*foreign.Op
 	index int32

@@ -143,7 +143,7 @@ func ParseKind(s string) (Kind, error) {
 	return 0, fmt.Errorf("operation %q: expected one of %v", s, kindNames[1:])
 }
 
-// Mutates reports whether the request is written to the replicated log. The only such read is a
+// Mutates reports whether the request is written to the replicated log. Reads are not, except for a
 // poll with auto-commit.
 func (r *Request) Mutates() bool {
 	switch r.Kind {

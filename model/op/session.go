@@ -1,10 +1,10 @@
 package op
 
-// A session number has three parts, and fits a signed 64-bit integer:
+// These constants lay out a client session's ID, which fits a signed 64-bit integer:
 //
-//	bits 41-62  the incarnation, minus 1
-//	bit  40     never set by a partition; a server marks its other sessions with it
-//	bits 0-39   the op
+//	bits 41-62  the incarnation in which the session was registered, minus 1
+//	bit  40     0 if a partition registered the session; a server sets it in its other session IDs
+//	bits 0-39   the number of the log entry that registered the session
 const (
 	sessionOpBits           = 40
 	sessionIncarnationShift = 41

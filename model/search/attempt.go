@@ -52,9 +52,10 @@ func (a *attempt) diagnose(n *node) {
 	a.culprit = All
 }
 
-// viable reports whether node n can still get past the goal step in each projection (the steps of a
-// few consumers) that is suspected of blocking it. It tests only the projections that are smaller
-// than within and include the consumer changed.
+// viable reports whether search node n may still get past the step at which the search is stuck. It
+// tests that cheaply on subproblems, each with only the shared steps and those of a few consumers
+// that are suspected of blocking the search. It tests only those that are smaller than the
+// subproblem being searched (within) and include the consumer whose state has changed.
 func (a *attempt) viable(n *node, within view, changed Key) bool {
 	if within.key() != All {
 		return true
@@ -75,8 +76,9 @@ func (a *attempt) promising(n *node, v view, first bool) bool {
 	return a.novelty.admits(n, v) && a.viable(n, v, n.changed)
 }
 
-// explore returns a path from start that gets past the goal step, or nil. If v holds only some
-// consumers, the path may end at a node that is already known to lead past the goal.
+// explore searches depth first from node start for a path past the step at which the search was
+// stuck, and returns nil if it finds none. If v restricts the search to some consumers, the path may
+// end early, at a node that is already known to lead past that step.
 func (a *attempt) explore(start *node, v view) []cursor {
 	var stack []cursor
 	var hashes []uint64

@@ -49,9 +49,10 @@ func (c *classes) calledIn(from, to int64) []int32 {
 	return c.byCall[first:last]
 }
 
-// relevant filters used, the classes of the steps of unknown outcome taken so far. It keeps those
-// that belong to view v and can still take effect at the given clock. Dropping the others merges
-// states that differ only in steps that can never be taken.
+// relevant trims used, a search node's record of the steps of unknown outcome that it has taken, by
+// class of interchangeable steps. It keeps the classes that belong to the consumers in v and whose
+// upper bound the state's clock has not passed. The other classes can never be taken again, so
+// dropping them lets the search merge nodes that differ only in those.
 func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	irrelevant := func(class int32) bool {
 		s := c.sample(class)

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// Fast decides a problem. It extends one order greedily, earliest deadline first. At a
-// dead end it repairs the order: it goes back some distance and searches from there for a
-// way past the dead end, with growing distance and effort.
+// Fast decides whether a history is linearizable. It extends one order of the steps greedily,
+// earliest deadline first. At a dead end it repairs the order: it goes back some distance and
+// searches from there for a way past the dead end, with growing distance and effort.
 //
-// Any order that it completes is valid, however it was found. It reports that no order
-// exists only after an attempt that began at the initial states, was offered every
-// Optional step, and ran to its end.
+// Any order that it completes is valid, however it was found. It reports that no order exists only
+// after a search that began at the initial states, could use every step of unknown outcome, and ran
+// to its end.
 //
-// If refuted is not nil, Fast calls it once, when a repair first becomes expensive. It
-// returns true if the caller has its own proof that no order exists.
+// If the callback refuted is not nil, Fast calls it once, when a repair first becomes expensive. The
+// callback returns true to stop the search, if the caller has its own proof that no order exists.
 func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) Result {
 	f := newFast(newMeter(ctx, p, limits), All)
 	if deadline, found := f.contradiction(p.Steps); found {
@@ -34,8 +34,8 @@ func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) R
 	return Result{Err: f.err, Steps: f.steps, Reached: f.deadlineAt(int(f.tip().progress())), Key: f.culprit}
 }
 
-// expensiveLevel is the first effort level of a repair (a local backtracking search) that valid
-// histories rarely reach.
+// expensiveLevel is the level of backtracking effort from which Fast suspects a violation, because
+// linearizable histories rarely need that much. Fast may then ask its caller for a cheaper proof.
 const expensiveLevel = 2
 
 type fast struct {

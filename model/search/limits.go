@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// Limits bound a search. Zero means no limit. Both are counted, not measured, so a
-// history meets them at the same point on every machine.
+// Limits bound the steps and the memory of a linearizability search. Zero means no limit. The search
+// counts both itself instead of measuring time or heap, so a history reaches a limit at the same
+// point on every host.
 type Limits struct {
 	Steps int64 // calls of Apply
 	Bytes int64 // estimated size of the visited states

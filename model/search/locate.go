@@ -13,8 +13,8 @@ type DeadEnd struct {
 	Err error
 }
 
-// NoStep is the step that Locate returns if it finds an order after all. That is a bug in
-// the model's description of its steps.
+// NoStep is the DeadEnd.Step that Locate returns if a history that was found not linearizable turns
+// out to have a valid order. That indicates a bug in how the model describes its steps.
 const NoStep = -1
 
 // locateLevels is the number of rounds of ever wider backtracking after which Locate accepts a dead

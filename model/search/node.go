@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// node is a model state together with the set of steps that led to it. To save memory, the set is
-// stored as a count, called, of the steps that have been called, and a list, open, of those among
-// them that have not taken effect.
+// node is a node of the linearizability search: a model state and the set of steps that led to it.
+// To save memory, that set is stored as the number of steps called so far (the field called) and the
+// list of those among them that have not taken effect yet (the field open).
 type node struct {
 	move
 	clock  Clock
@@ -48,8 +48,9 @@ func (g *graph) waits(n *node, x *Step) bool {
 	return x.After > 0 && slices.Contains(n.open, g.rankOf[x.After-1])
 }
 
-// ceiling returns the highest Clock at which all remaining steps, apart from the one of rank
-// except, can still take effect.
+// ceiling returns how far the Clock, the state's never-decreasing quantities such as the log's end,
+// may advance from node n before some remaining step becomes impossible. It ignores one step, whose
+// place in deadline order is given by except.
 func (g *graph) ceiling(n *node, except int32) Clock {
 	hi := g.futureHi[n.called]
 	for _, rank := range n.open {
@@ -60,9 +61,9 @@ func (g *graph) ceiling(n *node, except int32) Clock {
 	return hi
 }
 
-// child returns the node that move m leads to from n; rank identifies the move's last step. It
-// returns nil if the move advances the Clock past the upper bound of a remaining step, which could
-// then never take effect.
+// child returns the search node that results from taking the steps of m at node n; rank is the last
+// step's place in deadline order. It returns nil if m advances the Clock (quantities such as the
+// log's end) past the upper bound of a remaining step, which could then never take effect.
 func (g *graph) child(n *node, v view, rank int32, m move) *node {
 	clock := m.state.Clock()
 	if clock != n.clock {
@@ -98,8 +99,9 @@ func (g *graph) project(n *node, v view) *node {
 	return p
 }
 
-// settle adds the steps that have been called by now to n.open, and applies at once those that need
-// no branching.
+// settle completes a new search node. It adds to n.open, the steps that may take effect next, those
+// that were called by the earliest pending deadline. It applies at once the steps for which no other
+// order needs to be tried.
 func (g *graph) settle(n *node, v view) {
 	for checked := State(nil); checked != n.state; {
 		checked = n.state
@@ -153,9 +155,10 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 	return false
 }
 
-// cursor enumerates the children of a node, in passes over its available steps: first those that
-// can help the step with the earliest deadline, then sequences of steps of unknown outcome, and
-// last the steps flagged Barrier that are not yet due.
+// cursor iterates over the children of a search node, the most promising first. It makes three
+// passes: the steps that may enable the step with the earliest deadline, then sequences of steps of
+// unknown outcome, and last the Barrier steps that are not yet due. A Barrier is a step past which
+// no step of unknown outcome can be postponed.
 type cursor struct {
 	*node
 	pass    int
@@ -197,8 +200,9 @@ func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
 	return nil
 }
 
-// moves lists the edges from the cursor's node that end with the cursor's current step and belong
-// to its current pass.
+// moves lists the ways to take the step that iterator c points at, from c's search node: directly,
+// or after a sequence of steps of unknown outcome. It returns only those that c's current pass over
+// the steps is meant to try.
 func (g *graph) moves(c *cursor, v view, s *supply) []move {
 	step := g.byRank[c.rank]
 	x := &g.Steps[step]

@@ -91,9 +91,11 @@ func (s *supply) chains(at *site, x int32) []move {
 	return moves
 }
 
-// candidates selects the classes of Optional steps (those of unknown outcome) that may have to
-// precede step x. It leaves out the steps of other consumers than x's, which can wait, except in two
-// cases: x is flagged Barrier, or the consumer has a Timed step and the shared state may change.
+// candidates selects the steps of unknown outcome that may have to precede step x, as classes of
+// interchangeable steps. The steps of consumers other than x's can be tried later, so it leaves them
+// out, with two exceptions: x is flagged Barrier, so nothing can be postponed past it; or the
+// consumer has a Timed step, whose effect depends on the state that all consumers share, and that
+// state may change.
 func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	clock := at.state.Clock()
 	var out []int32
@@ -196,8 +198,9 @@ func (s *supply) chainID(chain []Taken) uint64 {
 	return id
 }
 
-// canWait reports whether a chain (a sequence of steps of unknown outcome before a required step)
-// is redundant, because moving one of its steps after the required step gives the same state.
+// canWait reports whether the search can skip chain, a sequence of steps of unknown outcome that
+// precedes a step which must take effect. It can if moving one of the chain's steps after that step
+// gives the same state.
 func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash uint64) bool {
 	id := s.chainID(chain)
 	for i, t := range slices.Backward(chain) {

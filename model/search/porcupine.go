@@ -106,7 +106,7 @@ func (a *Adapter) Model() porcupine.Model {
 	}
 }
 
-// States lists the model's states in a state of the porcupine model.
+// States unpacks a state that porcupine holds into the states that the underlying Model may be in.
 func (a *Adapter) States(state any) []State {
 	var out []State
 	for _, m := range state.(*stateSet).moves {

@@ -104,8 +104,9 @@ func (e effort) within(other effort) bool {
 		(other.speculative || !e.speculative) && (e.narrow || !other.narrow)
 }
 
-// try makes one attempt to get past the dead end. Unless e.probe is set, the path that it finds
-// replaces the end of the order.
+// try backtracks once, within the limits e, and reports whether it found a path past the step at
+// which the search is stuck. That path replaces the end of the order being built, unless e.probe
+// asks only whether a path exists.
 func (f *fast) try(e effort) bool {
 	goal := f.tip().progress()
 	kept := sort.Search(len(f.checkpoints), func(i int) bool { return int(f.checkpoints[i].progress()) > int(goal)-e.distance })

@@ -54,9 +54,10 @@ func newSchedule(steps []Step, key Key) *schedule {
 	return s
 }
 
-// tighten moves the deadlines of steps earlier, using one dimension of the Clock. A clock never
-// decreases, so if step x needs a lower value than step y, x precedes y and must take effect by y's
-// deadline. For example, an append must take effect before one with a higher offset returns.
+// tighten moves the deadlines of steps earlier, using one element of the Clock: a quantity that
+// never decreases, such as the log's end. If step x needs a lower value of it than step y, x
+// precedes y and must take effect by y's deadline. For example, an append must take effect before
+// one with a higher offset returns.
 func (s *schedule) tighten(steps []Step, dimension int) {
 	type bound struct{ lo, deadline int64 }
 	var bounds []bound

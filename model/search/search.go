@@ -123,7 +123,8 @@ const (
 // Is reports whether the step has any of the flags.
 func (s *Step) Is(f Flags) bool { return s.Flags&f != 0 }
 
-// Problem is the history of one partition under one model.
+// Problem is the input of a linearizability search: the steps of one partition's history, and the
+// sequential model that must accept them.
 type Problem struct {
 	Model Model
 	Steps []Step

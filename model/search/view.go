@@ -2,11 +2,11 @@ package search
 
 import "slices"
 
-// view selects a part of a problem: the Shared steps and the steps of a few keys (consumers).
-// Unused elements are Shared.
+// view restricts a search to a subproblem: the steps of up to three consumers (keys), and the steps
+// that belong to no consumer. Unused elements hold the key Shared.
 type view [3]Key
 
-// whole is the view that holds every step.
+// whole is the view that does not restrict the search: it includes the steps of all consumers.
 var whole = view{All}
 
 func (v view) covers(key Key) bool {
@@ -28,7 +28,7 @@ func (v view) hash(s State) uint64 {
 	return h
 }
 
-// key is the only key of the view, or All if it has several.
+// key returns the one consumer to which v restricts the search, or All if v includes several.
 func (v view) key() Key {
 	if v[1] != Shared {
 		return All
