@@ -2,8 +2,9 @@ package traces
 
 import "fmt"
 
-// advance describes how traces of the advance design are validated. A single replica is checked
-// against Advance.tla. The replica group only has to agree on one log, as in the ordered design, so
+// advance configures trace validation for the purge design named "advance", in which a purge moves
+// the log's start offset forward, as Kafka's DeleteRecords does. A single replica is checked against
+// Advance.tla. The replica group only has to agree on one log, as in the design named "ordered", so
 // the module TraceAdvanceGroup reuses TraceOrderedGroup.
 var advance = design{
 	name:  "advance",
@@ -39,8 +40,8 @@ var advance = design{
 	}, append(groupRules, transferRules...)...),
 }
 
-// advanceReason explains why TLC rejected a step, for the causes that are specific to the advance
-// design. It leaves the others to localReason.
+// advanceReason explains why TLC rejected a step of a trace, for the causes that are specific to the
+// design in which a purge advances the log's start offset. It leaves other causes to localReason.
 func advanceReason(s step, f specState) string {
 	down := f.text("up") == "down"
 	switch {

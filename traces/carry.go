@@ -19,8 +19,9 @@ import (
 // Longer sequences are encoded as numbers.
 const fewItems = 8
 
-// An itemShape is the type of an item in a long sequence of a TLC state. An item is either a record
-// of atoms (numbers or words) or a single atom, which counts as a record with one unnamed field.
+// An itemShape describes the fields of the elements of a long TLA+ sequence, so that they can be
+// encoded as numbers and decoded again. An element is a record of numbers and strings, or a single
+// such value, which counts as a record with one unnamed field.
 type itemShape struct {
 	fields  []string
 	numbers []bool // for each field, whether it is a number or a word

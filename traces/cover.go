@@ -26,7 +26,8 @@ type Shown struct {
 // Missed reports whether a trace could contain the action or situation, but none did.
 func (s *Shown) Missed() bool { return s.Count == 0 && s.Never == "" }
 
-// groupReads explains why reads are not counted in the validation of a single replica.
+// groupReads is the reason that the coverage table gives for a single replica's read actions, which
+// never appear in its traces: reads are validated only for the replica group as a whole.
 const groupReads = "reads are validated at the group level"
 
 // The reasons why traces omit actions of the metadata plane and of the leader.
@@ -67,9 +68,8 @@ var untraced = map[string]string{
 	"TransferGroup!DropOffer":        "an unused offer produces no event",
 }
 
-// renamedActions gives, for a replica group's TLA+ module and a trace event, the module's action for
-// that event. It lists only the actions that combine several steps and therefore have another name
-// than the event.
+// renamedActions maps a trace event to its action in the specification where their names differ, for
+// each TLA+ module of a replica group. They differ if one action combines several steps.
 var renamedActions = map[string]map[observe.Action]string{
 	"ResetRecordGroup": {Materialize: "Apply", Filtered: "Apply", ResetRecord: "PurgeLocally"},
 }

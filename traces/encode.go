@@ -215,8 +215,9 @@ func (e *encoder) writeShapes(b *bufio.Writer) {
 	b.WriteString("\n")
 }
 
-// texts writes a TLA+ definition with the given name, whose value is a list of n sequences of
-// strings. Sequence i encodes the numbers that the callback returns for i.
+// texts writes n lists of numbers to a generated TLA+ module, as one definition with the given name.
+// Each list is encoded as a sequence of strings. The callback returns list i, and how many of its
+// numbers make up one item.
 func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, size int), width int) {
 	b.WriteString(name + " == <<\n")
 	for i := range n {

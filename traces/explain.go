@@ -119,9 +119,9 @@ func (s *step) actionText(j *traceModule) string {
 // stateFields maps the fields of a replica's state to their short names.
 var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
 
-// compares reports whether validation checks the named field of the replica's state after this step.
-// The field gen is not checked for the actions that use it as an argument, such as the target
-// generation of a purge.
+// compares reports whether trace validation checks the named field of the replica's state after this
+// step. It does not check the generation ("gen") for actions whose event uses that field for an
+// argument instead, such as the target generation of a purge.
 func (s *step) compares(name string) bool {
 	if name == "gen" {
 		switch s.Action {

@@ -12,9 +12,10 @@ import (
 // incarnation to the specification's log.
 const Propose observe.Action = "Propose"
 
-// RequestPurge is an action of the metadata plane, which traces omit. In the reset-record design,
-// the validation of a replica group begins with one inferred RequestPurge, for the highest
-// generation that any replica reaches.
+// RequestPurge is the specification's action in which the metadata plane commits a purge request.
+// Traces omit it. For the design in which each replica purges on its own (reset-record), validation
+// of a replica group therefore begins with one inferred RequestPurge, for the highest generation
+// that any replica reaches.
 const RequestPurge observe.Action = "RequestPurge"
 
 // groupState is what the trace events read so far show of the replica group as a whole.
@@ -120,9 +121,9 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 	}
 }
 
-// enterIncarnation adds the steps that start the incarnation of event l, if that is later than the
-// current incarnation. If l instead belongs to an incarnation that has ended or was abandoned,
-// enterIncarnation passes l to addEnded and returns false.
+// enterIncarnation prepares the validation of trace event l: if l belongs to a later incarnation
+// than the current one, it adds the specification's steps that start that incarnation. If l belongs
+// to an incarnation that has ended or never started, it passes l to addEnded and returns false.
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {

@@ -20,8 +20,8 @@ import (
 // Format is the format name in the header of each behaviour.
 const Format = "purgelab-behaviour"
 
-// Version is the format's version. Version 1 had no action count, so a truncated file
-// looked like a shorter behaviour.
+// Version is the version of the file format for behaviours, the step sequences that TLC generates
+// for replay. Version 1 had no action count, so a truncated file looked like a shorter behaviour.
 const Version = 2
 
 // Behaviour is a sequence of actions, starting with Init, and the state after each. In a

@@ -8,8 +8,9 @@ const contractModule = "MCPartition.tla"
 
 var continues = regexp.MustCompile(`(?m)^\s*Numbering = "continue"$`)
 
-// contractHeader returns a behaviour header for the TLC configuration cfg: the advance design if
-// offsets continue after a purge, and otherwise the ordered design.
+// contractHeader returns the file header for behaviours generated from cfg, a TLC configuration of
+// the client contract. The header names the purge design on which to replay them: "advance" if
+// offsets continue after a purge, and "ordered" if they restart.
 func contractHeader(cfg []byte) Header {
 	if continues.Match(cfg) {
 		return Header{Design: "advance", Replicas: 3}

@@ -28,7 +28,8 @@ type adapter struct {
 	shows string
 }
 
-// adapters holds the adapter of each supported model module.
+// adapters says, for each supported TLA+ model module, how to change its models so that TLC finds
+// counterexamples that the Go replicas can replay.
 var adapters = map[string]adapter{
 	"MCOrderedLocal.tla":     {module: "SIMOrdered.tla", set: "Covered <- SimCovered"},
 	"MCTransfer.tla":         {module: "SIMTransfer.tla", set: "Covered <- SimCovered\n Offered <- SimOffered", led: "Led", shows: "LedShowing", other: map[string]string{"Ops": "<- LedOps", "MaxOps": "= 4"}},
@@ -64,7 +65,8 @@ var adapters = map[string]adapter{
 	},
 }
 
-// incarnationAdapters are used instead of adapters for configurations that start new incarnations.
+// incarnationAdapters says how to make a TLA+ model's counterexamples replayable if its
+// configuration starts new incarnations. For such models it takes the place of the map adapters.
 var incarnationAdapters = map[string]adapter{
 	"MCOrderedGroup.tla": {
 		module: "SIMOrderedGroupSuccession.tla", begins: "Succession", led: "LedBegins", shows: "LedForgets",
@@ -87,9 +89,10 @@ var incarnationAdapters = map[string]adapter{
 
 var begins = regexp.MustCompile(`(?m)^\s*Begins = TRUE$`)
 
-// replicaModule is the text of a TLA+ module that wraps a single-replica SIM*.tla module. The model's
-// counters, such as the number of crashes, bound the search, so the module includes them in the VIEW
-// by which TLC tells states apart.
+// replicaModule is the text of the TLA+ module in which TLC looks for a replayable counterexample of
+// a single replica. It wraps one of the SIM*.tla modules, which generate steps for replay. The
+// model's counters, such as the number of crashes, bound the search, so they are part of the VIEW by
+// which TLC tells states apart.
 const replicaModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 CountedView == <<View, %[2]sView>>
@@ -97,8 +100,9 @@ CountedSpec == %[2]sInit /\ [][%[2]sNext /\ %[3]s]_<<vars, %[2]sView>> /\ %[4]s
 ====
 `
 
-// groupModule is the text of a module that wraps a replica group's SIM*.tla module. It also stores
-// the derived state SimShown in a variable, so that TLC prints it.
+// groupModule is the text of the TLA+ module in which TLC looks for a replayable counterexample of a
+// replica group. It wraps one of the SIM*.tla modules, which generate steps for replay. It stores
+// SimShown, the state that replay compares with the replicas', in a variable so that TLC prints it.
 const groupModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 VARIABLE shown

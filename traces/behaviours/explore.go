@@ -15,9 +15,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// printing is the text of a module that wraps a SIM*.tla module so that TLC prints its steps. The
-// wrapped module defines SimShown, the state to compare, and Taken, which TLC evaluates once for
-// each state that it expands.
+// printing is the text of a TLA+ module that makes TLC print each step it takes, so that the steps can
+// be replayed on the Go replicas. It wraps a SIM*.tla module, which must define SimShown, the state to
+// compare with the replicas', and Taken, which TLC evaluates once for each state that it expands.
 const printing = `---- MODULE Behaviours ----
 EXTENDS %s
 PrintFrom == PrintT(ToString(<<"FROM", last, SimShown>>))

@@ -18,7 +18,7 @@ func newFlow(nodes int) *flow {
 	return &flow{first: make([][]int, nodes), potential: make([]int, nodes), dist: make([]int, nodes), next: make([]int, nodes), on: make([]bool, nodes)}
 }
 
-// arc adds an arc with capacity most to the flow network, and returns the arc's index.
+// arc adds an arc to the flow network and returns its index. The parameter most is its capacity.
 func (f *flow) arc(from, to, most, cost int) int {
 	n := len(f.to)
 	f.to, f.left, f.cost = append(f.to, to, from), append(f.left, most, 0), append(f.cost, cost, -cost)

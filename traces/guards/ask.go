@@ -18,7 +18,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Asker tests mutations of one specification and caches the results.
+// Asker does mutation testing of the TLA+ specification: it changes one condition at a time, runs
+// the checks to see whether any of them fails, and caches the results.
 type Asker struct {
 	root         string
 	hints        map[string]string // see parseHints
@@ -33,8 +34,8 @@ type Asker struct {
 	baseline singleflight.Group // runs of checks without a mutation
 }
 
-// NewAsker reads the specification of the project in root. It caches results in the
-// directory kept.
+// NewAsker prepares mutation testing of the TLA+ specification of the project in directory root. The
+// parameter kept names the directory in which results are cached.
 func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	a := &Asker{root: root, tool: tool}
 	list, err := models.Load(filepath.Join(root, "spec"))
@@ -54,8 +55,8 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	return a, a.open(kept, checks)
 }
 
-// open prepares the checks that may detect mutations, and loads their cached results from the
-// directory kept.
+// open prepares the checks that may detect mutations of the specification, and loads their cached
+// results. The parameter kept names the cache directory.
 func (a *Asker) open(kept string, checks []check) (err error) {
 	imports := importsOf(a.texts)
 	for i := range checks {
