@@ -2,7 +2,8 @@ package traces
 
 import "fmt"
 
-// holds reports whether n is in the set that the named field of the specification's state holds.
+// holds reports whether n is a member of a set in the specification's state. The parameter "set" is
+// the name of the state's field that contains it.
 func (f specState) holds(set string, n int64) bool {
 	v, _ := f.state.Field(set)
 	for _, x := range v.Items {
@@ -13,8 +14,9 @@ func (f specState) holds(set string, n int64) bool {
 	return false
 }
 
-// leaderReason describes a violation of the rules in TraceGroupRules.tla: which replica applies
-// an op first, the op's term, and which replica may answer.
+// leaderReason explains why TLC rejected trace step s, if s breaks a leadership rule of
+// TraceGroupRules.tla, and otherwise returns "". The rules say which replica applies an op first,
+// which term the op has, and which replica may answer a read.
 func leaderReason(s step, f specState) string {
 	comes, commit := f.number("comes"), f.number("commit")
 	switch {

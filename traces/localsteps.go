@@ -23,8 +23,8 @@ type localState struct {
 	materialized map[op.Number][]int // by op: the indexes of its Materialize events in the piece
 }
 
-// purgeMarker is the on-disk record of a purge's progress in the ordered design. Its kind is one of
-// bootKinds.
+// purgeMarker is the on-disk record of a purge's progress in the purge design "ordered". Its field
+// kind holds the progress, such as "begun" or "complete"; bootKinds lists the values.
 type purgeMarker struct {
 	kind string
 	op   op.Number
@@ -49,7 +49,8 @@ func (b *builder) addLocalEvents() {
 	}
 }
 
-// addLocal adds the steps that stand for event i in the validation of a single replica.
+// addLocal converts trace event l, at index i, into the steps that TLC validates against the
+// specification of a single replica, and adds them to the builder.
 func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	s, disk := step{Line: l}, &b.local
 	if isCrash(l.Action) {
@@ -122,7 +123,8 @@ func (r *replicaState) update(e observe.Event) {
 	}
 }
 
-// event returns an event that leaves the replica's applied op and offsets unchanged.
+// event builds a trace event of action a for op n and generation g, for use as an inferred step. The
+// event reports the replica's current applied op and offsets, unchanged.
 func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) observe.Event {
 	return observe.Event{Action: a, Op: n, Generation: g, Applied: r.applied, Start: r.start, End: r.end}
 }
@@ -200,9 +202,10 @@ func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
 	return observe.Event{}, false
 }
 
-// supplyOps adds a CommitElsewhere step for each op up to n that the replica received in a snapshot
-// instead of applying it. It adds no step beyond the end of the committed log, so a snapshot that
-// claims later ops lacks their steps and is rejected.
+// supplyOps tells the specification about the ops up to n that the replica received in a snapshot
+// instead of applying them. For each, it adds a CommitElsewhere step, which means that other
+// replicas committed the op. It stops at the end of the committed log, so TLC rejects a snapshot
+// that claims later ops.
 func (b *builder) supplyOps(n op.Number, at Line) {
 	log := b.ownLog()
 	for n = min(n, log.last()); b.local.known < n; {

@@ -79,8 +79,9 @@ func logOf(t *Trace, p op.Partition) *partitionLog {
 	return a
 }
 
-// setAsideAbandoned removes the abandoned incarnations from the partition's sequence of incarnations.
-// These ended before any replica reported their start, and no later one inherits ops from them.
+// setAsideAbandoned moves the abandoned incarnations from a.incarnations to a.abandoned. An
+// incarnation is abandoned if it ended before any replica reported its start. No later incarnation
+// inherits ops from it.
 func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event) {
 	for i := len(a.incarnations) - 2; i > 0; i-- {
 		if l := a.incarnations[i]; starts[l.incarnation].Count == 0 {
@@ -91,9 +92,10 @@ func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event
 	}
 }
 
-// predecessor returns the number of the incarnation that the NewIncarnation event e ends. A trace
-// does not record the number of its first incarnation. If e ends that one, predecessor returns the
-// argument "claimed", clamped to the numbers below that of the new incarnation.
+// predecessor returns the number of the incarnation before the one that the NewIncarnation event e
+// starts. If that is the trace's first incarnation, whose number the trace does not record, it
+// returns the number that the event claims (the argument "claimed"), clamped to be at least 1 and
+// below the new incarnation's number.
 func (a *partitionLog) predecessor(e observe.Event, claimed op.Incarnation) op.Incarnation {
 	if i := a.index(op.Incarnation(e.Count)); i > 1 {
 		return a.incarnations[i-1].incarnation
@@ -167,15 +169,17 @@ func (l *incarnationLog) inherit(before *incarnationLog, start observe.Event) {
 	}
 }
 
-// learnEffects fills in the effects of the ops that l's incarnation committed but never applied, by
-// copying them from the next incarnation.
+// learnEffects fills in the effects (the results of applying an op) that l lacks because its
+// incarnation committed the ops but never applied them. It copies them from the next incarnation,
+// which inherited those ops.
 func (l *incarnationLog) learnEffects(next *incarnationLog) {
 	for n := op.Number(firstOp + 1); n <= next.kept; n++ {
 		l.copyEffect(n, next)
 	}
 }
 
-// copyEffect copies the effect of op n from another incarnation, unless l has one.
+// copyEffect copies the event that reports the result of applying op n from another incarnation's
+// log, unless l already has such an event.
 func (l *incarnationLog) copyEffect(n op.Number, from *incarnationLog) {
 	if _, ok := l.effects[n]; !ok {
 		if e, ok := from.effects[n]; ok {

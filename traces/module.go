@@ -43,8 +43,9 @@ func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	return b.Flush()
 }
 
-// reachedOf returns, for each job, the first step for which TLC must print states. Steps are
-// counted from the first one that this TLC run validates.
+// reachedOf returns, for each validation job, the furthest trace step that TLC is known to have
+// reached. To explain a rejection, TLC prints states only from that step on. Steps are counted from
+// the first one that this TLC run validates.
 func reachedOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -53,7 +54,8 @@ func reachedOf(batch []*job) []string {
 	return out
 }
 
-// continued returns, for each job, whether more of its steps remain for a later TLC run.
+// continued returns a TLA+ Boolean for each validation job of the batch. It is TRUE if some of the
+// job's trace steps remain for a later TLC run.
 func continued(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {

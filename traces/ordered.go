@@ -51,8 +51,8 @@ var ordered = design{
 // that a disk error kept an op from being applied, and that the replica's state did not change.
 var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
 
-// groupRules are the rules for the events of a replica group that the ordered and advance designs
-// share.
+// groupRules are the schemas of the trace events that are validated against a whole replica group,
+// such as BecomeLeader. The purge designs "ordered" and "advance" share them.
 var groupRules = []Rule{
 	{Action: Rejoin,
 		Group: words("r g ap st en"),

@@ -38,8 +38,9 @@ type job struct {
 // last reports whether the steps that are being validated include the job's final step.
 func (j *job) last() bool { return j.to == len(j.steps) }
 
-// ended records that TLC accepted the job's current steps and ended in the given state. The state
-// arrives as a quoted string, because TLC is slow at formatting other values into lines.
+// ended records that TLC accepted the trace steps of the job's current run, and saves the final
+// state, from which the job's next run starts. TLC prints that state as a quoted string, because it
+// is slow at formatting other values into lines.
 func (j *job) ended(state tlc.Value) error {
 	j.accepted = true
 	if j.last() {
@@ -69,8 +70,8 @@ type batchKind struct {
 	jobs []*job // the jobs whose next part is ready
 }
 
-// kinds groups jobs by batchKind. Within a design, jobs that validate a whole replica group come
-// first, because their steps cost more.
+// kinds groups the validation jobs that can share a TLC process. Within a purge design, jobs that
+// validate a whole replica group come first, because their steps cost more.
 func kinds(jobs []*job) []*batchKind {
 	var out []*batchKind
 	for _, d := range designs {
@@ -153,8 +154,8 @@ func (q *queue) batch(k *batchKind) []*job {
 	return batch
 }
 
-// finish takes back a batch, and queues the next part of each job whose part was accepted. It
-// returns the number of steps that no longer need validation.
+// finish reports to the queue that TLC has run a batch from take. It requeues each job whose steps were
+// accepted and that has more steps. It returns the number of trace steps that no longer need validation.
 func (q *queue) finish(batch []*job) (steps int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -25,7 +25,8 @@ func (f specState) text(path ...string) string {
 	return strings.Trim(v.String(), `"`)
 }
 
-// op describes the op record in a field of the state.
+// op describes a log entry for a rejection message. It reads the entry's TLA+ record from the named
+// field of the specification's state.
 func (f specState) op(path string) string {
 	v, _ := f.state.Field(path)
 	o := specState{v}
@@ -76,7 +77,8 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 	return why
 }
 
-// opNumbering is a hint that is added to the rejections which a wrongly numbered first op can cause.
+// opNumbering is a hint for the author of a trace. It is appended to the messages of those
+// rejections that can result from giving the first op the wrong number.
 const opNumbering = "op numbers start at 1, and op 1 creates the partition: the first Boot has applied 1 and front 1, and the first Commit has op 2"
 
 // Reasons for rejecting a step that several designs share, for one replica and for the group.
@@ -173,7 +175,8 @@ func recoveryReason(s step, f specState, marks int64) string {
 	return "the boot does not match the contents of the disk"
 }
 
-// bookmarks returns the keys that have a bookmark in a field of the state.
+// bookmarks returns the keys of the consumers that have a stored offset in the specification's state
+// f. The parameter "part" names the field of f that holds the offsets.
 func bookmarks(f specState, part string) []string {
 	now, _ := f.state.Field(part)
 	bm, _ := now.Field("bm")
@@ -253,8 +256,8 @@ func bookmark(s step, f specState) int64 {
 	return -1
 }
 
-// stateReason describes a step that is enabled but reports the wrong state. It names the first
-// field that differs, if it can.
+// stateReason explains the rejection of a trace step whose action the specification allows, but whose
+// reported state differs from the specification's. It names the first field that differs, if it can.
 func stateReason(s step, f specState) string {
 	want := f.after(s)
 	for _, c := range []struct {
@@ -363,7 +366,8 @@ func groupReason(s step, f specState) string {
 	return stateReason(s, f)
 }
 
-// incarnationReason describes why a new incarnation cannot start from the log that it claims.
+// incarnationReason explains why TLC rejected the start of a new incarnation. Either it drops ops
+// that were persisted, or it claims to match its predecessor beyond the ops that it keeps.
 func incarnationReason(s step, f specState) string {
 	if floor := f.number("floor"); s.Kind != "forced" && int64(s.Last) < floor {
 		return fmt.Sprintf("it keeps its predecessor's ops up to %d, but ops up to %d were persisted", s.Last, floor)

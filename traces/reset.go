@@ -119,9 +119,10 @@ var resetRecord = design{
 	}, resetTransferRules()...),
 }
 
-// resetStart returns, as a TLA+ record, the purge records on a replica's disk at the start of piece
-// p. Normally they are zero. If op numbers have restarted, the disk still holds the records of
-// earlier purges, and resetStart takes them from the first Boot event.
+// resetStart returns, as a TLA+ record, the purge records that are on a reset-record replica's disk
+// before the first trace event of p. Normally they are zero. If a power loss has wiped the log and
+// restarted op numbers, the disk still holds the records of earlier purges, and resetStart takes
+// them from the first Boot event.
 func resetStart(p Piece, restarted bool) string {
 	var e observe.Event
 	if restarted && len(p.Lines) > 0 && p.Lines[0].Action == Boot {
@@ -134,8 +135,9 @@ func resetStart(p Piece, restarted bool) string {
 	return fmt.Sprintf("[g |-> %d, floor |-> %d, done |-> %d]", e.Generation, e.Op, done)
 }
 
-// resetGroupStart returns the purge records with which the disks of all replicas of a group start,
-// as resetStart does for one.
+// resetGroupStart returns one TLA+ record for each replica of a reset-record group. The record
+// describes the last purge on the replica's disk before the first trace event of p. It is zero
+// unless a power loss has restarted op numbers; see resetStart.
 func resetGroupStart(p Piece, restarted bool) string {
 	at := make([]observe.Event, p.Replicas)
 	seen := make([]bool, p.Replicas)

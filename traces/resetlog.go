@@ -17,9 +17,10 @@ type resetPoint struct {
 	floor      op.Number
 }
 
-// effectsByReset groups a partition's events by the generation and purge point (resetPoint) of their
-// replica. For each group, it returns the first event that applies each op. TLC checks that later
-// events for the same op agree.
+// effectsByReset returns the first trace event that applies each op of partition p, separately for
+// each resetPoint (a replica's generation and the last op that its purge removed). Reset-record
+// replicas purge at different ops, so an op's effect depends on that point. TLC checks that later
+// events for the same op and point agree.
 func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]observe.Event {
 	out := map[resetPoint]map[op.Number]observe.Event{}
 	points := make([]resetPoint, t.Header.Replicas+1)
@@ -42,8 +43,9 @@ func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]obser
 	return out
 }
 
-// snapshotEffects returns the effects of the ops in the snapshot that a StageManifest event
-// announces, from the sender's last purge on.
+// snapshotEffects returns the trace events that report the result of applying each op that a
+// snapshot contains, beginning after the sender's last purge. The argument is the StageManifest
+// event with which a replica begins to receive that snapshot.
 func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
 	var out []observe.Event
 	effects := a.byReset[resetPoint{manifest.Generation, manifest.Boundary}]

@@ -69,8 +69,9 @@ func (p *resetProgress) booted(boot Line) {
 	}
 }
 
-// trackReset updates the progress of the current purge from step s, and returns the steps to
-// validate in place of s.
+// trackReset updates the progress of a reset-record replica's purge from trace step s. It returns
+// the steps that TLC is to validate in place of s, because some steps must be delayed or dropped to
+// match the specification.
 func (d *localState) trackReset(s step) []step {
 	p := &d.reset
 	switch s.Action {

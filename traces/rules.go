@@ -132,7 +132,8 @@ func unusedField(event, name, value string) error {
 	return fmt.Errorf("%s does not use the field %q, but it is set to %s", event, name, value)
 }
 
-// refusals are the error codes of replies, which an Answer may have as its kind.
+// refusals lists the names of the error codes of replies. An Answer event, which reports the reply
+// to a read, may have one of them in its field "kind".
 var refusals = func() (out []string) {
 	for c := op.OK + 1; c <= op.BadRequest; c++ {
 		out = append(out, c.String())
@@ -161,7 +162,8 @@ func (r *Rule) leavesDown() bool {
 	return r.Action == ProcessCrash || r.Action == PowerLoss || r.Action == BeginSequence
 }
 
-// isRequest reports whether the event describes a requested op and not yet its effect.
+// isRequest reports whether the rule's events describe an op as the client requested it, as a Commit
+// does, instead of the result of applying the op.
 func (r *Rule) isRequest() bool {
 	return slices.Contains([]observe.Action{Commit, Hold, Release, Refuse}, r.Action)
 }

@@ -80,8 +80,8 @@ var situations = func() []situation {
 	)
 }()
 
-// in reports whether the situation applies to design d. If it applies but cannot occur in d's traces,
-// the result named never says why.
+// in reports, in ok, whether trace coverage tracks situation s (a combination of events) for purge
+// design d. If so, but d's traces cannot contain s, the string result gives the reason.
 func (s *situation) in(d *design) (never string, ok bool) {
 	if !slices.Contains(s.designs, d) {
 		return "", false
@@ -245,8 +245,8 @@ func crashesIn(steps []step) []string {
 	return out
 }
 
-// log finds the situations that Cover counts in the committed log of each incarnation. If the flag
-// "deletes" is set, deleting all records counts as a purge.
+// log scans the committed log of each incarnation for the situations that trace coverage counts,
+// such as a retried purge. If the flag "deletes" is set, deleting all records counts as a purge.
 func (w *situationFinder) log(a *partitionLog, deletes bool) {
 	for i := range a.incarnations {
 		l := &a.incarnations[i]

@@ -47,8 +47,9 @@ func Split(t *Trace) []Piece {
 	return out
 }
 
-// appliesAnything reports whether a replica applies or filters out an op, or installs a snapshot,
-// in the events of p. A Boot from a received snapshot's directory counts as an install.
+// appliesAnything reports whether the trace events of p are worth validating: whether a replica
+// applies an op, skips one because a purge removed it, or installs a snapshot. A Boot from a
+// received snapshot's directory counts as an install.
 func appliesAnything(p *Piece) bool {
 	staged := map[int]string{} // by replica
 	for _, l := range p.Lines {

@@ -99,8 +99,8 @@ func (b *builder) forgetReplicas() {
 
 func (b *builder) add(steps ...step) { b.steps = append(b.steps, steps...) }
 
-// isCrash reports whether an action is a crash. The machine reports a crash, not the replica, so
-// its event names no incarnation.
+// isCrash reports whether an action is a process crash or a power loss. The replica's host emits
+// these events, not the replica itself, so they name no incarnation.
 func isCrash(a observe.Action) bool { return a == ProcessCrash || a == PowerLoss }
 
 // addCrash adds the step for a crash or a Shutdown. A crash of a replica that is already down adds no
@@ -116,7 +116,8 @@ func (b *builder) addCrash(r *replicaState, l Line) {
 	}
 }
 
-// booted records a Boot, after the steps that it implies have been inferred.
+// booted updates the replica's tracked state from a Boot event. Call it only after inferring the
+// unreported steps that the Boot implies, because that needs the state from before the Boot.
 func (r *replicaState) booted(boot Line) {
 	r.running, r.hasState, r.crash = true, true, noCrash
 	r.dataDir, r.generation = boot.Key, boot.Generation

@@ -129,10 +129,10 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	return out, nil
 }
 
-// conclude sets a trace's verdict from the results of its separately validated pieces. The parameter
-// silent lists the silent disk corruptions in the run. After such corruption, a correct replica may
-// mistake corrupt data for a torn write and recover less than the specification expects. If only Boot
-// events are rejected, the verdict is then undecided instead of fail.
+// conclude sets a trace's verdict from the separate validations of its replicas and replica groups.
+// The parameter "silent" lists the silent disk corruptions in the run. After such corruption, a
+// correct replica may mistake corrupt data for a torn write and recover less than the specification
+// expects. If only Boot events are rejected, the verdict is then undecided instead of fail.
 func (r *Report) conclude(silent []string) {
 	// For the same line, the local level gives the more precise reason.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {
@@ -189,7 +189,8 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 	return errors.Join(errs...)
 }
 
-// cut returns the index at which the job's next TLC run ends, given that it begins at step j.from.
+// cut returns the index of the trace step before which the job's next TLC run stops. That run begins
+// at step j.from. A long job is split over several runs, so that TLC's stack does not overflow.
 func (v *validator) cut(j *job) int {
 	if v.o.cut != nil {
 		return v.o.cut(j)
@@ -254,9 +255,9 @@ func (j *job) judged() int {
 	return j.from
 }
 
-// readPrinted parses a tuple that a trace module printed: <<"DONE", job, state>>, <<"STEP", job,
-// cursor>> or <<"AT", job, cursor, state, enabled>>. The cursor counts the job's steps in the
-// current TLC run.
+// readPrinted parses a progress report that TLC printed while validating a batch of jobs. It is a
+// tuple <<"DONE", job, state>>, <<"STEP", job, cursor>> or <<"AT", job, cursor, state, enabled>>.
+// The cursor counts the job's trace steps in the current TLC run.
 func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	if v.Shape != tlc.Tuple || len(v.Items) < 3 {
 		return "", nil, 0
@@ -314,7 +315,8 @@ func (v *validator) explain(ctx context.Context, rejected []*job) error {
 	return nil
 }
 
-// enabledIn returns, sorted, the enabled actions in an <<"AT", …>> tuple that a trace module printed.
+// enabledIn returns, sorted, the actions that the specification allows in the state where TLC
+// rejected a trace. It reads them from the <<"AT", …>> tuple that TLC printed for that state.
 func enabledIn(at tlc.Value) []string {
 	var out []string
 	for _, a := range at.Items[4].Items {

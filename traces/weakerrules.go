@@ -2,8 +2,9 @@ package traces
 
 import "purgelab/impl/observe"
 
-// weakerRules lists, by trace module, the events that are not checked against the specification's
-// action of the same name, and what they are checked against instead.
+// weakerRules documents the exceptions in trace validation. Normally TLC checks an event against the
+// specification's action of the same name. For each TLA+ module that validates traces, the map lists
+// the other events and describes what they are checked against instead.
 var weakerRules = map[string]map[observe.Action]string{
 	"TraceOrdered": {
 		StageState: allChunks,

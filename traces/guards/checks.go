@@ -19,7 +19,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Kind says whether a check runs TLC on a model or compares the specification with something else.
+// Kind classifies the checks that may detect a mutation of the specification. A check either runs
+// TLC on a model, or compares the specification with traces or Go code.
 type Kind string
 
 const (
@@ -53,7 +54,8 @@ type check struct {
 	hash  string          // of all inputs
 }
 
-// prepare computes which modules the check reads, and a hash of its inputs.
+// prepare computes which TLA+ modules the check reads, and the hash of its inputs under which its
+// results are cached.
 func (c *check) prepare(a *Asker, imports map[string][]string) error {
 	c.reads = map[string]bool{}
 	for _, m := range c.modules {
@@ -82,7 +84,8 @@ func (c *check) prepare(a *Asker, imports map[string][]string) error {
 	return nil
 }
 
-// canDetect reports whether the check could detect the mutation.
+// canDetect reports whether the check is worth running on mutation g of the specification. At the
+// least, the check must read the mutated module.
 func (c *check) canDetect(g *Guard) bool {
 	switch {
 	case !c.reads[g.Module]:
@@ -102,7 +105,8 @@ func (c *check) resultKey(g *Guard) string {
 	return key
 }
 
-// errMalformed reports that a mutated module does not parse, which indicates a bug in Find.
+// errMalformed reports that a mutated TLA+ module does not parse. This indicates a bug in Find,
+// which selects the text to mutate.
 var errMalformed = errors.New("the mutated module does not parse")
 
 var errTimeout = errors.New("the check timed out")

@@ -58,8 +58,9 @@ func definitions(text string) []span {
 	return out
 }
 
-// nextStateNames returns the definitions of the modules in scope that refer to the next state,
-// directly or not. Other modules may define the same names differently.
+// nextStateNames returns the names of the TLA+ definitions that refer to the next state (to a primed
+// variable, for example), directly or through other definitions. It reads only the modules named in
+// scope, because other modules may define the same names differently.
 func nextStateNames(modules map[string]string, scope map[string]bool) map[string]bool {
 	bodies := map[string][]string{}
 	for name := range scope {
@@ -90,10 +91,11 @@ func isStatePredicate(text string, next map[string]bool) bool {
 		!slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return w == "UNCHANGED" || next[w] })
 }
 
-// Find returns the guards of each TLA+ module, given the modules' texts by name. A guard is a
-// conjunct that does not mention the next state, the condition of an IF, or the filter of a set. A
-// definition that is named in properties counts as a single guard. Find skips initial states, defect
-// switches, bounds of models (MayCrash) and the hooks that export behaviours (Taken, Shaped).
+// Find returns the guards (conditions to mutate) of each TLA+ module, given the modules' texts by
+// name. A guard is a conjunct that does not mention the next state, the condition of an IF, or the
+// filter of a set. A definition that is named in properties counts as a single guard. Find skips
+// initial states, defect switches, conditions that only bound a model's size (such as MayCrash), and
+// the operators Taken and Shaped, which serve to export behaviours for replay.
 func Find(modules map[string]string, properties map[string]bool) map[string][]Guard {
 	imports := importsOf(modules)
 	out := map[string][]Guard{}
@@ -156,7 +158,8 @@ func read(imports map[string][]string, name string, seen map[string]bool) {
 	}
 }
 
-// finder looks for the guards of one definition in its module's text, with comments blanked out.
+// finder collects the guards (conditions that can be mutated) of one TLA+ definition. It searches
+// the module's text, in which comments are blanked out.
 type finder struct {
 	module, name, text string
 	next               map[string]bool

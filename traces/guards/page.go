@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// Page renders testdata/mutations.md: a summary per module and the result of every
-// mutation so far.
+// Page renders the mutation-testing report testdata/mutations.md: a summary for each TLA+ module,
+// and the result of every mutation that has been tried.
 func (a *Asker) Page(guards map[string][]Guard) string {
 	page := fmt.Sprintf(`# Guard mutations
 

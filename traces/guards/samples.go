@@ -72,8 +72,8 @@ func samplesOf(root, design string) ([]*traces.Trace, error) {
 	return out, nil
 }
 
-// validateSamples describes the first sample of a design whose verdict has changed, or
-// returns "".
+// validateSamples validates a design's sample traces against the workspace's copy of the
+// specification, which may be mutated. It describes the first unexpected result, or returns "".
 func (w *workspace) validateSamples(ctx context.Context, design string) (string, error) {
 	said, err := os.ReadFile(filepath.Join(w.root, rejections))
 	if err != nil {

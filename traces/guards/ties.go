@@ -15,9 +15,9 @@ import (
 	"purgelab/traces/models"
 )
 
-// ties returns the checks that compare the specification with something else. They validate sample
-// traces, replay behaviours on the implementation, run counterexamples as scenarios, and compare the
-// specification with the Go model.
+// ties returns the mutation checks that compare the specification with traces or Go code. They
+// validate sample traces, replay TLC's behaviours on the implementation, run TLC's counterexamples
+// as simulator scenarios, and compare the specification with the Go model of a partition.
 func ties(root string, list []models.Model) ([]check, error) {
 	out, err := traceChecks(root)
 	if err != nil {
@@ -51,8 +51,8 @@ func ties(root string, list []models.Model) ([]check, error) {
 }
 
 // follows is the name of the replay subtest that compares the implementation's states with the
-// specification's. Mutation checks run only this subtest. The others count actions and defects, so a
-// mutation could fail them even though all states agree.
+// specification's. Mutation checks run only this subtest. The other subtests count the actions and
+// defects that were covered, so a mutation could fail them even though all states agree.
 const follows = "follows"
 
 // testCheck returns a check that runs a Go test, which reads the given module and

@@ -54,7 +54,7 @@ func (w *workspace) put(path, text string) error {
 	return os.WriteFile(w.in(path), []byte(text), 0o666)
 }
 
-// modulesOf returns the text and path of each module of the project, by name.
+// modulesOf returns the text and path of each TLA+ module in the checkout at root, by module name.
 func modulesOf(root string) (texts, paths map[string]string, err error) {
 	texts, paths = map[string]string{}, map[string]string{}
 	for _, pattern := range []string{"spec/*.tla", "spec/*/*.tla", filepath.ToSlash(traceModules) + "/*.tla"} {

@@ -11,8 +11,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Took holds the number of states that each action of a model generated. The keys of Actions have
-// the form "Ordered!PurgeBegin".
+// Took holds the action coverage of one TLC model: how many states each TLA+ action generated. The
+// keys of Actions have the form Module!Action, such as "Ordered!PurgeBegin".
 type Took struct {
 	Model   string           `json:"model"`
 	Actions map[string]int64 `json:"actions"`

@@ -8,7 +8,7 @@ import (
 	"sort"
 )
 
-// An action's header in a base module, as the specification writes it:
+// reActionHeader matches the comment that precedes each action in the TLA+ module of a design:
 //
 //	\* ACTION PurgeBegin
 //	\* WHO    …

@@ -20,7 +20,8 @@ import (
 // whose faulty operators the configuration substitutes for the correct ones.
 const overridden = "Overridden"
 
-// rootWithDefects names the generated module that adds the defects to a model's module.
+// rootWithDefects is the name of a generated TLA+ module that TLC checks in place of a model's own
+// module. It extends that module and those that define the faulty operators of the defects.
 const rootWithDefects = "ModelWithDefects"
 
 var (

@@ -21,9 +21,9 @@ func (m Model) fingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), imports(text) })
 }
 
-// releasedFingerprint computes a model's fingerprint as earlier releases did for the manifests that
-// they exported. Besides the imported modules, it covers every module whose name merely occurs in the
-// text, for example as the name of an action.
+// releasedFingerprint hashes a model's files in the way of earlier purgelab releases, so that the
+// fingerprints in manifests that those releases exported still match. Besides the imported TLA+ modules,
+// it hashes every module whose name merely occurs in the text, for example as the name of an action.
 func (m Model) releasedFingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), significant(text) })
 }

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// Root finds the enclosing checkout: the working directory or one of its parents, or
-// else a directory above the running program.
+// Root returns the root directory of the purgelab source checkout. It searches upwards from the
+// working directory, and then from the directory of the running executable.
 func Root() (string, error) {
 	var starts []string
 	if wd, err := os.Getwd(); err == nil {
@@ -29,8 +29,8 @@ func Root() (string, error) {
 	return "", fmt.Errorf("not inside a purgelab checkout: no spec directory in or above %v", starts)
 }
 
-// isSpec reports whether dir is a copy of the specification, judging by its manifest and its
-// contract module.
+// isSpec reports whether dir is a copy of the specification, that is, whether it contains the files
+// manifest.json and Partition.tla.
 func isSpec(dir string) bool {
 	return isFile(filepath.Join(dir, Manifest)) && isFile(filepath.Join(dir, "Partition.tla"))
 }

@@ -90,7 +90,8 @@ func (c *Counterexample) String() string {
 	return b.String()
 }
 
-// equations prints each binding, and a function of records as one line for each key.
+// equations formats each binding as a line "name = value". A TLA+ function whose results are
+// compound values, such as records, gets one line "name[key] = value" for each key.
 func equations(all []Binding) []string {
 	var lines []string
 	for _, b := range all {

@@ -23,7 +23,8 @@ var (
 	unlimited = attempt{}
 )
 
-// within returns an attempt that searches for a counterexample of the given size. It disables Z3's
+// within returns the Z3 settings for a search for a counterexample whose sets and sequences are
+// bounded by size. If small is set, its integers are bounded too. The settings disable Z3's
 // pattern-based quantifier instantiation, which only slows that search.
 func within(size int, small bool) attempt {
 	return attempt{[]string{"rlimit=8000000", "smt.ematching=false"}, &smt.Bounds{Size: size, Small: small}}
@@ -47,8 +48,8 @@ type solver struct {
 	step  *smt.Step
 }
 
-// satisfiable reports whether the step can violate the goal or, if goal is nil, whether the step
-// can occur at all. The example is nil if no search has found one.
+// satisfiable asks Z3 whether the solver's proof step can violate the goal or, if goal is nil,
+// whether the step can occur at all. It also returns a counterexample, or nil if it found none.
 func (s solver) satisfiable(ctx context.Context, goal *smt.Goal) (bool, *smt.Example, error) {
 	attempts := goalAttempts
 	if goal == nil {

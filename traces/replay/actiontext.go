@@ -28,12 +28,14 @@ var opWords = map[string][]string{
 	"append": {"n"}, "store": {"key", "o", "g"}, "commit": {"key", "n"}, "delete": {"key"}, "advance": {"o"}, "purge": {"g"}, "other": {},
 }
 
-// readWords lists the fields of each kind of read, in the order in which an action's text has them.
+// readWords lists the fields of each kind of read request, in the order in which they appear when an
+// action is written as a line of a scenario file.
 var readWords = map[string][]string{
 	"poll": {"key", "strategy", "max", "reset"}, "get": {"key"}, "list": {"which"},
 }
 
-// textFields lists the fields that are not numbers.
+// textFields lists the fields of ops and read requests that are parsed as strings in an action's
+// text. All other fields are numbers.
 var textFields = []string{"key", "strategy", "reset", "which"}
 
 // Words formats an action as a line of text for a scenario. It omits the parameters that replay can
@@ -71,7 +73,8 @@ func Words(a *behaviours.Act) string {
 	return strings.Join(appendOperand(words, q.Kind, readWords[q.Kind], q), " ")
 }
 
-// appendOperand appends the kind and the named fields of an op or read, unless it has no kind.
+// appendOperand formats the op or read request that an action carries. It appends the kind, and then
+// the values of the named fields, to words. If kind is empty, it appends nothing.
 func appendOperand(words []string, kind string, names []string, operand any) []string {
 	if kind == "" {
 		return words
@@ -85,8 +88,9 @@ func appendOperand(words []string, kind string, names []string, operand any) []s
 	return words
 }
 
-// Action parses the result of Words for a group of n replicas, or for a single replica if
-// n is 0. On an error, at is the index of the offending word.
+// Action parses a specification action from the words of a scenario line, in the format that Words
+// writes. n is the size of the replica group, or 0 for a single replica. On an error, the result
+// "at" is the index of the offending word.
 func Action(words []string, design string, n int) (a *behaviours.Act, at int, err error) {
 	a = &behaviours.Act{With: map[string]any{}}
 	a.Action = observe.Action(words[0])

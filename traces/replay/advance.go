@@ -30,9 +30,10 @@ func takeListOffsets(d *driver, a *localAct) error {
 	return nil
 }
 
-// takePowerLossAdvance simulates a power loss in the advance design, and keeps on the disk what the
-// specification keeps. The action's parameter s is the number of message batches that survive. It
-// also counts batches that the replica has already removed.
+// takePowerLossAdvance replays a power loss in the purge design "advance" (DeleteRecords). The
+// action's parameters decide which unsynced writes survive. Its parameter s is the number of
+// surviving message batches in the specification, where it includes batches that the replica has
+// already removed.
 func takePowerLossAdvance(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {

@@ -15,8 +15,9 @@ import (
 // and counting its acknowledgement are separate actions. The module does not model applying
 // ops, so replicas apply them as soon as they learn of the commit.
 
-// agreedLog is the additional state of a group that replays AgreedLog.tla. Some of its methods
-// accept a nil receiver.
+// agreedLog holds the extra state that a replica group needs to replay AgreedLog.tla, the
+// specification of quorum replication. It is nil for other modules, so some of its methods accept a
+// nil receiver.
 type agreedLog struct {
 	acks     []ack          // by ID: the latest acknowledgement to the current leader
 	late     []ack          // by ID: the last one from before the replica lost writes
@@ -29,14 +30,16 @@ type agreedLog struct {
 // An ack is a member's acknowledgement of the log up to a raft index.
 type ack struct{ member, op uint64 }
 
-// useAgreedLog makes a started group replay the actions of AgreedLog.tla.
+// useAgreedLog prepares a running replica group to replay the actions of AgreedLog.tla, the
+// specification of quorum replication.
 func (g *group) useAgreedLog() {
 	g.agreed = &agreedLog{term: 1}
 	g.agreed.resetAcks(len(g.members))
 	g.agreed.terms = map[uint64]int{g.members[g.lead].Replica.View().Term: 1}
 }
 
-// startIncarnation starts a new incarnation, which counts as a term in the specification.
+// startIncarnation resets the tracked acknowledgements and Raft terms when a new incarnation starts.
+// It increments the specification's term, because AgreedLog.tla counts an incarnation as a term.
 func (a *agreedLog) startIncarnation(members int) {
 	a.resetAcks(members)
 	a.floor, a.terms = 0, map[uint64]int{}
@@ -56,8 +59,8 @@ func (a *agreedLog) markLate(id int) {
 	}
 }
 
-// withAdmissions converts an op number that does not count membership changes to one that counts
-// them.
+// withAdmissions adds to op number n the membership changes that precede that op in the real Raft
+// log. AgreedLog.tla has no such entries, so its op numbers do not count them.
 func (a *agreedLog) withAdmissions(n op.Number) op.Number {
 	if a != nil {
 		for _, x := range a.admitted {
@@ -69,7 +72,8 @@ func (a *agreedLog) withAdmissions(n op.Number) op.Number {
 	return n
 }
 
-// admissions counts the membership ops up to op n.
+// admissions counts the Raft membership changes in the replicas' log up to op n. The specification's
+// log has no such entries.
 func (a *agreedLog) admissions(n op.Number) (count int) {
 	if a != nil {
 		for _, x := range a.admitted {
@@ -81,7 +85,9 @@ func (a *agreedLog) admissions(n op.Number) (count int) {
 	return count
 }
 
-// acknowledged records an acknowledgement that a replica sends.
+// acknowledged inspects an outgoing Raft message x. If x acknowledges log entries to the current
+// leader, it is recorded so that a later action can deliver it and commit those entries. The group's
+// Watch is told of every acknowledgement.
 func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	m := x.Raft
 	index, ok := host.Acknowledges(m)
@@ -96,9 +102,9 @@ func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	}
 }
 
-// write does a replica's pending Raft work. When replaying AgreedLog.tla, it differs in two ways. It
-// stops before an fsync, which is a separate action in that module. It also applies the committed
-// ops, because a leader that never applies them would step down.
+// write does a replica's pending Raft work, such as writing its journal. When the group replays
+// AgreedLog.tla, write stops before an fsync, because that is a separate action there. It then also
+// applies the committed ops, because a leader that never applies them would step down.
 func (g *group) write(m *member) error {
 	for v := m.Replica.View(); v.Agreeing && !(v.Syncing && g.agreed != nil); v = m.Replica.View() {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Agree}); err != nil {
@@ -127,7 +133,8 @@ func (m *member) reboot() error {
 	return err
 }
 
-// leading returns the leader, unless there is none or it is waiting for an fsync.
+// leading returns the group's leader. If there is none, or it is waiting for an fsync, the error
+// says that action a cannot be performed.
 func (g *group) leading(a *groupAct) (*member, error) {
 	if g.lead == 0 || g.members[g.lead].Replica.View().Syncing {
 		return nil, &notTaken{a.Action}

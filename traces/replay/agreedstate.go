@@ -13,7 +13,8 @@ import (
 
 const agreedName = "agreed log"
 
-// isAgreed reports whether b is a behaviour of AgreedLog.
+// isAgreed reports whether TLC generated behaviour b from AgreedLog.tla, the specification of quorum
+// replication.
 func isAgreed(b *behaviours.Behaviour) bool { return declares(b, "acked") }
 
 // valueOf returns the value by which AgreedLog.tla represents the log entry with the given data.
@@ -28,8 +29,8 @@ func valueOf(data []byte) string {
 	return "persisted"
 }
 
-// entries returns the member's journal entries that the specification also has, which excludes the
-// setup and membership ops.
+// entries reads the replica's journal from disk d, for comparison with AgreedLog.tla. It omits the
+// entries that this specification lacks: the ops that set up the group, and membership changes.
 func (m *member) entries(d *crashfs.Disk) ([]agreedEntry, error) {
 	jr, err := m.openJournal(d)
 	if err != nil {

@@ -55,7 +55,8 @@ func (v *Drive) Member() *replica.Replica { return v.d.Replica }
 // ErrNotTaken means that the replica cannot perform an action in its current state.
 var ErrNotTaken = errors.New("not taken")
 
-// withLeader lists the actions that refer to the leader's state.
+// withLeader lists the actions of a single replica that can be checked only if the leader's events
+// are recorded too; see Drive.ShowLeader.
 var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTransfer"}
 
 // NeedsLeader reports whether checking the action requires the leader's events.
@@ -113,8 +114,9 @@ func (v *Drive) Take(action *behaviours.Act) error {
 	return err
 }
 
-// outcome returns ErrNotTaken if the replica omitted, changed or refused an action, and
-// otherwise err.
+// outcome converts the error from performing an action into the error that Take returns. The result
+// is ErrNotTaken if the action was invalid, or if the replica skipped it, refused it or deviated
+// from it. Any other error is returned unchanged.
 func outcome(err error) error {
 	var miss *notTaken
 	var fault *invalidAction
@@ -164,8 +166,8 @@ func (d *driver) recordDeletion(o operation) {
 	d.replies = append(d.replies, Told{&op.Request{Kind: op.DeleteRecords}, op.Reply{Position: at}})
 }
 
-// Left describes the unsynced changes that survived the last power loss: "none", "all" or
-// a list of their names.
+// Left describes the unsynced disk changes that survived the last simulated power loss: "none",
+// "all", or a comma-separated list of their names.
 func (v *Drive) Left() string {
 	switch d := v.d; {
 	case len(d.left) == 0:
@@ -240,8 +242,9 @@ func (v *Drive) Rest() error {
 
 const patience = 15
 
-// Follow replays b on a single replica, and also returns b's actions as lines of text. A Drive can
-// perform those lines without b's states, whichever defects are switched on.
+// Follow replays behaviour b on a single replica and returns the first difference from the
+// specification, as Replay does. It also returns b's actions as lines of a scenario. A Drive can
+// perform those lines later without b's expected states, whichever defects are switched on.
 func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	diff, err = follow(b, defects, func(d *driver, a *behaviours.Act) {
 		if a.Action == "Init" {

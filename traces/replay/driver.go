@@ -22,7 +22,8 @@ const (
 	leader = 2 // the peer that the driver plays
 )
 
-// A location is the directory and identity of one incarnation's files.
+// A location says where a replica keeps the files of one incarnation: their directory, and the
+// identity that is checked when they are read.
 type location struct {
 	dir      string
 	identity record.Identity
@@ -34,8 +35,8 @@ func locationOf(i op.Incarnation) location {
 	return location{host.Dir(0, i), host.Identity(self, 0, i)}
 }
 
-// A driver takes a single replica through a behaviour. It crashes and boots the replica,
-// chooses what survives a power loss, and plays the leader that sends it ops.
+// A driver makes a single real replica perform the actions of a TLA+ behaviour. It crashes and boots
+// the replica, chooses what survives a power loss, and plays the leader that sends it ops.
 type driver struct {
 	*host.Node[*replica.Replica]
 	location
@@ -83,8 +84,9 @@ func newDriver(design replica.Design, defects defect.Set) (*driver, error) {
 	return d, d.Prepare(1)
 }
 
-// Observe implements observe.Sink. It records the replica's event, and forwards it to the driver's
-// sink unless a partial boot is under way or the event is withheld during a snapshot install.
+// Observe implements observe.Sink. It records the replica's event and forwards it to the driver's
+// sink. Events of a boot that replay interrupts on purpose (a partialBoot) are not forwarded. Those
+// from a snapshot install on are delayed until the specification's next Boot action.
 func (d *driver) Observe(e observe.Event) {
 	d.events = append(d.events, e)
 	if d.sink != nil && d.partialBoot == nil && !d.incoming.withhold(e) {
@@ -118,7 +120,8 @@ func (d *driver) config(disk *crashfs.Disk) replica.Config {
 
 func (d *driver) processCrash() { d.crash(host.ProcessCrash()) }
 
-// crash crashes the replica's machine at the point that the last action had reached.
+// crash simulates failure f of the replica's host. If the last action of the specification ended in
+// the middle of a call to the replica, the disk is first reset to the copy saved at that point.
 func (d *driver) crash(f host.Failure) {
 	if d.image != nil {
 		d.Disk = d.image
@@ -177,7 +180,8 @@ func (d *driver) step(in replica.Input) error {
 	return err
 }
 
-// work runs one step of the replica's job j, and reports whether the replica emitted action.
+// work runs one step of the replica's background job j, and reports whether the replica emitted an
+// event of the given action.
 func (d *driver) work(j replica.Job, action observe.Action) (bool, error) {
 	seen := len(d.events)
 	if err := d.step(replica.Input{Work: true, Job: j}); err != nil {

@@ -26,8 +26,9 @@ type flatLayout struct {
 	marks   map[string][]bookmark // the versions of each bookmark, oldest first
 }
 
-// resetRecords are the three records that track a purge on the disk in the reset-record design: the
-// checkpoint, the reset record and the last completed generation.
+// resetRecords holds the three on-disk records that track a purge in the reset-record design: the
+// checkpoint, the reset record (the purge's generation and the last op that it removed), and the
+// generation of the last completed purge.
 type resetRecords struct {
 	Ckpt  flatCheckpoint
 	Reset resetRecord
@@ -122,7 +123,8 @@ func list(fs vfs.FS, path string) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return strings.HasSuffix(n, "/") })
 }
 
-// readVersions returns the versions of a bookmark that its file holds.
+// readVersions parses one consumer's bookmark file, and returns the successive values of the stored
+// offset that the file holds.
 func readVersions(fs vfs.FS, name string) ([]bookmark, error) {
 	h, b, err := framed.ReadFile(fs, name)
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A group takes several replicas through a behaviour. It delays, truncates and drops their Raft
-// messages, so that each follower has exactly the log, and the leader sees exactly the
-// acknowledgements, that the behaviour needs.
+// A group makes several real replicas perform the actions of a TLA+ behaviour. It delays, truncates
+// and drops their Raft messages, to control exactly which entries each follower has and which
+// acknowledgements the leader sees.
 type group struct {
 	*host.Group[*replica.Replica] // its Queue holds the Raft messages
 	cluster                       *host.Cluster[*replica.Replica]
@@ -156,7 +156,8 @@ func electionTimer(id int, boot uint64) *rand.Rand {
 	return host.FixedTimer(0x155, uint64(id)<<8|boot&0xff)
 }
 
-// crash takes the replica down and returns the action for the trace.
+// crash simulates failure f on the replica's host. It returns the action under which a trace records
+// that failure, such as ProcessCrash or PowerLoss.
 func (m *member) crash(f host.Failure) observe.Action {
 	if m.g.lead == m.ID {
 		m.g.lead = 0
@@ -164,8 +165,8 @@ func (m *member) crash(f host.Failure) observe.Action {
 	return m.g.cluster.Crash(m.ID, f)
 }
 
-// open opens the replica in the group's current incarnation. The replica may not yet have copied
-// the log from which that incarnation continues.
+// open boots the replica in the group's current incarnation. A new incarnation continues from one
+// replica's old log; open does not wait until this replica has copied that log.
 func (m *member) open() error {
 	if m.missed != nil {
 		if err := m.reportsLate(); err != nil {
@@ -197,7 +198,8 @@ func (m *member) boot() error {
 	return err
 }
 
-// step gives one input to a replica and holds back its messages.
+// step gives one input to a replica. It queues the replica's outgoing messages instead of delivering
+// them, so that replay decides which arrive and when.
 func (g *group) step(m *member, in replica.Input) error {
 	out, err := m.Step(in)
 	g.answers = append(g.answers, out.Answers...)
@@ -262,8 +264,8 @@ func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 // exchange is the one that waits for a snapshot offer to time out.
 const rounds = 150
 
-// replicate makes the leader send a follower exactly the ops up to n. The follower's
-// acknowledgements are capped, so that the leader learns of no op beyond the one numbered "heard".
+// replicate makes the leader send a follower exactly the ops up to n. It lowers the follower's
+// acknowledgements to at most the op number in "heard", so that they cannot commit any later op.
 func (g *group) replicate(to, n, heard int) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
@@ -330,7 +332,8 @@ func (g *group) followers() []int {
 	return append(voters, others...)
 }
 
-// commit replicates op n to all followers except those in without, which commits it.
+// commit commits op n by replicating it to all running followers, except those whose IDs are in the
+// list "without".
 func (g *group) commit(n int, without ...int) error {
 	if err := g.runConsensus(g.members[g.lead]); err != nil {
 		return err
@@ -432,7 +435,8 @@ func (g *group) ballot(id int, voters []int) error {
 	return nil
 }
 
-// applyTo makes the replica apply the ops up to n. It does not run the steps of a purge.
+// applyTo makes the replica apply the ops up to n. It does not run the disk steps of a purge, which
+// are separate background work.
 func (m *member) applyTo(n int) error {
 	for m.Replica.View().Facts.Applied < m.g.implOp(n) {
 		was := m.Replica.View().Facts.Applied

@@ -70,13 +70,15 @@ func NewGroupDrive(n int, design replica.Design, policy replica.Policy, defects 
 	return v, nil
 }
 
-// Agree makes the drive perform the actions of AgreedLog.tla from now on.
+// Agree switches the GroupDrive to the actions of AgreedLog.tla, the specification of quorum
+// replication. Call it before passing such actions to Take.
 func (v *GroupDrive) Agree() {
 	v.table = &Groups[slices.IndexFunc(Groups, func(t Group) bool { return t.Name == agreedName })]
 	v.g.useAgreedLog()
 }
 
-// OfAgreedLog reports whether an action exists only in AgreedLog.
+// OfAgreedLog reports whether an action exists only in AgreedLog.tla, the specification of quorum
+// replication, and not in the modules of the purge designs.
 func OfAgreedLog(a observe.Action) bool {
 	return a != "Rejoin" && a != "NewIncarnation" && slices.ContainsFunc(agreedRows, func(r GroupRow) bool { return r.Action == a }) &&
 		!slices.ContainsFunc(resetGroupRows, func(r GroupRow) bool { return r.Action == a })
@@ -88,8 +90,8 @@ func (v *GroupDrive) Member(id int) *replica.Replica { return v.g.members[id].Re
 // Leader returns the leader's ID, or 0.
 func (v *GroupDrive) Leader() int { return v.g.lead }
 
-// Incarnation returns the current incarnation and the last op before it, in the specification's
-// numbering.
+// Incarnation returns the group's current incarnation, and the number of the last op that it
+// inherited from earlier ones. That op is numbered as in the specification.
 func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
 	return v.g.incarnation, v.g.specOp(v.g.basis)
 }
@@ -132,8 +134,9 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 	return v.handleError(err)
 }
 
-// handleError simulates the crash of a replica if err says that the replica stopped by itself. It
-// passes any other error through the function outcome.
+// handleError converts the error from an action for the GroupDrive's caller. If err says that a
+// replica stopped by itself, it also simulates that replica's crash. An error that means that the
+// action was not performed becomes ErrNotTaken.
 func (v *GroupDrive) handleError(err error) error {
 	var end *stopped
 	if errors.As(err, &end) {

@@ -123,7 +123,8 @@ func (v *GroupDrive) atRest() error {
 	return nil
 }
 
-// Ask sends a request to the leader after Rest, and waits for the reply.
+// Ask sends a client request to the leader, and runs the group for one election timeout so that the
+// leader can reply. The reply goes to the group's Watch. Call Rest first, so that there is a leader.
 func (v *GroupDrive) Ask(r *op.Request) error {
 	v.tokens++
 	v.g.watch.Asked(v.tokens, r)

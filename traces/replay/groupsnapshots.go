@@ -37,9 +37,9 @@ type fetch struct {
 	done    *replica.Message // its notification of the install
 }
 
-// trackCheckpoint records the op of the member's latest checkpoint, if event e writes one. Completing
-// a purge also writes a checkpoint, except in the reset-record design, where the recorded op returns
-// to 0.
+// trackCheckpoint keeps m.saved equal to the last applied op in the replica's latest checkpoint,
+// given the replica's event e. Completing a purge also writes a checkpoint at the purge's op, except
+// in the reset-record design, where it sets m.saved back to 0.
 func (m *member) trackCheckpoint(e observe.Event) {
 	switch e.Action {
 	case "Checkpoint", "CommitInstall":
@@ -107,7 +107,8 @@ type stagedView struct{ N, Batches int }
 
 func (m *member) identity() record.Identity { return host.Identity(m.ID, 0, m.g.incarnation) }
 
-// staged reads the staged snapshot from the disk.
+// staged reads from the disk how far the replica has got with downloading a snapshot. The result is
+// zero if there is no download.
 func (m *member) staged() (stagedView, error) {
 	x, dataDir, err := m.manifest()
 	if err != nil || x == nil {
@@ -129,7 +130,8 @@ func (m *member) staged() (stagedView, error) {
 	return stagedView{m.g.reached(x.Point.Applied), len(f.Segs)}, nil
 }
 
-// manifest returns the manifest and directory of the staged snapshot, or nil.
+// manifest returns the manifest and directory of the snapshot that the replica is downloading, or
+// nil if there is none.
 func (m *member) manifest() (*transfer.Manifest, string, error) {
 	fs := m.Disk.FS()
 	number := func(dataDir string) int {

@@ -64,8 +64,8 @@ type groupState interface {
 	compare(g *group) *Difference
 }
 
-// selfContained returns a copy of action a, extended with the parameters that can be derived from the
-// state after a. It also returns that state, decoded.
+// selfContained returns a copy of action a that can be performed without the specification's states. It
+// adds the parameters that must be derived from the state after a, and also returns that state, decoded.
 func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, error) {
 	s := t.newState()
 	if err := decode("state", a.State, s); err != nil {
@@ -89,7 +89,8 @@ type groupView[R any] struct {
 	Inc    int
 }
 
-// newViews returns the expected and the actual view of a group, with only the leader filled in.
+// newViews starts a comparison of a replica group with the specification. It returns the expected
+// and the actual values to compare, with only the leader filled in.
 func newViews[R any](g *group, leader replicaSet) (want, got groupView[R]) {
 	want.Rep, got.Rep = map[string]R{}, map[string]R{}
 	want.Leader = leader.String()
@@ -148,7 +149,8 @@ func (m *member) messages(f *engine.Facts) ([]payload, error) {
 	return payloadsOf(records), err
 }
 
-// unreadable returns the difference for a field of the member that cannot be read.
+// unreadable returns the Difference to report when err prevents reading a field of the replica's
+// state for comparison with the specification's value, want.
 func (m *member) unreadable(field string, want any, err error) *Difference {
 	return &Difference{Field: "rep." + m.name() + "." + field, Want: encode(want), Got: err.Error()}
 }
@@ -163,14 +165,16 @@ func unset(a *behaviours.Act, names ...string) {
 	}
 }
 
-// setWithout names the replicas that take no part in an action, if there are any.
+// setWithout sets the parameter "without" of action a to the replicas s, which take no part in the
+// action. It does nothing if s is empty.
 func setWithout(a *behaviours.Act, s replicaSet) {
 	if len(s) > 0 {
 		set(a, "without", s.String())
 	}
 }
 
-// joinSet rewrites a parameter that is a set of replicas as one word.
+// joinSet converts the named parameter of action a from a set of replicas to a comma-separated
+// string, such as r2,r3, which is its form in a scenario.
 func joinSet(a *behaviours.Act, name string) {
 	var s replicaSet
 	if s.decodeJSON(a.With[name]) {

@@ -238,7 +238,8 @@ func (g *group) heartbeat(m *member) error {
 	return g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
 }
 
-// offer announces a snapshot to a member, and delivers its request and the leader's offer.
+// offer starts a snapshot transfer to replica m. It sends m a Raft snapshot message, delivers m's
+// resulting request to the leader, and delivers the leader's offer to m.
 func (g *group) offer(m *member) error {
 	if err := g.heartbeat(m); err != nil {
 		return err
@@ -287,7 +288,8 @@ func (g *group) resume(m *member) error {
 	return g.expect(m, "StageManifest", func() error { return g.offer(m) })
 }
 
-// expect calls take, which must make the member emit the action.
+// expect calls the function take, and returns an error unless replica m emits an event of the given
+// action during that call.
 func (g *group) expect(m *member, action observe.Action, take func() error) error {
 	m.seen = m.seen[:0]
 	if err := take(); err != nil {
@@ -299,7 +301,8 @@ func (g *group) expect(m *member, action observe.Action, take func() error) erro
 	return nil
 }
 
-// until runs a job on a member until it emits the action.
+// until runs background job j on replica m until m emits an event of the given action. It returns an
+// error if that does not happen within a fixed number of steps.
 func (g *group) until(m *member, j replica.Job, action observe.Action) error {
 	const most = 32 // more than any job needs
 	m.seen = m.seen[:0]

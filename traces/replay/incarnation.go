@@ -27,8 +27,8 @@ import (
 //	                                            of the third incarnation
 
 // implOp converts the specification's op number n to the implementation's. The specification starts
-// an incarnation with an op that the implementation lacks; such an op gets the number of the op
-// before it.
+// each new incarnation with an extra op that the implementation lacks. For such an op, implOp
+// returns the number of the op before it.
 func (g *group) implOp(n int) op.Number {
 	at := n + base
 	for _, s := range g.begun {
@@ -51,9 +51,9 @@ func (g *group) specOp(n op.Number) int {
 	return x
 }
 
-// reached returns the last op of the specification that a replica has reached when it is at the
-// implementation's op n. The result includes any directly following ops that start an incarnation,
-// because those exist only in the specification.
+// reached converts a replica's progress, given as the implementation's op number n, to the
+// specification's numbering. The specification has an extra op at the start of each new incarnation.
+// Unlike specOp, reached counts such ops as done if they directly follow op n.
 func (g *group) reached(n op.Number) int {
 	x := g.specOp(n)
 	for slices.Contains(g.begun, x+1) {
@@ -66,7 +66,8 @@ func (g *group) reached(n op.Number) int {
 // log. It returns 1 for an op from before that incarnation.
 func (g *group) raftIndex(n int) uint64 { return uint64(max(g.implOp(n), g.basis) - g.basis + 1) }
 
-// PolicyOf returns the durability policy of a behaviour. The default is persisted.
+// PolicyOf returns the durability policy with which to replay behaviour b. Unless b says otherwise,
+// the policy is "persisted": messages and bookmarks are fsynced before they are acknowledged.
 func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	if slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "BeginSequence" }) {
 		return replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
@@ -84,15 +85,15 @@ func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	return p
 }
 
-// VariantsOf returns the variants of the reset-record design that behaviour b needs. It selects the
-// variant retry-sync if an fsync fails during a purge, because only that variant continues
-// afterwards.
+// VariantsOf returns the options of the reset-record design that a replica needs to replay behaviour
+// b. It selects the variant retry-sync if an fsync fails during a purge in b, because only that
+// variant retries the fsync instead of rebooting.
 func VariantsOf(b *behaviours.Behaviour) replica.Variants {
 	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "SyncFails" && a.With["step"] != nil })}
 }
 
-// A change is one step of admitting replica id to the group. n is the op that performs the step, and
-// step is the specification's name for it.
+// A change is one of the Raft membership changes that admit a replica to the group. The field id is
+// that replica, n is the op that carries the change, and step is the specification's name for it.
 type change struct {
 	n    int
 	id   int
@@ -280,8 +281,9 @@ func (m *member) adoptBase(was replica.Config) {
 	m.apart, m.pull, m.saved = false, fetch{}, 0
 }
 
-// checkAgreement checks the position up to which a replica claims that a new incarnation has the same
-// messages as the previous one. It records a difference if that position is invalid or too high.
+// checkAgreement checks a replica's report e of a new incarnation. The report gives the position
+// (generation and offset) up to which that incarnation has the same messages as the previous one. If
+// the position is invalid or too high, checkAgreement records a Difference in g.claimed.
 func (g *group) checkAgreement(e *observe.Event) {
 	if g.agreed != nil {
 		return // AgreedLog does not model positions

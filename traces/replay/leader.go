@@ -12,7 +12,8 @@ import (
 // This file plays the leader of a single replica. Each new leader has a new term, and may
 // lack uncommitted ops.
 
-// firstTerm is the term of the first leader. The bootstrap entry has the term before.
+// firstTerm is the Raft term of the first simulated leader. Term 1 belongs to the log entry that
+// creates the partition.
 const firstTerm = 2
 
 // A proposal is an op of the leader's log, with its term.
@@ -35,8 +36,8 @@ func (d *driver) replaceLeader(n int) {
 	d.term++
 }
 
-// commitAs records r as committed op n. If the leader's log has another op there, a new leader
-// replaces it.
+// commitAs records request r as committed op n in the simulated leader's log. If that log has a
+// different, uncommitted op at n, it simulates a new leader that overwrites the op.
 func (d *driver) commitAs(n int, r op.Request) error {
 	switch same := n <= len(d.log) && reflect.DeepEqual(d.log[n-1].Request, r); {
 	case n <= d.committed && !same:

@@ -17,8 +17,9 @@ func takeBoot(d *driver, _ *localAct) error {
 	return d.boot()
 }
 
-// take performs an action. An action may save a disk image in d.image for use by the next action
-// only, so take discards an image that the previous action saved.
+// take makes the replica perform action a in the way that r describes. Afterwards it discards any
+// copy of the disk that the previous action left in d.image, because such a copy is valid only for a
+// crash that follows directly.
 func (d *driver) take(r *Row, a *localAct) error {
 	was := d.image
 	err := r.take(d, a)
@@ -38,7 +39,8 @@ func (d *driver) crashImage() *crashfs.Disk {
 
 func takeNothing(*driver, *localAct) error { return nil }
 
-// commitOp appends op n to the leader's log if it is new, and commits it on the replica.
+// commitOp commits op number a.N on the replica. If the simulated leader's log does not have that op
+// yet, commitOp first appends o to it.
 func (d *driver) commitOp(a *localAct, o operation) error {
 	n := a.N
 	if n == len(d.log)+1 {

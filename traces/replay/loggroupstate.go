@@ -147,9 +147,10 @@ func (s *logGroupState) viewReplica(m *member, want, got *logReplicaView) *Diffe
 // A receivedSnapshot is the snapshot at op N that a replica is receiving. Got counts its chunks.
 type receivedSnapshot struct{ N, Batches, Got int }
 
-// view returns the snapshot's last op and the number of its message batches that have arrived. The
-// specification sends a snapshot in two chunks: the first stands for all batches but the last, and
-// the second for the last batch. The rest of the snapshot arrives with the offer.
+// view converts the specification's progress of a snapshot download to the values that are compared
+// with the replica: the snapshot's last op, and the number of message batches that have arrived. The
+// specification counts two chunks instead of batches. The first chunk stands for all batches but the
+// last, and the second for the last batch. The rest of the snapshot arrives with the leader's offer.
 func (x receivedSnapshot) view() stagedView {
 	switch x.Got {
 	case 1:

@@ -23,7 +23,8 @@ func (e *MisreadError) Error() string {
 
 func (e *MisreadError) Unwrap() error { return e.Err }
 
-// each calls act for each action of b, up to the first difference.
+// each calls act with the index of each action of behaviour b. It stops at the first error or
+// Difference from the specification, and adds the action's place in b to it.
 func each(b *behaviours.Behaviour, act func(i int) (*Difference, error)) (*Difference, error) {
 	for i := range b.Acts {
 		a := &b.Acts[i]

@@ -13,7 +13,7 @@ import (
 // This file converts ops, requests and replies between the specification and the
 // implementation.
 
-// keyName returns a key's name in the models, such as k1.
+// keyName returns the name that the TLA+ models use for a consumer's bookmark key, such as k1.
 func keyName(k op.Key) string { return fmt.Sprintf("k%d", k.ID) }
 
 func keyOf(name string) op.Key {
@@ -91,7 +91,8 @@ func Bare(a *behaviours.Act) bool {
 	return err == nil && r.Kind == op.StoreBookmark && r.Bare
 }
 
-// A query is a read of the specification. readWords lists the fields of each kind.
+// A query is a client's read request, such as a poll, as the specification represents it. readWords
+// lists the fields of each kind.
 type query struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
@@ -167,9 +168,10 @@ type replyRecord struct {
 	Payload payload `tla:"p"`
 }
 
-// compare returns the first difference between the expected reply want and the replica's reply r to
-// the read q. The parameter log is the specification's log if a client may have a session, and
-// otherwise nil.
+// compare returns the first difference between the specification's reply, want, and the replica's
+// reply r to the read q. The specification identifies a message by its op number, but the replica by
+// its client's name if that client has a session. The parameter log holds the specification's ops
+// for that conversion, and is nil if no client has a session.
 func (want reply) compare(log []operation, q *op.Request, r op.Reply) *Difference {
 	for i, x := range want.Records {
 		if n, err := strconv.Atoi(string(x.Payload)); err == nil {

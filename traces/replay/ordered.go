@@ -8,14 +8,14 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// progress counts the steps of the current purge since the last boot.
+// progress counts the steps of the current purge that the replica has performed since its last boot.
 type progress struct{ steps int }
 
 func (p progress) begun() bool    { return p.steps >= 1 }
 func (p progress) switched() bool { return p.steps >= 2 }
 
-// takePowerLossOrdered simulates a power loss in the ordered design, and keeps on the disk what the
-// specification keeps.
+// takePowerLossOrdered replays a power loss in the purge design "ordered". The action's parameters
+// decide which unsynced changes survive, so that the disk matches the specification's next state.
 func takePowerLossOrdered(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
@@ -111,8 +111,9 @@ type orderedDisk struct {
 	Undoable []int // the removed directories that a power loss can restore
 }
 
-// addDirectory adds the directory of generation g to the view. Its synced lengths are compared only
-// if a boot would open it.
+// addDirectory adds f, the directory of generation g, to the disk contents that are compared with
+// the specification. The flag "opened" says that a boot would open this directory. Only then does
+// the comparison include how many of its entries are fsynced.
 func (v *orderedDisk) addDirectory(g int, f directory, opened bool) {
 	if !opened {
 		f.SegsSynced, f.BmsSynced = 0, 0
@@ -149,8 +150,8 @@ func (s *orderedState) openedAtBoot() int {
 	return opened
 }
 
-// front returns the highest op that a disk shows in its checkpoint, message batches or bookmarks, as
-// the TLA+ operator Front does.
+// front returns the highest op number that appears on a disk, in its checkpoint, message batches or
+// bookmarks. It mirrors the TLA+ operator Front.
 func front(checkpoint int, segs []batch, bms []mark) int {
 	if n := len(segs); n > 0 {
 		checkpoint = max(checkpoint, segs[n-1].Op)

@@ -67,7 +67,8 @@ func checkRequired(a *behaviours.Act, needs string) error {
 	return nil
 }
 
-// textParameters lists the parameters that are not numbers.
+// textParameters lists the NAME=VALUE parameters of an action's text that are parsed as strings
+// instead of numbers.
 var textParameters = []string{"keep", "step", "k", "without", "s", "by", "v"}
 
 // highest is the largest number that an action's text may contain. No behaviour reaches it.

@@ -74,7 +74,8 @@ func (g *group) needsOperator() bool {
 	return 2*intact < len(g.members)
 }
 
-// force makes the metadata plane start a new incarnation from the logs that are left.
+// force acts as an operator who tells the metadata plane to start a new incarnation from the
+// replicas' remaining logs, although these may lack acknowledged writes.
 func (g *group) force() error {
 	reply, err := g.cluster.Plane.Force(0, g.incarnation)
 	if err != nil {
@@ -89,9 +90,9 @@ func (g *group) force() error {
 	return nil
 }
 
-// reportsLate handles a member that was down when a new incarnation began, which happens only with a
-// defect in the metadata plane. The member reports its old log to the plane, and then continues from
-// the log that the plane chose.
+// reportsLate brings a replica that was down when a new incarnation began into that incarnation.
+// Only a defect in the metadata plane lets one begin without it. The replica reports its old log to
+// the plane, and is then set to continue from the log that the plane chose.
 func (m *member) reportsLate() error {
 	old := *m.missed
 	old.Sink, m.missed = nil, nil

@@ -26,7 +26,8 @@ var (
 	errCommitted = &invalidAction{"the action would replace a committed op"}
 )
 
-// checkOp returns an error unless the op number n is between 1 and len(d.log)+more.
+// checkOp returns an error unless op number n, which an action names, is in the simulated leader's
+// log or at most "more" ops beyond its end.
 func (d *driver) checkOp(n, more int) error {
 	if n < 1 || n > len(d.log)+more {
 		return &invalidAction{fmt.Sprintf("the action refers to op %d, but the log has %d ops", n, len(d.log))}
@@ -34,8 +35,8 @@ func (d *driver) checkOp(n, more int) error {
 	return nil
 }
 
-// whileDown lists the actions that need no running replica, and inBoot those that can
-// occur during the cleanup of a boot.
+// whileDown lists the actions that are possible while the replica is down. inBoot lists those that
+// are possible in the middle of a boot that is finishing an interrupted purge.
 var (
 	whileDown = []observe.Action{"PowerLoss", "CommitElsewhere", "BeginSequence", "Recreate"}
 	inBoot    = []observe.Action{"UnlinkBookmarks", "SyncBookmarks", "PurgeComplete", "ProcessCrash"}
@@ -67,8 +68,8 @@ var (
 	ofAny  = []observe.Action{"LosePower", "ReplaceDisk"}
 )
 
-// wantsDown reports whether an action needs a stopped replica. In AgreedLog, a rejoining
-// replica is already running.
+// wantsDown reports whether an action is possible only while its replica is stopped. Rejoin is such
+// an action, except in AgreedLog.tla, where the rejoining replica is already running.
 func (g *group) wantsDown(a observe.Action) bool {
 	return slices.Contains(ofDown, a) && !(g.agreed != nil && a == "Rejoin")
 }

@@ -55,8 +55,9 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Replay drives replicas with the given defects through b, and returns the first
-// difference, or nil. An error means that b cannot be replayed.
+// Replay makes real replicas, with the given defects switched on, perform the actions of the TLA+
+// behaviour b. It returns the first difference between their states and the specification's, or nil.
+// An error means that b cannot be replayed.
 func Replay(b *behaviours.Behaviour, defects defect.Set) (*Difference, error) {
 	return follow(b, defects, func(*driver, *behaviours.Act) {})
 }
@@ -106,7 +107,8 @@ func follow(b *behaviours.Behaviour, defects defect.Set, performed func(*driver,
 	})
 }
 
-// declares reports whether the states of a behaviour have a variable.
+// declares reports whether the states of behaviour b contain the named TLA+ variable. Callers use it
+// to tell which module b came from.
 func declares(b *behaviours.Behaviour, variable string) bool {
 	return len(b.Acts) > 0 && b.Acts[0].State[variable] != nil
 }
@@ -185,8 +187,8 @@ func (g *group) perform(t *Group, a *groupAct) error {
 	return g.claimed.orNil()
 }
 
-// asDifference converts the error of an action into a difference, unless the action itself
-// is invalid.
+// asDifference reports a replica's failure to perform an action as a Difference from the
+// specification. If err means that the action itself is invalid, it returns err instead.
 func asDifference(action observe.Action, err error) (*Difference, error) {
 	var diff *Difference
 	var fault *invalidAction

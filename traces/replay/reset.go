@@ -29,8 +29,8 @@ const (
 	syncBookmarks  = "purge.bookmark.dirsync"
 )
 
-// image returns the disk as it is when the boot is interrupted at the chosen disk call, and whether
-// the boot reached that call.
+// image boots the replica on a copy of the disk, and crashes it at the disk call that o selects. It
+// returns the resulting disk, and whether the boot reached that call.
 func (o *partialBoot) image(d *driver) (disk *crashfs.Disk, there bool) {
 	disk = o.before.Clone()
 	stop := host.Trigger{Label: string(o.last), Nth: o.times, After: true}
@@ -144,8 +144,8 @@ func takeProcessCrashReset(d *driver, _ *localAct) error {
 	return nil
 }
 
-// takePowerLossReset simulates a power loss in the reset-record design, and keeps on the disk what
-// the specification's next state has.
+// takePowerLossReset replays a power loss in the reset-record design. It chooses the unsynced
+// changes that survive so that the disk matches the specification's next state.
 func takePowerLossReset(d *driver, a *localAct) error {
 	was, is := a.before.(*resetState).Disk, a.after.(*resetState).Disk
 	now, err := d.readFlat(d.crashImage())
@@ -201,12 +201,13 @@ func cutLast(path string) (dir, name string, ok bool) {
 	return path[:i], path[i+1:], true
 }
 
-// isPrefix reports whether some is a prefix of list.
+// isPrefix reports whether its first argument is a prefix of its second.
 func isPrefix[E comparable](some, list []E) bool {
 	return len(some) <= len(list) && slices.Equal(some, list[:len(some)])
 }
 
-// nextCall maps each completed step of a purge to the first disk call of the next.
+// nextCall maps each stage of a reset-record purge, as the specification names it, to the label of
+// the purge's next disk call. Replay makes that call fail to simulate a failed purge step.
 var nextCall = map[string]string{
 	"reset": unlinkSegment, "unlinked": syncSegments, "empty": "purge.reset", "clean": unlinkBookmark, "cleaned": "purge.gen",
 }

@@ -81,7 +81,8 @@ func takePurgeLocally(g *group, a *groupAct) error {
 	return &notTaken{"PurgeComplete"}
 }
 
-// takeResetAnswer requires that the consumer's poll returns the messages after its bookmark.
+// takeResetAnswer replays the action Answer in a reset-record group. It polls the leader, and checks
+// that the reply holds the messages that follow the consumer's bookmark in the specification.
 func takeResetAnswer(g *group, a *groupAct) error {
 	q, err := a.Q.request()
 	if err != nil {

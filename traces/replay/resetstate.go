@@ -31,7 +31,8 @@ type file[E any] struct {
 	Synced  int
 }
 
-// A version is an entry of a bookmark file.
+// A version is one entry of a consumer's bookmark file in the specification: a stored offset with
+// its purge generation.
 type version struct {
 	bookmark
 	Generation int `tla:"g"`
@@ -45,11 +46,14 @@ type resetDisk struct {
 	Files      map[string]bookmarkFile
 }
 
-// bookmarkFile holds the versions of a bookmark that are compared with the specification: the newest
-// one (Now), the one at the checkpoint (Then), and the newest durable one (Stable).
+// bookmarkFile holds the values in one consumer's bookmark file that are compared with the
+// specification: the newest stored offset (Now), the one as of the checkpoint (Then), and the newest
+// durable one (Stable).
 type bookmarkFile struct{ Now, Then, Stable *bookmark }
 
-// addFile adds a bookmark file, given all its versions and the durable ones.
+// addFile adds one consumer's bookmark file to the disk contents that are compared with the
+// specification. It takes the list of all offsets that the file holds, and the list of those that
+// would survive a power loss.
 func (v *resetDisk) addFile(key string, all, durable []bookmark) {
 	if len(all) == 0 {
 		return

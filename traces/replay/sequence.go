@@ -12,15 +12,18 @@ import (
 // This file restarts op numbers in the reset-record design, after all machines lose power
 // under a replicated policy or the partition is recreated.
 
-// restartLabel is the label of a directory fsync in a boot that restarts op numbers after a power
-// loss. The boot makes this call twice, and the second call completes the restart.
+// restartLabel identifies a directory fsync that a reset-record replica makes at boot, when a power
+// loss has wiped its log and op numbers must start again. The boot makes this call twice, and the
+// second call makes the new numbering durable.
 const restartLabel = "replica.sequence.dirsync"
 
-// volatile reports whether a power loss restarts op numbers.
+// volatile reports whether, under the replica's design and durability policy, a power loss wipes the
+// whole log, so that op numbers start again.
 func (d *driver) volatile() bool { return host.Volatile(d.design, d.policy) }
 
-// takeBeginSequence cuts the power, and boots the replica just far enough to restart op
-// numbers.
+// takeBeginSequence replays the action BeginSequence, in which a power loss wipes a reset-record
+// replica's log and op numbers start again. It cuts the power, boots the replica, and crashes it as
+// soon as the new numbering is durable.
 func takeBeginSequence(d *driver, a *localAct) error {
 	if !d.volatile() {
 		return &invalidAction{fmt.Sprintf("BeginSequence requires reset-record with a replicated policy, not %+v", d.policy)}
@@ -52,7 +55,7 @@ func takeRecreate(d *driver, _ *localAct) error {
 	return d.Prepare(d.identity.Incarnation)
 }
 
-// PurgedTo returns the generation in the purge records of the stopped replica.
+// PurgedTo reads the generation of the last purge from the disk of a stopped reset-record replica.
 func (v *Drive) PurgedTo() (op.Generation, error) {
 	return v.d.PurgedTo(0, v.d.identity.Incarnation)
 }

@@ -40,7 +40,7 @@ type snapshotPoint struct {
 	Floor      int
 }
 
-// offeredBy returns the snapshot that an action offers.
+// offeredBy returns the identity of the snapshot that the leader offers to the replica in action a.
 func offeredBy(a *localAct) snapshotPoint {
 	if a.X != nil {
 		return *a.X
@@ -54,8 +54,9 @@ func (c *incoming) interrupted() {
 	c.sender, c.asked, c.installed, c.holding, c.withheld = nil, nil, nil, false, nil
 }
 
-// withhold holds back event e from the sink if e is a CommitInstall event or comes after one. It
-// reports whether it held e back.
+// withhold buffers event e, and returns true, if e is a snapshot install (CommitInstall) or follows
+// one. An install also reboots the replica, but the specification has a separate Boot action, so
+// these events must not reach the sink before that action.
 func (c *incoming) withhold(e observe.Event) bool {
 	if c.holding = c.holding || e.Action == "CommitInstall"; c.holding {
 		c.withheld = append(c.withheld, e)
@@ -103,7 +104,8 @@ func (d *driver) offer(x snapshotPoint, action observe.Action) error {
 	return d.expect(action, func() error { return d.deliverTransfer(&transfer.Message{Offer: m, ID: m.ID()}) })
 }
 
-// expect calls take, which must make the replica emit the action.
+// expect calls the function take, and returns an error unless the replica emits an event of the
+// given action during that call.
 func (d *driver) expect(action observe.Action, take func() error) error {
 	seen := len(d.events)
 	if err := take(); err != nil {
@@ -188,9 +190,10 @@ func takeRefuseTransfer(d *driver, a *localAct) error {
 	return err
 }
 
-// withImage calls take and saves a copy of the disk in d.image. The copy is made just before the
-// first disk call named by label that follows a call named by after; an empty label matches any
-// call. If there is no such call, it saves the final disk.
+// withImage calls the function take and saves a copy of the disk from the middle of that call in
+// d.image, so that a following crash can start from it. The copy is made just before the first disk
+// call with the given label that follows a call with the label in "after". An empty label matches
+// any call. If there is no such call, it saves the final disk.
 func (d *driver) withImage(after, label vfs.Label, take func() error) error {
 	passed := after == ""
 	var image *crashfs.Disk

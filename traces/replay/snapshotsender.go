@@ -46,9 +46,9 @@ func (w leaderSink) Observe(e observe.Event) {
 	w.Sink.Observe(e)
 }
 
-// advanceLeader makes the leader replica that ShowLeader started apply the log up to snapshot x. In
-// the reset-record design, the leader is not advanced until a snapshot is offered: what its purge
-// removes depends on when it purges, and only the offer determines that point.
+// advanceLeader makes the real leader replica, if Drive.ShowLeader started one, apply the log up to
+// the last op of snapshot x. In the reset-record design it is called only when a snapshot is
+// offered, because only the offer says at which op the leader must have purged.
 func (d *driver) advanceLeader(x snapshotPoint) error {
 	l := d.incoming.leader
 	if l == nil || x.Op <= len(l.log) {
@@ -75,7 +75,8 @@ func (d *driver) reportOffer(m *transfer.Manifest) {
 	})
 }
 
-// offering makes a new replica apply the log up to snapshot x, and returns its offer of that snapshot.
+// offering builds snapshot x for a transfer to the replica under test. It makes a temporary replica
+// apply the log up to x, and returns a sender and a manifest for that replica's state.
 func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest, error) {
 	fail := func(err error) (*transfer.Sender, *transfer.Manifest, error) {
 		return nil, nil, fmt.Errorf("preparing the snapshot sender for op %d: %v", x.Op, err) // not %w: this is no error of the replica under test
@@ -155,7 +156,8 @@ func (d *driver) saved() (int, error) {
 	return now.directories[now.present].Ckpt.Applied, nil
 }
 
-// engine opens the disk's storage engine with the given defects. The log ends at op n.
+// engine opens a storage engine on the replica's disk, with the given defects switched on. It tells
+// the engine that the log ends at the specification's op n.
 func (d *driver) engine(n int, defects defect.Set) (engine.Engine, error) {
 	o := engine.Options{
 		FS: d.Disk.FS(), Dir: d.dir, Identity: d.identity, Defects: defects, HighestOp: func() op.Number { return op.Number(n) + 1 },

@@ -17,7 +17,8 @@ import (
 
 // This file reads staged and installed snapshots from a disk.
 
-// dataDirOn returns the replica's current data directory, according to its member file.
+// dataDirOn returns the replica's current data directory, which changes with each snapshot install.
+// It reads the name from the replica's file "member".
 func (p location) dataDirOn(fs vfs.FS) (string, error) {
 	b, answer, err := record.Read(fs, p.dir+"/member", p.identity)
 	if answer != record.Value {
@@ -176,8 +177,8 @@ func (p location) firstOf(fs vfs.FS, dataDir string) (int, error) {
 	return number(n), err
 }
 
-// stagedSurvivors selects the changes to a staged snapshot that survive a power loss,
-// according to the next state of the specification.
+// stagedSurvivors returns a predicate that says which unsynced writes of a partly received snapshot
+// survive the power loss a. It selects them to match the specification's next state.
 func (d *driver) stagedSurvivors(a *localAct) (func(crashfs.Change) bool, error) {
 	all := func(crashfs.Change) bool { return true }
 	is := a.after.common()

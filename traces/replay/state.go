@@ -44,7 +44,7 @@ func parseLocalAct(a *behaviours.Act) (*localAct, error) {
 	return act, decode("with", a.With, act)
 }
 
-// A localState is a state of one design's single-replica module.
+// A localState is a decoded state of the TLA+ module that specifies a single replica of one purge design.
 type localState interface {
 	common() *commonState
 	// view projects the state to what the implementation exposes. The package comment lists what
@@ -108,7 +108,8 @@ type bookmark struct {
 	Offset int `tla:"o"`
 }
 
-// view returns m without the keys that have no bookmark.
+// view returns the in-memory state m in the form in which it is compared with the specification. It
+// drops the consumers that have no stored offset, and clears the field Orphan.
 func (m memory) view() memory {
 	stored := map[string]bookmark{}
 	for key, b := range m.Bookmarks { //purgelab:unordered each goes under its own key
@@ -146,9 +147,9 @@ type localView struct {
 	Stage stageView
 }
 
-// viewWith returns the values that the specification expects of a replica, given the expected values
-// of its disk. A recovering replica is expected to serve clients once it has applied op number front,
-// the highest op on its disk.
+// viewWith returns the values that the specification expects of a replica, given those that it
+// expects of the disk. The parameter "front" is the highest op number on that disk. A recovering
+// replica is expected to serve clients once it has applied that op.
 func (s *commonState) viewWith(disk any, front int) localView {
 	v := localView{Disk: disk, Up: s.Up}
 	if s.Up == "replay" && s.Mem.Applied >= front {

@@ -9,7 +9,8 @@ import (
 // This file maps each action of the specification to the driver's function and to the code
 // that implements it. testdata/actions.md is generated from it.
 
-// Row describes how the driver performs an action of the specification.
+// Row is an entry of the replay table. It describes how a single replica is made to perform one
+// action of the specification.
 type Row struct {
 	Action observe.Action
 	Call   string // what the driver does
@@ -63,8 +64,8 @@ var Groups = []Group{
 
 func newLogGroupState() groupState { return new(logGroupState) }
 
-// purging lists the purge actions that the advance design lacks, because it purges with an ordinary
-// delete-records op.
+// purging lists the specification's purge actions that do not exist in the design "advance", which
+// purges with an ordinary DeleteRecords op.
 var purging = map[observe.Action]bool{"RequestPurge": true, "Reconcile": true, "PurgeComplete": true, "PurgeDuplicate": true}
 
 var orderedRows = []Row{

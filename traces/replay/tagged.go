@@ -49,7 +49,8 @@ type mark struct {
 	extent
 }
 
-// marker records the last purge: its state, its generation and its op.
+// marker is the parsed on-disk record of a replica's last purge: its progress (such as begun or
+// complete), its generation and its op number.
 type marker struct {
 	State      string `tla:"st"`
 	Generation int    `tla:"g"`
@@ -166,7 +167,8 @@ func (f *directory) readBatches(fs vfs.FS, name string) error {
 	return nil
 }
 
-// readMarks reads the complete frames of a bookmark log.
+// readMarks parses the log file of consumer offsets and appends its entries to f.Bms. It ignores an
+// incomplete last entry.
 func (f *directory) readMarks(fs vfs.FS, name string) error {
 	h, b, err := framed.ReadFile(fs, name)
 	if err != nil {

@@ -88,8 +88,8 @@ func archive(ctx context.Context, tool Tool, version []byte, tools string, log i
 	return path
 }
 
-// path returns the path of the jar without symbolic links, because Java compares it with the path
-// recorded in the archive.
+// path returns the path of TLC's jar without symbolic links, because Java compares it with the path
+// recorded in its class data sharing archive.
 func (t Tool) path() string {
 	if path, err := filepath.EvalSymlinks(t.Jar); err == nil {
 		return path
@@ -97,7 +97,8 @@ func (t Tool) path() string {
 	return t.Jar
 }
 
-// writeArchive runs TLC on archiveModel and has Java write the loaded classes to the path in made.
+// writeArchive creates Java's class data sharing archive, which speeds up TLC's start. It runs TLC
+// on archiveModel in dir, and has Java write the loaded classes to the file that "made" names.
 func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 	for name, text := range map[string]string{"Archive.tla": archiveModel, "Archive.cfg": archiveConfig} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {

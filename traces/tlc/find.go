@@ -87,7 +87,8 @@ func Find(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 	return tool, nil
 }
 
-// unknownBuild is the name of a jar that is not a supported build, until ask finds its version.
+// unknownBuild is the placeholder name of a TLC jar that is not one of the supported builds. It is
+// used until the function ask has read the jar's version.
 const unknownBuild = "TLC of unknown version"
 
 // banner matches the version line that TLC prints first.
@@ -177,8 +178,8 @@ func tryJava(ctx context.Context, java string) ([]byte, error) {
 	return out, nil
 }
 
-// verify checks the checksum of a jar against the allowed builds and the checksum extra, and
-// returns the name of the build.
+// verify checks that a jar's SHA-256 is that of an allowed TLC build, or equals the user-supplied
+// checksum in the parameter "extra". It returns the name of the build.
 func verify(jar, extra string, allowed ...build) (name string, err error) {
 	f, err := os.Open(jar)
 	if err != nil {

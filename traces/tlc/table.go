@@ -92,8 +92,8 @@ func stillText(s Step) string {
 	return "(nothing)"
 }
 
-// actionText returns the name of step i's action, with its parameters if the step wrote them as a
-// record to the variable last.
+// actionText returns the name of the action of step i of a counterexample. It appends the action's
+// parameters if the step wrote them, as a record, to the TLA+ variable "last".
 func actionText(steps []Step, i int) string {
 	s := steps[i]
 	if s.Action == "Initial predicate" {

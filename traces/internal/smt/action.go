@@ -8,7 +8,8 @@ import (
 	"purgelab/traces/internal/sany"
 )
 
-// action is a disjunct of the next-state action.
+// action is one alternative (disjunct) of a TLA+ module's next-state relation. The proof has a
+// separate step for each.
 type action struct {
 	name      string
 	formula   *sany.Expr
@@ -46,8 +47,9 @@ func (t *translator) actions(a action) []action {
 	return []action{a}
 }
 
-// step returns the proof obligations of one action: from a state in which Inv holds, the action must
-// preserve Inv and satisfy each formula [F]_v in stepwise.
+// step returns the proof obligations of one TLA+ action. From a state that satisfies the inductive
+// invariant Inv, the action must preserve Inv and satisfy each action property [F]_v that the
+// parameter stepwise lists.
 //
 // If the action implies x' = e, step substitutes e for x' in the obligations. This spares the solver
 // reasoning about the equality of functions. It also makes a conjunct of Inv whose variables are

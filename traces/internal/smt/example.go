@@ -19,7 +19,8 @@ type Bounds struct {
 	Small bool // integers lie between -1 and Size, and a set may hold all of them
 }
 
-// Example is a state, or a step from it, that satisfies a premise and violates a goal.
+// Example is a counterexample to a proof obligation: a state, or a transition from that state, that
+// satisfies the obligation's premise and violates its goal.
 type Example struct {
 	Violated                          Conjunct
 	Constants, State, Arguments, Next []tlc.Binding
@@ -144,8 +145,9 @@ func (f *finite) bindings(all []binding) func() []tlc.Binding {
 	}
 }
 
-// value constrains v to the bounds of the counterexample search. The constraint applies only where
-// the formula in exists is true; for f[x], for example, only if x is in the domain of f.
+// value constrains the symbolic value v to the bounds of the counterexample search, and returns a
+// function that reads v from the solver's output. The parameter "exists" is an SMT formula, and the
+// constraint applies only where it is true: for f[x], for example, only if x is in the domain of f.
 func (f *finite) value(v value, exists string) func() tlc.Value {
 	switch v.kind {
 	case kindRecord:

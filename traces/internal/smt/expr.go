@@ -42,7 +42,8 @@ func (s scope) with(name *sany.Decl, v value) scope {
 // unprimed state.
 func (s scope) prime() scope { return scope{names: s.names, primed: true} }
 
-// enter returns the scope for the body of the definition that e applies.
+// enter returns the scope in which to translate the body of the TLA+ operator that e calls. In that
+// scope, the operator's parameters are bound to e's arguments.
 func (t *translator) enter(e *sany.Expr, s scope) scope {
 	inner := scope{names: s.names, primed: s.primed}
 	for i, p := range e.Op.Params {
@@ -95,8 +96,8 @@ func (t *translator) count() {
 	}
 }
 
-// locate must be deferred. If the translation panics with a refusal that has no line number yet,
-// locate gives it the line of e.
+// locate adds the line number of expression e to a translation error that has none yet. Such errors
+// are panics of type refusal, so locate must be deferred.
 func locate(e *sany.Expr) {
 	switch r := recover().(type) {
 	case nil:
@@ -122,7 +123,7 @@ func (o operands) bool(i int) string { return o.value(i).bool() }
 func (o operands) int(i int) string  { return o.value(i).int() }
 func (o operands) set(i int) value   { return o.value(i).is(kindSet) }
 
-// terms applies f to the index of each operand.
+// terms returns one SMT term for each operand, which f computes from the operand's index.
 func (o operands) terms(f func(int) string) []string {
 	terms := make([]string, len(o.Args))
 	for i := range terms {

@@ -42,7 +42,8 @@ func (l *logic) symbol(name string, args []value, sort string) string {
 	return call(name, terms...)
 }
 
-// arbitrary returns an unconstrained value of the same type as shape. It may depend on args.
+// arbitrary returns an unconstrained symbolic value of the same type as the sample value shape. It
+// is built from uninterpreted SMT functions of args, so equal names and args give equal values.
 func (l *logic) arbitrary(shape value, name string, args []value) value {
 	with := func(x value) []value { return slices.Concat(args, x.like(*shape.member).scalars()) }
 	if shape.has != nil && (shape.member == nil || shape.kind != kindSet && shape.at == nil) {

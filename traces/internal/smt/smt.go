@@ -149,7 +149,8 @@ func (p *Proof) definition(name string) *sany.Expr {
 
 func isName(e *sany.Expr) bool { return e.Op.Kind == sany.Definition && len(e.Args) == 0 }
 
-// expand replaces a name by its definition.
+// expand returns the body of the TLA+ definition that e names, repeatedly if that body is itself a
+// name. Any other expression is returned unchanged.
 func expand(e *sany.Expr) *sany.Expr {
 	for isName(e) {
 		e = e.Op.Body
@@ -265,7 +266,8 @@ func terms(goals ...Goal) []string {
 	return all
 }
 
-// markGiven sets Given in each goal whose conjuncts all appear in the premise.
+// markGiven marks the proof goals that need no solver. It sets the field Given in each goal whose
+// conjuncts all appear literally in the premise.
 func markGiven(goals []Goal, premise []string) []Goal {
 	for i, g := range goals {
 		goals[i].Given = !slices.ContainsFunc(terms(g), func(term string) bool { return !slices.Contains(premise, term) })

@@ -118,7 +118,8 @@ func (v value) mapFields(f func(name string, field value) value) value {
 	return r
 }
 
-// like returns v, but aborts the translation if the kind or fields of v differ from those of other.
+// like is a type check. It returns v, but aborts the translation unless v has the same kind and the
+// same record fields as the value "other".
 func (v value) like(other value) value {
 	if !slices.Equal(v.is(other.kind).names(), other.names()) {
 		refuse("found a record with fields %v where %v are needed", v.names(), other.names())
