@@ -20,7 +20,7 @@ import (
 // finding is one violation of a lint rule, with its location.
 type finding struct {
 	File string // relative to the root of the module
-	Line int    // 0 when the file as a whole is meant
+	Line int    // 0 if the finding concerns the whole file
 	Rule string
 	Text string
 }

@@ -67,7 +67,7 @@ func printDefects(w io.Writer) error {
 // addDefect gives a command the flag --defect. The empty name selects no defect.
 func addDefect(cmd *cobra.Command) *choice {
 	c := newChoice("", defect.Names()...)
-	c.other = func(name string) bool { // a former name, or none
+	c.other = func(name string) bool { // also accept a defect's former name, and the empty name
 		_, err := defect.Parse(name)
 		return err == nil
 	}

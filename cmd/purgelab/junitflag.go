@@ -32,7 +32,7 @@ func (j *junitFlag) add(cmd *cobra.Command) {
 		if holdsOtherData(j.path) {
 			return usageError("--junit %s: the file exists and is not XML, so it is not replaced", j.path)
 		}
-		// This finds a bad path early, and leaves no older pass behind if the command is killed.
+		// Writing now detects a bad path early, and leaves no stale pass if the command is killed.
 		if err := j.write(cmd, junit.Case{Name: cmd.Name(), Reason: "the command did not finish"}); err != nil {
 			return &exitError{exitUsage, err}
 		}

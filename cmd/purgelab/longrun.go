@@ -18,7 +18,8 @@ import (
 const (
 	memoryPerMillion = 1536 << 20
 	diskPerMillion   = 1 << 30
-	// heapPerMillion is the soft limit of the Go runtime, which leaves room for overshoot.
+	// heapPerMillion sets the Go runtime's soft memory limit. It is below memoryPerMillion because
+	// the runtime can overshoot.
 	heapPerMillion = 1350 << 20
 )
 

@@ -108,7 +108,7 @@ func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output m
 	switch {
 	case missing == nil:
 		o.Models = guarantee.NewModels(tool, guarantee.ModelOptions{Dir: dir, Timeout: modelTimeout, Keep: o.State}).Ask
-	case codeOf(missing) == exitUsage, output.manual != "": // never embed half a matrix
+	case codeOf(missing) == exitUsage, output.manual != "": // the embedded matrix must include the models
 		return missing
 	default:
 		fmt.Fprintln(log, "purgelab: skipping the models:", missing)

@@ -12,7 +12,7 @@ import (
 type matrixOutput struct {
 	page, data string
 	plans      string // directory for the fault plans that the full matrix cites
-	manual     string // text of page if it is guarantee.Document, which keeps its prose
+	manual     string // current text of page if it is guarantee.Document, whose prose is kept
 }
 
 // prepareMatrixOutput checks the destination before the long computation starts. If page is the

@@ -70,7 +70,7 @@ func (f *minimizeFlags) history(cmd *cobra.Command, name string) error {
 	if err := os.WriteFile(out, text.Bytes(), 0o644); err != nil {
 		return err
 	}
-	// What an interrupt left is judged to its end, too.
+	// Check the minimized history to completion, even after an interrupt.
 	if r.Result, err = again(context.WithoutCancel(cmd.Context()), c, out); err != nil {
 		return err
 	}

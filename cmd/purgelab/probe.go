@@ -28,7 +28,7 @@ type probeCommand struct {
 	probe.Options
 	tls   tlsFlags
 	junit junitFlag
-	// These belong to a sweep.
+	// Flags for a sweep over several seeds.
 	seeds     string
 	jobs      int
 	timeLimit time.Duration
@@ -146,7 +146,7 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		f.ShrinkTimeout = defaultShrinkTimeout
 	}
 
-	// Unlike other commands, this one outlasts a second interrupt: it has processes to end.
+	// Unlike other commands, probe survives a second interrupt, because it must stop its child processes.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if many {
@@ -154,7 +154,8 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	begin := time.Now()
 	progress := &probeProgress{out: cmd.ErrOrStderr(), duration: f.Duration}
-	if f.Log = progress; !f.Vary || cmd.Flags().Changed("duration") { // a drawn duration is short
+	// A duration that --vary chooses is short, so it needs no progress updates.
+	if f.Log = progress; !f.Vary || cmd.Flags().Changed("duration") {
 		f.Progress = progress.update
 	}
 	r, err := probe.Run(ctx, f.Options)

@@ -82,7 +82,8 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 			if jsonWanted(cmd) {
 				err = writeJSON(cmd.OutOrStdout(), struct {
 					*run.Record
-					Listed map[string]string `json:"listed,omitempty"` // by violated property
+					// Listed says, for each violated property, whether the guarantee matrix expects it.
+					Listed map[string]string `json:"listed,omitempty"`
 				}{rec, listings(&s, r.Violated())})
 			} else {
 				err = printRun(cmd.OutOrStdout(), rec, out, f.vary)
@@ -149,7 +150,7 @@ func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 		if x.Verdict == verdict.Fail {
 			name += ", " + listing(&s, x.Property)
 		}
-		// An interrupt leaves all properties undecided for one reason.
+		// Merge undecided properties that have the same reason, as all do after an interrupt.
 		for x.Verdict == verdict.Undecided && i+1 < len(bad) && bad[i+1].Verdict == x.Verdict && bad[i+1].Reason == x.Reason {
 			i++
 		}

@@ -159,7 +159,7 @@ func leaveOpen(s *run.Settings, given func(flag string) bool) {
 			reflect.ValueOf(v).Elem().SetZero()
 		}
 	}
-	// These flags default to zero, which would otherwise read as open.
+	// Zero is a valid value of these flags, so Fixed must list them to keep the seed from choosing them.
 	fixed := slices.DeleteFunc([]string{"compact-ops", "hold", "recreate"}, func(flag string) bool { return !given(flag) })
 	s.Vary, s.Fixed = true, strings.Join(fixed, ",")
 }

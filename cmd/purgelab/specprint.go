@@ -19,7 +19,7 @@ type specPrinter struct {
 	out, log io.Writer
 	json     bool
 	named    bool // print the counterexamples of expected violations too
-	workers  int  // that the user asked for
+	workers  int  // number of TLC workers that the user asked for
 	// Column widths.
 	nameWidth, resultWidth int
 
@@ -48,7 +48,7 @@ func newSpecPrinter(cmd *cobra.Command, tool tlc.Tool, list []models.Model, name
 func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// TLC first reports after three seconds, which in a whole tier would only add noise.
+	// When checking a whole tier, skip TLC's first progress report, which comes after three seconds.
 	if !p.named && !p.reported[m.Name] {
 		p.reported[m.Name] = true
 		return

@@ -278,7 +278,8 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tra
 		for _, r := range list {
 			if err := writeJSON(w, struct {
 				run.Red
-				Listed map[string]string `json:"listed,omitempty"` // by violated property
+				// Listed says, for each violated property, whether the guarantee matrix expects it.
+				Listed map[string]string `json:"listed,omitempty"`
 			}{r, listings(of, r.Violated)}); err != nil {
 				return err
 			}

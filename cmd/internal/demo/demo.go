@@ -50,7 +50,7 @@ type Options struct {
 	Runs int    // simulated runs over all configurations
 
 	Spec   string         // directory of the specification
-	Models []models.Model // to be checked
+	Models []models.Model // the models to check
 	// SpecFlag is the user's --spec argument, if any. Replay commands repeat it.
 	SpecFlag string
 	Tool     tlc.Tool

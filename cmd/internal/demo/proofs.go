@@ -21,7 +21,7 @@ func (d *demo) prove(ctx context.Context) {
 	for _, file := range proof.Files() {
 		c := report.Check{Layer: layerProofs, Name: strings.TrimSuffix(file, ".tla")}
 		switch {
-		case d.Missing != "": // TLC's jar has the parser
+		case d.Missing != "": // the prover needs the TLA+ parser in TLC's jar
 			c.Detail = notChecked
 		case d.MissingZ3 != "":
 			c.Detail = "not proved: Z3 is missing"

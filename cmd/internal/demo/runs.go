@@ -64,7 +64,7 @@ func varied(design string, replicas, compactOps int) run.Settings {
 	}
 	return run.Settings{
 		Design: design, Replicas: replicas, CompactOps: compactOps, Faults: string(faults.All), Vary: true, Fixed: "compact-ops",
-		// The designs are compared under the policies and positions with which they promise the most.
+		// Compare the designs under the policies and positions that give the strongest guarantees.
 		Messages: "persisted", Bookmarks: "persisted", Positions: "tagged",
 		Ops:  150, // TLC validates longer traces too slowly for the time budget
 		Tune: strings.Join(defaults, ","),
@@ -79,7 +79,7 @@ const maxFailingSamples = 3
 type sample struct {
 	name, dir string
 	trace     *traces.Trace
-	topics    counts // in the trace
+	topics    counts // how often each topic occurs in the trace
 }
 
 // clusterName returns the demo's label for a cluster configuration, such as "ordered, 3 replicas".
@@ -118,7 +118,8 @@ func (d *demo) checkRuns(ctx context.Context) error {
 		for k, n := range sum.Faults {
 			injected[k] += n
 		}
-		if len(sum.Reds) > 0 { // a run with a violation, even an expected one, shows more
+		// Prefer runs with a violation, even an expected one, as samples: they are more informative.
+		if len(sum.Reds) > 0 {
 			maps.DeleteFunc(bySeed, func(seed uint64, _ counts) bool {
 				return !slices.ContainsFunc(sum.Reds, func(r run.Red) bool { return r.Seed == seed })
 			})

@@ -99,7 +99,8 @@ func countModel(r *tlc.Result) counts {
 	for _, s := range r.Trace {
 		taken[observe.Action(s.Action)]++
 	}
-	taken[traces.PurgeComplete] += taken["PurgeLocally"] // its name in ResetRecordGroup
+	// The module ResetRecordGroup calls this action PurgeLocally.
+	taken[traces.PurgeComplete] += taken["PurgeLocally"]
 	var c counts
 	for t, topic := range topics {
 		c[t] = taken[topic.action]

@@ -62,7 +62,7 @@ var causes = map[string][]faults.Kind{
 	"chunks flipped in a transfer":                 {faults.SpoilTransfer},
 	"manifests flipped in a transfer":              {faults.SpoilTransfer},
 	"late messages of a transfer":                  {faults.SpoilTransfer},
-	"replicas of deleted partitions":               nil, // see recreation
+	"replicas of deleted partitions":               nil, // caused by --recreate, not by a fault
 	"partitions created again":                     nil,
 	"requests for deleted partitions":              nil,
 }

@@ -13,7 +13,7 @@ import (
 type Case struct {
 	Name    string
 	Verdict verdict.Verdict
-	Reason  string // of a verdict other than a pass
+	Reason  string // why the verdict is not a pass
 	Output  string
 	Time    time.Duration
 }

@@ -45,7 +45,7 @@ func download(ctx context.Context, store jetstream.ObjectStore, name string, rea
 	if err != nil {
 		return err
 	}
-	// A blocked read of an object ignores cancellation; one of a pipe does not.
+	// A blocked read of an object ignores cancellation, so read through a pipe, which can be closed.
 	in, out := io.Pipe()
 	context.AfterFunc(ctx, func() { out.CloseWithError(ctx.Err()) })
 	go func() {

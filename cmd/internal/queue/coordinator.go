@@ -22,7 +22,7 @@ import (
 const (
 	// taskOps is the number of operations in a task: about half a second of work.
 	taskOps = 6000
-	// minBacklog is the least number of tasks that wait for a worker, while there are more.
+	// minBacklog is the minimum number of tasks kept in the queue while seeds remain.
 	minBacklog = 64
 	// maxLosses is how often in a row the queue may run empty without a valid result.
 	maxLosses = 5
@@ -45,10 +45,10 @@ type coordinator struct {
 	report func(*run.Outcome) error
 
 	nextSeed   func() (uint64, bool)
-	exhausted  bool             // nextSeed has no more
+	exhausted  bool             // nextSeed has returned all seeds
 	tasks      int              // number of the last task
 	unfinished map[int][]uint64 // seeds by task number
-	created    bool             // the queue has existed, so the server can hold it
+	created    bool             // the queue was created once, so the server supports it
 	losses     int              // see maxLosses
 }
 
@@ -81,7 +81,7 @@ func (c *coordinator) run(ctx context.Context, job []byte) error {
 	}
 	defer alive.Unsubscribe()
 	defer func() {
-		// What a failure leaves on the server, the next coordinator replaces.
+		// If this cleanup fails, the next coordinator replaces the stale queue.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ackWait)
 		defer cancel()
 		_ = c.remove(ctx, c.header.Sweep)
@@ -116,7 +116,7 @@ func (c *coordinator) run(ctx context.Context, job []byte) error {
 // attempt creates the queue and serves it until the sweep is complete or something fails.
 func (c *coordinator) attempt(ctx context.Context, job []byte) error {
 	select {
-	case <-c.disconnected: // before this attempt
+	case <-c.disconnected: // discard a disconnection from before this attempt
 	default:
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -157,13 +157,14 @@ func (c *coordinator) round(ctx context.Context, l *layout) error {
 		return errors.New("another sweep has replaced the queue")
 	}
 	backlog := max(minBacklog, tasks.NumAckPending+tasks.NumWaiting)
-	// The second bound stops workers from piling up results faster than they are taken.
+	// The second bound keeps workers from producing results faster than they are consumed.
 	fresh := c.newTasks(min(backlog-int(tasks.NumPending), 3*backlog-len(c.unfinished)))
 	if err := c.publish(ctx, fresh); err != nil || c.complete() {
 		return err
 	}
 	if len(fresh) == 0 && tasks.NumPending == 0 && tasks.NumAckPending == 0 {
-		// A result is stored before its task is acknowledged, so the order of the two requests matters.
+		// A result is stored before its task is acknowledged, so the results must be queried after
+		// the tasks.
 		results, err := l.results.Info(ctx)
 		if err != nil {
 			return err
@@ -188,7 +189,7 @@ func (c *coordinator) round(ctx context.Context, l *layout) error {
 // that there are still enough tasks for many workers.
 func (c *coordinator) taskSize() int {
 	w := c.sweep
-	size := taskOps / cmp.Or(w.Settings.Ops, 300) // 0 if the seed draws it
+	size := taskOps / cmp.Or(w.Settings.Ops, 300) // Ops is 0 if each seed chooses it
 	if w.Traces != nil {
 		size *= 3 // each task starts TLC
 	}
@@ -253,7 +254,7 @@ func (c *coordinator) receive(ctx context.Context, l *layout, data []byte) error
 	}
 	seeds := c.unfinished[r.Number]
 	if r.Sweep != c.header.Sweep || seeds == nil {
-		return nil // of an earlier sweep, or a duplicate
+		return nil // a duplicate, or a result of an earlier sweep
 	}
 	if r.Error != "" {
 		return finalError{fmt.Errorf("worker %s", r.Error)}

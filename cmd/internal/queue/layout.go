@@ -39,7 +39,7 @@ func (q *Queue) create(ctx context.Context, sweep string, job []byte) (*layout, 
 			return nil, err
 		}
 	}
-	// Of two coordinators that get here together, only one can create the stream.
+	// If two coordinators race here, only one can create the stream.
 	metadata := map[string]string{versionKey: strconv.Itoa(version), sweepKey: sweep}
 	stream, err := q.js.CreateStream(ctx, jetstream.StreamConfig{
 		Name: q.stream(), Subjects: []string{q.subject("tasks"), q.subject("results")}, Retention: jetstream.WorkQueuePolicy, Metadata: metadata,

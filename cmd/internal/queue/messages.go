@@ -74,7 +74,8 @@ func (h *header) head() *header { return h }
 // decode parses a queue message. It returns ErrRefused if the message has a newer format version or
 // comes from another build of purgelab.
 func decode(data []byte, m message, build string) error {
-	err := json.Unmarshal(data, m) // it decodes the header even if other fields have changed their types
+	// Unmarshal decodes the header even if other fields have a different type in the sender's version.
+	err := json.Unmarshal(data, m)
 	switch h := m.head(); {
 	case h.Version > version:
 		return refusal("message version %d is unsupported; this program supports version %d", h.Version, version)

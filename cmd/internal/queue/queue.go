@@ -55,7 +55,7 @@ type Options struct {
 	// URL is nats://host:port/name or tls://host:port/name. The name defaults to "default".
 	URL string
 	TLS *tls.Config
-	// The login is the first that is set of CredentialsFile, Token, and User with Password.
+	// Authentication uses the first of these that is set: CredentialsFile, Token, User with Password.
 	CredentialsFile, Token, User, Password string
 	// Build identifies the program; see ThisBuild. Workers and coordinator must agree on it.
 	Build string
@@ -70,7 +70,7 @@ type Queue struct {
 	notify      func(format string, args ...any)
 	conn        *nats.Conn
 	js          jetstream.JetStream
-	// disconnected has an element if the connection broke since it was last read.
+	// disconnected signals that the connection broke since the last receive from this channel.
 	disconnected chan struct{}
 }
 

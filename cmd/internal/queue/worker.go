@@ -25,7 +25,7 @@ import (
 
 // Worker takes tasks from a queue, simulates their seeds and publishes the results.
 type Worker struct {
-	// Jobs is the number of tasks at a time; one per core if 0.
+	// Jobs is the number of concurrent tasks; 0 means one per core.
 	Jobs int
 	// Validator is called for a sweep that validates traces.
 	Validator func() (*run.TraceJudge, error)
@@ -34,7 +34,7 @@ type Worker struct {
 	runs  atomic.Int64
 
 	mu       sync.Mutex
-	sweep    string // whose job is loaded
+	sweep    string // ID of the sweep whose job is loaded
 	template run.Sweep
 }
 
@@ -94,7 +94,7 @@ func (w *Worker) serve(ctx context.Context) error {
 			break
 		}
 		if err = w.handle(ctx, m); err != nil {
-			_ = m.Nak() // if this is lost too, ackWait applies
+			_ = m.Nak() // if the nak is lost, the task is redelivered after ackWait
 			if ctx.Err() == nil && q.fatal(err) == nil {
 				q.notify("giving a task back: %v", err)
 			}

@@ -75,7 +75,7 @@ func (r *Run) placeInTrace(v *report.Violation) {
 	}
 	rejected, _ := strconv.Atoi(m[1])
 	line := 1 // the header
-	// Writing the page reads the trace again, and reports an error then.
+	// A read error is reported later, when the report page reads the trace again.
 	_ = r.scanTrace(func(e observe.Event) bool {
 		if line++; line == rejected {
 			*v = Rejected(*v, line, e)

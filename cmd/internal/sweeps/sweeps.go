@@ -107,10 +107,10 @@ func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts
 // Totals is the sum of the results of several sweeps. "purgelab policies" prints it after it has run
 // one sweep for each combination of design, durability policies and cluster size.
 type Totals struct {
-	Started         int // sweeps
-	Planned, Runs   int // runs
+	Started         int // number of sweeps started
+	Planned, Runs   int // numbers of runs planned and executed
 	Fail, Undecided []run.Red
-	Rested, Served  int64 // maxima, see run.RestTicks
+	Rested, Served  int64 // most ticks that a run took to quiesce and to serve; see run.RestTicks
 }
 
 // Total adds up the results of those sweeps in list that were started.

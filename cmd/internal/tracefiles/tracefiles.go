@@ -36,7 +36,7 @@ func Generate(ctx context.Context, s run.Settings, dir string) (file string, eve
 // Selection says which behaviours of a TLA+ model to write to files: random ones, or a set that takes
 // every transition.
 type Selection struct {
-	// Cover selects a set that takes every transition; the other fields are then unused.
+	// Cover selects behaviours that together take every transition; the other fields are then unused.
 	Cover        bool
 	Count, Steps int // number and maximum length of random behaviours
 	Seed         int64
@@ -47,9 +47,9 @@ type Written struct {
 	File        string `json:"file"`
 	Behaviours  int    `json:"behaviours"`
 	Actions     int    `json:"actions"`
-	Seed        int64  `json:"seed,omitempty"`        // of random behaviours
-	Transitions int    `json:"transitions,omitempty"` // of a cover
-	States      int    `json:"states,omitempty"`      // of a cover
+	Seed        int64  `json:"seed,omitempty"`        // set for random behaviours
+	Transitions int    `json:"transitions,omitempty"` // set for Selection.Cover
+	States      int    `json:"states,omitempty"`      // set for Selection.Cover
 }
 
 // WriteBehaviours writes behaviours of model m into dir and calls step after each.

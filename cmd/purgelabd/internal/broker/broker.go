@@ -68,15 +68,15 @@ type Broker struct {
 	peers    *peer.Transport
 	plane    *plane
 	trace    *tracer
-	catalog  atomic.Pointer[catalog] // nil until the plane's state may be used
+	catalog  atomic.Pointer[catalog] // nil until the metadata state is recent enough to use
 	remote   remoteCalls
-	sessions chan *session // idle sessions for commands of the plane
+	sessions chan *session // idle sessions for metadata commands
 
-	// unsupervised holds the partitions that the data directory knew at startup and that have no
-	// supervisor yet. It belongs to the plane's goroutine.
+	// unsupervised holds the partitions that were in the data directory at startup and have no
+	// supervisor yet. Only the metadata plane's goroutine uses it.
 	unsupervised map[op.Partition]bool
-	met          chan struct{} // holds one token if a peer has sent a hello
-	removed      chan struct{} // holds one token if a replica's directory was removed
+	met          chan struct{} // signals that a peer has sent a hello
+	removed      chan struct{} // signals that a replica's directory was removed
 	caughtUp     atomic.Bool   // a Sync has succeeded
 
 	snapshots, restarts atomic.Uint64

@@ -13,7 +13,7 @@ import (
 type catalog struct {
 	topics     map[string]*topic
 	partitions map[op.Partition]*partition
-	room       int          // for further partitions
+	room       int          // how many more partitions can be created
 	next       op.Partition // every lower number is in partitions or was deleted
 }
 

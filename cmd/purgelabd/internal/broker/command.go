@@ -40,7 +40,7 @@ func newSessionPool() chan *session {
 // answer. A query that is not idempotent is retried only after a refusal. After an error the
 // outcome is unknown.
 func (b *Broker) askLeader(ctx context.Context, leader func() (int, error), q *query, idempotent bool) (r result, err error) {
-	timeout, ambiguous := minAttempt, false // an earlier attempt may have taken effect
+	timeout, ambiguous := minAttempt, false // ambiguous: an earlier attempt may have taken effect
 	if !idempotent {
 		timeout = maxAttempt
 	}

@@ -48,7 +48,7 @@ type Config struct {
 	Store     store.Store
 	StoreKind string
 	// OpenStore, if not nil, makes Store usable. It is called once the data directory is locked.
-	// If opening would fence another process, it must first get the consent of check.
+	// If opening would fence another process, OpenStore must first call check and stop if it fails.
 	OpenStore func(check func(context.Context, store.Reader) error) error
 	// AcceptStore is the token of a MismatchError that the operator overrides.
 	AcceptStore string

@@ -26,7 +26,7 @@ type nodeRecord struct {
 	Version int `json:"version"`
 	ID      int `json:"id"`
 	Nodes   int `json:"nodes"`
-	// Disk is drawn when the data directory is created.
+	// Disk is a random ID, chosen when the data directory is created.
 	Disk uint64 `json:"disk"`
 	// Cluster and Founders are set once; see bootstrap.go.
 	Cluster  uint64   `json:"cluster,omitempty"`
@@ -34,11 +34,11 @@ type nodeRecord struct {
 	// Replacement is true from the moment that this directory learns that it replaces a lost
 	// one, until Formatted lists every replica that the lost one may have held.
 	Replacement bool `json:"replacement,omitempty"`
-	// Formatted is, for each partition, the latest incarnation that this node may have run. Its
-	// replica is never formatted again, so it finds out if its files are missing.
+	// Formatted is, for each partition, the latest incarnation that this node may have run. That
+	// replica is never formatted again, so that missing files are detected as data loss.
 	Formatted map[op.Partition]op.Incarnation `json:"formatted"`
-	// Applied is the op of the metadata plane as of which directories were last created or
-	// removed. After a restart the plane's state can be older, and is then not used.
+	// Applied is the metadata log index at which replica directories were last created or removed.
+	// After a restart, an older metadata state is not used.
 	Applied op.Number `json:"applied,omitempty"`
 }
 

@@ -20,7 +20,8 @@ import (
 // of use is a leftover, and stays until an operator removes it.
 
 const (
-	// sweepEvery is the interval between sweeps of the store. A removed directory starts one at once.
+	// sweepEvery is the interval between scans of the store for unused logs. Removing a replica's
+	// directory starts a scan at once.
 	sweepEvery = time.Minute
 	// keptSuffix marks the directory of an incarnation that was ended by force.
 	keptSuffix = ".kept"
@@ -38,7 +39,7 @@ type Leftover struct {
 	// empty if the cluster never had the partition, as after the restore of an older directory.
 	Topic string
 	Index int
-	// Directory is empty if there is none. Logs are in the store.
+	// Directory is the replica's directory, or empty if it has none. Logs names its logs in the store.
 	Directory string
 	Logs      []string
 
@@ -109,7 +110,7 @@ func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 			return nil, fmt.Errorf("%w: list the store's logs: %w", ErrNotReady, err)
 		}
 	}
-	// After this the catalog has the partition of every log above that is in use.
+	// Sync after listing, so that the catalog has the partition of every listed log that is in use.
 	if err := b.Sync(ctx); err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 		}
 	}
 	for _, n := range logs {
-		// A replica needs the directory of the previous incarnation until it has its base.
+		// A replica needs the previous incarnation's directory until it has copied the inherited log.
 		p := c.numbered(n.Partition)
 		if n.Partition >= c.next || p != nil && n.Incarnation <= p.currentTarget().Forced && absent(b.replicaDir(p.id, n.Incarnation)) {
 			l := note(n.Partition, n.Incarnation)

@@ -19,10 +19,10 @@ import (
 // The kinds of message between nodes. The first byte of each message is its kind, and the version
 // of the peer protocol applies to all kinds.
 const (
-	// kindReplica is followed by a message of package node. The raft messages of the metadata
-	// plane travel as those of partition meta.OwnPartition.
+	// kindReplica is followed by a message of package node. The metadata plane's raft messages are
+	// sent with the partition number meta.OwnPartition.
 	kindReplica = 1
-	// kindControl is followed by a control as CBOR.
+	// kindControl is followed by a control message, encoded as CBOR.
 	kindControl = 2
 )
 
@@ -67,8 +67,10 @@ type result struct {
 type remoteCalls struct {
 	serving chan struct{} // one token per query in progress here
 
-	mu      sync.Mutex
-	last    uint64 // starts at random, so that a result for an earlier process matches nothing
+	mu sync.Mutex
+	// last is the latest query ID. It starts at random, so that a result meant for an earlier
+	// process matches no query.
+	last    uint64
 	waiting map[uint64]chan result
 }
 

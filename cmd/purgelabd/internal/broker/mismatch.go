@@ -140,7 +140,7 @@ func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	}
 	stamps, err := from.Logs(ctx, stampPrefix)
 	for _, name := range stamps {
-		// A new directory in a cluster may replace the one that the stamp is of.
+		// In a cluster, a new directory may be the replacement of the one that wrote this node's stamp.
 		replaces, _ := path.Match(fmt.Sprintf("%sc*-r%d", stampPrefix, node.ID), name)
 		if node.Nodes == 1 || !replaces {
 			return p.refusal("the directory is new, but the store belongs to "+name, stamp{})
@@ -169,7 +169,7 @@ func (p *pairing) compareLogs(ctx context.Context, from store.Reader) (string, e
 			continue
 		}
 		bound, segments := false, false
-		// An unreadable directory is for its replica to report.
+		// Ignore errors: the replica reports an unreadable directory.
 		_ = fs.WalkDir(os.DirFS(p.b.partitionRoot(id)), ".", func(file string, _ fs.DirEntry, _ error) error {
 			isSegment, _ := path.Match("seg-*", path.Base(file))
 			bound, segments = bound || path.Base(file) == "store", segments || isSegment

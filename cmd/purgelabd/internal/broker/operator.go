@@ -45,7 +45,7 @@ func (b *Broker) SealPartition(ctx context.Context, topic string, partition int,
 // waiting for all replicas.
 type Forced struct {
 	Incarnation op.Incarnation
-	// It continues from the log of node Node, up to op LastOp. Node is 0 if it starts empty.
+	// The new incarnation continues from the log of Node, up to LastOp. Node is 0 if it starts empty.
 	Node   int
 	LastOp op.Number
 	// Discards says, by node ID, why that node may hold or have lost acknowledged writes that
@@ -84,7 +84,8 @@ func (b *Broker) ForceIncarnation(ctx context.Context, topic string, partition i
 	if err := b.awaitCatalog(ctx, res.Op); err != nil {
 		return Forced{}, err
 	}
-	return b.describeForce(&t, p.currentTarget().Source), nil // a report may have come meanwhile
+	// Read the source again: another node may have reported its log in the meantime.
+	return b.describeForce(&t, p.currentTarget().Source), nil
 }
 
 // sealedTarget returns a partition and its metadata. It fails with ErrNotSealed unless the

@@ -16,23 +16,24 @@ import (
 	"purgelab/model/op"
 )
 
-// A data directory and a store describe each other, so either is wrong with an older, newer or
-// foreign counterpart. Both hold a stamp, whose counter rises at every start, before a partition
-// gets its first log, and within stampEvery of any other change of the store:
+// A data directory and its store must match: neither may be used with an older, newer or foreign
+// copy of the other. Both hold a version stamp. Its counter is incremented at every start, before a
+// partition gets its first log, and within stampEvery of any other change of the store:
 //
 //	directory   records the next stamp beside the current one
 //	store       commits the next stamp, if it holds the current one
 //	directory   forgets the old stamp
 //
-// After a crash at any step the store holds a stamp that the directory knows. In the store the
-// stamp is the state of an empty log, so every engine has it, under the same conditional commit.
+// After a crash at any step, the store holds a stamp that the directory has recorded. The store
+// keeps the stamp as the state of an empty log, so it needs only the conditional commit that every
+// storage engine has.
 
 const (
 	pairingFile    = "node-stamp"
 	pairingVersion = 1
-	stampPrefix    = "node-" // of the log's name
+	stampPrefix    = "node-" // begins the name of the log that holds the stamp
 	stampEvery     = time.Second
-	// closeTimeout limits the last raise of the counter, when the node stops.
+	// closeTimeout limits the final increment of the stamp, when the node stops.
 	closeTimeout = 2 * time.Second
 )
 
@@ -69,12 +70,12 @@ type pairing struct {
 	record atomic.Pointer[pairingRecord] // nil if there is none; never modified
 
 	verifiedAt atomic.Pointer[time.Time]
-	changed    chan struct{} // holds one token if the store has changed since the last raise
+	changed    chan struct{} // signals that the store has changed since the stamp was advanced
 	broken     atomic.Bool   // the store has failed a check while the node ran
 
-	raising  chan struct{} // holds one token during a raise
-	begun    atomic.Uint64 // raises
-	finished uint64        // the last of them that succeeded; guarded by raising
+	raising  chan struct{} // a lock, held while raise advances the stamp
+	begun    atomic.Uint64 // number of attempts to advance the stamp
+	finished uint64        // number of the last successful attempt; guarded by raising
 }
 
 func loadPairing(b *Broker) (*pairing, error) {
@@ -150,7 +151,7 @@ func (p *pairing) claim() (err error) {
 	if r := p.record.Load(); r == nil {
 		err = p.adopt(ctx, false)
 	} else if r.Next != (stamp{}) {
-		err = p.raise(ctx) // a copy may know this one too
+		err = p.raise(ctx) // commit the pending stamp first; a copy of the directory may have it too
 	}
 	if err == nil {
 		err = p.raise(ctx)
@@ -179,7 +180,7 @@ func (p *pairing) raise(ctx context.Context) error {
 		return nil
 	}
 	number, r := p.begun.Add(1), *p.record.Load()
-	if r.Next == (stamp{}) { // otherwise its commit has an unknown outcome, and is repeated
+	if r.Next == (stamp{}) { // otherwise retry the pending stamp, whose commit has an unknown outcome
 		r.Next = stamp{Directory: p.directory(), Counter: r.Current.Counter + 1, Nonce: rand.Int64()}
 		if err := p.save(r); err != nil {
 			return err
@@ -215,7 +216,7 @@ func (p *pairing) verify(ctx context.Context) (stamp, error) {
 		case r.knows(found):
 			p.verifiedAt.Store(&began)
 			return found, nil
-		case r == p.record.Load(): // no raise came between
+		case r == p.record.Load(): // the stamp was not advanced during the load
 			return found, &MismatchError{Cause: p.explain(r, found)}
 		}
 	}

@@ -37,7 +37,7 @@ const (
 type target struct {
 	meta.Partition
 	applied  op.Number
-	nextBase meta.Source // what a forced incarnation would continue from
+	nextBase meta.Source // the log that a forced incarnation would continue from
 }
 
 // partition supervises the local replica of one partition on a goroutine of its own, so that
@@ -55,13 +55,13 @@ type partition struct {
 	mu      sync.Mutex
 	target  target
 	failure error      // why the replica is down; nil while it starts
-	last    node.State // of the replica when it went down
+	last    node.State // the replica's state when it went down
 	epoch   int32      // the highest leader epoch that was reported
 
-	// These belong to the supervisor.
-	decisions host.Supervisor // the same as in the simulator
+	// Only the supervisor goroutine uses these fields.
+	decisions host.Supervisor // decision logic shared with the simulator
 	retired   op.Incarnation  // the directories below this incarnation are removed
-	damaged   error           // the corruption that stopped it
+	damaged   error           // the corruption that stopped the replica
 	givenUp   bool            // reopening cannot help before the process restarts
 	retry     time.Duration
 	retryAt   time.Time
@@ -149,7 +149,8 @@ func (p *partition) tend(t *target) {
 	if host.HasBase(&state.View) {
 		p.retire(t)
 	}
-	// A sealed replica examines its log when it is opened. What it lacked may be back by now.
+	// A sealed replica inspects its log only when it is opened. If the log was unusable or possibly
+	// incomplete, reopen the replica: the missing data may be available again.
 	if s := state.Standing; s.Sealed && (!s.Evidence.Intact || s.Copied) && !time.Now().Before(p.retryAt) {
 		p.failed(p.stop())
 		if !p.givenUp {

@@ -26,7 +26,7 @@ type plane struct {
 	b     *Broker
 	inbox chan planeInput
 
-	// These belong to the goroutine.
+	// Only the plane's goroutine uses these fields.
 	machine *meta.Machine
 	waiting map[uint64]chan<- meta.Answer // by token
 	token   uint64
@@ -38,7 +38,7 @@ type plane struct {
 	status    planeStatus
 	progress  chan struct{} // closed and replaced when status changes
 	standings map[op.Partition]meta.Local
-	unsent    bool // the machine does not have all standings
+	unsent    bool // standings has updates that machine has not received
 }
 
 // planeInput is an input of the metadata replica: a message, or a request with the channel for its
@@ -85,7 +85,7 @@ func (p *plane) open(damaged error) (err error) {
 	p.mu.Lock()
 	p.unsent = true
 	p.mu.Unlock()
-	// A sole replica has no rival, so its election timer runs without waiting for the clock.
+	// A single replica always wins the election, so tick through the election timeout without waiting.
 	for i := 0; len(c.Members) == 1 && i < 2*c.ElectionTicks && err == nil; i++ {
 		err = p.step(meta.Input{Tick: true})
 	}

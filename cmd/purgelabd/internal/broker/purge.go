@@ -10,9 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A purge of a design with intents has two steps. The metadata plane commits an intent, which
-// the partition will carry out whatever happens. The partition's leader then reports when it has.
-// After the first step, no answer may claim that the purge had no effect.
+// In a design with intents, a purge has two steps. First the metadata plane commits an intent, which
+// the partition is then bound to execute. Then the partition's leader reports that it has executed
+// the intent. After the first step, no answer may claim that the purge had no effect.
 
 // purgerBit is set in the session IDs that RegisterPurger returns. Partitions and the metadata Raft
 // group number their sessions in the same way, and the bit keeps a partition's session from being
@@ -47,7 +47,8 @@ func (b *Broker) executeAsPurger(ctx context.Context, r meta.Request) (result, e
 // purge purges one partition through the metadata plane.
 func (b *Broker) purge(ctx context.Context, p *partition, req *op.Request) (replica.Answer, error) {
 	if req.Expected != nil && !p.topic.design.Agrees() {
-		return refusal(op.PolicyViolation), nil // each replica would test the condition at another op
+		// Each replica would test the condition at a different op.
+		return refusal(op.PolicyViolation), nil
 	}
 	res, err := b.executeAsPurger(ctx, meta.Request{
 		Kind: meta.PurgePartition, Partition: p.id, Incarnation: req.Incarnation, Expected: req.Expected,
@@ -72,9 +73,10 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 	case intent.Partition != p.id || intent.Code == op.OK && intent.Generation == 0:
 		return refusal(op.StaleSequence), nil // the sequence number was used for another command
 	case intent.Code == op.StaleIncarnation && intent.Incarnation < req.Incarnation:
-		return refusal(op.NotReady), nil // as a replica answers a request from its future
+		return refusal(op.NotReady), nil // a replica gives the same answer for a newer incarnation
 	case intent.Code == op.StaleIncarnation:
-		// The partition adds its offsets to the refusal. Without an intent the request has no effect.
+		// Ask the partition, so that the refusal includes its offsets. This request has no intent
+		// and therefore no effect.
 		a, err := b.askPartition(ctx, p, &op.Request{Kind: op.Purge, Incarnation: req.Incarnation}, true)
 		if err != nil || a.Reply.Code != op.StaleIncarnation {
 			a = refusal(op.NotReady)
@@ -85,8 +87,9 @@ func (b *Broker) awaitIntent(ctx context.Context, p *partition, intent meta.Resu
 	}
 	wait := &op.Request{Kind: op.Purge, Intent: intent.Generation, Incarnation: req.Incarnation}
 	if p.topic.design.Agrees() {
-		// A leader learns an unconditional intent from the request. A client's retry may have
-		// dropped the condition, so this one makes the leader wait for the plane's version.
+		// If the request has no condition, the leader takes the intent from it. But a client's retry
+		// may have dropped the original condition, so set a placeholder, which makes the leader wait
+		// for the intent from the metadata plane.
 		wait.Expected = &op.Position{}
 	}
 	a, err := b.askPartition(ctx, p, wait, true)

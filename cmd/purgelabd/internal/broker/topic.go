@@ -171,8 +171,9 @@ func (b *Broker) DeleteTopicOnce(ctx context.Context, name string, session op.Se
 	if len(results) == 0 || results[0].Generation != 0 || results[0].Session != 0 || results[0].Code != op.OK {
 		return op.StaleSequence, nil // the sequence number was used for another command
 	}
-	// A majority may still run the topic, not knowing that the deletion is committed. It learns
-	// that with any later op, such as this one, which names no partition and has no effect.
+	// A majority may still serve the topic, not knowing that the deletion is committed. Any later op
+	// tells those nodes so. This command is such an op: it names no real partition and has no
+	// effect.
 	res, err = b.execute(ctx, meta.Request{Kind: meta.SealPartition, Partition: meta.OwnPartition, Incarnation: 1})
 	if err != nil {
 		return 0, err

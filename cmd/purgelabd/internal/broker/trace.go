@@ -66,7 +66,8 @@ func (t *tracer) begin(of *topic, fresh bool) {
 	default:
 		t.writeHeader(of)
 		t.began = time.Now()
-		// The specification has no disk that a restart empties, as it does a volatile store.
+		// A trace with a volatile store cannot continue after a crash: the specification does not
+		// model storage that a restart empties.
 		if t.file != nil && (t.cfg.Store == nil || !store.Volatile(t.cfg.Store)) {
 			if err := errors.Join(t.writer.Close(), t.file.claim(t.cfg, of.id)); err != nil {
 				t.cfg.Logger.Warn("the trace cannot be continued after a crash", "error", err)
@@ -95,7 +96,7 @@ func (t *tracer) writeHeader(of *topic) {
 	h := traces.Header{
 		Design: of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
 		Messages: of.policy.Messages.String(), Bookmarks: of.policy.Bookmarks.String(),
-		Buffered: true, // by package node
+		Buffered: true, // package node buffers writes in the process
 	}
 	if t.cfg.Store != nil && of.design != replica.ResetRecord {
 		h.Stores = []int{t.cfg.ID}
@@ -111,7 +112,8 @@ func (t *tracer) observe(p *partition, e *observe.Event) {
 	case e.Incarnation != 0 || e.Action == traces.Rejoin || e.Action == traces.StageManifest:
 		t.end(p.topic, "a replica takes its state from another node or incarnation")
 	case e.Action == traces.BecomeLeader && t.cfg.nodes() > 1:
-		// A trace must have the elections of all terms or of none.
+		// Skip the event: a trace must have the elections of all terms or of none, and this node
+		// sees only its own.
 	case !t.write(p, *e):
 		t.end(p.topic, "it has reached its maximum length or cannot be written")
 	}

@@ -17,7 +17,7 @@ import (
 // While the trace can be continued, the file PATH.open beside it names the node that owns it.
 type TraceFile struct {
 	*os.File
-	// previous is what killed processes have recorded, or nil if the file is new.
+	// previous is the trace that earlier, killed processes recorded, or nil if the file is new.
 	previous *traces.Trace
 	owner    traceOwner
 }
@@ -63,7 +63,7 @@ func OpenTraceFile(path string) (*TraceFile, error) {
 // Discard removes the file if it is new. It is for a node that has failed to start.
 func (f *TraceFile) Discard() {
 	if f.previous == nil {
-		_ = errors.Join(os.Remove(f.Name()), f.release()) // the failure to start is the error to report
+		_ = errors.Join(os.Remove(f.Name()), f.release()) // the caller reports the startup error instead
 	}
 }
 

@@ -163,7 +163,7 @@ func (d *Daemon) bind(flag, addr string) (net.Listener, error) {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	d.closers = append(d.closers, func() error {
-		l.Close() // its user may have closed it already
+		l.Close() // the server that uses l may have closed it already
 		return nil
 	})
 	return l, nil

@@ -33,7 +33,7 @@ const (
 const Overhead = len(kafkaRecord) + binary.MaxVarintLen64
 
 var (
-	// ErrMalformed means that a key, a value and headers were expected and not found.
+	// ErrMalformed means that a record's key, value or headers cannot be decoded.
 	ErrMalformed = errors.New("malformed key, value or headers")
 	// ErrUnsupported means that a newer release wrote the payload.
 	ErrUnsupported = errors.New("unsupported envelope version")
@@ -41,7 +41,7 @@ var (
 
 // Message is a decoded record. A nil slice is null.
 type Message struct {
-	// Timestamp is the producer's for a Kafka record, and the partition's for a bare value.
+	// Timestamp is set by the producer for a Kafka record, and by the partition for a bare value.
 	Timestamp  op.Timestamp
 	Key, Value []byte
 	Headers    []Header

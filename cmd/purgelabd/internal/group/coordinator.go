@@ -48,7 +48,7 @@ type Millis int64
 const (
 	minSessionTimeout Millis = 6_000
 	maxSessionTimeout Millis = 30 * 60_000
-	// emptyRetention is how long a group remains that has neither members nor commits.
+	// emptyRetention is how long a group without members or commits is kept.
 	emptyRetention Millis = 10 * 60_000
 
 	maxNameBytes     = 1 << 10 // of a group
@@ -103,7 +103,7 @@ type Coordinator struct {
 	now    Millis
 
 	nonce     string
-	memberIDs uint64 // how many were issued
+	memberIDs uint64 // number of member IDs issued
 
 	commitBytes, memberBytes int // of all groups
 	logBytes                 int // of the records since the last compaction

@@ -32,8 +32,8 @@ type group struct {
 	commits map[partition]commit
 	// pending holds the member IDs that were issued and have not been used to join.
 	pending []pendingID
-	// deadline is when members are removed that have not joined, in preparingRebalance, or
-	// have not asked for their assignment, in the later states.
+	// deadline is when unresponsive members are removed: in preparingRebalance those that have not
+	// joined, and in later states those that have not asked for their assignment.
 	deadline Millis
 	removal  Millis // when the unused group is removed; 0 while it is in use
 	bytes    int    // its part of Coordinator.memberBytes
@@ -61,14 +61,14 @@ type member struct {
 	clientID, clientHost             string
 	sessionTimeout, rebalanceTimeout Millis
 	protocols                        []kmsg.JoinGroupRequestProtocol // in order of preference
-	// assignment is the last that the member was given, and topics are those that it names. Once
-	// the member has outlived one of them, topics no longer change.
+	// assignment is the member's latest assignment, and topics lists the topics in it. Once one of
+	// those topics has been deleted and re-created, topics is no longer updated; see outlived.
 	assignment []byte
 	topics     []assignedTopic
 
-	// These are not stored.
-	expires          Millis // has no effect while a request waits
-	joining, syncing Ticket // the request that waits, or 0
+	// These fields are not persisted.
+	expires          Millis // end of the session; ignored while a request waits
+	joining, syncing Ticket // the pending JoinGroup and SyncGroup, or 0
 	synced           bool   // the member has asked for its assignment in this generation
 }
 
@@ -199,7 +199,7 @@ func (m *member) metadata(protocol string) []byte {
 func (g *group) subscribes(topic string) bool {
 	return nil != g.find(func(m *member) bool {
 		in := kbin.Reader{Src: m.protocols[0].Metadata}
-		in.Int16() // every version begins with the topics
+		in.Int16() // skip the version; in all versions the topics come next
 		for n := in.ArrayLen(); n > 0; n-- {
 			if in.String() == topic {
 				return true

@@ -139,8 +139,8 @@ func (c *Coordinator) replaceStatic(g *group, old, next *member, version int16) 
 		c.rebalance(g)
 		return
 	}
-	// A stable group ignores assignments. Older clients cannot be told so, and must not learn
-	// that they lead.
+	// A stable group ignores new assignments. Clients before version 9 lack SkipAssignment, so they
+	// must not learn that they are the leader.
 	resp := g.joinResponse(old)
 	if resp.SkipAssignment = g.leader == old.id; version < 9 {
 		resp.LeaderID, resp.Members, resp.SkipAssignment = leader, nil, false

@@ -24,7 +24,7 @@ type commit struct {
 	offset      int64
 	leaderEpoch int32
 	metadata    string
-	// origin orders the records of version 1 during the replay.
+	// origin is the log offset of the original commit. It orders version 1 records during replay.
 	origin op.Offset
 }
 
@@ -100,7 +100,9 @@ func (c *Coordinator) checkCommitter(req *kmsg.OffsetCommitRequest) *kerr.Error 
 	if g.state == completingRebalance {
 		return kerr.RebalanceInProgress
 	}
-	if c.outlived(m) { // a client may send no heartbeats while it repeats a commit
+	// If the member's topic was re-created, shorten its session: a client may stop sending
+	// heartbeats while it retries the refused commit.
+	if c.outlived(m) {
 		m.expires = min(m.expires, c.now+minSessionTimeout)
 	} else {
 		c.keepAlive(m)

@@ -66,7 +66,7 @@ func (c *Coordinator) assign(g *group, assignments []kmsg.SyncGroupRequestGroupA
 // consumer was given at least one partition.
 func (c *Coordinator) assignedTopics(assignment []byte) (topics []assignedTopic) {
 	in := kbin.Reader{Src: assignment}
-	in.Int16() // every version begins with the partitions
+	in.Int16() // skip the version; in all versions the partitions come next
 	for n := in.ArrayLen(); n > 0; n-- {
 		t, partitions := assignedTopic{name: in.String(), id: -1}, int(in.ArrayLen())
 		if current, ok := c.topics[t.name]; ok {

@@ -23,7 +23,7 @@ type reply struct {
 	Timestamp *op.Timestamp `json:"timestamp,omitzero"`
 	Start     *op.Offset    `json:"start,omitzero"`
 	End       *op.Offset    `json:"end,omitzero"`
-	Count     uint32        `json:"count,omitzero"` // of a poll that is gone
+	Count     uint32        `json:"count,omitzero"` // number of records of a poll with the code "gone"
 	Records   *records      `json:"records,omitzero"`
 	Next      string        `json:"next,omitzero"` // the position after the records
 }
@@ -38,7 +38,7 @@ func (s *Server) operate(c *call) (response, error) {
 		}
 		return nil, badRequest("unknown operation %s; expected one of %v", quote(c.PathValue("operation")), names).withStatus(http.StatusNotFound)
 	}
-	// The payloads are copied once, and each has two quotes.
+	// Reserve memory for one copy of the payloads. Each is a JSON string, so the quotes bound their number.
 	if err := c.lease.Grow(len(c.body) + bytes.Count(c.body, []byte{'"'})/2*recordOverhead); err != nil {
 		return nil, err
 	}

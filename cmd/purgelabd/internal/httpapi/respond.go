@@ -23,7 +23,7 @@ import (
 const (
 	effectNone    = "none"
 	effectUnknown = "unknown"
-	effectApplied = "applied" // gone: the bookmark was raised, but the records are not returned
+	effectApplied = "applied" // code "gone": the bookmark advanced, but no records are returned
 	effectPartial = "partial" // a topic's purge failed on some partitions only
 )
 

@@ -63,7 +63,7 @@ type endpoint func(*call) (response, error)
 // call is an HTTP request in progress.
 type call struct {
 	*http.Request
-	ctx   context.Context // ends with the wait for the broker
+	ctx   context.Context // bounds the wait for the broker's answer
 	body  []byte
 	lease *listen.Lease
 }
@@ -171,8 +171,8 @@ func (s *Server) admit(r *http.Request, methods map[string]endpoint) error {
 	switch {
 	case r.Context().Value(excess{}) == true:
 		return refuse(op.Transient, "too many connections")
-	// The server has no pages, so every request that a page makes is cross-origin. Browsers
-	// send Origin with every method but GET and HEAD, and those two change nothing.
+	// The server serves no web pages, so every request from a page is cross-origin. Browsers send
+	// Origin with every method but GET and HEAD, and those two change nothing.
 	case r.Header["Origin"] != nil || site != "" && site != "none":
 		return badRequest("requests from web pages are not allowed").withStatus(http.StatusForbidden)
 	case r.TLS == nil && !s.knownHost(r.Host):
@@ -207,7 +207,7 @@ func (c *call) readBody() (err error) {
 	if c.ContentLength >= 0 {
 		c.body, err = c.lease.Read(c.Body, int(c.ContentLength))
 	} else {
-		// A chunked body has no length. The reader tells its end from a broken connection.
+		// A chunked body has no length, so endReader distinguishes its end from a broken connection.
 		body := &endReader{Reader: c.Body}
 		if c.body, err = c.lease.Read(body, MaxBodyBytes+1); body.ended {
 			err = nil

@@ -17,7 +17,7 @@ type node struct {
 
 type disk struct {
 	Full    bool  `json:"full"`
-	Free    int64 `json:"free_bytes"` // the reserve included
+	Free    int64 `json:"free_bytes"` // includes the disk reserve
 	Reserve int64 `json:"reserve_bytes"`
 }
 

@@ -71,7 +71,7 @@ func (c *conn) logClose(err error) {
 // readRequests queues requests until the client stops sending or sends a bad one.
 func (c *conn) readRequests() (err error) {
 	defer func() {
-		// All bytes of clients are decoded here. A bug in a decoder costs one connection.
+		// All client input is decoded here, so a panic in a decoder closes only this connection.
 		if v := recover(); v != nil {
 			c.log.Error("panic while decoding a request", "panic", v, "stack", string(debug.Stack()))
 			err = errors.New("internal error")

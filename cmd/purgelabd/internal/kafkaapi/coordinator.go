@@ -37,8 +37,8 @@ var errDeposed = refuse(kerr.NotLeaderForPartition, "another coordinator has wri
 // groupCall is a consumer group request that waits for the group coordinator's answer.
 type groupCall struct {
 	group.Request
-	// done receives the response. If the request outlasts its round, done first receives nil, once
-	// Body is trimmed. It has room for both.
+	// done receives the response. If the request is still pending after its round, done first
+	// receives nil, after group.Trim has shrunk Body. The channel has capacity for both.
 	done chan kmsg.Response
 }
 
@@ -51,7 +51,7 @@ type coordinator struct {
 	machine *group.Coordinator // nil until a request needs it, and after a failure
 	store   target             // the partition that the machine was loaded from
 	epoch   int32              // the leader epoch at that time
-	ticket  group.Ticket       // the last that was issued
+	ticket  group.Ticket       // the latest ticket issued
 	waiting map[group.Ticket]groupCall
 }
 
@@ -120,7 +120,7 @@ func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) e
 		if t.Design == replica.Advance {
 			topics[t.Name] = group.Topic{ID: t.ID, Partitions: int32(len(t.Partitions))}
 		}
-		// The members' heartbeats may have gone to another node meanwhile.
+		// After a leader change, the members may have sent their heartbeats to another node.
 		if t.Name == OffsetsTopic && (t.Partitions[0].Epoch != c.epoch || t.Partitions[0].Leader == 0) {
 			return kerr.NotLeaderForPartition
 		}
@@ -148,7 +148,8 @@ func (c *coordinator) round(ctx context.Context, calls []groupCall, tick bool) e
 			call.done <- nil
 		}
 	}
-	clear(calls) // their leases end now, and compaction can take long
+	// Free the requests now: their memory leases are released, and compaction can take long.
+	clear(calls)
 	if len(out.Records) > 0 && c.machine.Compact() {
 		return c.compact(ctx, c.machine.Ready())
 	}
@@ -176,7 +177,7 @@ func (c *coordinator) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// From here on, a topic that a record mentions and the node does not know was deleted.
+	// After Sync, any topic that a record mentions and this node does not know has been deleted.
 	if err := c.broker.Sync(ctx); err != nil {
 		return refuse(kerr.CoordinatorNotAvailable, "%v", err)
 	}

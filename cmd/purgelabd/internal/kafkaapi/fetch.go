@@ -16,8 +16,8 @@ const (
 	slowFetch = time.Second
 	// maxFetchBytes bounds the records of one response.
 	maxFetchBytes = 16 << 20
-	// fetchCopies is how often a fetched record is in memory: in the builder, in the sealed
-	// batch and in the response.
+	// fetchCopies is the number of copies of a fetched record in memory: in the builder, in the
+	// sealed batch and in the response.
 	fetchCopies = 3
 )
 
@@ -114,14 +114,14 @@ func (r *request) readRecords(f *fetchedPartition, room int, first bool) (added 
 		if ok {
 			f.next = o + 1
 		}
-		// The clock is read only where a poll of slow storage ends.
+		// Check the time only every firstPollRecords records, which is where a poll of slow storage ends.
 		late := (f.next-from)%firstPollRecords == 0 && time.Since(began) > slowFetch
 		return ok && added < room && !late, err
 	})
 	if overloaded {
 		err = kerr.ReplicaNotAvailable
 	}
-	if f.next == f.offset { // otherwise the next Fetch meets the error
+	if f.next == f.offset { // otherwise return the records; the next Fetch gets the error
 		f.err = err
 	}
 	return added

@@ -54,8 +54,8 @@ func (r *request) groupRequest(req kmsg.Request) kmsg.Response {
 }
 
 func (r *request) askCoordinator(req kmsg.Request) (kmsg.Response, *kerr.Error) {
-	// Commits and assignments belong to the ID of a topic, so the node first learns of every
-	// deletion and creation.
+	// Commits and assignments are tied to topic IDs, so the node must first catch up with all topic
+	// deletions and creations.
 	switch r.key {
 	case kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.OffsetDelete, kmsg.SyncGroup:
 		if r.sync() != nil {
@@ -76,8 +76,8 @@ func (r *request) askCoordinator(req kmsg.Request) (kmsg.Response, *kerr.Error) 
 	if resp := <-done; resp != nil {
 		return resp, nil
 	}
-	// The wait for other members can take minutes. The coordinator has trimmed the request, and
-	// its limits cover what it keeps.
+	// The wait for other members can take minutes, so release the memory lease. The coordinator has
+	// trimmed the request, and counts the remainder against its own limits.
 	r.clientID = ""
 	r.lease.Release()
 	select {

@@ -19,7 +19,8 @@ import (
 func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 	if all && !r.broker.Status().CaughtUp && r.sync() != nil {
-		// The response has no place for this error, and a short list would deny topics.
+		// The response has no field for this error, and a partial list would imply that the other
+		// topics do not exist.
 		r.unanswerable = errors.New("cannot list the topics before this node has reached a majority")
 		return
 	}
@@ -129,7 +130,8 @@ func describeTopic(t broker.Topic, brokers []kmsg.MetadataResponseBroker) kmsg.M
 		switch {
 		case slices.Contains(d.ISR, d.Leader):
 		case len(d.Replicas) == 1 && len(d.ISR) == 1:
-			// No other node can lead. Its answers name the cause, such as a storage failure.
+			// No other node can lead. Report this one as the leader, so that clients get its
+			// specific error, such as a storage failure.
 			d.Leader = d.ISR[0]
 		default:
 			d.Leader, d.ErrorCode = -1, kerr.LeaderNotAvailable.Code

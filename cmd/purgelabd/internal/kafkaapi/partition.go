@@ -111,7 +111,7 @@ func (s *Server) read(ctx context.Context, p target, req *op.Request) (op.Reply,
 // gets them by polling out of range, because the error reply carries all three.
 func (s *Server) bounds(ctx context.Context, p target) (op.Reply, error) {
 	reply, err := s.read(ctx, p, &op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: -1}, Bare: true, Max: 1})
-	if err == nil { // only a defect accepts that poll
+	if err == nil { // a poll at offset -1 succeeds only with an injected defect
 		return reply, kerr.UnknownServerError
 	}
 	if errors.Is(err, kerr.OffsetOutOfRange) {
@@ -195,7 +195,7 @@ func errorOf(code op.Code) error {
 		return kerr.KafkaStorageError
 	case op.BadRequest:
 		return kerr.MessageTooLarge
-	case op.Mismatch, op.SessionExpired: // these three come from op.Batch
+	case op.Mismatch, op.SessionExpired: // these and StaleSequence come from the check of op.Batch
 		return kerr.OutOfOrderSequenceNumber
 	case op.StaleSequence:
 		return kerr.InvalidProducerEpoch

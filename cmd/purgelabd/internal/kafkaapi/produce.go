@@ -38,7 +38,7 @@ type produceRequest struct {
 // producedBatch is the batch of one partition, on its way from the socket to the log.
 type producedBatch struct {
 	target
-	header [batchHeaderBytes]byte // also of a batch that was skipped
+	header [batchHeaderBytes]byte // set even if the batch was skipped
 	raw    []byte
 	append *op.Request
 	call   *broker.Call

@@ -230,13 +230,13 @@ func (f *frame) batch(header []byte) (b []byte, refusal error) {
 	if !f.take(n) {
 		return nil, f.err
 	}
-	beginning, _ := f.in.Peek(min(n, len(header))) // an error recurs below
+	beginning, _ := f.in.Peek(min(n, len(header))) // the read below reports any error
 	copy(header, beginning)
 	if n > maxBatchBytes {
 		_, f.err = f.in.Discard(n)
 		return nil, errBatchTooLarge
 	}
-	// A lease of its own, so that a batch which is given up leaves room for the next.
+	// Read under a separate lease, so that a refused batch frees its memory for the next batch.
 	partial := f.budget.Lease()
 	b, err := partial.Read(f.in, n)
 	partial.Release()

@@ -52,7 +52,7 @@ type Server struct {
 	autoCreate      bool
 	groupCalls      chan groupCall
 	clock           func() time.Time // of the group coordinator
-	// decompressors bounds the codecs that run at once, whose buffers no lease covers.
+	// decompressors limits concurrent decompressions, whose buffers are outside the memory budget.
 	decompressors chan struct{}
 
 	ctx     context.Context // ends with Close
@@ -91,7 +91,7 @@ func (s *Server) Serve(l *listen.Listener) error {
 		c, err := l.Accept()
 		switch {
 		case err == nil && l.Full():
-			c.Close() // the protocol has no refusal; clients reconnect
+			c.Close() // the protocol has no message to refuse a connection; clients reconnect
 		case err == nil:
 			conns.Go(func() { s.serveConn(ctx, c) })
 		case ctx.Err() != nil:

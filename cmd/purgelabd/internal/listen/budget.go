@@ -20,7 +20,7 @@ var (
 const (
 	// firstRead is the buffer that Lease.Read starts with, in bytes.
 	firstRead = 16 << 10
-	// stalled is how long a client may take to read its response before it can be evicted.
+	// stalled is how long a client may take to read its response before its memory can be reclaimed.
 	stalled = time.Second
 )
 

@@ -18,12 +18,12 @@ var errNoCluster = errors.New("the cluster has not been formed yet")
 // link is the connection to one node, with its queue.
 type link struct {
 	to   int
-	wake chan struct{} // holds one token if the queue may be non-empty
+	wake chan struct{} // signals that the queue may be non-empty
 
 	mu    sync.Mutex
 	hello Hello
 	up    bool
-	queue []byte // frames, which leave in one write
+	queue []byte // encoded frames, sent in one write
 }
 
 func (l *link) enqueue(payload []byte) bool {

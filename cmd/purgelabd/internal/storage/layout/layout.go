@@ -95,7 +95,8 @@ func Find(ctx context.Context, s store.Store, log string, from op.Offset, ts op.
 	if err != nil {
 		return store.Batch{}, false, err
 	}
-	// The answer is first, unless a batch that overlaps [low, high) matches.
+	// Binary search. Invariant: the result is the batch in first, unless a batch that overlaps [low,
+	// high) matches.
 	for low, high := from, state.End; low < high; {
 		middle := low + (high-low)/2
 		batches, err := s.Read(ctx, log, middle, high, 1)

@@ -15,8 +15,8 @@ import (
 type Memory struct {
 	mu      sync.RWMutex
 	objects map[string]memoryObject
-	// keys holds the sorted keys of each log apart, so that an append or a removal
-	// moves no keys of other logs. groups is the sorted list of its map keys.
+	// keys holds a separate sorted list of object keys for each log, so that an append or a removal
+	// moves no keys of other logs. groups lists the keys of this map in order.
 	keys   map[string][]string
 	groups []string
 	writes uint64

@@ -29,9 +29,9 @@ import (
 
 const (
 	objectsPerRead = 128 // bounds one call of Read
-	keysPerListing = 256 // of Logs
+	keysPerListing = 256 // page size of the listings in Logs
 	parallelReads  = 16
-	openAttempts   = 5 // after Open, the engine repeats failed calls
+	openAttempts   = 5 // for Open only; the engine retries later calls itself
 )
 
 // Store implements store.Store. It keeps message logs as objects in a Bucket, on S3 or in memory.
@@ -246,7 +246,7 @@ func (s *Store) Logs(ctx context.Context, prefix string) (logs []string, err err
 			}
 		}
 		if logs = slices.Compact(logs); len(page) < keysPerListing {
-			slices.Sort(logs) // "a-b." precedes "a."
+			slices.Sort(logs) // key order differs from name order: "a-b." precedes "a."
 			return logs, nil
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// A request is attempted this often. The pause doubles from about firstPause.
+	// attempts limits the tries of one request. The pause between them doubles from about firstPause.
 	attempts   = 6
 	firstPause = 10 * time.Millisecond
 	// listTimeout bounds one listing, because Logs makes any number of them.

@@ -119,7 +119,7 @@ func readTree(ctx context.Context, admin object) (t tree, err error) {
 	if err != nil || !d.bool() {
 		return t, err
 	}
-	d.take(24) // its ID and two epochs
+	d.take(24) // the manifest's ID and two epochs
 	if d.int() > 0 {
 		return t, errors.New("slatedb: the database is a clone")
 	}
