@@ -116,7 +116,8 @@ func locateSlateDB(ctx context.Context, location string) (at slatedb.Location, e
 	if err != nil {
 		return at, err
 	}
-	// SlateDB retries every error without end, so another client reports a wrong bucket or key.
+	// SlateDB retries every error forever, so use a separate client to detect a wrong bucket or
+	// key.
 	bucket, err := objectstore.NewS3(c)
 	if err == nil {
 		_, err = bucket.List(ctx, "", "", 1)

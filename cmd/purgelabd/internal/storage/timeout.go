@@ -50,7 +50,8 @@ func (l limited) Remove(ctx context.Context, log string, after, upTo op.Offset, 
 
 func (l limited) Logs(ctx context.Context, prefix string) ([]string, error) {
 	if _, paged := l.Store.(*objectstore.Store); paged {
-		return l.Store.Logs(ctx, prefix) // its requests grow with the number of logs, and each has a timeout
+		// The number of requests grows with the number of logs, and each has its own timeout.
+		return l.Store.Logs(ctx, prefix)
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -35,7 +35,7 @@ var settings = map[string]string{
 // an earlier release has no such count, so all of it counts as deleted and is compacted once.
 func (s *Store) loadGarbage(ctx context.Context, db *slatedb.DB, existed bool) error {
 	value, found, err := db.Get(ctx, []byte(garbageKey))
-	bytes, _ := strconv.ParseInt(string(value), 10, 64) // a wrong count only moves a compaction
+	bytes, _ := strconv.ParseInt(string(value), 10, 64) // a wrong count only mistimes a compaction
 	if err == nil && existed && !found {
 		bytes, err = slatedb.TableBytes(ctx, s.at)
 		bytes += minGarbage // for what is still in the write-ahead log
@@ -71,8 +71,8 @@ func (s *Store) reclaim(db *session, garbage int64) error {
 	if stored, err := slatedb.TableBytes(ctx, s.at); err != nil || garbage < stored/4 {
 		return err
 	}
-	// The collector spares the newest table and the last flushed file of the write-ahead log, so
-	// a second, tiny flush follows the one that holds the data.
+	// SlateDB's garbage collector keeps the newest table and the last flushed file of the
+	// write-ahead log, so a second, tiny flush follows the one that holds the data.
 	for range 2 {
 		if err := db.Write(ctx, nil, []slatedb.Entry{s.addGarbage(0)}); err != nil {
 			return err

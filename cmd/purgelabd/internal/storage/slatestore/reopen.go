@@ -10,21 +10,23 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
 )
 
-// SlateDB stops for good after an error that it does not retry, and may report a passing failure
-// of the object store as missing data. In both cases the store opens the database again.
+// SlateDB stops permanently after an error that it does not retry, and may report a transient
+// failure of the object store as missing data. In both cases the store reopens the database.
 
 const (
 	reopenTimeout = time.Minute
-	// recheckWindow is how long after a reopening for missing or corrupt data the same report is believed.
+	// After the store reopens the database because of missing or corrupt data, it treats the same
+	// error as real for recheckWindow, instead of reopening again.
 	recheckWindow = 10 * time.Minute
 )
 
 // session is one open handle of the database. The store replaces it if SlateDB stops working.
 type session struct {
 	*slatedb.DB
-	life context.Context // ends when the session is given up
+	life context.Context // cancelled when the session is abandoned
 	end  context.CancelFunc
-	// Until then, a report of missing or corrupt data confirms that of the previous session.
+	// Until recheckUntil, an error about missing or corrupt data confirms the previous session's
+	// error, and is returned without reopening the database.
 	recheckUntil time.Time
 	reportedData bool // guarded by Store.mu
 }
@@ -94,7 +96,7 @@ func (s *Store) current(ctx context.Context) (*session, error) {
 }
 
 func (s *Store) replace(old *session, r *reopening) {
-	_ = old.close() // it repeats the error that stopped it
+	_ = old.close() // close only repeats the error that stopped the session
 	db, err := s.reopen()
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -59,7 +59,7 @@ type Store struct {
 // Open opens or creates a database. The native library must be loaded.
 func Open(ctx context.Context, at slatedb.Location) (*Store, error) {
 	// Opening for writing changes the manifest, so a reader checks the schema first.
-	// It fails on a new database; the writer below reports every other cause again.
+	// OpenReader fails on a new database. Any other failure recurs in slatedb.Open below.
 	if reader, err := slatedb.OpenReader(ctx, at); err == nil {
 		_, err := checkSchema(ctx, reader)
 		if err = errors.Join(err, reader.Close(ctx)); err != nil {

@@ -22,9 +22,9 @@ import (
 
 // libpqParameter is a connection parameter of libpq that the Postgres driver pgx does not implement.
 type libpqParameter struct {
-	name, variable string // the latter is its environment variable, if it has one
-	// harmless are the values that ask for nothing. Any other is refused, because ignoring it
-	// could weaken the connection's security.
+	name, variable string // variable is the equivalent environment variable, if any
+	// harmless lists the values that are safe to ignore. Any other value is refused, because
+	// ignoring it could weaken the connection's security.
 	harmless []string
 }
 

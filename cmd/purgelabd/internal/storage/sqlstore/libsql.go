@@ -22,7 +22,7 @@ func OpenLibSQL(ctx context.Context, path string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("libsql: %w", err)
 	}
-	// The driver returns text only. These are SQLITE_CORRUPT and SQLITE_NOTADB.
+	// The driver's errors have no codes, so match the texts of SQLITE_CORRUPT and SQLITE_NOTADB.
 	return openSQLite(ctx, "libsql", connector, func(err error) bool {
 		return strings.Contains(err.Error(), "database disk image is malformed") || strings.Contains(err.Error(), "file is not a database")
 	})

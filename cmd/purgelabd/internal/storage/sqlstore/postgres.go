@@ -21,9 +21,9 @@ var postgres = dialect{
 	hasSchema:  `SELECT 1 WHERE to_regclass('purgelab_schema') IS NOT NULL`,
 	lockSchema: `SELECT pg_advisory_xact_lock(hashtext('purgelab_schema'))`,
 	corrupt:    func(err error) bool { return hasCode(err, dataCorrupted, indexCorrupted) },
-	// Nobody waits for a removal, and the caller has a timeout of its own.
+	// Removal runs in the background, and the caller has its own timeout.
 	beginRemoval: "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0",
-	// A session keeps the settings and the server with which it began.
+	// A connection keeps its initial server and settings, so a read-only one must be replaced.
 	stale: func(err error) bool { return hasCode(err, readOnlyTransaction) },
 	warning: func(driverConn any) error {
 		data := driverConn.(*stdlib.Conn).Conn().PgConn().CustomData()

@@ -36,7 +36,8 @@ type Store struct {
 	// arrival, so that removal cannot starve appends. It is nil for Postgres.
 	turn        chan struct{}
 	connections int
-	// unconfirmed maps a log to the version of its last commit, if that has an unknown outcome.
+	// unconfirmed maps a log to the version of its last commit, if that commit's outcome is
+	// unknown.
 	unconfirmed sync.Map
 }
 

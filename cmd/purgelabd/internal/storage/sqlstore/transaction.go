@@ -37,7 +37,9 @@ func (s *Store) write(ctx context.Context, begin string, body func(executor) err
 		return s.failedEarly(err)
 	}
 	defer conn.Close()
-	if s.singleWriter { // its statements are short, and an abandoned COMMIT would have an unknown outcome
+	// An embedded database runs statements quickly, and a cancelled COMMIT would have an unknown
+	// outcome, so cancellation is ignored.
+	if s.singleWriter {
 		ctx = context.WithoutCancel(ctx)
 	}
 	exec := func(statement string, args ...any) (int64, error) {
@@ -63,7 +65,7 @@ func (s *Store) write(ctx context.Context, begin string, body func(executor) err
 	if _, failed := exec("ROLLBACK"); failed != nil || stale {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // closes the connection
 	}
-	if stale { // and the idle ones
+	if stale { // close the idle connections too
 		s.db.SetMaxIdleConns(0)
 		s.db.SetMaxIdleConns(s.connections)
 	}
@@ -77,7 +79,7 @@ func (s *Store) commit(conn *sql.Conn, exec executor) error {
 		_, err := exec("COMMIT")
 		return err
 	}
-	_ = conn.Raw(s.warning) // one of an earlier statement
+	_ = conn.Raw(s.warning) // discard any warning from an earlier statement
 	if _, err := exec("COMMIT"); err != nil {
 		return err
 	}

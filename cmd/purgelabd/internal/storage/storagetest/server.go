@@ -19,7 +19,7 @@ const startTimeout = 3 * time.Minute
 
 // Server is a database server that runs as a child process on loopback.
 type Server struct {
-	// Addr is the host:port of its clients.
+	// Addr is the host:port that clients connect to.
 	Addr string
 
 	dir     string
@@ -37,7 +37,8 @@ type Server struct {
 func (s *Server) Start() error {
 	var err error
 	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		// After a kill, a server may exit at once until the kernel has released its resources.
+		// After a kill, a new server may exit immediately, until the kernel has released the
+		// resources of the old one.
 		if !s.running() {
 			if err := s.launch(); err != nil {
 				return err
@@ -102,7 +103,7 @@ func (s *Server) launch() error {
 	}
 	exited := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // the log has the reason
+		_ = cmd.Wait() // the server's log explains a failure
 		close(exited)
 	}()
 	s.cmd, s.exited = cmd, exited
@@ -121,7 +122,7 @@ func (s *Server) logFile() string { return filepath.Join(s.dir, "server.log") }
 // freePorts returns n loopback ports that were unused a moment ago. They lie
 // below the ephemeral range, so no client takes one while its server is down.
 func freePorts(n int) ([]string, error) {
-	const first, count = 32000, 768 // above the ports of a probe
+	const first, count = 32000, 768 // above the ports that a probe uses
 	var ports []string
 	for i := 0; i < count && len(ports) < n; i++ {
 		port := strconv.Itoa(first + (os.Getpid()*16+int(portsTried.Add(1)))%count)
