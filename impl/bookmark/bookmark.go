@@ -102,7 +102,7 @@ type Log struct {
 	newName bool
 	failed  error
 
-	ahead  []frame // found at Open above the checkpoint, not yet passed
+	ahead  []frame // frames after the checkpoint that Open found and replay has not reached
 	lastOp op.Number
 
 	// During a rewrite, the frames written since the capture are kept for the new file.

@@ -15,7 +15,7 @@ type Capture struct {
 	// Number and Length are the log file and its size, to be stored in the checkpoint record.
 	Number uint32
 	Length int64
-	table  []Entry // of a rewrite; nil when the file goes on
+	table  []Entry // the bookmarks to write to a compacted file; nil if the file is kept
 }
 
 // DefaultSlack is the default of Options.Slack: how many obsolete entries the log file may hold,
@@ -70,7 +70,7 @@ func (l *Log) Sync(c Capture) error {
 // rewrite writes the compacted log to a file with the next number, and switches to it.
 func (l *Log) rewrite(c Capture) error {
 	name := l.name(c.Number)
-	// A leftover of a checkpoint that did not end. Never reuse its file.
+	// An unfinished checkpoint may have left a file with this name, which must not be reused.
 	if err := l.o.FS.Remove("bookmark.rewrite.discard", name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return fmt.Errorf("bookmark: rewrite: %w", err)
 	}

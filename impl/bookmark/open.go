@@ -46,7 +46,7 @@ func Open(o Options) (*Log, Report, error) {
 		if o.Length > 0 || !errors.As(err, &damage) || damage.What == foreignOwner {
 			return nil, r, err
 		}
-		// Made, but not durable before a crash. The first frame makes it anew.
+		// A crash came before the new file's header was durable. The next write creates it again.
 		h.Close()
 		r.Torn, r.Cut = damage, int64(len(b))
 		if err := o.FS.Remove("bookmark.cut.remove", name); err != nil {

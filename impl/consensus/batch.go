@@ -33,7 +33,7 @@ type Batch struct {
 	Early, Late []*raftpb.Message
 	// Committed entries in op order, without gaps from batch to batch.
 	Committed []raftlog.Entry
-	// Reads that were answered.
+	// Reads are the read requests whose read index is now known.
 	Reads []Read
 }
 
@@ -68,7 +68,9 @@ func (n *Node) Ready() (Batch, bool) {
 		if b, some := n.batch(n.raw.Ready()); some {
 			return b, true
 		}
-		n.Advance() // only its role or its commit index changed, or its own pre-vote waits
+		// No work for the caller: only the role or the commit index changed, or this member's own
+		// pre-vote waits to be counted.
+		n.Advance()
 	}
 	return Batch{}, false
 }
@@ -102,8 +104,8 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 		b.Early = nil
 	}
 	for _, r := range rd.ReadStates {
-		// raft answers a group of one with the commit index that it knows, which
-		// after a restart may lie below what was acknowledged before it.
+		// In a single-member group, raft returns its current commit index, which after a restart
+		// may be below ops that were already acknowledged.
 		b.Reads = append(b.Reads, Read{
 			Ctx:   binary.BigEndian.Uint64(r.RequestCtx),
 			Index: max(op.Number(r.Index), n.ownTerm),
@@ -123,10 +125,10 @@ func (n *Node) Advance() []Changed {
 	changed := n.applyChanges()
 	n.raw.Advance(raft.Ready{}) // the argument is unused
 	if n.role == PreCandidate || n.role == Candidate {
-		n.refresh() // its own vote counts now
+		n.refresh() // this member's own vote counts now
 	}
 	if changed != nil {
-		n.changed() // it may have been removed
+		n.changed() // this member may have been removed
 	}
 	return changed
 }
@@ -186,7 +188,7 @@ func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 // split separates a batch's messages into those that may be sent before the batch's fsync and those
 // that must wait for it, keeping their order.
 func (n *Node) split(ms []*raftpb.Message) (early, late []*raftpb.Message) {
-	// raft lists the late ones last, so nothing is copied unless a defect is on.
+	// raft lists the late messages last, so nothing is copied unless a defect is on.
 	k := 0
 	for k < len(ms) && !n.late(ms[k].GetType()) {
 		k++

@@ -67,8 +67,8 @@ import (
 // Limits that bound the memory of a member, in bytes unless said otherwise.
 const (
 	maxMessageBytes     = 64 << 10  // of entries in one append message
-	maxInflightMessages = 64        // append messages on the way to one follower
-	maxInflightBytes    = 4 << 20   // of their entries; more would overflow the queues between nodes
+	maxInflightMessages = 64        // unacknowledged append messages per follower
+	maxInflightBytes    = 4 << 20   // of entries in flight; more would overflow the queues between nodes
 	maxUncommittedBytes = 4 << 20   // proposals beyond this are dropped
 	maxCommittedBytes   = 256 << 10 // of committed entries in one batch
 )
@@ -91,7 +91,7 @@ type Config struct {
 	// Persisted reports which entries need an fsync before they are acknowledged; nil means all.
 	// Term, vote and membership changes always do.
 	Persisted func(*raftlog.Entry) bool
-	// Rand draws election timeouts; for this member alone.
+	// Rand draws election timeouts. It must not be shared with other members.
 	Rand *rand.Rand
 	// HeartbeatTicks between a leader's heartbeats. ElectionTicks is the minimum
 	// election timeout, a multiple of HeartbeatTicks and at least twice as long;
@@ -102,15 +102,15 @@ type Config struct {
 	// Defects is the injected bug, if any. This package implements those about fsyncs and suspect
 	// members.
 	Defects defect.Set
-	// Logger may be nil: silent. raft's own lines appear at debug and trace.
+	// Logger may be nil, which disables logging. The raft library logs at debug and trace level.
 	Logger hclog.Logger
 }
 
 // ErrSuspect means that a Raft member's log may have lost data that the member had acknowledged.
 // The member must not vote or acknowledge entries under its old Raft ID.
 type ErrSuspect struct {
-	What       string // the fact that is missing
-	Have, Want uint64 // the log's value; the least value that would be sound
+	What       string // the name of the value that is too low
+	Have, Want uint64 // the value found, and the lowest safe value
 }
 
 func (e *ErrSuspect) Error() string {
@@ -196,7 +196,7 @@ func (c *Config) bootState() (raftlog.State, op.Number, error) {
 	if err != nil {
 		return state, 0, fmt.Errorf("consensus: term of the last op %d: %w", last, err)
 	}
-	// Op 1 has no effect to keep, so having applied nothing is having applied it.
+	// Op 1 (the bootstrap) has no effect, so it always counts as applied.
 	if base > 1 && applied < base {
 		return state, 0, &ErrSuspect{What: "the last applied op of a compacted log", Have: uint64(applied), Want: uint64(base)}
 	}

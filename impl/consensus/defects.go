@@ -13,7 +13,8 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// Raft's own rules. The library has no switches for them, so the defects edit its messages.
+// Violations of Raft's rules. The library has no switches for them, so the defects edit its
+// messages.
 
 // defectIgnoreCandidateLog makes the log of every candidate look up to date, so that this member
 // votes for candidates that lack committed entries.
@@ -39,7 +40,7 @@ func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
 	}
 }
 
-// Promises before the fsync.
+// Replies that are sent before the fsync.
 
 // defectNoteCarried supports the injected bug that acknowledges entries from an earlier Raft term before
 // their fsync. If that bug is on, it records for defectAckEarly whether es begins with such an entry.
@@ -53,7 +54,7 @@ func (n *Node) defectAckEarly() bool { return n.carried || n.defects.Has(defect.
 // defectVoteEarly makes a member send its vote before it has fsynced that vote.
 func (n *Node) defectVoteEarly() bool { return n.defects.Has(defect.VoteBeforeSync) }
 
-// A member that may have lost acknowledged writes, which must not run at all.
+// Running a member that may have lost acknowledged writes, which must not run at all.
 
 // defectRunsAsSuspect reports whether an injected bug lets a member start although it may have lost
 // acknowledged writes.

@@ -1,7 +1,7 @@
 package consensus
 
 const (
-	joinTicks  = 20 // between two requests of a member to be taken in, at least
+	joinTicks  = 20 // minimum interval between a member's requests to join
 	joinSpread = 7
 )
 

@@ -20,7 +20,7 @@ import (
 // of voters, and decisions need a majority of each. The group leaves that state automatically.
 type Membership struct {
 	Voters   []uint64 `cbor:"1,keyasint,omitempty"`
-	Learners []uint64 `cbor:"2,keyasint,omitempty"` // get the log, and do not count
+	Learners []uint64 `cbor:"2,keyasint,omitempty"` // receive the log, but do not vote
 	// During joint consensus, Outgoing are the previous voters, and Next are those that become
 	// learners afterwards.
 	Outgoing  []uint64 `cbor:"3,keyasint,omitempty"`

@@ -62,7 +62,7 @@ type Node struct {
 	rand                *rand.Rand
 	heartbeat, election int // ticks
 	defects             defect.Set
-	persisted           func(*raftlog.Entry) bool // nil: all are
+	persisted           func(*raftlog.Entry) bool // see Config.Persisted
 
 	// A cache of raft's status, valid after every method. Reading the status allocates, so it is
 	// refreshed only when a call may have changed it.
@@ -71,27 +71,27 @@ type Node struct {
 	term, vote uint64
 
 	ownTerm op.Number // Status.OwnTermEntry
-	beat    int       // ticks of a leader since raft was ticked; < heartbeat
-	elapsed int       // ticks since timeout was drawn; stands still in a leader
+	beat    int       // leader only: ticks since raft was last ticked; < heartbeat
+	elapsed int       // ticks since timeout was drawn; does not advance in a leader
 	timeout int       // in [election, 2*election)
 
 	offer  Offer       // see Offered
-	offers []sentOffer // of this leader, not over yet
+	offers []sentOffer // this leader's outstanding snapshot offers
 
 	abstains bool   // see Abstain
 	drops    func() // see DropProposals
-	forgot   bool   // by a defect it runs all the same
-	carried  bool   // by a defect the batch that is out is acknowledged early
+	forgot   bool   // a defect runs this member although it has lost data
+	carried  bool   // a defect acknowledges the outstanding batch before its fsync
 
-	dirty bool // raft may have something for Ready; asking it allocates
-	ready bool // it has, and dirty
-	out   bool // a batch is out and waits for Advance
+	dirty bool // raft may have work for Ready; avoids RawNode.HasReady, which allocates
+	ready bool // raft is known to have work for Ready; implies dirty
+	out   bool // a batch is outstanding: Ready has returned it, and Advance is due
 
-	hard    raftlog.State   // raft's, as of the last batch
-	saved   raftlog.State   // the one last handed out; its Commit may lag behind
-	front   raftlog.State   // Batch.State of the batch that is out
-	entries []raftlog.Entry // of the batch that is out; reused
-	changes []raftlog.Entry // of membership, in the batch that is out
+	hard    raftlog.State   // raft's hard state as of the last batch
+	saved   raftlog.State   // the hard state last returned for writing; its Commit may lag
+	front   raftlog.State   // Batch.State of the outstanding batch
+	entries []raftlog.Entry // Batch.Entries of the outstanding batch; the slice is reused
+	changes []raftlog.Entry // membership changes in the outstanding batch
 }
 
 // Status returns this member's raft state.
@@ -114,7 +114,7 @@ func (n *Node) Tick() {
 	switch {
 	case n.elapsed >= n.timeout && !n.abstains && !n.defectOnlyAcks():
 		n.redraw()
-		_ = n.raw.Campaign() // its error is always nil; what it cannot do it skips silently
+		_ = n.raw.Campaign() // never fails; raft silently skips a campaign that it cannot start
 		n.changed()
 	case n.elapsed == n.election && n.role == Follower && n.leader != raft.None:
 		_ = n.raw.ForgetLeader()
@@ -140,7 +140,7 @@ func (n *Node) Step(m *raftpb.Message) error {
 	n.defectIgnoreCandidateLog(m)
 	votedFor := n.vote
 	if n.term != term {
-		votedFor = raft.None // a vote of another term
+		votedFor = raft.None // the vote was cast in another term
 	}
 	steady := n.steady(m)
 	if err := n.raw.Step(m); err != nil {

@@ -17,12 +17,12 @@ import (
 // Until then the leader sends that member only heartbeats, and a timer ends the wait.
 //
 //	leader                                member
-//	  ── snapshot (op, term) ───────────►  Offered: the caller fetches
-//	  ◄─ the caller's own messages ─────►  Fetching, for each of them
-//	                                       New, from what it has fetched
-//	  ◄─ the caller tells of it ─────────
-//	  Fetched: the leader asks what it has, and goes on from there
-//	  or, nothing heard for offerTimeouts: it offers anew
+//	  ── snapshot (op, term) ───────────►  Offered: the caller starts the download
+//	  ◄─ the callers' transfer messages ►  the leader calls Fetching for each request
+//	                                       New: restart on the downloaded state
+//	  ◄─ the caller reports the result ──
+//	  Fetched: the leader probes the member's log and resumes replication
+//	  or, after offerTimeouts without a message, the leader sends a new offer
 
 // offerTimeouts is the number of election timeouts after which an unanswered snapshot offer
 // expires.
@@ -39,7 +39,7 @@ type Offer struct {
 // sentOffer is a snapshot offer whose result this leader is waiting for.
 type sentOffer struct {
 	to   uint64
-	left int // ticks of raft
+	left int // raft ticks until the offer expires
 }
 
 // Offered returns the latest snapshot offer that this follower has received from its leader, and
@@ -71,7 +71,7 @@ func (n *Node) Fetched(id uint64, ok bool) {
 	if !ok {
 		status = raft.SnapshotFailure
 	}
-	n.raw.ReportSnapshot(id, status) // it has no effect if raft waits for nothing
+	n.raw.ReportSnapshot(id, status) // no effect unless raft is waiting for this snapshot
 	n.dirty = true
 }
 

@@ -28,7 +28,7 @@ const entryOverhead = 40
 type storage struct {
 	log  raftlog.Log
 	hard *raftpb.HardState
-	conf *raftpb.ConfState // the present one
+	conf *raftpb.ConfState // the current membership
 
 	tail  []*raftpb.Entry // consecutive, ending with the last op appended by this process
 	first uint64          // op of tail[0]
@@ -97,7 +97,7 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 
 // at returns the entry of op i if it is cached.
 func (s *storage) at(i uint64) *raftpb.Entry {
-	if k := i - s.first; k < uint64(len(s.tail)) { // below the first it wraps around
+	if k := i - s.first; k < uint64(len(s.tail)) { // k wraps around if i < s.first
 		return s.tail[k]
 	}
 	return nil
@@ -115,7 +115,7 @@ func (s *storage) extend(es []*raftpb.Entry) {
 		for _, e := range s.tail[keep:] {
 			s.bytes -= cost(e)
 		}
-		s.tail = s.tail[:keep:keep] // slices of it may be in messages: copy, do not overwrite
+		s.tail = s.tail[:keep:keep] // messages may alias the tail, so force append to copy it
 	}
 	s.tail = append(s.tail, es...)
 	for _, e := range es {

@@ -15,7 +15,7 @@ var ErrCorrupt = errors.New("corrupt")
 type Error struct {
 	File   string
 	Offset int64  // of the field or frame in the file
-	What   string // the thing that has two values
+	What   string // the name of the value that Want and Got describe
 	Want   any
 	Got    any
 }

@@ -114,8 +114,8 @@ type Options struct {
 	FS       vfs.FS
 	Dir      string // of the partition
 	Identity record.Identity
-	// SegmentBytes is the size of a segment file, IndexEvery the distance of
-	// points in its index; 0 means the defaults of package segment.
+	// SegmentBytes is the size of a segment file, and IndexEvery the distance between entries of
+	// its index; 0 means the defaults of package segment.
 	SegmentBytes, IndexEvery int
 	// BookmarkSlack is how many obsolete frames a bookmark log may hold before it is rewritten; 0
 	// means the default of package bookmark.
@@ -132,7 +132,7 @@ type Options struct {
 // Report says what opening an engine found on disk, and which steps it took to finish an interrupted
 // purge.
 type Report struct {
-	Marker Marker // as found; state None without one
+	Marker Marker // the purge marker on disk; its state is None if there is no marker
 	// Did lists the steps with which Open finished an interrupted purge.
 	Did       []observe.Action
 	Segments  segment.Report
@@ -155,7 +155,7 @@ type Facts struct {
 	// Pending is a purge begun and not complete, nil if there is none.
 	Pending       *Marker
 	Applied       op.Number
-	Front         op.Number // highest op that the disk gives evidence of
+	Front         op.Number // highest op recorded in the stored data; may exceed Applied
 	Start, End    op.Offset
 	LastTimestamp op.Timestamp // of the last message appended, in any generation
 	// Previous is the state of the generation before the purge. It is set only while Applied is

@@ -120,7 +120,7 @@ func (p *Point) checkPieces() error {
 	}
 	for i, x := range p.Pieces {
 		switch {
-		case i == 0 && x.Base != p.Start: // what lies below it does not travel
+		case i == 0 && x.Base != p.Start: // messages below the start are not transferred
 			return bad(i, "base", fmt.Sprintf("the start %d", p.Start), x.Base)
 		case i > 0 && x.Base != p.Pieces[i-1].End:
 			return bad(i, "base", p.Pieces[i-1].End, x.Base)

@@ -26,12 +26,12 @@ var (
 // for the store; other methods that need it start a background call and return ErrPending. Apply
 // buffers its change, and the engine commits the buffer in the background.
 type Remote interface {
-	// Status says how far the store has come.
+	// Status returns the store's progress and health.
 	Status() StoreStatus
 	// ReadNow is Read, but waits for the store.
 	ReadNow(from op.Offset, max int) ([]op.Record, error)
-	// Keep names the replica's other data directories that are in use, whose logs must stay. It
-	// must be up to date whenever a call finishes.
+	// Keep names the replica's other data directories that are in use, whose logs must stay. The
+	// list must be up to date whenever a store call finishes.
 	Keep(dirs []string)
 	// Sweep drops, in the background, the logs of data directories that are no longer in use.
 	Sweep()

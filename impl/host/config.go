@@ -4,7 +4,7 @@
 //
 //	cluster.go     machines and groups: crashes, message delivery, draining
 //	node.go        one replica: boot, step, and following the metadata plane
-//	supervisor.go  the decisions behind that: replace, seal, pass on intents, rejoin
+//	supervisor.go  when to replace or seal a replica, pass intents to it, or rejoin
 //	config.go      the identity, directory and default timeouts of a replica
 //	machine.go     a simulated machine: format, crash, power loss
 //	status.go      what a driver reads from running replicas and their messages

@@ -15,9 +15,9 @@ import (
 type Node[R Replica] struct {
 	*Machine
 	Supervisor
-	Replica R    // nil while it is down
+	Replica R    // nil while the node is down
 	Boots   int  // attempts to open the replica
-	Busy    bool // it is up and has asked for Input.Work
+	Busy    bool // the replica is up and has asked for Input.Work
 	// Copying and Shift are set by Inspect. Copying means that the replica is still fetching
 	// its base. Adding Shift to a raft index gives an op number, which continues across
 	// incarnations.

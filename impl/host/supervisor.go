@@ -19,7 +19,7 @@ type Supervisor struct {
 	Incarnation op.Incarnation
 
 	sealed  bool // Seal has returned true
-	intents int  // the number that NewIntents has returned
+	intents int  // number of intents that NewIntents has returned
 }
 
 // Outdated reports whether the replica must be replaced by one of a later incarnation.
@@ -61,7 +61,7 @@ func RejoinsAfterCorruption(d replica.Design, p replica.Policy, replicas int) bo
 // machine reports each end and start of an incarnation, at different times; Lineage filters out the
 // repeats.
 type Lineage struct {
-	First op.Incarnation // the one in which the partition was created; 0 if not known yet
+	First op.Incarnation // the partition's first incarnation; 0 if not known yet
 	Ended op.Incarnation // the latest that was sealed or replaced
 	Begun op.Incarnation // the latest that some replica has started from a base
 }

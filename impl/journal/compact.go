@@ -17,19 +17,19 @@ import (
 // A compacted journal begins with a later file than the first. The start record names that file
 // and describes the log before it. Compaction has three steps:
 //
-//	decide   the newest file before which there are only ops that may go
-//	record   written and durable: the log begins there
-//	unlink   the files before it, one at a time; a crash leaves some, and an unlink
-//	         may be undone: whatever lies below the record is removed after a boot
+//	choose   the newest file that only droppable ops precede
+//	record   durably write a start record that names that file
+//	unlink   the earlier files, one at a time; any that a crash leaves behind or a
+//	         power loss restores are removed after the next boot
 //
-// Its value, little endian:
+// The start record, little endian:
 //
 //	+0   number   u32   of the first file
-//	+4   seq      u64   before its first frame
-//	+12  op       u64   before the log: what Entries returns begins above it
+//	+4   seq      u64   sequence number of the last frame before that file
+//	+12  op       u64   the last dropped op; Entries returns only later ops
 //	+20  term     u64   of that op
-//	+28  last     u64   op of the log as it was when the file was begun
-//	+36  term, vote, commit   3 × u64, as of then
+//	+28  last     u64   the log's last op when that file was created
+//	+36  term, vote, commit   3 × u64, the hard state at that time
 //
 // If last is above op, an entry in a later file has overwritten the ops between them. The first
 // file need not exist yet if no frame precedes it.
@@ -142,13 +142,14 @@ func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 	if j.failed != nil {
 		return false, j.failed
 	}
-	k := 0 // of j.files; all before it goes
+	k := 0 // index in j.files of the first file to keep
 	for i := len(j.files) - 1; i > 0 && k == 0; i-- {
 		s := &j.files[i].start
 		if s.op = j.lastBefore(s.number); s.op > n {
 			continue
 		}
-		// The entry that dropped what lay above may be torn as long as it is not synced.
+		// If s.last > s.op, a later entry overwrote the ops between them. That entry could be torn
+		// by a crash until it is fsynced, so the earlier files must stay until then.
 		if s.last == s.op || j.syncedSeq == j.seq {
 			k = i
 		}

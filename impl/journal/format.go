@@ -121,8 +121,8 @@ func decodeFrame(file string, at int64, b []byte, sum uint32, inc op.Incarnation
 		first:  op.Number(binary.LittleEndian.Uint64(b[32:])),
 		size:   int64(len(b)),
 	}
-	// Behind a good checksum a bad shape is a bug of the writer; it is
-	// reported as damage all the same, never read beyond.
+	// A malformed body with a valid checksum is a bug in the writer. It is still reported as
+	// corruption, and decoding never reads past the frame.
 	body := b[frameHeader:]
 	if len(body) < 1 {
 		return bad(frameHeader, "journal frame body size", "at least 1", len(body))

@@ -97,10 +97,10 @@ type Options struct {
 // ref is the location of an entry on disk.
 type ref struct {
 	term uint64
-	at   uint32 // of its frame in the file
-	file uint32 // number
-	// An entry that shares a large frame with others is read by itself. entry is then where it
-	// begins in the file, and sum the checksum of its bytes. Otherwise both are 0.
+	at   uint32 // byte offset of the entry's frame in the file
+	file uint32 // file number
+	// An entry that shares a large frame with others is read on its own. entry is then its byte
+	// offset in the file, and sum the checksum of its bytes. Otherwise both are 0.
 	entry, sum uint32
 }
 
@@ -110,30 +110,30 @@ type Journal struct {
 	sum uint32
 
 	state    raftlog.State
-	base     op.Number // before the first entry
+	base     op.Number // the op before the first entry
 	baseTerm uint64
-	index    []ref // of the entries base+1, ...; the only memory per entry
+	index    []ref // locations of the entries from base+1 on; the only per-entry memory
 
-	files []begun  // those of the log, up to the one being written
-	below []uint32 // files before them, to be removed
+	files []begun  // the log's files, ending with the one being written
+	below []uint32 // numbers of the files that compaction dropped, to be removed
 
 	// tail holds the newest entries, up to the last; older ones are read from
 	// disk.
 	tail      []raftlog.Entry
 	tailBytes int
 
-	number    uint32   // of the file being written, or of the one before the first
-	file      vfs.File // nil before the first
-	size      int64    // of it, up to the last whole frame
-	room      bool     // zeros follow, up to the end of the file
-	seq       uint64   // of the last frame
+	number    uint32   // of the file being written; one less than the first if there is none
+	file      vfs.File // the file being written; nil until the first is created
+	size      int64    // bytes in file, up to the end of the last whole frame
+	room      bool     // file is preallocated, with zeros from size to its end
+	seq       uint64   // sequence number of the last frame
 	syncedSeq uint64
-	syncedOp  op.Number // what is durable of the log as it is now
+	syncedOp  op.Number // the current log is durable up to this op
 
 	old       vfs.File // an older file, open for reading
 	oldNumber uint32
 
-	proved bool // the last frame found by Open says that all before it is synced
+	proved bool // the last frame that Open found is empty and marks all earlier ones as fsynced
 	failed error
 	buf    []byte
 }
@@ -187,12 +187,12 @@ func (j *Journal) Append(state *raftlog.State, entries []raftlog.Entry) error {
 		if err := j.Roll(); err != nil {
 			return err
 		}
-		// The frame says what is synced, and rolling has just changed that.
+		// Encode the frame again: it records syncedSeq, which Roll has just advanced.
 		j.buf = appendFrame(j.buf[:0], j.sum, j.o.Identity.Incarnation, j.seq+1, j.syncedSeq, state, entries)
 	}
 	if _, err := j.file.WriteAt("journal.append.write", j.buf, j.size); err != nil {
 		err = fmt.Errorf("journal: append: %w", err)
-		// A part of the frame must not stay before a later file.
+		// Remove the partial frame. Once this file has a successor, it would count as corruption.
 		if e := j.file.Truncate("journal.append.undo", j.size); e != nil {
 			j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 		}
@@ -242,7 +242,8 @@ func (j *Journal) add(n op.Number, r ref) {
 	}
 	j.index = j.index[:n-j.base-1]
 	if len(j.index) == cap(j.index) {
-		j.index = slices.Grow(j.index, max(len(j.index), 64)) // append would copy a long index five times
+		// Double the capacity. With append's slower growth, a long index is copied five times over.
+		j.index = slices.Grow(j.index, max(len(j.index), 64))
 	}
 	j.index = append(j.index, r)
 }

@@ -22,7 +22,7 @@ type Report struct {
 	Entries int
 	// Torn, if not nil, is the reason why a torn tail was truncated, with its file and offset.
 	Torn *corrupt.Error
-	// Cut is how many bytes were cut.
+	// Cut is the number of bytes truncated.
 	Cut int64
 }
 
@@ -88,12 +88,13 @@ const maxIndexGuess = 1 << 20
 // open reads the log's files. After an error the caller must close those that it opened.
 func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 	for i, n := range numbers {
-		// That of the first file was durable before the log was made to begin there.
+		// A file's header is known to be durable if the file has a successor, or if compaction made
+		// it the first file.
 		headed := i < len(numbers)-1 || i == 0 && from.seq > 0
 		if err := j.load(n, i == len(numbers)-1, headed, r); err != nil {
 			return err
 		}
-		if i == 0 { // the other files hold about as many entries
+		if i == 0 { // assume that each other file holds about as many entries
 			j.index = slices.Grow(j.index, min(len(j.index)*len(numbers)*5/4, maxIndexGuess))
 		}
 	}
@@ -161,7 +162,7 @@ func (j *Journal) load(number uint32, last, headed bool, r *Report) error {
 		head, err = decodeFileHeader(name, b)
 	}
 	if errors.Is(err, corrupt.ErrCorrupt) && !headed && !j.proof(name, b, 0, 0) {
-		// Made but not durable before a crash: no frame was ever in it.
+		// A crash came before the new file's header was durable, so it holds no fsynced frame.
 		f.Close()
 		errors.As(err, &r.Torn)
 		r.Cut = int64(len(b))
@@ -224,7 +225,7 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 		return &corrupt.Error{File: name, Offset: 24, What: "journal file number", Want: number, Got: head.number}
 	}
 	if head.firstSeq != j.seq+1 {
-		// The file before lost whole frames from its end.
+		// The previous file lost whole frames from its end.
 		return &corrupt.Error{File: name, Offset: 28, What: "first frame number of a journal file", Want: j.seq + 1, Got: head.firstSeq}
 	}
 	return nil

@@ -104,7 +104,7 @@ func (j *Journal) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, erro
 		if full {
 			break
 		}
-		if n == from { // an intact frame, but another one
+		if n == from { // the frame is intact, but does not hold op n
 			return nil, &corrupt.Error{File: j.name(r.file), Offset: int64(r.at), What: fmt.Sprintf("op of term %d in the frame", r.term), Want: n, Got: f.first}
 		}
 	}
@@ -126,7 +126,7 @@ type chunk struct {
 }
 
 const (
-	// chunkBytes is what one read of a chunk asks for, or a frame if that is longer.
+	// chunkBytes is the size of one disk read, unless the frame is longer.
 	chunkBytes = 16 << 10
 	// largeFrame is the size above which the entries of a frame are read one by one.
 	largeFrame = 2 * chunkBytes

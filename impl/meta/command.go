@@ -93,8 +93,9 @@ type Request struct {
 	// Spec describes the topic of CreateTopic.
 	Spec *TopicSpec `cbor:"11,keyasint,omitempty"`
 	// Sessions replace the intents of PurgeTopic in a design that has none. They are unused
-	// sessions of the topic's partitions, in order. A repeat of the command is answered with
-	// those of the first, so each partition recognizes the retry of its purge.
+	// sessions, one for each of the topic's partitions, in order. A retry of the command is
+	// answered with the sessions of the first attempt, so each partition recognizes the retry of
+	// its purge.
 	Sessions []op.Session `cbor:"12,keyasint,omitempty"`
 
 	// version2 is set by the leader and stored as the version of the log entry; see needsVersion2.
@@ -127,7 +128,7 @@ func (r *Request) valid() bool {
 // topic. Results has the outcome for each partition.
 type Reply struct {
 	Code    op.Code    `cbor:"1,keyasint,omitempty"`
-	Session op.Session `cbor:"2,keyasint,omitempty"` // that Register opened
+	Session op.Session `cbor:"2,keyasint,omitempty"` // the session that Register opened
 	Results []Result   `cbor:"3,keyasint,omitempty"`
 }
 
@@ -138,7 +139,7 @@ type Result struct {
 	// partition that exists or belongs to another topic.
 	Code        op.Code        `cbor:"2,keyasint,omitempty"`
 	Incarnation op.Incarnation `cbor:"3,keyasint,omitempty"`
-	// Serial of the incarnation, Generation of the intent.
+	// Serial identifies the incarnation, and Generation is that of the purge intent.
 	Serial     Serial        `cbor:"4,keyasint,omitempty"`
 	Generation op.Generation `cbor:"5,keyasint,omitempty"`
 	// Session is the partition's element of Request.Sessions.
@@ -152,7 +153,7 @@ type Serial uint32
 // command is the data of an entry in the metadata plane's log: a Request and the ID of its proposal.
 type command struct {
 	_ struct{} `cbor:",toarray"`
-	// Origin and Number name the proposal.
+	// Origin and Number identify the proposal.
 	Origin, Number uint64
 	Request        Request
 }

@@ -35,7 +35,7 @@ type bench struct {
 	disk    *crashfs.Disk
 	e       engine.Engine
 	journal []engine.Effect // journal[i] is op i+2
-	stored  int             // payloads made
+	stored  int             // number of payloads generated
 	power   *rand.Rand
 	id      record.Identity
 }

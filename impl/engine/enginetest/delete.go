@@ -54,7 +54,7 @@ func earliestIsStart(b *bench) {
 	b.append(5)
 	b.append(5)
 	b.cut(7)
-	b.holds(7, 10, 0) // a read below is refused, nothing having been reclaimed
+	b.holds(7, 10, 0) // a read below the start is refused even before Reclaim
 	b.checkpoint()
 	b.reclaim()
 	b.holds(7, 10, 0)
@@ -78,10 +78,10 @@ func halfBatch(b *bench) {
 func startIsDurable(b *bench) {
 	b.append(6)
 	b.cut(3)
-	b.crash(true) // by the journal
+	b.crash(true) // the start is recovered from the journal
 	b.holds(3, 6, 0)
 	b.checkpoint()
-	b.crash(true) // by the checkpoint
+	b.crash(true) // the start is recovered from the checkpoint
 	b.holds(3, 6, 0)
 	f := b.e.Facts()
 	_, err := engine.Cut(f, 7)
@@ -112,7 +112,7 @@ func reclaimAfterCrash(b *bench) {
 	b.cut(30)
 	b.checkpoint()
 	b.crash(false)
-	b.cut(30) // again: nothing
+	b.cut(30) // repeating the deletion changes nothing
 	b.holds(30, 36, 0)
 	b.reclaim()
 	require.Less(b, b.files(), before)
@@ -154,7 +154,7 @@ func reclaimWaits(b *bench) {
 	before := b.files()
 	b.reclaim()
 	require.Equal(b, before, b.files())
-	// Without the journal the deletion has not happened.
+	// The deletion is not checkpointed, so a restart without journal replay must not show it.
 	b.disk.ProcessCrash()
 	e, _, err := b.open(b.options())
 	require.NoError(b, err)

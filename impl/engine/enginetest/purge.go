@@ -71,14 +71,14 @@ func purgeCrashes(b *bench) {
 		x.disk.Arm(nil)
 		if err == nil {
 			require.Greater(b, call, 5)
-			return // the call was never reached
+			return // the purge finished before the crash point
 		}
 		require.True(b, errors.Is(err, vfs.ErrCrashed), err)
 		x.disk.PowerLoss(x.power)
 		e, _, err := x.open(x.options())
 		require.NoError(b, err, "call %d", call)
 		x.e = e
-		if e.Facts().Pending != nil { // the caller comes to the purge again
+		if e.Facts().Pending != nil { // replay reaches the purge's op again
 			x.finish(e.Purge(n, 1, nil))
 		}
 		f := e.Facts()

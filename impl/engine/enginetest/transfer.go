@@ -117,7 +117,7 @@ func (b *bench) reopen() {
 func (b *bench) same(want *bench) {
 	b.Helper()
 	f, w := b.e.Facts(), want.e.Facts()
-	f.Front, w.Front = 0, 0 // of the disk, not of the state
+	f.Front, w.Front = 0, 0 // Front describes the disk, not the applied state
 	w.Previous = f.Previous
 	require.Equal(b, w, f)
 	require.Equal(b, append([]engine.BookmarkEntry{}, want.e.Bookmarks()...), append([]engine.BookmarkEntry{}, b.e.Bookmarks()...))
@@ -150,7 +150,7 @@ func importShows(b *bench, imp Import) {
 		require.NoError(b, m.Begin())
 		require.True(b, r.fill(m, x, size, 1<<20))
 		r.finish(m.Seal())
-		r.disk.PowerLoss(r.power) // all of it is durable
+		r.disk.PowerLoss(r.power) // the whole import must be durable
 		r.reopen()
 		r.same(src)
 		require.Greater(b, r.check(), 1, "a boot takes it on trust, as if it had been written here")
@@ -378,7 +378,7 @@ func importReplaces(b *bench, imp Import) {
 func exportRefusesDamage(b *bench, _ Import) {
 	b.history()
 	x := b.export("")
-	b.reclaim() // so that only this generation has a file of the name
+	b.reclaim() // removes old generations, whose segments may have the same names
 	for i := 1; i < len(x.Point().Pieces); i++ {
 		name := b.segment(x.Point().Pieces[i].Base)
 		f, err := b.disk.FS().Open(name)

@@ -33,7 +33,7 @@ func bootTakesOnTrust(b *bench) {
 	b.append(4)
 	b.checkpoint()
 	b.reclaim()
-	b.check() // files that are gone are not missed
+	b.check() // Check must not report reclaimed files as missing
 	b.holds(10, 40, 2)
 }
 
@@ -51,7 +51,7 @@ func (b *bench) check() int {
 // trustedAndDamaged corrupts a segment that Open skipped. Reads and exports must not return the
 // corrupt data, and Check must find it.
 func trustedAndDamaged(b *bench) {
-	const batches = 3 * segment.FirstByte // of the file, more or less
+	const batches = 3 * segment.FirstByte // a byte offset among the file's batches
 	for _, at := range []int64{segment.FirstByte, segment.FirstByte + 45, batches} {
 		b := newBench(b.T, b.open)
 		file := b.trusted()

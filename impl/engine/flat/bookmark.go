@@ -65,7 +65,7 @@ type mark struct {
 // marks holds all bookmarks, sorted by key.
 type marks struct {
 	list     []*mark
-	newNames [2]bool // by kind: a name may not be durable
+	newNames [2]bool // by consumer kind: the directory has entries that may not be durable
 	failed   error
 }
 
@@ -337,7 +337,7 @@ func decodeMark(o *Options, name string, b []byte, f *engine.Facts) ([]version, 
 			v.at.Incarnation = op.Incarnation(binary.LittleEndian.Uint32(x[12:]))
 			v.at.Generation = op.Generation(binary.LittleEndian.Uint32(x[16:]))
 			if v.set && v.at.Generation != f.Generation {
-				continue // of another era: it does not count
+				continue // ignore a bookmark of another generation
 			}
 		}
 		list = append(list, v)

@@ -11,7 +11,7 @@ import (
 // export is an exported checkpoint. It becomes invalid when a purge removes its files.
 type export struct {
 	e      *Engine
-	wiped  int // how often messages were removed before
+	wiped  int // Engine.wiped when the export was made
 	point  engine.Point
 	pieces []segment.Source
 	files  *segment.Reader

@@ -61,11 +61,11 @@ type Engine struct {
 	marks marks
 
 	task      *save // checkpoint under way
-	unclaimed bool  // Reclaim may find something
+	unclaimed bool  // Reclaim may have files to remove
 
-	mark   segment.Mark // of cp
-	wiping bool         // messages are being removed, and that is not recorded yet
-	wiped  int          // how often they were
+	mark   segment.Mark // the end of the segment log as of cp
+	wiping bool         // a purge is removing messages, and has not yet written purge.reset
+	wiped  int          // incremented whenever wiping is set; invalidates exports
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -100,7 +100,7 @@ func Open(o Options) (*Engine, engine.Report, error) {
 	if done > reset.generation && !o.defectIgnoreCorruptRecord() {
 		return fail(&corrupt.Error{File: o.genFile(), What: "last completed generation", Want: fmt.Sprintf("at most %d, the last reset generation", reset.generation), Got: done})
 	}
-	// A process crash may have left names that were never synced.
+	// A process crash may have left directory entries that were never fsynced.
 	for _, d := range []string{o.Dir, o.segments(), o.bookmarks(op.Consumer), o.bookmarks(op.Group)} {
 		if err := o.FS.SyncDir("flat.open.dirsync", d); err != nil {
 			return fail(err)
@@ -219,7 +219,7 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 		switch {
 		case eff.Kind == engine.Append:
 			f.LastTimestamp = eff.Timestamp
-			if n > f.Previous.Boundary { // else of an era before that one
+			if n > f.Previous.Boundary { // otherwise the op belongs to an even older generation
 				f.Previous.End += op.Offset(len(eff.Payloads))
 			}
 		case eff.Kind == engine.Advance && n > f.Previous.Boundary:
@@ -230,7 +230,7 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 			f.Previous.Bookmarks = setOld(f.Previous.Bookmarks, eff.Key, nil)
 		}
 		if n == f.Boundary {
-			f.Previous.Bookmarks = nil // nobody asks any more
+			f.Previous.Bookmarks = nil // not read once the boundary is applied
 		}
 		f.Applied, f.Front = n, max(f.Front, n)
 		return nil

@@ -12,10 +12,10 @@ import (
 // save is a checkpoint in progress.
 type save struct {
 	e        *Engine
-	o        *Options // fenced
+	o        *Options // a failed fsync returns vfs.ErrUnsure; see fence
 	next     func(*save) (bool, error)
 	cp       checkpoint
-	mark     segment.Mark // of it
+	mark     segment.Mark // the end of the segment log as of cp
 	syncFrom op.Offset
 }
 
@@ -40,7 +40,7 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 // cancelled.
 func (t *save) Step() (done bool, did observe.Action, err error) {
 	if t.e.task != t {
-		return true, "", nil // given up
+		return true, "", nil // the checkpoint was cancelled
 	}
 	if done, err = t.next(t); err != nil {
 		return false, "", fmt.Errorf("flat: checkpoint of op %d: %w", t.cp.applied, err)
@@ -106,7 +106,7 @@ func (t *save) record() (bool, error) {
 type wipe struct {
 	e     *Engine
 	steps []func(*wipe) (bool, observe.Action, error)
-	o     *Options // fenced, unless syncs are tried again
+	o     *Options // a failed fsync returns vfs.ErrUnsure, unless RetrySync is set
 	reset reset
 	cp    checkpoint
 	kind  op.ConsumerKind // whose directory is synced next
@@ -127,7 +127,7 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 		previous: engine.Era{Generation: f.Generation, Start: f.Start, End: f.End, Boundary: f.Boundary, Bookmarks: e.Bookmarks()},
 	}
 	if f.Resetting > 0 {
-		// The reset was begun before a crash: what it destroyed is the era before.
+		// The reset began before a crash, and f.Previous already describes the purged generation.
 		t.cp.previous = f.Previous
 	}
 	if !e.resetAlready(g) {
@@ -193,7 +193,7 @@ func (t *wipe) record() (bool, observe.Action, error) {
 	f.Generation, f.Boundary, f.Previous = t.reset.generation, t.reset.floor, t.cp.previous
 	f.Start, f.End, f.Resetting = 0, 0, 0
 	if f.Applied >= f.Boundary {
-		f.Previous.Bookmarks = nil // nobody will ask
+		f.Previous.Bookmarks = nil // not read once the boundary is applied
 	}
 	e.pending()
 	return true, "ResetRecord", nil

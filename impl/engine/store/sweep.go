@@ -31,7 +31,7 @@ func SweepWatched(ctx context.Context, s Store, cluster uint64, machine int, kee
 		n, ok := ParseName(log)
 		return !ok || keep(n.Partition, n.Incarnation)
 	})
-	var from []int64 // from[i] estimates the logs from i on
+	var from []int64 // from[i] is the estimated size of logs[i:]
 	for i, limit := 0, sweepChunk; i < len(logs); {
 		done, err := s.Drop(ctx, logs[i], limit)
 		if done && err == nil {

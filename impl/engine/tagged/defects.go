@@ -74,7 +74,7 @@ func loadPurgedBookmarks(o engine.Options, present op.Generation, into *bookmark
 			Number: cp.Bookmarks.Number, Length: cp.Bookmarks.Length, Applied: cp.Applied,
 		})
 		if err != nil {
-			continue // it is partly removed
+			continue // the generation's directory is partly removed
 		}
 		into.Adopt(old, present)
 		old.Close()

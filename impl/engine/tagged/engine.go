@@ -51,18 +51,18 @@ type Engine struct {
 
 	facts engine.Facts
 	cp    checkpoint // the last durable one
-	skip  op.Number  // ops up to here are never materialized into this generation
+	skip  op.Number  // ops up to skip have no effect on this generation
 
 	msgs  messageStore
 	marks *bookmark.Log
 
 	task           *Task // checkpoint under way
-	unclaimed      bool  // Reclaim may find something
+	unclaimed      bool  // Reclaim may have files to remove
 	opened         engine.Facts
-	purgedBytes    int64  // of the segments of generations that were purged since Open and are not removed
-	failedRemovals uint64 // in the logs of those generations
+	purgedBytes    int64  // segment bytes of generations purged since Open and not yet removed
+	failedRemovals uint64 // failed removal attempts in the logs of purged generations
 
-	mark mark // of cp
+	mark mark // the end of the message log as of cp
 }
 
 // Facts summarizes the partition's state as of the last applied op.

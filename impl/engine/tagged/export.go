@@ -79,7 +79,8 @@ func (x *export) findSegments() ([]segment.Piece, error) {
 func (x *export) findStored() (pieces []segment.Piece, err error) {
 	e, cp := x.e, &x.e.cp
 	if cp.Start < cp.End {
-		// Pieces comes first, so that they are measured while a new checkpoint is written.
+		// Call Pieces even if the checkpoint is outdated, so that the pieces are measured while a
+		// new checkpoint is written.
 		if pieces, err = e.msgs.log.Pieces(e.mark.log); cp.Start < e.facts.Start {
 			return nil, x.deletedSince()
 		}

@@ -141,8 +141,8 @@ func (f Factory) bind(o engine.Options, cp *checkpoint, found bool) (directory u
 	case slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "seg-") }):
 		return 0, refuse(segmentFiles)
 	case o.Store.Inspect:
-		return 1, nil // there is no log to inspect, and none has this ID
-	case !o.Store.First || b.Directory != 0: // the latter is an abandoned import
+		return 1, nil // there is no log to inspect, and no log has this ID
+	case !o.Store.First || b.Directory != 0: // an abandoned import leaves a nonzero Directory
 		directory = newDirectory(o)
 	}
 	if err := f.writeBinding(o, directory); err != nil {

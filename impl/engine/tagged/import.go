@@ -72,7 +72,7 @@ func (m *imported) Messages() (*segment.Intake, error) {
 	if m.factory.Store == nil {
 		return segment.NewIntake(segmentOptions(m.o.Options, &m.cp), m.p.Boundary, m.p.Pieces)
 	}
-	// Each import fills a new log. The sweep drops that of an abandoned one.
+	// Each import fills a new log. Sweep drops the log of an abandoned import.
 	directory := newDirectory(m.o.Options)
 	if err := m.factory.writeBinding(m.o.Options, directory); err != nil {
 		return nil, fmt.Errorf("engine: import: %w", err)

@@ -31,8 +31,8 @@ func (f Factory) open(o engine.Options) (*Engine, engine.Report, error) {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}
 	r.Marker = m
-	// What is read now must not be taken back by a power loss later on: a
-	// process crash may have left names that were never synced.
+	// A process crash may have left directory entries that were never fsynced. Fsync them now, so
+	// that a later power loss cannot undo what Open reads.
 	if err := o.FS.SyncDir("engine.open.dirsync", o.Dir); err != nil {
 		return nil, r, fmt.Errorf("engine: open: %w", err)
 	}

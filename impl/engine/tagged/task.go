@@ -16,9 +16,9 @@ type Task struct {
 	next func(*Task) (done bool, did observe.Action, err error)
 
 	cp       checkpoint    // to be written
-	mark     mark          // of it
-	syncFrom op.Offset     // of a checkpoint: segments that begin below are synced
-	marker   engine.Marker // of a purge
+	mark     mark          // the end of the message log as of cp
+	syncFrom op.Offset     // checkpoints only: segments that begin below this offset are fsynced
+	marker   engine.Marker // purges only
 }
 
 // Step performs the task's next step. did is the step's name in traces, if it has one. After an
@@ -170,7 +170,8 @@ func (t *Task) complete() (bool, observe.Action, error) {
 	e := t.e
 	m := t.marker
 	m.State = purge.Complete
-	// First what may fail without a trace; the marker is the point of no return.
+	// Open the new generation first: a failure there changes nothing, but writing the marker cannot
+	// be undone.
 	msgs, marks, _, _, err := e.openGeneration(&t.cp, true)
 	if err != nil {
 		return false, "", fmt.Errorf("engine: purge at op %d: %w", t.cp.Applied, err)

@@ -53,7 +53,7 @@ func AppendInt(b []byte, n int64) []byte {
 // fields builds a CBOR map with small integer keys, to encode a struct. It omits zero values.
 type fields struct {
 	b    []byte
-	head int // there are fewer than 24 fields, so this byte counts them
+	head int // index in b of the map's first byte, which holds the field count (below 24)
 }
 
 func beginFields(b []byte) fields { return fields{append(b, majorMap), len(b)} }

@@ -18,8 +18,8 @@ const (
 	// maxBackoff is the longest pause, in ticks, between two attempts to fence or commit.
 	maxBackoff = 50
 
-	// The store keeps up while the buffer is within both limits, and for confirmMillis after a
-	// successful write. A writer that is fenced while it is idle therefore learns of that before
+	// StoreStatus.KeepingUp requires a buffer within both backlog limits, and a successful write in
+	// the last confirmMillis. A writer that is fenced while it is idle therefore finds out before
 	// it acknowledges anything.
 	backlogChanges = commitChanges / 4
 	backlogBytes   = commitBytes / 2

@@ -22,7 +22,7 @@ const measureTicks = 500
 type table struct {
 	// pieces are contiguous from the start to the end. Size is 0 if a piece is not measured.
 	pieces      []segment.Piece
-	wantedUntil int64 // tick
+	wantedUntil int64 // pieces are measured in the background until this tick
 	measuring   bool
 	// sealed is the highest end of a piece that was measured later. Appends must not extend
 	// such a piece, because a Mark may know only its unmeasured form.
@@ -124,7 +124,7 @@ func (l *Log) pollTable() {
 // database to commit up to that point, and a snapshot of the checkpoint ends there.
 type Mark struct {
 	applied op.Number
-	last    segment.Piece // which later appends may extend
+	last    segment.Piece // the last piece, which later appends may extend
 }
 
 // Mark returns the log's current state, for a checkpoint that begins now.
@@ -190,7 +190,7 @@ type Reader struct {
 type heldPiece struct {
 	piece   segment.Piece
 	done    bool
-	batches [][]byte // as they are transferred
+	batches [][]byte // in transfer format
 	err     error
 }
 

@@ -70,7 +70,7 @@ type Log struct {
 	// Immutable.
 	o    Options
 	name string
-	seed uint32 // begins the checksum of each batch
+	seed uint32 // initial value of each batch's checksum
 
 	now    int64
 	closed bool

@@ -17,7 +17,7 @@ const (
 	readBytes = 1 << 20
 	// maxLookups is the number of look-ups that run at a time.
 	maxLookups = 8
-	// resultTicks is how long a result waits for a caller, who may have given up.
+	// resultTicks is how long an uncollected result is kept; its caller may have given up.
 	resultTicks = 50
 )
 
@@ -187,7 +187,7 @@ func (l *Log) Check() (more bool, err error) {
 		return err
 	})
 	for next := l.applied.Start; err == nil && next < state.End; {
-		err = l.wait(func(ctx context.Context) error { // one deadline for each part
+		err = l.wait(func(ctx context.Context) error { // each scan of readBytes has its own deadline
 			size := 0
 			return l.scan(ctx, next, state.End, func(b *segment.Batch) bool {
 				next, size = b.End(), size+len(b.Bytes())

@@ -15,16 +15,16 @@ import (
 // that removal keeps up. A failed chunk is followed by a smaller one, in case it was too large for the
 // database. Nothing records its progress: after a restart it begins again at offset 0.
 const (
-	idleChunk, idlePause = 1024, 1 // batches, ticks
+	idleChunk, idlePause = 1024, 1 // chunks are in batches, pauses in ticks
 	busyChunk, busyPause = 256, 10
 	maxChunk             = 4096
 	failurePause         = 100
-	// sweepTicks is the interval at which the logs of the replica are listed unprompted.
+	// sweepTicks is the interval between periodic listings of the replica's logs.
 	sweepTicks = 6000
 	// recheckTicks is the time from a drop to the next listing, because commits of unknown
 	// outcome that were still under way can create the log again.
 	recheckTicks = 200
-	// estimateTicks is the interval at which an unfinished removal is estimated.
+	// estimateTicks is the interval between estimates of the bytes that remain to be removed.
 	estimateTicks = 300
 	// maxShrink is the number of halvings that take maxChunk to one batch.
 	maxShrink = 12
@@ -41,7 +41,7 @@ type cleaner struct {
 	sweepAt          int64     // tick at which the logs are listed again
 	unneeded         []string  // logs to drop
 
-	shrink     int   // chunks are halved so many times
+	shrink     int   // number of times that the chunk size is halved
 	estimateAt int64 // tick at which status.Bytes is estimated again
 	status     engine.Removal
 }
