@@ -7,25 +7,25 @@ import (
 	"purgelab/model/op"
 )
 
-// This file is how a partition goes on whose majority lost its memory. All of it
-// happens in the plane's log, so there is one order of it and one outcome:
+// This file recovers a partition after a majority of its replicas may have lost writes. Every
+// step goes through the plane's log, so all replicas see the same order and the same outcome:
 //
-//	suspect   a machine reports that its member lost its memory, and what its disk
-//	          shows; a report that it joined again takes that back
-//	seal      a majority of the machines is suspect: the incarnation is to end.
-//	          Members that hear of it stop for good, and then report what they hold
-//	begin     every machine has reported since the seal, a majority of them with
-//	          something to show, or an operator does not want to wait: the next
-//	          incarnation goes on from what shows most, the greatest (term, op)
-//	          of the latest incarnation that anybody shows
-//	amend     a machine that had no whole log of its own reports one, because its disk or
-//	          its store is back; the next incarnation may begin now
-//	baseless  the machine that it goes on from does not have that log any more, and
-//	          nobody else has a copy: the incarnation is to end as well. Whoever had no
-//	          copy yet shows what he had before, so the next best log is chosen
+//	suspect   A machine reports that its replica may have lost writes, and which log its disk
+//	          holds. A report that the replica has rejoined withdraws that.
+//	seal      A majority of the machines is suspect, so the incarnation ends. Each replica
+//	          that learns of the seal stops for good, and then reports its log.
+//	begin     Every machine has reported since the seal, a majority of them with an intact
+//	          log of their own, or an operator forces the step. The next incarnation
+//	          continues from the best log: the one with the greatest (term, op) in the
+//	          latest incarnation that any machine reports.
+//	amend     A machine that had no intact log of its own reports one, because its disk or
+//	          its store is back. The next incarnation may then be able to begin.
+//	baseless  The chosen machine has lost that log and no other has a copy, so the new
+//	          incarnation ends too. Machines without a copy report their earlier logs, and
+//	          the next best log is chosen.
 //
-// A partition that could have gone on loses nothing by being sealed: whoever shows
-// most of all has everything that was agreed on, as the winner of an election does.
+// Sealing a partition that could have continued loses nothing: the best log holds every
+// committed op, as the log of an election's winner does.
 
 // Evidence describes a machine's log of one partition incarnation: it ends at op Last of term
 // Term. If Intact is false, the machine has no usable log.
@@ -146,13 +146,13 @@ func (s *State) MajoritySuspect(p *Partition) bool {
 // report records a machine's report on the recovery status of its replica of p.
 func (s *State) report(p *Partition, x Standing) {
 	if p.Sealed && !x.Sealed {
-		return // from before it heard of the seal
+		return // the report predates the machine's seal
 	}
 	i := p.standing(x.Machine)
 	switch {
 	case i < 0:
 		p.Standings = append(slices.Clip(p.Standings), x)
-	case !p.Standings[i].Sealed: // its last word stands, unless it is withdrawn
+	case !p.Standings[i].Sealed: // a sealed report is final, unless State.standing removed it
 		p.Standings = slices.Clone(p.Standings)
 		p.Standings[i] = x
 	}

@@ -53,8 +53,8 @@ const rootDataDir = "."
 type memberRecord struct {
 	_       struct{} `cbor:",toarray"`
 	ID      memberID
-	DataDir string // holds its files; relative to Config.Dir
-	Joining bool   // it is no voter yet
+	DataDir string // directory of the member's files, relative to Config.Dir
+	Joining bool   // the member is not a voter yet
 }
 
 // LostError means that a replica's disk is empty, although the replica existed before.
@@ -252,13 +252,13 @@ func (m *Machine) admit(id memberID) {
 	}
 	for _, list := range [][]uint64{now.Voters, now.Learners} {
 		for _, x := range list {
-			// What this machine was before: a voter until this one is.
+			// Remove the machine's old IDs, but keep its old voter until the new member becomes one.
 			if machineOf(x) == machineOf(id) && x != id && !(c.Learner && now.Voter(x)) {
 				c.Remove = append(c.Remove, x)
 			}
 		}
 	}
-	// What comes to nothing is asked for again.
+	// If the proposal is dropped, the joiner's next Join repeats it.
 	_ = m.node.ProposeChange(c)
 }
 

@@ -52,16 +52,16 @@ const OwnPartition op.Partition = 1<<32 - 1
 // Config identifies a replica of the metadata plane and sets its behaviour.
 type Config struct {
 	ID      int   // 1-based
-	Members []int // all replicas of the plane, ID among them
+	Members []int // all replicas of the plane, including ID
 	Cluster uint64
 	FS      vfs.FS
-	Dir     string // of this replica on FS; exists
+	Dir     string // this replica's directory on FS; it must exist
 	// Initial are the partitions that exist from the beginning; the same on all
 	// members. Their serial numbers are their indexes.
 	Initial []Placement
 	// InitialName, if not empty, names the first of their topics, so that DeleteTopic can remove it.
 	InitialName string
-	// Sessions bounds the session table; the least recently used one goes.
+	// Sessions limits the session table; the least recently used session is evicted.
 	Sessions int
 	// GapEvery, if not 0, skips a generation at each intent whose op number it divides, to test
 	// that nothing relies on consecutive generations. It must be the same on all members.
@@ -77,7 +77,7 @@ type Config struct {
 	// state that it leaves.
 	Executed func(n op.Number, r *Request, reply Reply, s *State)
 
-	member memberRecord // that this replica is, as found on the disk
+	member memberRecord // this replica's member record, as last read or written
 }
 
 // Message is what one replica sends to another. The raft message must not be
@@ -85,7 +85,7 @@ type Config struct {
 type Message struct {
 	From, To int
 	Raft     *raftpb.Message
-	Report   *Request // instead of Raft: how a member of the sender's machine stands
+	Report   *Request // replaces Raft: the recovery status of a partition replica on the sender
 	// Join, if not 0, replaces Raft. It is the member ID with which the sender asks to join or,
 	// in a reply, the receiver's ID that was removed.
 	Join uint64
@@ -134,13 +134,13 @@ type Machine struct {
 	state State
 	out   Output
 
-	batch   consensus.Batch // written, its sync is due
+	batch   consensus.Batch // written to the journal, not yet fsynced
 	pending bool
 
 	applied op.Number
-	origin  uint64 // of this boot, in every proposal
+	origin  uint64 // random ID of this run of the replica, in every proposal
 	counter uint64
-	waiting map[uint64]uint64 // proposal number -> token, of this boot and term
+	waiting map[uint64]uint64 // proposal number -> client's token, for the current term
 	term    uint64
 	leading bool
 	// deleting holds the topics whose deletion was proposed in this term.
@@ -150,9 +150,9 @@ type Machine struct {
 	reportLater int
 	dying       []dying
 
-	suspect   error // why it is not the member that it was
-	joinLater int   // ticks until it asks again to be taken in
-	asked     int   // times
+	suspect   error // why the replica gave up its previous member ID
+	joinLater int   // ticks until the next Join
+	asked     int   // number of join attempts so far
 }
 
 // Open starts a replica from its disk, and applies the ops that the disk records as committed. A
@@ -245,7 +245,7 @@ func (m *Machine) Step(in Input) (out Output, err error) {
 	case in.Message != nil && in.Message.Join != 0:
 		err = m.takeJoin(in.Message.Join)
 	case in.Message != nil:
-		_ = m.node.Step(in.Message.Raft) // what raft refuses has no effect
+		_ = m.node.Step(in.Message.Raft) // a message that raft rejects has no effect
 	case in.Call != nil:
 		m.call(in.Call)
 	case in.Work && m.pending:
@@ -396,7 +396,7 @@ type View struct {
 	Term          uint64
 	Applied, Last op.Number // Last is the end of the journal
 	Committed     op.Number
-	Pending       bool // a sync is due
+	Pending       bool // a journal fsync is due
 	Leader        int  // machine that leads in Term; 0 if unknown
 }
 

@@ -12,8 +12,8 @@ import (
 // continue from is lost. The leader first waits sealTicks, because a report that a replica has
 // recovered may be on its way.
 const (
-	reportTicks = 10 // between two reports of the same
-	sealTicks   = 40 // that a partition cannot go on before it is sealed
+	reportTicks = 10 // ticks before a report is resent
+	sealTicks   = 40 // ticks for which a partition must be unrecoverable before it is sealed
 )
 
 // Local is this machine's report on the recovery status of its replica of one partition.

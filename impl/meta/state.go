@@ -15,15 +15,15 @@ type State struct {
 	topics   []TopicState // by number
 	sessions []session    // by number
 	created  Serial       // how many serial numbers were given out
-	machines []int        // that have a member of each partition
-	limit    int          // of sessions
+	machines []int        // the machines; each has a replica of every partition
+	limit    int          // maximum number of sessions
 	gapEvery int
 	defects  defect.Set
 
 	// Every topic and partition number that was ever used is below these.
 	nextTopic     Topic
 	nextPartition op.Partition
-	deleted       map[string]predecessor // by name, of every named topic that was ever deleted
+	deleted       map[string]predecessor // by name, for every named topic that was ever deleted
 }
 
 // TopicState is a topic with all partitions that it ever had, by number.
@@ -34,7 +34,7 @@ type TopicState struct {
 	Name string
 	Spec TopicSpec
 
-	since op.Number // the op that deleted its predecessor, or 0
+	since op.Number // the op that deleted the previous topic of this name, or 0
 }
 
 // Partition is one partition in its latest incarnation.
@@ -63,8 +63,7 @@ type Partition struct {
 // Intent is a purge request that the metadata plane has committed.
 type Intent struct {
 	Generation op.Generation
-	// Previous is the generation of the intent before it in this incarnation, 0
-	// if it is the first.
+	// Previous is the generation of the preceding intent in Partition.Intents, or 0 for the first.
 	Previous op.Generation
 	Expected *op.Position
 }
@@ -220,7 +219,7 @@ func (s *State) perform(n op.Number, r *Request) []Result {
 		return []Result{p.result()}
 	case ForceIncarnation:
 		if !p.Sealed || len(p.Standings) == 0 {
-			// It goes on, or nobody has said yet what there is to go on from.
+			// The incarnation is not sealed, or no machine has reported its log yet.
 			return []Result{{Partition: p.ID, Code: op.PolicyViolation, Incarnation: p.Incarnation, Serial: p.Serial}}
 		}
 		s.begin(p, true)

@@ -8,7 +8,7 @@ import (
 
 // A named topic is created and deleted as a whole. The plane gives it, and each of its
 // partitions, a number that was never used. Clients know only the name, so the plane remembers
-// how far a deleted topic came, and its successor starts beyond that.
+// a deleted topic's highest incarnation, and the next topic of that name starts above it.
 //
 // CreateTopic answers Mismatch if the name is taken, and PolicyViolation if there would be
 // more than MaxPartitions. DeleteTopic answers NotFound for an unknown name.

@@ -34,7 +34,7 @@ type Call struct {
 type callTable struct {
 	mu      sync.Mutex
 	byToken map[uint64]*Call
-	token   uint64 // the last one given out
+	token   uint64 // the last token assigned
 	// count and bytes include a cancelled call until it has left the inbox.
 	count, bytes int
 	queuedAfter  uint64 // calls with higher tokens are in the inbox
@@ -51,7 +51,7 @@ func (n *Node) Do(ctx context.Context, req *op.Request) (replica.Answer, error) 
 func (n *Node) Submit(req *op.Request) *Call {
 	c := &Call{node: n, request: replica.Request{Incarnation: req.Incarnation, Op: req}, done: make(chan struct{})}
 	for _, p := range req.Payloads {
-		c.size += len(p) + 16 // with the string's header
+		c.size += len(p) + 16 // 16 is the size of a string header
 	}
 	t := &n.calls
 	t.mu.Lock()

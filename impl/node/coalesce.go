@@ -28,7 +28,7 @@ type coalescer struct {
 // message can be merged into it.
 type pendingMessage struct {
 	replica.Message
-	bytes int  // of its entries
+	bytes int  // total size of the entries' data
 	owned bool // Raft is a copy that may be changed
 }
 

@@ -32,7 +32,7 @@ type Disk struct {
 	syncFailed atomic.Bool
 
 	mu    sync.Mutex
-	files map[*diskFile]struct{} // open ones
+	files map[*diskFile]struct{} // open files
 }
 
 // OpenDisk creates root if its parent exists, and locks it. boot is the ID of the machine's
@@ -138,7 +138,7 @@ func makeDir(root string) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(root, lockFile)); err == nil {
-		return nil // the lock file is created after the sync
+		return nil // the lock file exists only once the parent has been fsynced
 	}
 	parent, err := osfs.New(filepath.Dir(filepath.Clean(root)))
 	if err == nil {

@@ -21,7 +21,7 @@ func (n *Node) loop() {
 	}()
 	err := n.run()
 	close(n.syncs)
-	<-synced // no file is closed during an fsync
+	<-synced // wait, so that no file is closed during an fsync
 	if n.links != nil {
 		n.links.leave(n)
 	}
@@ -94,8 +94,8 @@ func (n *Node) wait(busy bool, ticks <-chan time.Time) (ticked, stop bool) {
 // entries are waiting by then, they are written and fsynced at once, so that the disk does not idle.
 func (n *Node) sync(call func() error) {
 	for call != nil {
-		// The goroutines that send the last outputs are queued behind this one, and the scheduler
-		// is slow to take them from a thread that blocks in a system call.
+		// Yield to the goroutines that send the last outputs. They are queued on this thread, and
+		// the scheduler is slow to move them once it blocks in a system call.
 		runtime.Gosched()
 		result := &replica.SyncResult{Err: call()}
 		call = nil
@@ -131,7 +131,7 @@ func (n *Node) afterSync(result *replica.SyncResult) error {
 // turn gives the replica every waiting input, and then lets it do one step of its pending work. n.mu
 // must be held.
 func (n *Node) turn(ticked bool) error {
-	// A sole replica has no rival, so its election timer runs without waiting for the clock.
+	// A sole replica has no competing candidate, so its election timer is fast-forwarded.
 	for ; n.headStart > 0 && n.machine.View().Role == consensus.Follower; n.headStart-- {
 		if err := n.step(replica.Input{Tick: true}); err != nil {
 			return err

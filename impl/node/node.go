@@ -70,7 +70,7 @@ type Options struct {
 	// Send sends a message to another replica, or drops it. It is called in order and without
 	// the replica's lock. It should not block, and must not keep the pointer.
 	Send func(*replica.Message)
-	// Disk, if not nil, wraps the real files, to watch or to break them.
+	// Disk, if not nil, wraps the real file system, to observe it or to inject faults.
 	Disk func(vfs.FS) vfs.FS
 }
 
@@ -94,7 +94,7 @@ type Node struct {
 
 	stopping chan struct{} // closed to end loop
 	once     sync.Once
-	clean    bool // set before stopping is closed
+	clean    bool // shut down cleanly; set before stopping is closed
 	done     chan struct{}
 	err      error // why loop ended; read after done
 
@@ -104,14 +104,14 @@ type Node struct {
 	machine   *replica.Replica
 	got       inputs
 	produced  outputs
-	lastToken uint64              // of the last call that left the inbox
+	lastToken uint64              // token of the last call that left the inbox
 	headStart int                 // ticks that a sole replica gets at once
 	sealed    bool                // the replica is sealed, or will be when its fsync returns
 	work      bool                // the replica has disk work
-	next      func() error        // an fsync that it asked for and that has not started
-	failed    error               // the error with which it stopped after an fsync
-	ended     bool                // it takes no more input
-	late      *replica.SyncResult // of the fsync that was running when it ended
+	next      func() error        // an fsync that the replica requested and that has not started
+	failed    error               // the error that stopped the replica after an fsync
+	ended     bool                // the replica takes no more input
+	late      *replica.SyncResult // result of the fsync that was running when ended was set
 }
 
 // Format prepares the directory of a new replica, once, before it is first opened. Open treats
@@ -278,7 +278,7 @@ func (n *Node) stop(clean bool) {
 func NewRand() *mathrand.Rand {
 	var b [16]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		panic(err) // it never fails
+		panic(err) // reading random bytes never fails
 	}
 	return mathrand.New(mathrand.NewPCG(binary.LittleEndian.Uint64(b[:]), binary.LittleEndian.Uint64(b[8:])))
 }

@@ -26,7 +26,7 @@ type outputs struct {
 // outbox queues the replica's outputs, so that they are delivered in order without holding the
 // replica's lock.
 type outbox struct {
-	sending   sync.Mutex // held while outputs leave; guards the next two fields
+	sending   sync.Mutex // held while outputs are sent; guards the next two fields
 	spare     outputs
 	coalescer coalescer
 

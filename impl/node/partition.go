@@ -23,8 +23,8 @@ type Partition struct {
 	o     Options
 	links Links
 	mu    sync.Mutex
-	nodes []*Node // nil: down
-	guess int     // who leads, as far as anybody said
+	nodes []*Node // nil for a replica that is down
+	guess int     // ID of the presumed leader
 }
 
 // OpenPartition starts the given number of replicas, and first formats them if Root is new. o

@@ -53,7 +53,7 @@ func (f *prefillFile) WriteAt(label vfs.Label, p []byte, off int64) (int, error)
 	n, err := f.File.WriteAt(label, p, off)
 	if fill := min(prefillBytes, f.size-end); err == nil && reachesHole && f.small >= prefillAfter && fill > 0 {
 		f.hole += fill
-		_, _ = f.File.WriteAt(label, zeros[:fill], end) // a failure leaves zeros as well
+		_, _ = f.File.WriteAt(label, zeros[:fill], end) // after a failure the range still reads as zeros
 	}
 	return n, err
 }

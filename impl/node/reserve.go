@@ -23,7 +23,7 @@ const (
 	maxBallast  = 8 << 20
 	// ballastStep is how much of the ballast one failed write releases.
 	ballastStep = 256 << 10
-	// measureEvery is the age at which the free space is measured again.
+	// measureEvery is how long a measurement of the free space stays valid.
 	measureEvery = 50 * time.Millisecond
 )
 
@@ -38,7 +38,7 @@ type Reserve struct {
 	dir     string
 	bytes   int64
 	measure func(dir string) (free, total int64, err error)
-	written atomic.Int64 // since the last measurement
+	written atomic.Int64 // bytes written since the last measurement
 
 	mu       sync.Mutex
 	space    replica.Space

@@ -22,7 +22,7 @@ type Event struct {
 	Op         op.Number     `json:"op,omitempty"`   // the op concerned
 	Term       uint64        `json:"term,omitempty"` // its term
 	Kind       string        `json:"kind,omitempty"` // append, store, delete, advance, purge, other
-	Generation op.Generation `json:"gen,omitempty"`  // of the era after the step, or of the purge
+	Generation op.Generation `json:"gen,omitempty"`  // after the step, or the purge's target
 	Key        string        `json:"key,omitempty"`
 	Offset     op.Offset     `json:"offset"` // bookmark value, cutoff, or base offset
 	Count      int           `json:"count,omitempty"`

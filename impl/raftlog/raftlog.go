@@ -8,10 +8,9 @@ import "purgelab/model/op"
 type EntryType uint8
 
 const (
-	// Normal data is a command of the replica, or empty: what a new leader
-	// writes first.
+	// A Normal entry holds a command of the replica. A new leader's first entry is empty.
 	Normal EntryType = iota
-	// ConfChange data is a change of membership.
+	// A ConfChange entry holds a membership change.
 	ConfChange
 )
 
@@ -34,14 +33,14 @@ type State struct {
 // Log is the read-only view of a replica's journal that the Raft layer uses. Every log implicitly
 // begins with op 1 of term 1, which has no entry, so First is 2 until the log is compacted.
 type Log interface {
-	// First is the lowest op that Entries can return, Last the highest stored
-	// one, First()-1 if there is none.
+	// First is the lowest op that Entries can return. Last is the highest stored op, or
+	// First()-1 if there is none.
 	First() op.Number
 	Last() op.Number
-	// Term of an op from First()-1 to Last().
+	// Term returns the term of an op from First()-1 to Last().
 	Term(op.Number) (uint64, error)
-	// Entries with lo <= op < hi, at least one, then as many as fit maxBytes.
+	// Entries returns the entries with lo <= op < hi: as many as fit in maxBytes, but at least one.
 	Entries(lo, hi op.Number, maxBytes int) ([]Entry, error)
-	// State last appended.
+	// State returns the hard state that was last appended.
 	State() State
 }

@@ -13,7 +13,7 @@
 //
 //	+0   magic        u32   "PLR1"
 //	+4   cluster      u64   \
-//	+12  partition    u32    | whose fact it is
+//	+12  partition    u32    | identity of the owner
 //	+16  replica      u32    |
 //	+20  incarnation  u32   /
 //	+24  length       u32   of the value

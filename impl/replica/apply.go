@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	applyBatch = 64      // most ops applied in one piece of work
-	applyBytes = 1 << 16 // most bytes of the journal read ahead
+	applyBatch = 64      // maximum ops applied in one piece of work
+	applyBytes = 1 << 16 // maximum bytes read ahead from the journal
 	queueBytes = 8 << 20 // the queue takes no entries from consensus beyond this
 )
 

@@ -56,7 +56,7 @@ type BasePart struct {
 type wireSpan datadir.Span
 
 const (
-	baseRequestTicks = 15 // before an unanswered request goes to the next machine
+	baseRequestTicks = 15 // ticks before an unanswered request goes to the next machine
 	baseRequestTries = 3  // unanswered requests per machine before the base counts as lost
 )
 
@@ -76,7 +76,7 @@ type baseCopy struct {
 	pull         *transfer.Pull
 	pullFrom     int  // machine that sends it; 0 if none was chosen or it is local
 	pullTries    int  // unanswered requests to that machine
-	snapshotOnly bool // the base log is complete, but the snapshot went with a renounced member
+	snapshotOnly bool // the base log is complete, but its snapshot belonged to a renounced member
 	haveSnapshot bool
 	pending      bool // the snapshot waits for the store
 

@@ -16,9 +16,9 @@ import (
 // they make obsolete.
 type upkeep struct {
 	checkpoint           engine.Task // in progress; nil if none is
-	checkpointOp         op.Number   // last op that it covers
+	checkpointOp         op.Number   // last op that the checkpoint in progress covers
 	opsSinceCheckpoint   int         // ops applied since the last checkpoint began
-	bytesSinceCheckpoint int64       // of their entries
+	bytesSinceCheckpoint int64       // total size of those ops
 	durable              op.Number   // last op that a durable checkpoint covers
 
 	// Each flag says that there may be work of one kind.

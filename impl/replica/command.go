@@ -34,7 +34,7 @@ func Command(req *op.Request, at op.Timestamp) []byte {
 }
 
 func encodeCommand(c *command) []byte {
-	size := 56 // of a typical command without its payloads
+	size := 56 // bytes of a typical command without its payloads
 	for _, p := range c.Request.Payloads {
 		size += len(p) + 3
 	}

@@ -80,7 +80,7 @@ type Config struct {
 	// preallocates journal files at that size.
 	SegmentBytes, JournalBytes int
 	JournalRoom                bool
-	// BookmarkSlack is how many dead frames a bookmark log may hold beyond as many as live,
+	// BookmarkSlack is how many obsolete frames a bookmark log may hold, beyond one per bookmark,
 	// before a checkpoint rewrites it; 0 selects the default.
 	BookmarkSlack int
 

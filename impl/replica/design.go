@@ -61,9 +61,10 @@ func (c *Config) design() design.Design {
 // Variants are optional changes to the reset-record design, in which each replica purges on its own
 // instead of at an op in the log. The zero value is the unmodified design.
 type Variants struct {
-	// TaggedBookmarks stores its generation with each bookmark.
+	// TaggedBookmarks stores each bookmark together with its generation.
 	TaggedBookmarks bool
-	// KeepFloor keeps the floor when op numbers restart, instead of dropping it.
+	// KeepFloor keeps the floor (the last op that the latest purge covers) when op numbers
+	// restart, instead of dropping it.
 	KeepFloor bool
 	// RetrySync retries a step of a purge after a failed fsync, although that fsync may
 	// have dropped the dirty data. Without it the replica stops and its machine reboots.

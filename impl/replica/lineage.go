@@ -34,7 +34,7 @@ type lineage struct {
 	// As of the last applied op.
 	current   op.Incarnation     // the incarnation that wrote that op
 	starts    []incarnationStart // one per span that is completely applied
-	agreed    *op.Position       // Agreed of the next start, once it is known
+	agreed    *op.Position       // Agreed of the next element of starts; nil until known
 	announced bool               // the start of this replica's own incarnation was traced
 }
 

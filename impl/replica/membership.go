@@ -20,7 +20,7 @@ import (
 //	  applies that change
 //
 // During the joint change a decision needs a majority of both the old and the new voters.
-// The old member never speaks again, so it acts like a replica that is down.
+// The old member never sends another message, so it acts like a replica that is down.
 //
 // A delayed Join of a member that was itself renounced can displace the current learner. A
 // removed member is never admitted again: the leader echoes its Join, and the joiner

@@ -291,7 +291,7 @@ func (r *Replica) resumeWork() error {
 		return err
 	}
 	r.report.Suspect = r.cause.suspect
-	// A crash may have come between the record of a new member and its first startup. A member
+	// A new member may have crashed after writing its record, before its first startup. A member
 	// that has replayed ops of its base has started before, although its journal is empty.
 	unused := r.report.Journal.Frames == 0 && !datadir.FromTransfer(r.dir.Member.DataDir) && f.Front <= f.Applied
 	if r.cause.suspect != nil || r.group.joining && unused {

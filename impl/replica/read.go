@@ -34,7 +34,7 @@ type read struct {
 	reply      op.Reply
 	op         op.Number // of an auto-commit poll; 0 for other reads
 	planned    op.Number // last applied op when the read was planned
-	pending    bool      // it waits for the store
+	pending    bool      // the read waits for the store
 	stale      bool      // the request targets an earlier incarnation and is only refused
 }
 
@@ -50,7 +50,7 @@ type reads struct {
 	rounds      []readRound // requested and not yet confirmed
 	active      []*read     // confirmed
 
-	bounded engine.BoundedReader // nil if the engine is none
+	bounded engine.BoundedReader // nil if the engine does not implement it
 }
 
 type readRound struct {

@@ -33,7 +33,7 @@ type removal struct {
 	released op.Number // the last deletion that compaction has caught up with
 
 	status  engine.Removal    // of the local files; Bytes is as of the last tick
-	backlog engine.Backlogger // nil if the engine is none
+	backlog engine.Backlogger // nil if the engine does not implement it
 }
 
 // endMark records the partition's end offset as of one op. Once the start offset reaches that
@@ -75,7 +75,7 @@ func (r *Replica) noteDeletion(checkpointed bool) {
 		m.delay = removalTicks
 	}
 	if r.dropsObsolete() {
-		r.scheduleCompaction() // to roll the journal before it takes messages that stay
+		r.scheduleCompaction() // roll the journal, so that new messages go to another file
 	}
 }
 

@@ -11,7 +11,7 @@ type proposer struct {
 	counter      uint64            // number of the last proposal
 	waiting      map[uint64]uint64 // proposal number -> client's token, for the current term
 	pending      []proposal        // proposals of the current term that are not applied, in order
-	pendingBytes int64             // of their entries
+	pendingBytes int64             // total size of the entries in pending
 	held         []Request         // not proposed until the outstanding purge is over
 }
 
@@ -167,7 +167,7 @@ func (r *Replica) propose(req *op.Request) (uint64, error) {
 	p := &r.proposer
 	p.counter++
 	c := &command{Origin: p.origin, Number: p.counter, Time: op.Timestamp(r.now), Request: *req}
-	c.Request.Incarnation = 0 // it is either this one or unspecified
+	c.Request.Incarnation = 0 // the request names this incarnation or none
 	if req.Kind == op.Register && r.cfg.Incarnation > 1 && !r.defectIgnoreIncarnation() {
 		c.Request.Incarnation = r.cfg.Incarnation
 	}

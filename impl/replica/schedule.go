@@ -13,7 +13,8 @@ type scheduler struct {
 
 	applyErr error // the disk error of the last attempt to apply or purge, or nil
 
-	// stalledTicks counts how long committed ops have waited with stalledAt applied.
+	// stalledTicks counts the ticks of a store outage, or for which committed ops have waited
+	// while the last applied op stayed at stalledAt.
 	stalledTicks int
 	stalledAt    op.Number
 }

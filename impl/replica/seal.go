@@ -89,7 +89,7 @@ func (r *Replica) seal() error {
 // to the metadata plane. loadErr is the result of reading the file "member".
 func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	if err := datadir.IOError(loadErr); err != nil {
-		return nil, err // a survey would take it for corruption, and the report of it is final
+		return nil, err // survey would report an I/O error as corruption, and that report is final
 	}
 	if err := s.dir.SyncSeal(); err != nil {
 		return nil, fmt.Errorf("seal: %w", err)

@@ -34,7 +34,7 @@ import (
 // cast in between. The replica then starts again from the new directory.
 
 const (
-	fetchTicks = 15 // between two unanswered requests
+	fetchTicks = 15 // ticks before an unanswered request is repeated
 	fetchTries = 12 // unanswered requests until the fetch is abandoned
 )
 
@@ -332,7 +332,7 @@ func (r *Replica) install(m *transfer.Manifest) error {
 	f, held := r.fetch, r.heldUpTo(m)
 	state := r.jr.State()
 	state.Commit = m.Point.Applied - r.lineage.shift
-	if m.Term > state.Term { // it cannot have voted in a term that it has not seen
+	if m.Term > state.Term { // this member cannot have voted in a term that it has not seen
 		state.Term, state.Vote = m.Term, 0
 	}
 	f.pull.Close()

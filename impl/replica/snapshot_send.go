@@ -26,7 +26,7 @@ const idleTicks = 2 * fetchTicks * fetchTries
 type offers struct {
 	sender       *transfer.Sender // nil before the first request
 	catchingUp   []catchUp
-	heldAt       op.Number // result of lowest at the last compaction; 0 while another is scheduled
+	heldAt       op.Number // lowest() at the last compaction; 0 while a compaction is scheduled
 	warnedTooBig bool      // "too large" was logged since the last successful offer
 }
 
@@ -34,9 +34,9 @@ type offers struct {
 // which the leader therefore must not compact yet.
 type catchUp struct {
 	member uint64
-	has    op.Number // last raft index that it holds
+	has    op.Number // last raft index that the follower holds
 	behind op.Number // smallest distance to the end of the log so far
-	left   int       // ticks until it is given up, unless that distance shrinks
+	left   int       // ticks until the leader stops waiting, unless behind shrinks
 }
 
 func (o *offers) hasChunk() bool { return o.sender != nil && o.sender.Work() }
@@ -97,7 +97,7 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	}
 	m := o.sender.Manifest(member)
 	if base := r.lineage.base; m != nil && from.Base != nil && base != nil && m.Point.Applied+1 < base.First() {
-		// The ops above this snapshot were compacted since, so the copier could not finish with it.
+		// The ops after this snapshot are now compacted, so the receiver could not complete its base.
 		o.sender.Drop(member)
 		m = nil
 	}

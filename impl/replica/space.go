@@ -40,8 +40,8 @@ var errDiskFull = errors.New("the disk of the leader, or of a follower that it n
 
 // space is what a replica knows about whether its own disk and its followers' disks are full.
 type space struct {
-	full      bool       // its own, as of the last tick
-	followers []follower // that have responded within an election timeout
+	full      bool       // this replica's disk was full at the last tick
+	followers []follower // those that have responded within an election timeout
 }
 
 type follower struct {

@@ -15,7 +15,7 @@ import (
 //	commit ─ apply to the engine's buffer ─┬─ answer an append
 //	                                       └─ store commit of many ops ─ answer anything else
 //
-// While the store keeps up, an append is answered on the strength of the journal, as it is with
+// While the store keeps up, the journal alone suffices to answer an append, as it does with
 // segment files. A checkpoint waits for the store, so the journal keeps every op that the store
 // lacks, and replay commits those after a crash. Any other answer, and that of an append while
 // the store lags, leaves only when the store has committed the state that it shows.
@@ -45,7 +45,7 @@ type unsentAnswer struct {
 	Answer
 	needs  op.Number
 	read   bool // the request has no effect
-	append bool // the answer may leave earlier, if the store keeps up
+	append bool // the answer may be sent earlier, if the store keeps up
 }
 
 // storeStatus returns the status of the database that holds the messages. With segment files, it

@@ -13,7 +13,7 @@ const checkBytes = 64 << 10
 // checking is the progress of verifying one segment file.
 type checking struct {
 	read *Reader
-	held bool // the file was open before
+	held bool // the file was already open when the check began
 	file
 }
 
@@ -24,7 +24,7 @@ func (l *Log) Check() (more bool, err error) {
 		return false, nil
 	}
 	f := l.unread[0]
-	if len(l.files) > 0 && f.base >= l.files[0].base { // else it is reclaimed
+	if len(l.files) > 0 && f.base >= l.files[0].base { // otherwise f has been reclaimed
 		if l.check == nil {
 			l.check = &checking{read: NewReader(l.o), held: f.h != nil, file: file{size: fileHeader, end: f.base}}
 		}

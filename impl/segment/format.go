@@ -34,9 +34,9 @@ func (o owner) String() string { return fmt.Sprintf("%v/g%d", o.id, o.gen) }
 // ends where this one begins.
 type summary struct {
 	base   op.Offset
-	number uint32       // one less than that of the file that says so
-	size   int64        // of the file; 0 if there is none before
-	sum    uint32       // of the batches as they travel, see piece.go
+	number uint32       // sequence number; the header stores the next one
+	size   int64        // file size; 0 if there is no previous segment
+	sum    uint32       // checksum of the batches in transfer format; see piece.go
 	op     op.Number    // of the last batch
 	ts     op.Timestamp // of the last batch
 }
@@ -104,9 +104,9 @@ type batch struct {
 	ts    op.Timestamp
 	count int
 	crc   uint32
-	size  int64 // with its header
+	size  int64 // including the header
 	bytes []byte
-	body  []byte // of bytes
+	body  []byte // the part of bytes after the header
 }
 
 func (b *batch) end() op.Offset { return b.base + op.Offset(b.count) }

@@ -17,17 +17,17 @@ import (
 type Intake struct {
 	o      Options
 	owner  owner
-	sum    uint32 // that checksums begin with
+	sum    uint32 // seed of the batch checksums
 	pieces []Piece
 	failed error
-	sink   Sink // if not nil, it takes the batches in place of files
+	sink   Sink // if not nil, receives the batches, and no files are written
 
-	at   int // which piece is being written
+	at   int // index of the piece being written
 	h    vfs.File
-	size int64 // of its file, up to the last whole batch
+	size int64 // size of that piece's file, up to the last whole batch
 	got  uint32
 	next op.Offset
-	last batch // that was taken, and the last one of the piece before: their op and time
+	last batch // op and timestamp of the last accepted batch; ends has those of the previous piece
 	ends batch
 	buf  []byte
 }
@@ -166,7 +166,7 @@ func (in *Intake) resume() (whole bool, err error) {
 	} else {
 		h.Close()
 	}
-	// Of another offer, or not a file of ours at all.
+	// The file is from another snapshot, belongs to another owner, or is corrupt.
 	in.Restart()
 	return false, nil
 }

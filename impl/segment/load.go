@@ -13,10 +13,10 @@ import (
 // header is an open segment file whose header has been read.
 type header struct {
 	f       *file
-	size    int64 // of the file on the disk
+	size    int64 // file size on disk
 	before  summary
 	foreign bool
-	damage  error // corrupt
+	damage  error // why the header is invalid, or nil
 }
 
 // header opens the segment that begins at base and reads its header. It fails only on an I/O

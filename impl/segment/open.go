@@ -66,9 +66,8 @@ func (l *Log) open(r *Report) error {
 		}
 		return e
 	}
-	// needed is where the messages end that must be there: none if the start has
-	// reached the end, since all files may have been reclaimed then, and of the
-	// unlinks some undone.
+	// The messages up to the checkpoint's end must exist, unless all of them are deleted. Every
+	// file may then have been reclaimed, and a power loss may have undone only some of the unlinks.
 	if o.Start < o.End {
 		l.needed = o.End
 	}
@@ -102,7 +101,7 @@ func (l *Log) open(r *Report) error {
 		if torn != nil {
 			rest := bases[i+1:]
 			if k := len(l.files); k == 0 || l.files[k-1].base != base {
-				rest = bases[i:] // not even its header is there
+				rest = bases[i:] // this file has no valid header either
 			}
 			return l.finish(r, torn, rest)
 		}
@@ -162,7 +161,7 @@ func (l *Log) finish(r *Report, torn *corrupt.Error, rest []op.Offset) error {
 			return fmt.Errorf("segment: cut: %w", err)
 		}
 	}
-	// Whatever was found above the checkpoint may be in the cache only.
+	// Files created after the checkpoint may not have durable directory entries yet.
 	l.newName = len(l.files) > 0
 	r.Lowest = l.Lowest()
 	return nil

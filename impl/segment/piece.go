@@ -23,8 +23,8 @@ import (
 type Piece struct {
 	_         struct{} `cbor:",toarray"`
 	Base, End op.Offset
-	Size      int64  // with the header of the file, which does not travel
-	Sum       uint32 // CRC-32C of the batches as they travel
+	Size      int64  // including the file header, which is not transferred
+	Sum       uint32 // CRC-32C of the batches in transfer format
 }
 
 // FirstByte is the byte offset of the first batch in a segment file. Offsets within a segment file
@@ -142,7 +142,7 @@ func (r *Reader) some(at, end int64, max int) ([]byte, error) {
 		b, err = r.bytes(at, int(min(batchHeader, end-at)))
 	}
 	if err == nil && len(b) >= batchHeader && batchHeader+int64(leUint32(b[4:])) > int64(len(b)) {
-		// One batch alone is longer. How long it is may be damage, which decode will say.
+		// The first batch is longer than max. If its length field is corrupt, decoding detects that.
 		b, err = r.bytes(at, int(min(batchHeader+int64(leUint32(b[4:])), end-at)))
 	}
 	return b, err
@@ -160,7 +160,7 @@ func (r *Reader) batches(at, end int64, max int) ([]byte, error) {
 		x, err := decodeBatch(r.name, at+int64(n), b[n:], r.sum)
 		if err != nil {
 			if n > 0 {
-				break // the rest of it does not fit; if it is damaged, the next read says so
+				break // the batch is cut off by max, or is corrupt, which the next read reports
 			}
 			return nil, err
 		}

@@ -134,7 +134,7 @@ func (l *Log) scan(f *file, from point, yield func(*batch) bool) error {
 	}
 	at, next := from.at, from.offset
 	var b batch
-	var buf []byte // of the file from byte at on
+	var buf []byte // buffered file contents, starting at byte offset at
 	for at < f.size {
 		need := batchHeader
 		if len(buf) >= batchHeader {

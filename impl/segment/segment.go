@@ -82,8 +82,8 @@ type Options struct {
 	Dir        string
 	Identity   record.Identity
 	Generation op.Generation
-	// SegmentBytes is the size at which a new file is begun, IndexEvery the
-	// distance of points in the index; 0 means the defaults.
+	// SegmentBytes is the size at which files roll, and IndexEvery the number of bytes between
+	// index points; 0 selects the default.
 	SegmentBytes, IndexEvery int
 
 	// Start, End and Applied come from the checkpoint. The messages in [Start, End) are durable,
@@ -110,14 +110,14 @@ type file struct {
 	name      string
 	base, end op.Offset
 	number    uint32
-	trusted   bool         // what follows is not known, but h if it is not nil
+	trusted   bool         // Open skipped the file; number and the fields below, except h, are unset
 	ts        op.Timestamp // of the last batch
 	op        op.Number    // of the last batch
 	h         vfs.File     // nil: not open
 	size      int64
 	index     []point // empty: not read yet
 	stride    int     // bytes between two points of a thinned index, or 0
-	sum       uint32  // of the batches as they travel, see piece.go
+	sum       uint32  // checksum of the batches in transfer format; see piece.go
 	dirty     bool    // has bytes that were not synced
 }
 
@@ -139,12 +139,12 @@ type Log struct {
 
 	files   []*file     // readable, by base; the last is written to
 	below   []op.Offset // bases of files wholly below the start, which await removal
-	unread  []*file     // taken on trust by Open and not checked since, by base
-	check   *checking   // of the first of them; nil if it was not begun
-	ahead   []ahead     // not yet passed by replay, by op
+	unread  []*file     // skipped by Open and not yet verified by Check, by base
+	check   *checking   // progress of verifying unread[0]; nil if not begun
+	ahead   []ahead     // batches that journal replay has not reached, by op
 	end     op.Offset
-	needed  op.Offset // of Open
-	found   Mark      // of the checkpoint that Open was given
+	needed  op.Offset // Open requires the messages up to this offset; 0 if it requires none
+	found   Mark      // where the files ended at the checkpoint that Open was given
 	lastOp  op.Number
 	ts      op.Timestamp
 	newName bool // a name in the directory may not be durable
@@ -184,7 +184,7 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	}
 	if _, err := f.h.WriteAt("segment.append.write", l.buf, f.size); err != nil {
 		err = fmt.Errorf("segment: append op %d: %w", n, err)
-		// Nothing may stay behind the last batch once a later file exists.
+		// Remove the partial write: only the last file may have bytes after its last batch.
 		if e := f.h.Truncate("segment.append.undo", f.size); e != nil {
 			l.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 		}

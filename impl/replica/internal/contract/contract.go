@@ -8,9 +8,6 @@ import (
 	"purgelab/model/op"
 )
 
-// This file decides, from the materialized state, what a request answers and
-// what it changes: docs/contract.md in code. It changes nothing itself.
-
 // State is a partition's offsets, bookmarks and timestamps as of its last applied op.
 type State interface {
 	Facts() engine.Facts

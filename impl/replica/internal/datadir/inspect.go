@@ -211,7 +211,7 @@ func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	case IOError(err) != nil:
 		return Holdings{}, err
 	}
-	// A machine that cannot tell whether it had this base cannot tell what it acknowledged.
+	// If this machine may have had the base, it may have acknowledged ops that older logs lack.
 	uncertain := err != nil || loadErr != nil || d.Member.Joining
 	for _, p := range past {
 		was := d.Past(p)

@@ -19,7 +19,7 @@ func (d *Dir) surveyKept() (Holdings, error) {
 		return Holdings{}, err
 	case found == d.Member.Evidence:
 		return Holdings{Evidence: found}, nil
-	case d.Member.Evidence.Intact: // it has changed since it was renounced
+	case d.Member.Evidence.Intact: // the log has changed since the member was renounced
 		return Holdings{}, nil
 	}
 	if _, answer, err := record.Read(d.FS, d.corruptionFlag(name), d.Identity); answer != record.Value {

@@ -23,7 +23,7 @@ type Source struct {
 	Term     uint64
 
 	base, jr *journal.Journal
-	shift    op.Number // from an index of jr to an op number
+	shift    op.Number // op number minus index in jr
 	eng      engine.Engine
 }
 

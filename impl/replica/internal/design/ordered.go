@@ -45,7 +45,7 @@ func (ordered) reconcile(p *Purger, h Host) {
 	}
 	in := p.intents[0]
 	if in.Expected != nil && in.Previous > p.eng.Facts().Settled {
-		return // its predecessor is not known here yet
+		return // this replica has not learned the preceding intent yet
 	}
 	for _, next := range p.intents[1:] {
 		if in.Expected != nil || next.Expected != nil {

@@ -197,7 +197,7 @@ type flatStorage struct{ tagged, retrySync bool }
 func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
 	e, report, err := flat.Open(flat.Options{Options: o, Tagged: s.tagged, RetrySync: s.retrySync})
 	if err != nil {
-		return nil, report, err // not a typed nil
+		return nil, report, err // e would be a non-nil interface that holds a nil pointer
 	}
 	return e, report, nil
 }

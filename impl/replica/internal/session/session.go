@@ -28,9 +28,9 @@ type Entry struct {
 	Reply    op.Reply    // to the last mutation
 	LastUsed op.Number   // op of the last mutation, or of the registration
 
-	producer *producer // if not nil, only LastUsed is set
+	producer *producer // if not nil, Sequence and Reply are unused
 
-	encoded []byte // nil after a change
+	encoded []byte // cached encoding; nil after a change
 	index   int    // in Table.entries, as of the last Table.Append
 }
 
