@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Messages below the start offset are not sent. The piece of the file that contains the start
-// begins there, as if the file did:
+// Messages below the start offset are not sent. For the file that contains the start offset, the
+// snapshot sends a piece that looks like a file which begins at that offset:
 //
 //	file    header │ batch │ batch  a b c │ batch │ batch
 //	                         start ───┘
@@ -23,10 +23,10 @@ import (
 // lie on the sender's disk.
 type Source struct {
 	Piece
-	file op.Offset // base of the file
-	cut  int64     // where in the file the batch lies that is made anew, if one is
-	head int64     // how long what is made of it is; 0: none is
-	rest int64     // where in the file the batches lie that travel as they are
+	file op.Offset // base offset of the segment file
+	cut  int64     // file position of the batch that straddles the start offset, if any
+	head int64     // size of that batch after re-encoding; 0 if there is none
+	rest int64     // file position of the first batch that is sent unchanged
 }
 
 // source returns the location on disk of the snapshot data that p describes, which must be a whole
@@ -83,7 +83,7 @@ func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	s := Source{Piece: p, file: f.base}
 	s.Base = start
 	from := f.before(start)
-	at, sum := from.at, from.sum // of what lies before the batch, then before the rest
+	at, sum := from.at, from.sum // position and checksum of the bytes skipped so far
 	var head []byte
 	err := l.scan(f, from, func(b *batch) bool {
 		if b.base < start {
@@ -111,7 +111,7 @@ func (b *batch) from(start op.Offset) []byte {
 
 // Sent is a message within a snapshot chunk.
 type Sent struct {
-	Op      op.Number // that stored it
+	Op      op.Number // the op that appended the message
 	Offset  op.Offset
 	Payload op.Payload
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // With Options.PlaneCommands, an administrator creates and deletes spare topics, whose partitions
-// no machine runs, and sends every other command about them. It invents the reports of their
-// replicas, so a short run brings the plane to decisions that real faults would cause only rarely.
+// no machine runs, and sends all other kinds of command for them. It fabricates their replicas'
+// reports, so that a short run reaches metadata decisions that real faults cause only rarely.
 // The administrator awaits no reply, so its commands overlap and overtake each other.
 
 // admin is the state of a simulated administrator, who sends random commands to the metadata plane.

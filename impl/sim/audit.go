@@ -17,12 +17,12 @@ type Auditor interface {
 	Replied(at int64, id int, p op.Partition, a *replica.Answer)
 	// Executed is called as replica.Config.Executed, for a replica of incarnation i.
 	Executed(id int, p op.Partition, i op.Incarnation, n op.Number, r *op.Request, reply op.Reply)
-	// Ticked is called after a tick of a replica, with the intents that the plane has had for it.
-	// hindered is true if it waits for an fsync, or if a fault has just dropped its proposal.
+	// Ticked is called after a tick of a replica, with the purge intents that the plane lists for
+	// it. hindered is true if the replica awaits an fsync, or a fault has just dropped its proposal.
 	Ticked(at int64, id int, p op.Partition, m Member, intents []meta.Intent, hindered bool)
 
-	// LostData is called when a replica rejoins as a new member, and no injected fault explains its
-	// reason. p is meta.OwnPartition for a replica of the metadata plane.
+	// LostData is called when a replica rejoins as a new member, for a reason that no injected
+	// fault explains. p is meta.OwnPartition for a replica of the metadata plane.
 	LostData(at int64, id int, p op.Partition, reason error)
 
 	// Forced is called when an operator ends an incarnation by force, and Rebuilt before an

@@ -10,7 +10,7 @@ import (
 
 // Timing constants of simulated clients, in microseconds.
 const (
-	answerWait    = 80 * Millisecond // before it resends a request
+	answerWait    = 80 * Millisecond // before a client resends a request
 	answerWaitMax = 120 * Millisecond
 	retryPause    = 2 * Millisecond  // after a refusal
 	electionPause = 20 * Millisecond // when no leader is known
@@ -41,13 +41,13 @@ type client struct {
 	rand *rand.Rand
 
 	state    clientState
-	epoch    uint32 // of the call; stale events are dropped
+	epoch    uint32 // events scheduled under an earlier epoch are dropped
 	order    Order
 	call     *Call
 	register *Call // a registration that the order needs first
 	token    uint64
 	began    int64
-	copies   int // sent, not answered
+	copies   int // copies of the request that are still unanswered
 	sent     int // copies sent in total
 	wait     uint32
 }
@@ -393,7 +393,7 @@ func (c *Cluster) giveUp(cl *client) {
 	call := cl.current()
 	r := call.Request
 	if r.Kind == op.Purge && r.Intent != 0 {
-		cl.copies = 1 // the intent is committed: the reconciler goes on
+		cl.copies = 1 // the intent is committed, so the reconciler may still apply the purge
 	}
 	if !r.Mutates() || cl.copies == 0 || r.Kind == op.Register {
 		c.finish(cl, call, NoEffect, op.Reply{})

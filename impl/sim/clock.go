@@ -5,7 +5,7 @@ import "fmt"
 // clock is a machine's clock during one boot: how far it is ahead of simulated time, and how often it
 // ticks.
 type clock struct {
-	ahead int64 // of simulated time, in microseconds
+	ahead int64 // offset from simulated time, in microseconds
 	tick  int64 // simulated microseconds between two ticks
 }
 

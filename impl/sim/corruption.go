@@ -31,7 +31,7 @@ func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	cfg.FS = d.FS()
 	spans, err := replica.Proved(&cfg)
 	if err != nil {
-		return nil // it is already corrupt or removed
+		return nil // the data is already corrupt or removed
 	}
 	return spans
 }

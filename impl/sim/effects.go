@@ -6,7 +6,7 @@ type Effects struct {
 	Lost           int `json:"lost"`
 	Duplicated     int `json:"duplicated"`
 	Slowed         int `json:"slowed"`
-	Partitioned    int `json:"partitioned"` // messages that met a cut link
+	Partitioned    int `json:"partitioned"` // messages dropped on a cut link
 	ToDead         int `json:"toDead"`      // messages to a machine that was down
 	SlowSyncs      int `json:"slowSyncs"`
 	ProcessCrashes int `json:"processCrashes"`
@@ -15,7 +15,7 @@ type Effects struct {
 	AtCall         int `json:"atCall"`        // crashes at an armed disk call
 	InRecovery     int `json:"inRecovery"`    // of those, during a boot
 	Restarts       int `json:"restarts"`
-	DiskFaults     int `json:"diskFaults"`   // calls of a disk that failed
+	DiskFaults     int `json:"diskFaults"`   // disk calls that failed
 	DiskRestarts   int `json:"diskRestarts"` // reboots after disk errors
 	Rotten         int `json:"rotten"`       // corruptions of the medium
 	// Corrupted bytes by the kind of data.
@@ -40,13 +40,13 @@ type Effects struct {
 	Sequences       int `json:"sequences"`      // restarts of op numbers
 	Rejoined        int `json:"rejoined"`       // replicas that rejoined under a new ID
 	Changed         int `json:"changed"`        // membership changes
-	Incarnations    int `json:"incarnations"`   // incarnations that continued from a base
+	Incarnations    int `json:"incarnations"`   // incarnations started from a predecessor's log
 	LostAcked       int `json:"lostAcked"`      // acknowledged mutations that they lost
 	GaveUp          int `json:"gaveUp"`         // operations whose outcome stayed unknown
 	Unacknowledged  int `json:"unacknowledged"` // operations sent with NoAck
 	Repeated        int `json:"repeated"`       // requests that a client sent again
 	PurgesAgain     int `json:"purgesAgain"`    // of those, purges
-	LeaderChanges   int `json:"leaderChanges"`  // of partitions, to another replica
+	LeaderChanges   int `json:"leaderChanges"`  // changes of a partition's leader
 	BetweenPurges   int `json:"betweenPurges"`  // crashes in the middle of a topic purge
 	Dropped         int `json:"dropped"`        // proposals that leaders dropped
 	Retired         int `json:"retired"`        // replicas of deleted partitions that stopped

@@ -80,7 +80,7 @@ func (c *Cluster) ownDisk(m *machine, down int64) {
 		}
 	}
 	if err != nil {
-		panic(fmt.Sprintf("sim: own disk: %v", err)) // both are in memory
+		panic(fmt.Sprintf("sim: own disk: %v", err)) // both disks are in memory
 	}
 	c.syncRoot(m)
 	m.foreign = nil

@@ -9,17 +9,17 @@ type eventKind uint8
 const (
 	evTick        eventKind = iota // machine: one tick for each of its replicas
 	evWork                         // machine, partition: one piece of disk work
-	evMessage                      // machine: slot of messages
-	evRequest                      // machine: slot of requests
-	evAnswer                       // client: slot of answers
+	evMessage                      // machine: deliver a message from another replica
+	evRequest                      // machine: deliver a client's request
+	evAnswer                       // client: deliver a replica's answer
 	evWake                         // client: choose the next operation, or send again
 	evTimeout                      // client: no answer in time
-	evMetaRequest                  // machine: slot of commands for the metadata plane
-	evMetaReply                    // client: slot of the metadata plane's answers
+	evMetaRequest                  // machine: deliver a command to the metadata plane
+	evMetaReply                    // client: deliver the metadata plane's reply
 	evMetaWork                     // machine: one sync of the metadata plane's replica
-	evMetaMessage                  // slot of messages between its replicas
+	evMetaMessage                  // deliver a message between metadata replicas
 	evRestart                      // machine: boot
-	evCall                         // slot of calls
+	evCall                         // run a scheduled function
 )
 
 // event is one entry of the heap. Events are ordered by (at, seq); seq is
@@ -27,7 +27,7 @@ const (
 type event struct {
 	at        int64 // microseconds; never negative
 	seq       uint64
-	epoch     uint32 // boot of the machine or attempt of the client; stale ones are dropped
+	epoch     uint32 // the machine's boot or the client's attempt; stale events are dropped
 	slot      int32
 	kind      eventKind
 	partition uint16

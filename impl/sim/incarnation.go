@@ -13,11 +13,12 @@ import (
 
 // When a majority of a partition's replicas may have lost writes, the partition continues in
 // a new incarnation. It remains the same shard, and clients learn the new incarnation from
-// replies. A machine removes the old directory once it holds the new incarnation's base.
+// replies. A machine removes the old directory once it holds the new incarnation's base, the log
+// from which that incarnation starts.
 
 // Incarnations is a Script that is notified of new incarnations.
 type Incarnations interface {
-	// Ending is called when an incarnation is sealed. lose is what its successor may lack.
+	// Ending is called when an incarnation is sealed. lose is the data that may be lost.
 	Ending(at int64, p op.Partition, lose op.Losses)
 	// Began is called when the first replica starts the successor, with the reply to
 	// op.NewIncarnation. Several calls of Ending may precede it.
@@ -174,7 +175,7 @@ func (c *Cluster) settling(h int) bool {
 				return true
 			}
 		} else if s.unsettled && c.o.Replicas == 1 {
-			return true // it is down, and its disk is the only copy
+			return true // the replica is down, and its disk is the only copy
 		}
 	}
 	return false

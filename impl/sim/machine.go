@@ -13,11 +13,11 @@ import (
 
 // DiskSpeed bounds how long a replica's disk work takes per step, in simulated microseconds.
 type DiskSpeed struct {
-	Work     int64   // at most, without a sync: 80
-	MinSync  int64   // 200
-	MaxSync  int64   // 2000
+	Work     int64   // the maximum without an fsync; default 80
+	MinSync  int64   // default 200
+	MaxSync  int64   // default 2000
 	Slow     float64 // the probability that an fsync takes up to SlowSync
-	SlowSync int64   // 40000
+	SlowSync int64   // default 40000
 }
 
 func (d *DiskSpeed) defaults() {
@@ -69,7 +69,7 @@ type slot struct {
 	verified   bool           // see checkVerified
 	sealProbed op.Incarnation // see probeSeal
 	bootedAt   int64
-	intents    []meta.Intent // those that the plane has had for it since then
+	intents    []meta.Intent // the latest purge intents from the plane since bootedAt
 }
 
 // metaSlotNumber is passed in place of a partition number to mean the metadata replica.
@@ -78,8 +78,8 @@ const metaSlotNumber = -1
 // Aim describes a crash to inject at a chosen disk call.
 type Aim struct {
 	Label string // prefix of the call's label; empty matches all
-	Nth   int    // 1: the first matching call from now on
-	After bool   // after its effect instead of before
+	Nth   int    // which matching call crashes; 1 is the next one
+	After bool   // crash after the call takes effect, not before
 	Power bool   // a power loss, not a process crash
 	Down  int64  // microseconds until the machine restarts
 	// Again, if not nil, is armed at the boot that follows.

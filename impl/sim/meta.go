@@ -271,7 +271,8 @@ func (c *Cluster) deliverMetaReply(id int, slot int32) {
 		// The session expired, possibly after an earlier copy was executed.
 		cl.metaSession = 0
 		if cl.order.Renew != NoRenewal {
-			c.attempt(cl) // the command names the incarnation, or is the only renewal, so a retry is safe
+			// A retry is safe: the command names the incarnation, or is the only recreation.
+			c.attempt(cl)
 			return
 		}
 		o := NoEffect

@@ -18,9 +18,9 @@ type Network struct {
 	// others overtake it.
 	Slow float64 `json:"slow"`
 	// Delays in microseconds.
-	MinDelay  int64 `json:"minDelay,omitempty"`  // 100
-	MaxDelay  int64 `json:"maxDelay,omitempty"`  // 1500
-	SlowDelay int64 `json:"slowDelay,omitempty"` // 60000
+	MinDelay  int64 `json:"minDelay,omitempty"`  // default 100
+	MaxDelay  int64 `json:"maxDelay,omitempty"`  // default 1500
+	SlowDelay int64 `json:"slowDelay,omitempty"` // default 60000
 }
 
 func (n *Network) defaults() {
@@ -40,8 +40,8 @@ func (n *Network) defaults() {
 type network struct {
 	Network
 	ends    int
-	cut     []int    // per ordered link: how many faults hold it cut
-	dropped []uint64 // per ordered link: messages that met a cut
+	cut     []int    // per ordered link: the number of active faults that cut it
+	dropped []uint64 // per ordered link: messages dropped while it was cut
 	rand    []*rand.Rand
 }
 

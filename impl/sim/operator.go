@@ -26,7 +26,8 @@ type operator struct {
 const (
 	// maxRepairPause is the longest time between two repairs.
 	maxRepairPause = Second
-	// forceAttempts are made after a seal, forcePause apart, until a replica has reported.
+	// forceAttempts bounds the force commands after a seal. They are sent forcePause apart,
+	// until a replica has reported.
 	forceAttempts = 100
 	forcePause    = 2 * Millisecond
 )

@@ -170,7 +170,7 @@ func (c *Cluster) followPlane(m *machine) {
 		if h == noShard {
 			continue
 		}
-		// These calls return no error, because Cluster.step handles all of them.
+		// These calls return no error, because Cluster.step handles every error.
 		s, p := &m.members[h], c.planned(state, op.Partition(partition))
 		_ = s.FollowSeal(p)
 		if c.latestOf(int(p.Serial)) == h {

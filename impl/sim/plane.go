@@ -122,7 +122,7 @@ func (c *Cluster) RotPlane(id int, r *rand.Rand) string {
 	cfg.FS = d.FS()
 	spans, err := meta.Proved(cfg)
 	if err != nil {
-		return "" // it is already corrupt or removed
+		return "" // the journal is already corrupt or removed
 	}
 	x, ok := drawSite(spans, r)
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {

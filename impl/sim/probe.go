@@ -16,21 +16,21 @@ import (
 
 // A missing fsync shows only if power fails in the few disk calls before a later fsync covers
 // it, and a run has few power losses. A probe (Options.PowerProbes) tries many more: it copies
-// the disk, takes the power from the copy and recovers a replica from it. Some probes first
-// restart the replica after a process crash, because what that replica finds in the page cache
-// is not durable yet. The run itself is not affected.
+// the disk, simulates a power loss on the copy and recovers a replica from it. Some probes first
+// simulate a process crash and a restart, because the restarted replica reads data from the page
+// cache that is not durable yet. The run itself is not affected.
 
 // Recovery is a replica that was recovered from a copy of a disk after a simulated power loss. Such
 // a test, called a probe, leaves the run itself undisturbed.
 type Recovery struct {
 	// Failure names what happened to the copy, such as "a power loss".
 	Failure string
-	// Member is the replica, unless Err says why it did not recover.
+	// Member is the recovered replica, unless Err says why recovery failed.
 	Member Member
 	Err    error
 	// Live is the replica whose disk was copied.
 	Live replica.View
-	// Restarted is what the probe recovered before this failure; nil if nothing.
+	// Restarted is the replica's state after the probe's earlier process crash, or nil if none.
 	Restarted *replica.View
 }
 
@@ -41,16 +41,16 @@ type prober struct {
 	calls    map[vfs.Label]int // disk calls so far, by label
 	changes  int               // checkpoints, purges and installs so far
 	image    *crashfs.Disk     // copy taken in the current step; nil if none
-	promises int               // that replicas of the plane have made so far
+	promises int               // metadata replica steps that acknowledged an op so far
 	due      bool              // a copy is to be taken after the current step
 }
 
 const (
 	// probeSteps bounds the steps of a restarted replica, and probeCalls its disk calls.
 	probeSteps, probeCalls = 200, 40
-	// restartEvery is the mean number of probes for each that begins with a process crash.
+	// On average, one probe in restartEvery begins with a process crash.
 	restartEvery = 3
-	// earlyChanges is the number of checkpoints, purges and installs after which half are probed.
+	// After earlyChanges checkpoints, purges and installs, the chance of probing one is down to half.
 	earlyChanges = 8
 )
 

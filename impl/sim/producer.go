@@ -8,16 +8,16 @@ import (
 )
 
 // With Options.Producers, clients send some appends as Kafka batches. Each client has one idempotent
-// producer per shard, which begins again after any outcome but success, and now and then without
-// cause. It then takes a new ID or a higher epoch, and may resume at any sequence number.
+// producer per shard, which restarts after any outcome but success, and occasionally at
+// random. It then takes a new ID or a higher epoch, and may resume at any sequence number.
 //
-// A batch that an unknown producer may send is appended again if a copy arrives after the producer
-// was evicted. Kafka allows that and a history does not, so such a batch is sent only once.
+// A batch that is valid as a producer's first is appended again if a copy arrives after the producer
+// was evicted. Kafka allows that duplicate but the checker does not, so such a batch is sent once.
 
 // producers is the state that all simulated Kafka producers share.
 type producers struct {
 	rand      *rand.Rand
-	ids       int64 // used so far
+	ids       int64 // producer IDs used so far
 	abandoned int   // batches that could not be sent again
 }
 
@@ -59,7 +59,7 @@ func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
 	p := &cl.producers[r.Partition]
 	begin := !p.open || rand.IntN(16) == 0
 	if rand.IntN(10) == 0 || begin && c.producers.abandoned >= maxAbandoned {
-		return // not idempotent, so it takes the client's session
+		return // the batch has no producer ID, so it uses the client's session
 	}
 	if begin {
 		if p.epoch, p.next = p.epoch+2, 0; !p.begun || p.epoch < 0 || rand.IntN(3) == 0 {
@@ -67,7 +67,7 @@ func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
 			c.producers.ids++
 		}
 		if r.Batch.Resume = rand.IntN(3) == 0; r.Batch.Resume {
-			p.next = math.MaxInt32 - rand.Int32N(12) // it wraps soon
+			p.next = math.MaxInt32 - rand.Int32N(12) // the sequence number wraps soon
 		}
 	}
 	r.Batch.Producer, r.Batch.Epoch, r.Batch.Sequence, p.open = p.id, p.epoch, p.next, false

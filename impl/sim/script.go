@@ -17,7 +17,7 @@ type Script interface {
 // Order is a client's next operation.
 type Order struct {
 	Request *op.Request
-	// Think is the delay before it starts, in microseconds.
+	// Think is the delay before the operation starts, in microseconds.
 	Think int64
 	// Patience is the time after which the client gives up, in microseconds; 0 means
 	// never.
@@ -44,7 +44,7 @@ const (
 // Mover is a Script that is notified when a partition is recreated. Histories give the new
 // partition a new number.
 type Mover interface {
-	// Moved is called whenever a client learns of it, so possibly more than once.
+	// Moved is called whenever a client learns of the new shard, so possibly more than once.
 	Moved(from, to op.Partition, incarnation op.Incarnation)
 }
 
@@ -75,7 +75,7 @@ const (
 	// Unknown: it may have taken effect, or may later, or never will.
 	Unknown
 	// Accepted: the intent of a purge is committed, so it takes effect once, at some later
-	// time. The reply is the one that it will have, unless its expected position does not
+	// time. The reply predicts its result, unless the purge's expected position does not
 	// match.
 	Accepted
 )

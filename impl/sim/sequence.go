@@ -69,7 +69,7 @@ func (c *Cluster) beginSequence(h int) {
 		m.members[h].exists = false
 		at := c.shards[h]
 		n, err := m.PurgedTo(at.partition, at.incarnation)
-		if err == nil { // otherwise it will refuse to boot
+		if err == nil { // otherwise the replica will refuse to boot
 			g = max(g, n)
 		}
 	}

@@ -97,16 +97,16 @@ type Options struct {
 	Design  replica.Design
 	Network Network
 	Disk    DiskSpeed
-	// CheckpointOps, Sessions, SegmentBytes and JournalBytes go to the replicas.
+	// CheckpointOps, Sessions, SegmentBytes and JournalBytes are passed to the replicas.
 	// The defaults are small, so that short runs roll files and checkpoint.
 	CheckpointOps, Sessions, SegmentBytes, JournalBytes int
-	// PlaneSessions limits the session table of the metadata plane: Sessions.
+	// PlaneSessions limits the session table of the metadata plane. The default is Sessions.
 	PlaneSessions int
-	// SyncBeside, JournalRoom and ElectionTicks go to the replicas. WriteBuffer is how many
-	// bytes of a segment or bookmark log a replica buffers before it writes them.
+	// SyncBeside, JournalRoom and ElectionTicks are passed to the replicas. WriteBuffer is how
+	// many bytes of a segment or bookmark log a replica buffers before it writes them.
 	SyncBeside, JournalRoom    bool
 	ElectionTicks, WriteBuffer int
-	// BookmarkSlack goes to the replicas.
+	// BookmarkSlack is passed to the replicas.
 	BookmarkSlack int
 	// PowerProbes recovers replicas from copies of their disks; see probe.go.
 	PowerProbes bool
@@ -116,15 +116,15 @@ type Options struct {
 	// ClockDrift the largest error of a machine's tick interval, in percent.
 	ClockSkew  int64
 	ClockDrift int
-	// Compact and Transfer go to the replicas. Compaction is off by default.
+	// Compact and Transfer are passed to the replicas. Compaction is off by default.
 	Compact  replica.Compaction
 	Transfer replica.TransferOptions
-	// PromptRemoval and CheckpointBytes go to the replicas.
+	// PromptRemoval and CheckpointBytes are passed to the replicas.
 	PromptRemoval   bool
 	CheckpointBytes int64
 	// FullDisks is the percentage of the time for which each disk counts as full, until Heal.
 	FullDisks int
-	// Hold makes leaders hold admission while a purge is outstanding.
+	// Hold makes leaders delay appends and bookmark changes while a purge is outstanding.
 	Hold    bool
 	Defects defect.Set
 	// Sink, if not nil, receives the events of all replicas and their crashes, in order.
@@ -180,7 +180,7 @@ type Watch interface {
 // Listener is a Watch that also sees the messages between replicas, and each replica that a
 // power-loss test recovers from a copy of a disk.
 type Listener interface {
-	// Sent is called for each one. Adding shift to its raft indexes gives op numbers.
+	// Sent is called for each message. Adding shift to its Raft indexes gives op numbers.
 	Sent(p op.Partition, m *replica.Message, shift op.Number)
 	// Probed is called with each recovery that a probe makes.
 	Probed(at int64, id int, p op.Partition, r *Recovery)
@@ -203,7 +203,7 @@ type Cluster struct {
 	transfers transferFaults
 	clients   []client
 	script    Script
-	listener  Listener // o.Watch, if it is one
+	listener  Listener // o.Watch, if it implements Listener
 	trace     recorder
 
 	messages slab[packet]

@@ -9,7 +9,7 @@ import (
 const (
 	// spacePeriod is how long a disk stays full, or not full.
 	spacePeriod = 700 * Millisecond
-	// diskReserve is small enough for some snapshots not to fit.
+	// diskReserve is the reserved space in bytes, so small that some snapshots do not fit.
 	diskReserve = 1000
 )
 

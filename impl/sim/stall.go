@@ -14,7 +14,7 @@ import (
 // stalls schedules injected pauses in a replica's disk work.
 type stalls struct {
 	rand  *rand.Rand
-	after observe.Event // its Action and Asks
+	after observe.Event // stalls follow events with this Action and Asks
 	count int
 	due   bool // the current step had such an event
 }

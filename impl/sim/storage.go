@@ -19,7 +19,7 @@ type storage struct {
 	rottenAt int64        // when that last happened to a shard
 	doubts   int          // armed rules that may corrupt bytes
 	of       op.Partition // the shard that the corruption affects
-	gone     bool         // its replica has stopped on the corruption
+	gone     bool         // that shard's replica has stopped on the corruption
 	// foreign, if not nil, holds the machine's own disk while a foreign one is in its place.
 	foreign *crashfs.Disk
 }

@@ -21,9 +21,9 @@ import (
 type Stores struct {
 	// Every is 1 if each machine has a store, 2 if machines 1, 3 and 5 do, and 0 if none does.
 	Every int
-	// Failures is the percentage of calls that fail until Heal, in any way that package memstore
-	// knows. Some failures begin an outage, in which every call fails. As many calls are slow, so
-	// that the store falls behind the acknowledged appends.
+	// Failures is the percentage of calls that fail until Heal, with any fault of package
+	// memstore. Some failures begin an outage, in which every call fails. The same percentage of
+	// calls is slow, so that the store falls behind the acknowledged appends.
 	Failures int
 }
 
@@ -31,7 +31,7 @@ const (
 	maxStoreLatency = 2 * Millisecond // each way
 	maxStoreDelay   = 500 * Millisecond
 	maxOutage       = 2500 * Millisecond
-	outageOneIn     = 25 // failures
+	outageOneIn     = 25 // one failure in this many begins an outage
 )
 
 // machineStore is the in-memory database that holds one machine's messages, with the state of its

@@ -9,7 +9,7 @@ import (
 	"purgelab/model/op"
 )
 
-// A stray request must have no effect, whenever it arrives. It is no part of the history, and only
+// A stray request must have no effect, whenever it arrives. It is not part of the history, and only
 // the Auditor sees its reply. With Options.Strays, clients send:
 //
 //   - copies of mutations that succeeded long ago

@@ -8,9 +8,9 @@ import (
 )
 
 // With Options.Topics, a recreation deletes the run's topic and creates it again, as a server does.
-// The plane then gives the topic and its partitions new numbers. The machines go on numbering the
-// partitions by their index in the topic, so a predecessor's late messages reach its successor,
-// and this file translates. The nth creation has the shards from n*Options.Partitions on.
+// The plane then gives the topic and its partitions new numbers. The machines still number partitions
+// by their index in the topic, so late messages for a deleted partition reach its successor. This
+// file translates between the two numberings. The nth creation's first shard is n*Options.Partitions.
 
 const topicName = "run"
 
@@ -110,7 +110,7 @@ func (c *Cluster) renewing() bool {
 func (c *Cluster) topicCommand(cl *client) *meta.Request {
 	r := &meta.Request{Kind: meta.DeleteTopic, Name: topicName, Session: cl.metaSession, Sequence: cl.metaSequence}
 	if cl.deleted {
-		// As an internal topic, it fits however many partitions the other topics have.
+		// The topic is internal, so the other topics' partitions cannot make it exceed the limit.
 		r.Kind, r.Spec = meta.CreateTopic, &meta.TopicSpec{Partitions: c.o.Partitions, Internal: true}
 	}
 	return r

@@ -42,7 +42,7 @@ func (r *recorder) init(c *Cluster, s observe.Sink) {
 func (s *source) Observe(e observe.Event) {
 	r := s.r
 	e.Time, e.Replica, e.Partition = r.c.now/Millisecond, s.id, s.of
-	if e.Incarnation > r.booted[e.Partition] { // nothing is committed in it yet
+	if e.Incarnation > r.booted[e.Partition] { // nothing is committed in this incarnation yet
 		r.booted[e.Partition], r.committed[e.Partition] = e.Incarnation, 0
 	}
 	switch e.Action {

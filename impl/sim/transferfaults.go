@@ -18,13 +18,13 @@ import (
 type Spoil struct {
 	Chunk    float64 `json:"chunk"`    // a bit of a chunk's messages flips
 	Manifest float64 `json:"manifest"` // a bit of a manifest flips
-	Late     float64 `json:"late"`     // a copy comes late
+	Late     float64 `json:"late"`     // a duplicate is delivered late
 }
 
 type transferFaults struct {
 	Spoil
 	rand    *rand.Rand
-	crashes int          // armed so far
+	crashes int          // receiver crashes armed so far
 	late    []latePacket // at most one per kind of message and pair of replicas
 }
 
@@ -149,7 +149,7 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 func (c *Cluster) deliverLateAfterBoot(id, h int) {
 	for i := range c.transfers.late {
 		if x := &c.transfers.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
-			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.o.Disk.Work)) // before it has done much
+			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.o.Disk.Work)) // right after the boot
 			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.net.SlowDelay))
 		}
 	}

@@ -23,7 +23,7 @@ type Moves struct {
 	FlippedChunks    int `json:"flippedChunks,omitempty"`
 	FlippedManifests int `json:"flippedManifests,omitempty"`
 	Late             int `json:"late,omitempty"` // delayed duplicates
-	// Refused, by reason, in the order of transfer.Reasons.
+	// Refused counts refusals by reason, in the order of transfer.Reasons.
 	Refused []int `json:"refused,omitempty"`
 }
 

@@ -122,6 +122,6 @@ func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
 
 // list returns the entries of a directory that have a prefix, bypassing injected faults.
 func (m *machine) list(dir, prefix string) []string {
-	names, _ := m.Disk.FS().List(dir) // a directory that does not exist has none
+	names, _ := m.Disk.FS().List(dir) // a missing directory counts as empty
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
 }

@@ -33,9 +33,9 @@ type Pull struct {
 	imp      engine.Import
 	seal     engine.Task
 	inflight int // chunks requested and not yet received
-	wrong    int // chunks in a row that did not fit where they belong
+	wrong    int // consecutive chunks whose contents the importer refused
 	sealed   bool
-	failed   error // of the disk; nothing more is done
+	failed   error // the disk error that stopped the download
 }
 
 // offerFile returns the path of the staged manifest in a data directory.

@@ -67,7 +67,7 @@ func Refused(err error) (Reason, bool) {
 
 // Standing holds the facts about a replica that decide whether it may offer a snapshot.
 type Standing struct {
-	Suspect bool // it cannot prove that it holds all that it acknowledged
+	Suspect bool // the replica may have lost acknowledged writes
 	Serving bool // it has finished its recovery
 	// Must is the highest op known to be committed, which Applied must have reached.
 	Applied, Must op.Number
@@ -90,7 +90,7 @@ func (s Standing) Check() error {
 type Own struct {
 	Incarnation op.Incarnation
 	Committed   op.Number
-	// Facts of its state; those of op 1 if it has none.
+	// Facts describes the receiver's state, or the state at op 1 if it has none.
 	Facts engine.Facts
 	// Agrees is true if replicas that applied the same ops have the same state, so that an offer
 	// may not lower the start or end. Otherwise replicas may have purged at different ops, and

@@ -19,7 +19,7 @@ const (
 
 // SenderOptions limit the size and rate of the chunks that are sent.
 type SenderOptions struct {
-	// ChunkBytes is about how large a chunk is; one batch may be larger. 0 means
+	// ChunkBytes is the target size of a chunk; a single batch may exceed it. 0 means
 	// DefaultChunkBytes.
 	ChunkBytes int
 	// Budget limits the bytes sent per tick to all receivers, to leave room for Raft's traffic.
@@ -35,7 +35,7 @@ type SenderOptions struct {
 type Sender struct {
 	o      SenderOptions
 	offers []*offer
-	left   int // of the budget of this tick
+	left   int // bytes left in this tick's budget
 }
 
 // offer is a snapshot on offer to one receiver: a checkpoint whose data is kept for the transfer,
@@ -45,11 +45,11 @@ type offer struct {
 	id      uint64
 	m       *Manifest
 	held    engine.Export
-	piece   int // the next chunk begins here
+	piece   int // the next chunk begins in this piece, at byte at
 	at      int64
-	chunks  int // that were asked for and have not left
+	chunks  int // chunks requested but not yet sent
 	idle    int
-	waiting bool // for the engine's store, until Wake
+	waiting bool // a read from the engine's store is pending, until Wake
 }
 
 func (x *offer) ready() bool { return x.chunks > 0 && !x.waiting }
@@ -125,7 +125,7 @@ func (s *Sender) Request(from uint64, q *Request) *Message {
 		return &Message{Drop: &Drop{q.Offer}}
 	}
 	if pieces := x.m.Point.Pieces; q.Piece < 0 || q.Piece >= len(pieces) || q.At < 0 || q.At >= pieces[q.Piece].Size || q.Chunks < 1 {
-		return nil // nothing of ours asks for that
+		return nil // a correct receiver never sends such a request
 	}
 	x.piece, x.at, x.chunks, x.idle = q.Piece, q.At, q.Chunks, 0
 	return nil
@@ -172,7 +172,7 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 			}
 		}
 		s.left -= len(data)
-		// The others first, next time.
+		// Move this offer to the end, so that receivers take turns.
 		s.offers = append(slices.Delete(s.offers, i, i+1), x)
 		return x.to, &Message{Chunk: c}, nil
 	}

@@ -3,14 +3,15 @@
 // soon as a chunk would contain purged or deleted messages.
 //
 //	sender                                     receiver
-//	Export, held          ──── Manifest ────►  refuse, or stage it      StageManifest
-//	                      ◄─── Request ──────  from the first byte missing, a window
-//	at most so many bytes ──── Chunk ───────►  check, store             StageChunk
-//	a tick                                     piece whole: sync        SyncPiece
-//	                                           bookmarks, checkpoint,
+//	hold a checkpoint     ──── Manifest ────►  refuse it, or stage it   StageManifest
+//	                      ◄─── Request ──────  request a window of chunks,
+//	                                           from the first missing byte
+//	send within a byte    ──── Chunk ───────►  verify and write it      StageChunk
+//	budget per tick                            sync a complete piece    SyncPiece
+//	                                           write bookmarks, checkpoint,
 //	                                           marker, directories      StageState
-//	                                           the member record        CommitInstall
-//	Release               ◄── (the caller's)   what is old goes         ReclaimOld
+//	                                           replace member record    CommitInstall
+//	release checkpoint    ◄── (via the caller) remove the old data      ReclaimOld
 //
 // Sender and receiver are deterministic state machines, driven by ticks and messages. Messages
 // may be lost, repeated or delayed: the receiver accepts only the next chunk of the current
@@ -71,7 +72,7 @@ type Chunk struct {
 	Piece int
 	At    int64
 	Data  []byte
-	Sum   uint32 // CRC-32C of all of it
+	Sum   uint32 // CRC-32C of the other fields
 }
 
 // Drop tells the receiver that a snapshot is no longer on offer.

@@ -18,7 +18,7 @@ func RemoveAll(fs FS, label Label, path string) error {
 	case err == nil || errors.Is(err, ErrNotExist):
 		return nil
 	case Failed(listErr):
-		return errors.Join(err, listErr) // the directory is not empty because it could not be read
+		return errors.Join(err, listErr) // the failed List kept the directory from being emptied
 	default:
 		return err
 	}

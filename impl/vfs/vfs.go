@@ -21,8 +21,8 @@ var (
 	ErrNotExist = fs.ErrNotExist
 	// ErrExist is fs.ErrExist.
 	ErrExist = fs.ErrExist
-	// ErrCrashed is what every call returns after the machine under it
-	// stopped; its caller must be discarded.
+	// ErrCrashed is returned by every call after the machine has crashed.
+	// The caller must then be discarded.
 	ErrCrashed = errors.New("vfs: machine has crashed")
 	// ErrNoSpace means the disk is full.
 	ErrNoSpace = errors.New("vfs: no space left")
@@ -31,18 +31,18 @@ var (
 // FS is a small file system. Paths are relative, separated by slashes, and
 // clean. Calls are not safe for concurrent use.
 type FS interface {
-	// Create makes a new file, or truncates one of that name to nothing.
+	// Create makes a new file, or truncates an existing one to length 0.
 	Create(label Label, path string) (File, error)
 	// Open opens an existing file for reading and writing.
 	Open(path string) (File, error)
-	// Rename moves a file, replacing what is at to. Atomic for readers; durable
-	// after SyncDir of both directories.
+	// Rename moves a file, replacing any existing target. It is atomic for readers, and
+	// durable after SyncDir of both directories.
 	Rename(label Label, from, to string) error
 	// Remove removes a file or an empty directory.
 	Remove(label Label, path string) error
-	// Mkdir makes one directory; its parent exists. No error if it is there.
+	// Mkdir creates a directory in an existing parent. It succeeds if the directory exists.
 	Mkdir(label Label, path string) error
-	// Link makes a second name for a file.
+	// Link creates a hard link to a file.
 	Link(label Label, from, to string) error
 	// List returns the names in a directory, sorted; names of directories end
 	// in a slash.

@@ -56,9 +56,9 @@ const (
 type Disk struct {
 	root    *node
 	nextID  uint64
-	boot    uint64 // handles of other boots are dead
+	boot    uint64 // handles from earlier boots are invalid
 	crashed bool   // no call succeeds until ProcessCrash or PowerLoss
-	visit   uint64 // mark of the last walk
+	visit   uint64 // number of the last tree walk; see node.mark
 	hook    func(vfs.Label, string) Action
 	watch   func(vfs.Label)
 	logging bool
@@ -70,9 +70,9 @@ type Call struct {
 	Label  vfs.Label
 	Op     string // create, rename, remove, mkdir, link, syncdir, write, sync, truncate
 	Path   string
-	To     string // of rename and link
-	Offset int64  // of write; the new size of truncate
-	Bytes  int    // of write
+	To     string // target of a rename or link
+	Offset int64  // position of a write, or the new size for a truncate
+	Bytes  int    // length of a write
 }
 
 // String prints a call as golden files show it.

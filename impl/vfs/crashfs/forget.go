@@ -6,7 +6,7 @@ import "purgelab/impl/vfs"
 // succeeds without writing it. Forget and Evict simulate that: the changes since the last Sync
 // never become durable, whatever later Syncs return. Later writes are unaffected.
 //
-//	Forget   the cache goes on showing the changes; a power loss takes them
+//	Forget   the cache still shows the changes; a power loss discards them
 //	Evict    the cache shows the stable bytes at once
 //
 // ForgetNames does to a directory what Forget does to a file.
@@ -18,7 +18,7 @@ import "purgelab/impl/vfs"
 type fate uint8
 
 const (
-	undecided fate = iota // stable after the next Sync; until then drawn
+	undecided fate = iota // stable after the next Sync; until then it survives at random
 	lost                  // never stable
 	kept                  // stable, but kept in the list because an earlier one is lost
 )

@@ -88,7 +88,7 @@ func (d *Disk) Images(limit int, r *rand.Rand) (list []Image, all bool) {
 				m[k] = r.IntN(2) == 0
 			}
 		}
-		if !all && i > 1 && i%2 == 0 { // a beginning, and half of the rest
+		if !all && i > 1 && i%2 == 0 { // keep a random prefix, and about half of the rest
 			cut := r.IntN(n + 1)
 			for k := range cut {
 				m[k] = true

@@ -8,27 +8,27 @@ import (
 
 // node is a file or a directory.
 type node struct {
-	id   uint64 // order of creation; draws are made in this order
+	id   uint64 // creation order, which fixes the order of random draws
 	dir  bool
-	mark uint64 // of the last walk that saw it
+	mark uint64 // the last tree walk that visited this node
 
-	// Of a file.
+	// File state.
 	data []byte // what the cache shows
 	undo []undo // one entry per change since the last Sync, oldest first
 	lost bool   // some changes, of bytes or of names, never become stable; see Forget
 
-	// Of a directory.
+	// Directory state.
 	cur     []entry // names in the cache, sorted
 	stable  []entry // names at the last SyncDir, sorted
 	pending []nameOp
-	listed  string // the name under which List last showed it, with its slash
+	listed  string // the name that List last returned for it, with the trailing slash
 }
 
 // undo holds what is needed to revert one unsynced change to a file's bytes or length.
 type undo struct {
-	off   int64  // where old goes; of a truncation, the new size
-	n     int64  // bytes written; 0 of a truncation
-	prev  int64  // length before
+	off   int64  // position of old in the file; for a truncation, the new size
+	n     int64  // bytes written; 0 for a truncation
+	prev  int64  // file length before the change
 	old   []byte // bytes that were replaced or cut
 	trunc bool
 	fate  fate
@@ -99,8 +99,8 @@ func (n *node) resize(size int64) {
 		clear(n.data[prev:])
 		return
 	}
-	// Twice, and half as much again once that is a lot: a file that grows by
-	// appends is copied about twice, and takes at most twice its bytes.
+	// Double the capacity, or grow it by half once the file is large. A file that grows by
+	// appends is then copied about twice, and takes at most twice its size in memory.
 	room := 2 * int64(cap(n.data))
 	if room > 512<<10 {
 		room = room / 4 * 3
@@ -164,7 +164,7 @@ func (op nameOp) apply(names []entry) []entry {
 
 // lookup returns the node with this name among the directory's cached entries, or nil.
 func (n *node) lookup(name string) *node {
-	if len(n.cur) <= 8 { // a test for equality is cheaper than an ordering
+	if len(n.cur) <= 8 { // a linear scan is faster than a binary search here
 		for _, e := range n.cur {
 			if e.name == name {
 				return e.n

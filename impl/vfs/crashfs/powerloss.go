@@ -33,7 +33,7 @@ func (d *Disk) PowerLoss(r *rand.Rand) {
 type draw struct {
 	r     *rand.Rand
 	mode  int
-	limit int // of prefix: the operation that may be torn
+	limit int // for keepPrefix: the index of the operation that may be torn
 }
 
 const (

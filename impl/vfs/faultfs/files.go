@@ -154,7 +154,7 @@ func (f *file) stale(p []byte, off int64, n int, err error) (int, error) {
 		case at >= 0 && at < int64(len(c.old)):
 			p[i] = c.old[at]
 		case at >= 0 && at < int64(c.n):
-			p[i] = 0 // it was added
+			p[i] = 0 // the last write extended the file over this byte
 		}
 	}
 	return n, err

@@ -12,8 +12,8 @@
 // A rule is an action and any of these:
 //
 //	op=     create, rename, remove, mkdir, link, syncdir, write, sync, truncate,
-//	        open, read or list; without it every call that the action fits
-//	label=  what the label of the call begins with; open, read and list have none
+//	        open, read or list; default: every call that the action applies to
+//	label=  a prefix of the call's label; open, read and list have none
 //	path=   a pattern of path.Match; without a slash it is matched with the last
 //	        element alone. For rename and link, the target is matched
 //	nth=    which matching call is the first to get the fault; default 1
@@ -34,11 +34,11 @@
 //	             never be durable, though they can be seen until the power fails
 //	drop-write   success; nothing was written
 //	misdirect    success; the data was written by= bytes further on (default 512)
-//	bit-flip     success; bit= of byte at= of what is written or read is wrong
-//	             (modulo its length). On the way to the disk for op=write, on
-//	             the way back, leaving the disk alone, for op=read
-//	stale-read   success; what is read is as before the last write of that file;
-//	             its length is not, so what that write added reads as zeros
+//	bit-flip     success; bit number bit= of byte at= (modulo the data's length) is
+//	             flipped. op=write corrupts the stored data; op=read corrupts
+//	             only the returned data
+//	stale-read   success; the read returns the contents from before the file's last
+//	             write. The length is current, so appended bytes read as zeros
 //
 // The first rule that is due applies, but every rule counts each call that it matches.
 package faultfs
@@ -93,12 +93,12 @@ var Actions = []Action{FailBefore, FailAfter, NoSpace, ShortWrite, SyncForget, S
 // Rule says which disk calls get an injected fault, and which fault.
 type Rule struct {
 	Action Action
-	Op     string // empty: all that the action fits
+	Op     string // empty: every call that the action applies to
 	Label  string // prefix
 	Path   string // pattern; empty: all
-	Nth    int    // from 1
-	Times  int    // 0: for ever
-	// Arg is the parameter bytes of short-write, by of misdirect, or at of bit-flip. Bit is the
+	Nth    int    // the first matching call that gets the fault, from 1
+	Times  int    // consecutive calls that get the fault; 0: unlimited
+	// Arg is bytes= for short-write, by= for misdirect, or at= for bit-flip. Bit is the
 	// bit that bit-flip changes.
 	Arg, Bit int
 }

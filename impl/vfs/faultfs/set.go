@@ -34,7 +34,7 @@ type Set struct {
 	// Hit, if not nil, is called before each injected fault.
 	Hit  func(*Error)
 	hits int
-	last map[string]change // per path, kept only while a stale-read is there
+	last map[string]change // last write by path, kept only while a stale-read rule exists
 }
 
 type counted struct {
@@ -45,7 +45,7 @@ type counted struct {
 // change records the last write to a file and the bytes that it replaced, for injecting stale reads.
 type change struct {
 	off int64
-	old []byte // what it replaced; shorter if it went beyond the end
+	old []byte // the overwritten bytes; shorter than the write if it extended the file
 	n   int
 }
 

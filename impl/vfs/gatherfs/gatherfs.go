@@ -134,7 +134,7 @@ func (f *file) Sync(label vfs.Label) error {
 	if err := f.flush(label); err != nil {
 		return err
 	}
-	f.buf = nil // the file may be full, and stay open for long
+	f.buf = nil // free the buffer: the file may stay open long after its last append
 	return f.File.Sync(label)
 }
 

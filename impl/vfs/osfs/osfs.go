@@ -84,7 +84,7 @@ func (f *osFS) List(path string) ([]string, error) {
 	if err != nil {
 		return nil, wrap(err)
 	}
-	// By plain name, as crashfs sorts; the slash comes after.
+	// Sort before appending the slash to directory names, as crashfs does.
 	sort.Slice(entries, func(i, j int) bool { return entries[i].Name() < entries[j].Name() })
 	out := make([]string, len(entries))
 	for i, e := range entries {
