@@ -63,7 +63,7 @@ func Open[V any](file, owner string) (*Store[V], error) {
 		return nil, fmt.Errorf("%w: %s is not a file of results, or an earlier release wrote it", ErrUnusable, file)
 	}
 	if len(rest) == 0 {
-		return s, s.create(owner) // the previous owner has nothing to lose
+		return s, s.create(owner) // the file holds no results, so any owner may take it over
 	}
 	if *h.Owner != owner {
 		return nil, fmt.Errorf("%w: %s holds the results of %q, not of %q", ErrUnusable, file, *h.Owner, owner)

@@ -152,7 +152,7 @@ func Operations(ops []history.Op, partition op.Partition) []model.Operation {
 		if o.Outcome == history.Answered {
 			m.Reply = o.Reply
 		} else if o.Outcome == history.Accepted && o.Request.Expected == nil {
-			m.Promise = o.Reply // a conditional purge may have no effect, so it gets no promise
+			m.Promise = o.Reply // not for a conditional purge, which may have no effect
 		}
 		out = append(out, m)
 	}

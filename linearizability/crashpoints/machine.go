@@ -27,7 +27,7 @@ type machine struct {
 	o       Options
 	now     int64
 	token   uint64
-	reply   *op.Reply // to token
+	reply   *op.Reply // the reply to the request with this token
 	steps   int
 
 	rec     history.Recorder
@@ -38,7 +38,7 @@ type machine struct {
 	struck  int
 	broken  error // a failure that needs no checker
 	calls   [][]crashfs.Call
-	images  [2]imageList // of the power loss of each point
+	images  [2]imageList // disk images of the first and the second power loss
 	ended   int          // the number of logged calls at the end of the workload
 	settled bool         // the recovery from the first fault is complete
 }

@@ -20,7 +20,7 @@ import (
 type Contract struct {
 	Name    string
 	Systems string
-	Says    string // of a purge, in one line
+	Says    string // what a purge does under this contract, in one line
 	Options []Option
 
 	// NextOffsetCommits says that the history records a bookmark as Kafka does: as the next
@@ -40,7 +40,7 @@ type Contract struct {
 	strict    bool            // it is the contract of docs/contract.md
 	limited   bool            // it defines the Limits that remove messages
 	functions []string        // the operations that it defines
-	allowed   map[string]bool // by name
+	allowed   map[string]bool // the allowances in force, by name
 }
 
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it

@@ -20,7 +20,7 @@ import (
 
 // Options configure Contract.Judge, which checks a history.
 type Options struct {
-	Timeout time.Duration // per partition; 0: none but the context's
+	Timeout time.Duration // per partition; if 0, only the context bounds the time
 	// HTML, if not nil, opens the file for the timeline of a partition's violation.
 	HTML func(op.Partition) (io.WriteCloser, error)
 	// Checker is one of check.Checkers; empty selects auto.
@@ -108,7 +108,8 @@ func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
 	var names []string
 	own, _, _ := c.prepare(h)
 	for _, other := range Contracts {
-		if other.Name == c.Name || own.Protocol && !other.strict { // that one would ignore the protocol
+		// Only the strict contract checks the protocol that a history records.
+		if other.Name == c.Name || own.Protocol && !other.strict {
 			continue
 		}
 		rules, ops, err := other.prepare(h)
