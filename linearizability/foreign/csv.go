@@ -52,7 +52,7 @@ func (r *Reader) readTable(in io.Reader) error {
 // findHeader skips comments and titles up to the line with the required columns.
 func (t *table) findHeader() error {
 	const want = "expected a header with the columns process, call, return and f, separated by commas, semicolons or tabs"
-	var cause error // about the first line that hints at why there is no header
+	var cause error // the first hint at why no header was found
 	for titles := 0; titles <= maxTitleRows; {
 		if err := t.rows.next(); err == io.EOF {
 			break
@@ -104,7 +104,7 @@ func (t *table) hasColumn(name string) bool { return slices.Contains(t.columns, 
 func (t *table) checkHeader() error {
 	for i, name := range t.columns {
 		switch cell := &t.rows.cells[i]; {
-		case name == "": // listed if a row has something in it
+		case name == "": // an unnamed column is reported as ignored only if a row fills it
 		case !slices.Contains(knownColumns, name):
 			if err := t.decoder.IgnoreField(cell, knownColumns, t.hasColumn); err != nil {
 				return err

@@ -25,7 +25,7 @@ type jepsenEvent struct {
 	f          string
 	index      *int64
 	timed      bool
-	steps      []microOp // of send, poll and txn
+	steps      []microOp // micro-operations of a send, poll or txn
 	rebalanced []int     // keys that were reassigned during the operation
 	assigned   []int     // keys of an assign
 	rewinds    bool      // the assign seeks to the beginning

@@ -15,13 +15,13 @@ import (
 type names struct {
 	all     []numberedName
 	scope   string
-	indexes map[string]int // within the scope
+	indexes map[string]int // provisional index of each name in the current scope
 }
 
 type numberedName struct {
 	scope, text string
 	number      int
-	numeric     bool // text is number
+	numeric     bool // the name is itself a number
 }
 
 // newScope starts a new namespace: names registered from now on are distinct from equal names

@@ -20,7 +20,7 @@ const (
 	settledEvent  = "settled"
 	fenceEvent    = "fence"
 	contractEvent = "contract"
-	// omittedEvent ends a settled period in an excerpt. Unlike a fault, it leaves naks alone.
+	// omittedEvent ends a settled period in an excerpt. Unlike a fault, it excuses no lost nak.
 	omittedEvent = "omitted"
 	// faultEvent is the name under which Write writes every fault.
 	faultEvent = "fault"

@@ -39,13 +39,13 @@ const (
 
 // The operations that create and remove consumers and topics.
 const (
-	// CreateConsumer begins at Ask.At, or without it where Ask.Which says.
+	// CreateConsumer creates a consumer that starts at Ask.At or, if that is nil, at Ask.Which.
 	CreateConsumer = "create-consumer"
 	DeleteConsumer = "delete-consumer"
 	// SeekConsumer makes a consumer forget its deliveries and continue at Ask.At.
 	SeekConsumer = "seek-consumer"
-	// RecreateTopic deletes the topic and creates it again. It is the first operation of the
-	// partition that stands for the new topic.
+	// RecreateTopic deletes the topic and creates it again. The history records the new topic as
+	// another partition, and this is its first operation.
 	RecreateTopic = "recreate-topic"
 )
 
@@ -91,38 +91,38 @@ type Op struct {
 
 // Ask is the request of an operation. Fields that the history omits are nil or empty.
 type Ask struct {
-	Payloads   []op.Payload // of append, settle, return
-	Key        string       // the consumer, cursor or queue's consumer
-	At         *Position    // of poll by offset, store-bookmark, delete-records, purge
+	Payloads   []op.Payload // for append, settle and return
+	Key        string       // name of the consumer or cursor
+	At         *Position    // for poll by offset, store-bookmark, delete-records and purge
 	Max        *uint32
-	Strategy   op.Strategy // of poll
+	Strategy   op.Strategy // for poll
 	Reset      op.Reset
 	AutoCommit bool
-	Which      op.Which  // of list-offsets and create-consumer
-	MayLose    op.Losses // of new-incarnation
-	Subject    string    // of append, poll and purge: what the message is about
-	Keep       *uint32   // of purge: how many of the newest stay
+	Which      op.Which  // for list-offsets and create-consumer
+	MayLose    op.Losses // for new-incarnation
+	Subject    string    // the message subject, for append, poll and purge
+	Keep       *uint32   // for purge: number of newest messages to keep
 
-	Timestamp *op.Timestamp // of a poll or list-offsets by time, or that a producer sets
+	Timestamp *op.Timestamp // for a poll or list-offsets by time, or as set by a producer
 	Session   op.Session    // the producer; 0 is a valid id
-	Sequence  *op.Sequence  // a request is numbered if and only if this is not nil
-	Intent    op.Generation // of purge; 0: none
-	// Incarnation is the only one in which the request applies, or 0.
+	Sequence  *op.Sequence  // nil if and only if the request has no sequence number
+	Intent    op.Generation // for purge; 0 means none
+	// Incarnation, if not 0, restricts the request to that incarnation.
 	Incarnation op.Incarnation
-	Expected    *Position // of a conditional purge or delete-records
+	Expected    *Position // for a conditional purge or delete-records
 }
 
 // Answer is the reply to an operation. Fields that the history omits are nil.
 type Answer struct {
 	Code       op.Code
 	Position   *Position
-	Records    []Record // of poll: not nil, if it tells that nothing was got
-	Count      *uint32  // of purge: how many messages it removed
+	Records    []Record // for poll; empty but not nil if the poll returned no records
+	Count      *uint32  // for purge: number of messages removed
 	Found      *bool
 	Timestamp  *op.Timestamp
 	Start, End *int64
-	Session    op.Session // that a register opened
-	Agreed     *Position  // of new-incarnation: the last committed end of the previous one
+	Session    op.Session // for register: the new session
+	Agreed     *Position  // for new-incarnation: the last committed end of the previous incarnation
 }
 
 // Repositions reports whether the operation creates, deletes or seeks a consumer.
@@ -146,9 +146,9 @@ type Record struct {
 // incarnation, a generation and an offset (i1:g0:5); a Pulsar ledger and entry (12:5); or arbitrary
 // text, such as a Redis stream ID.
 type Position struct {
-	Incarnation op.Incarnation // 0: it has none
+	Incarnation op.Incarnation // 0 if the position has no incarnation
 	Generation  op.Generation
-	Ledger      int64 // noLedger: it has none
+	Ledger      int64 // noLedger if the position has no ledger
 	Offset      int64
 	text        unique.Handle[string] // see OpaqueAt
 }

@@ -16,16 +16,16 @@ type mark struct {
 	time         stamp
 	instant      int64 // set by rank
 	process      int   // index in Reader.processes
-	item         int   // index of the rest of the event, in its format's list
+	item         int   // index of the event's other data in Reader.ops or Reader.jepsen
 	line, column int
 	kind         history.Type
 
-	// The remaining fields serve JSON lines.
+	// The remaining fields are used for JSON lines.
 	f               uint8 // index in fields.Functions
 	accepted, again bool
 	partition       op.Partition
 	intent          op.Generation
-	request         fields.Set // the fields of a request that the event has
+	request         fields.Set // the request fields present in the event
 }
 
 func (m *mark) returns() bool { return m.kind == history.OK || m.kind == history.Fail }
@@ -118,7 +118,7 @@ type span struct{ call, end *mark }
 // returns an event's operation name (its field f).
 func (r *Reader) pair(marks []*mark, function func(*mark) string) ([]span, error) {
 	spans := make([]span, 0, len(marks)/2)
-	open := make([]int, len(r.processes.all)) // 1 + index in spans; 0: idle
+	open := make([]int, len(r.processes.all)) // by process: 1 + index in spans, or 0 if idle
 	for i, m := range marks {
 		at := open[m.process]
 		switch {

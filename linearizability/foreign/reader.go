@@ -37,7 +37,7 @@ type Reader struct {
 
 	format     Format
 	source     Source
-	lineBase   int // the lines of the current file are numbered after this one
+	lineBase   int // offset added to the line numbers of the current file
 	lastLine   int // highest line of an event so far
 	clock      clock
 	processes  names
@@ -45,16 +45,16 @@ type Reader struct {
 	notes      notes
 
 	nemesis      []nemesisEvent
-	untimedFault error    // about the first fault without a valid time
-	file         progress // nil unless it is known
+	untimedFault error    // error for the first fault without a valid time
+	file         progress // read progress of the current file, or nil if unknown
 	declared     *history.Declaration
 
 	decoder fields.Decoder
 	pools
 	marks      blocks[mark]
-	ops        []Op                // of JSON lines and tables
+	ops        []Op                // operations read from JSON lines and tables
 	unanswered []int               // by process, its latest operation if that has no reply yet
-	jepsen     blocks[jepsenEvent] // of Jepsen
+	jepsen     blocks[jepsenEvent] // events read from a Jepsen history
 }
 
 // Read reads a history; file is the name that appears in errors. Every error about the content is

@@ -18,8 +18,8 @@ type Source struct {
 	files                 []sourceFile
 	processes, partitions map[int]string
 	clock                 clock
-	times                 []stamp // of instants 1, 2, ...; nil: an instant is its time
-	untimed               bool    // instants only count events
+	times                 []stamp // time of each instant, from 1; nil if instants equal times
+	untimed               bool    // instants are event numbers, not times
 }
 
 // sourceFile is one file of a merged history. It owns the line numbers above base, up to the base

@@ -23,7 +23,7 @@ const (
 type stamp struct {
 	whole    int64
 	fraction int64 // 0 <= fraction < wholeUnit
-	text     int   // 1 + index in clock.texts; 0: written as an integer
+	text     int   // 1 + index in clock.texts, or 0 if the time was written as an integer
 }
 
 func (s stamp) compare(t stamp) int {
@@ -53,7 +53,7 @@ const (
 
 // clock parses the times of one history.
 type clock struct {
-	kind  timeKind // of the first time
+	kind  timeKind // kind of the first time that was read
 	texts blocks[string]
 }
 

@@ -92,7 +92,7 @@ func (r *Reader) complete(o *Op, kind history.Type, accepted bool) error {
 	if o.F != Register {
 		a.Session = 0
 	}
-	// Beside a position with a generation, a bound of 0 is left out.
+	// If the position has a generation, an omitted start or end means 0.
 	if (history.HasBounds(a.Code) || o.F == NewIncarnation) && a.Position.tagged() {
 		a.Start, a.End = r.offsets.New(orZero(a.Start)), r.offsets.New(orZero(a.End))
 	}

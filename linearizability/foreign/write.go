@@ -26,7 +26,7 @@ type moment struct {
 	at   int64
 	rank int    // calls precede returns of the same instant, and the nemesis follows both
 	op   int    // for a fence, the last operation that it covers
-	f    string // of the nemesis
+	f    string // name of a nemesis event
 }
 
 const (

@@ -13,7 +13,7 @@ import (
 
 // config is a TLC configuration file.
 type config struct {
-	head                   string // everything except the two lists
+	head                   string // the text without the invariants and properties
 	invariants, properties []string
 }
 

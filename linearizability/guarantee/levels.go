@@ -15,7 +15,7 @@ import (
 // with some constants overridden.
 type level struct {
 	name   string // shown in the matrix
-	dir    string // of the module, relative to the specification
+	dir    string // the module's directory, relative to the specification
 	module string
 	cfg    string // relative to the specification
 	set    map[string]string
@@ -228,7 +228,7 @@ func consensusLevels(s Subject) []*level {
 	}
 	l := &level{name: "MCRecovery", module: "MCRecovery", cfg: "MCRecovery.cfg", set: map[string]string{}}
 	if s.Design == "advance" {
-		l.only = []string{"NoStuckReplica"} // there is no intent
+		l.only = []string{"NoStuckReplica"} // this design has no purge intents
 	}
 	return append(list, l)
 }

@@ -36,7 +36,7 @@ type Models struct {
 
 // ModelOptions configure TLC.
 type ModelOptions struct {
-	Dir     string        // of the specification
+	Dir     string        // directory of the specification
 	Workers int           // TLC workers per model; 0 means one
 	Timeout time.Duration // per TLC process; 0 means none
 	Keep    string        // directory of the cache; empty means no cache on disk

@@ -10,9 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// This file checks what a replica owes: an answer to each request that it accepted as leader, no
-// effect of a request that it refused, and every purge intent that it was given. A client's retry
-// or a later purge would make up for an omission, so these checks do not wait for the end of a run.
+// This file checks that a replica answers each request that it accepted as leader, never applies a
+// request that it refused, and keeps every purge intent that it was given. A client's retry or a
+// later purge would hide an omission, so these checks do not wait for the end of a run.
 
 // Audit checks the requests that replicas receive against the replies that they send. It implements
 // sim.Auditor, and reports violations through its Checker.
@@ -66,7 +66,7 @@ type obligations struct {
 	leader     Subject
 	term       uint64
 	unanswered []delivery
-	idleTicks  int // at which it had an intent and nothing to do
+	idleTicks  int // ticks at which the leader was idle despite a pending intent
 }
 
 // delivery is a request that a leader received, with the leader's state at that moment.
@@ -216,7 +216,7 @@ func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, g
 	x, ok := m.(interface{ Intents() []replica.Intent })
 	settled := v.Facts.Settled
 	if p.settled = max(p.settled, settled); v.Member != uint64(id) {
-		settled = p.settled // its predecessor may have settled more
+		settled = p.settled // the member that it replaced may have settled later intents
 	}
 	if !ok || len(given) == 0 || given[len(given)-1].Generation <= settled {
 		return 0

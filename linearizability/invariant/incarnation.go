@@ -77,7 +77,7 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 // checkSurvivors checks, after a restart with data loss, that the new log lacks only a suffix of
 // the old one, and that the durability policy allows each entry of that suffix to be lost.
 func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
-	later := 0 // an op that survived or had to, so all earlier ops must survive
+	later := 0 // the highest op that survived or had to; all earlier ops must survive
 	for n := len(old.ops) - 1; n >= 2; n-- {
 		was := &old.ops[n]
 		if was.term == 0 {

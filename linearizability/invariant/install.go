@@ -36,7 +36,7 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	if p.before != nil && len(p.ops) <= 2 {
 		from := p.before
 		if a := p.aside; a != nil && int(e.Op) < len(a.ops) && a.ops[e.Op].did.kind != "" && a.ops[e.Op].after == (state{e.Generation, e.Start, e.End}) {
-			from = a // its producer applied ops beyond the previous log's commit point
+			from = a // the source replica applied ops beyond the previous log's commit point
 		}
 		p.inherit(from, e.Op)
 	}

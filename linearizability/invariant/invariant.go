@@ -16,7 +16,7 @@
 //	client.go       replies agree with each other; bounds.go checks their offsets
 //	progress.go     bookmarks belong to their generation and skip no message
 //	plane.go        replies of the metadata plane
-//	audit.go        answers, refusals and purge intents that a replica owes
+//	audit.go        a replica answers requests, applies no refused one and keeps purge intents
 //	sessions.go     a model of the session table
 //	planeaudit.go   the metadata plane against planemodel.go, a model of its commands
 //	reset.go        the reset-record design
@@ -116,7 +116,7 @@ type opRecord struct {
 	did   effect
 	// after is the state when the op was materialized.
 	after    state
-	executed *executed // with an Audit
+	executed *executed // set only with an Audit
 }
 
 // request describes what a log entry asks for; the type effect describes what it did. An empty kind

@@ -16,11 +16,11 @@ import (
 type planeAudit struct {
 	model    *planeModel
 	log      map[op.Number]loggedCommand
-	last     op.Number // of the log
+	last     op.Number // the highest op in log
 	answered op.Number // the highest op in any answer
 	commands map[commandID]*deliveredCommand
 	calls    map[uint64]planeCall // by token
-	ailing   map[commandID]bool   // the seals that reports have justified at some time
+	ailing   map[commandID]bool   // seal commands that a partition's reported state ever justified
 	changed  []bool               // by replica: its current step has changed a topic
 }
 
@@ -97,8 +97,8 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 	s, key := &a.plane, idOf(r)
 	a.c.now = at
 	if n > s.last {
-		// A leader chooses the version from the state that it has applied. If that was still
-		// current, the command must have the effect of version 2 whichever it chose.
+		// A leader chooses the command's format version from its applied state. If that state was
+		// still current, the command must have the effect of version 2 in either format.
 		d := s.commands[key]
 		want := s.model.execute(n, r, r.Version2() || d != nil && d.known >= s.model.changed)
 		s.log[n], s.last = loggedCommand{key, want, s.model.changed == n}, n

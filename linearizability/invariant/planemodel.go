@@ -15,10 +15,10 @@ type planeModel struct {
 
 	topics     []meta.TopicState // by number
 	sessions   []planeSession    // least recently used first
-	serials    meta.Serial       // how many were given out
+	serials    meta.Serial       // number of partition serials assigned
 	topicIDs   meta.Topic
 	partitions op.Partition
-	deletions  map[string]deletion      // the last one of each name
+	deletions  map[string]deletion      // the last deletion of each topic name
 	successors map[meta.Topic]op.Number // the op that deleted the topic's predecessor
 	changed    op.Number                // the last op that may have changed a topic
 }

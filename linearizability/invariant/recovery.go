@@ -24,15 +24,15 @@ var _ inspectable = (*replica.Replica)(nil)
 
 // promises records the votes and acknowledgements that the raft member on one machine has sent.
 type promises struct {
-	subject Subject // as it last booted
+	subject Subject // the replica from the latest boot
 	// recovering is set from a restart or an install until the replica serves again.
 	recovering bool
 
 	incarnation           op.Incarnation
 	member                uint64
-	term                  uint64 // highest in which it voted or acknowledged
+	term                  uint64 // highest term in which it voted or acknowledged
 	voteTerm, vote        uint64
-	campaignTerm, ledTerm uint64 // last in which it asked for votes, and in which it sent as leader
+	campaignTerm, ledTerm uint64 // last terms in which it requested votes and sent as leader
 	ackTerm               uint64
 	acked                 op.Number // highest op that it acknowledged in ackTerm
 }
@@ -41,7 +41,7 @@ type promises struct {
 type sessionUse struct {
 	after, by op.Number // it was executed by an op in (after, by]
 	sequence  op.Sequence
-	position  op.Position // of its reply
+	position  op.Position // the position in the reply
 }
 
 // usesKept limits how many requests the checker remembers per session. Older ones go unchecked.
@@ -208,7 +208,7 @@ func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Rep
 		}
 		t := readSessions(m)
 		if t.oldest == 0 {
-			return // no eviction explains it, so the history checker rejects it
+			return // the table has room, so the history checker rejects this expiry
 		}
 		if _, present := t.last[r.Session]; present || !t.mayEvict(last) {
 			c.report(p, id, "SessionOnce", "refused session %d as expired, but it was not the least recently used", r.Session)

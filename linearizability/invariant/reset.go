@@ -124,7 +124,7 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 // purge completes.
 type change struct {
 	kind, key string
-	at        op.Offset // of a store
+	at        op.Offset // the stored offset, if the change is a store
 }
 
 func changeOf(e *observe.Event) change { return change{e.Kind, e.Key, e.Offset} }

@@ -11,7 +11,7 @@ import (
 )
 
 // This file is a model of the session table. It follows the committed ops, predicts which of them
-// are executed and what the others are answered, and keeps every version of each entry. It thus
+// are executed and the replies to the others, and keeps every version of each entry. It thus
 // finds a mistake that all replicas share, and one that no client happens to run into.
 
 // batchWindow is the number of batches that a replica remembers of each producer.
@@ -67,8 +67,8 @@ func sameReply(a, b *op.Reply) bool {
 // covers the log up to index len(sizes)-1.
 type tableModel struct {
 	versions  map[owner][]entry
-	recency   []owner // of the current entries, least recently used first
-	sizes     []int   // by op
+	recency   []owner // owners of the current entries, least recently used first
+	sizes     []int   // table size after each op
 	timestamp op.Timestamp
 }
 

@@ -16,10 +16,10 @@ import (
 
 // Recorded is a history prepared for minimization: any subset of its operations can be checked.
 type Recorded struct {
-	Name  string // of the file and the contract
+	Name  string // names the file and the contract
 	Calls []Call // one for each operation
-	// Judge checks the operations with the given indexes, which ascend, as they were at an
-	// instant. It returns one result for each partition, with the lines of the whole history.
+	// Judge checks the operations with the given ascending indexes, as of the instant until.
+	// It returns one result for each partition, with the line numbers of the whole history.
 	Judge func(ctx context.Context, ops []int, until int64) ([]check.Result, error)
 
 	source shrink.Recorded // carries the unexported fields

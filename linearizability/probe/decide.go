@@ -72,12 +72,14 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return "the broker acknowledged no purge; the notes in " + HistoryFile + " have its errors"
 	case len(p.Faults) > 0 && !slices.ContainsFunc(faults, func(f Fault) bool { return f.Effect }):
 		return "no fault took effect; raise --duration or lower --fault-interval"
-	// A file may lack these, but each settle of a probe reads live messages after a purge.
+	// A history file may pass without this evidence. A probe may not, because it reads the live
+	// messages after a purge each time that it lets the broker settle.
 	case evidence != nil && evidence.Messages == 0:
 		return "no message was read back"
 	case evidence != nil && evidence.Expiries == 0 && p.refusesPurges && p.script == nil:
 		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
-	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"): // which explains any removal
+	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"):
+		// With retention allowed, no removal could be attributed to a purge.
 		return "no reply shows that a purge took effect"
 	}
 	return ""

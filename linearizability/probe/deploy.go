@@ -16,8 +16,8 @@ type deployment struct {
 	*cluster.Cluster
 	addrs []string
 	login Login
-	// started is when the nodes were started, and startup how long they took to serve a
-	// topic, or 0 until they have.
+	// started is when the nodes were started. startup is how long they took to serve a
+	// topic, or 0 if they do not serve one yet.
 	started time.Time
 	startup time.Duration
 }

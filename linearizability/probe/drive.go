@@ -117,7 +117,7 @@ func (d *driver) begin(ctx context.Context) error {
 	if d.nodes != nil {
 		d.nodes.startup = cmp.Or(d.nodes.startup, time.Since(d.nodes.started))
 		d.patience = recoveryTimeout + 3*d.nodes.startup
-		// The first power loss is to hit a topic that exists, not its creation.
+		// Sync the disks, so that the first power loss cannot undo the creation of the topic.
 		if err := d.nodes.SyncDisks(); err != nil {
 			return err
 		}

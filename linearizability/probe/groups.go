@@ -21,13 +21,13 @@ type Group struct {
 	Cluster  bool     `json:"cluster"`
 	Settings []string `json:"settings,omitempty"`
 	Outline  []string `json:"outline,omitempty"` // see Cause
-	// Reproduced is false for probes whose violation no replay showed again, or that were not
-	// shrunk. The outline of their group has the faults that they met.
+	// Reproduced is false if the group's probes were not shrunk, or no replay repeated their
+	// violation. Outline then lists the faults that those probes encountered.
 	Reproduced bool `json:"reproduced"`
 	// Example is the seed of the first probe, and Reason its violation.
 	Example uint64 `json:"example"`
 	Reason  string `json:"reason"`
-	// Seeds also holds the probes without a script of their own that resemble one with a script.
+	// Seeds lists the group's probes, including those without a script that resemble one with a script.
 	Seeds []uint64 `json:"seeds"`
 	// Scripts holds the best script for each combination of purges, the best of all first.
 	Scripts []*Reproduction `json:"scripts"`
@@ -62,9 +62,10 @@ type failure struct {
 	reason string
 	// symptom is equal for probes whose violations look alike before shrinking.
 	symptom string
-	// met holds the probe's own nodes and the faults that it met before the violation.
+	// met holds the probe's node count and the faults that it encountered before the violation.
 	met Cause
-	// shrunk is set if the probe is shrunk, which began at begin and took the time spent.
+	// shrunk is set if the probe was chosen for shrinking. begin is when shrinking started, and
+	// spent is how long it took.
 	shrunk bool
 	begin  time.Time
 	spent  time.Duration
@@ -78,7 +79,7 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	f := &failure{seed: p.Seed, reason: v.Reason, met: Cause{Class: string(v.Class), Nodes: p.Nodes}, begin: time.Now()}
 	faults := map[string]bool{}
 	for _, e := range p.result.Faults {
-		// A violation among requests that all follow a fault seldom needs it.
+		// A fault that ended before all the cited requests is seldom the cause of the violation.
 		n := len(v.Shown)
 		if e.Effect && e.Fault != nemesis.Elect && (n == 0 || e.From < v.Shown[n-1].Call && e.To > v.Shown[0].Call) {
 			faults[nemesis.ActionOf(e.Fault)] = true
@@ -88,7 +89,7 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	switch {
 	case len(faults) == 0: // such a probe shrinks quickly, so finer distinctions cost little
 		f.symptom = fmt.Sprint(f.met.Class, p.lastWrites(v))
-	case slices.ContainsFunc(f.met.Outline, nemesis.NeedsDisk): // chance selects what is lost, and so the class
+	case slices.ContainsFunc(f.met.Outline, nemesis.NeedsDisk): // the lost data, and so the class, is random
 		f.symptom = fmt.Sprint(nemesis.Power, p.Nodes > 1)
 	default:
 		f.symptom = fmt.Sprint(f.met.Class, f.met.Outline, p.Nodes > 1)

@@ -34,7 +34,8 @@ type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
 	pollsWithoutMax, purgesWithoutCount                            bool
 	unchecked                                                      int
-	initialEnd                                                     *foreign.Position // of a log that was not empty
+	// initialEnd is the end of the log when the recording began, if the log was not empty.
+	initialEnd *foreign.Position
 }
 
 func surveyOf(ops []foreign.Op) survey {

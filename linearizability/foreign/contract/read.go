@@ -13,7 +13,7 @@ import (
 
 // History is a history that was read from one file or merged from several.
 type History struct {
-	Path   string // of merged files: their paths, joined by " + "
+	Path   string // the paths of merged files are joined by " + "
 	Format foreign.Format
 	// Foreign holds the operations. Only the deprecated Read and ReadMerged may store them in
 	// Ours instead.

@@ -139,7 +139,7 @@ func (r *Reader) char(v Value) (Value, error) {
 	if err != nil {
 		return v, r.torn(err)
 	}
-	if v.Text = r.word(); v.Text == "" { // a character that ends words
+	if v.Text = r.word(); v.Text == "" { // the character is a delimiter
 		v.Text = string(rune(c))
 		r.take()
 		return v, nil

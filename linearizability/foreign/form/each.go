@@ -6,11 +6,11 @@ import "io"
 type batch struct {
 	forms  []Value
 	levels *[maxDepth + 1][]Value
-	err    error // after the forms
+	err    error // the error that followed the last form, if any
 }
 
 const (
-	batchValues = 8192 // at which a batch is full
+	batchValues = 8192 // number of values at which a batch is full
 	batches     = 3
 )
 

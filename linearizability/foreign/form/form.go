@@ -40,12 +40,12 @@ func (k Kind) String() string { return kindNames[k] }
 // Value is one parsed EDN or JSON value, with its position in the file.
 type Value struct {
 	Kind Kind
-	// Text of a Bool, Number, String, Char, Keyword (without its colon) or Symbol.
-	// Of a string it is what the string means, of a number what was written.
+	// Text is set for a Bool, Number, String, Char, Keyword (without its colon) or Symbol.
+	// A string is unescaped, and a number is kept as written.
 	Text string
-	// Items of a Seq or a Set; of a Map: key, value, key, value, ...
+	// Items holds the elements of a Seq or a Set, or the alternating keys and values of a Map.
 	Items []Value
-	// Line and Column of its first byte, from 1; columns count bytes.
+	// Line and Column locate the value's first byte. They start at 1, and columns count bytes.
 	Line, Column int
 }
 

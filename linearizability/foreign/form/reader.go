@@ -9,9 +9,9 @@ import (
 
 // Limits on one top-level value, which is one event of a history.
 const (
-	// MaxBytes limits its text.
+	// MaxBytes limits the size of the value's text.
 	MaxBytes = 64 << 20
-	// MaxValues limits the number of values in it, at any depth.
+	// MaxValues limits the number of nested values, at any depth.
 	MaxValues = 1_000_000
 
 	maxDepth = 100

@@ -40,11 +40,11 @@ func (s *byteSet) withControls() *byteSet {
 // needs no allocation.
 type scanner struct {
 	in     io.Reader
-	err    error // why the stream has no more after text
+	err    error // the read error or EOF that follows text
 	buffer []byte
 	text   string
-	at     int // next byte of text
-	line   int // of that byte
+	at     int // index of the next byte in text
+	line   int // line number of the next byte
 
 	// Offsets in the stream.
 	textStart, lineStart, formStart int

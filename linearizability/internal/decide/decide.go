@@ -28,8 +28,8 @@ const (
 )
 
 const (
-	// DefaultSteps is the limit of porcupine. The fast search, whose steps need no lasting
-	// memory, gets fastFactor times as many, and stepsPerStep for each step of the history.
+	// DefaultSteps is porcupine's step limit. The fast search, whose steps retain no memory,
+	// gets fastFactor times as many, plus stepsPerStep for each step of the history.
 	DefaultSteps = 3_000_000
 	fastFactor   = 10
 	stepsPerStep = 200
@@ -52,7 +52,7 @@ type Options struct {
 type Outcome struct {
 	search.Result
 	Verdict verdict.Verdict
-	// Checker names who decided. Reason is set only if nobody did.
+	// Checker names the checker that reached the verdict. Reason is set only if none did.
 	Checker, Reason string
 }
 

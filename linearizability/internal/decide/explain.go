@@ -119,7 +119,7 @@ func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32,
 	slices.SortFunc(replies, func(a, b int32) int { return cmp.Compare(p.Ops[a].Return, p.Ops[b].Return) })
 	budget.Steps /= 4
 	prefix, last = p, from
-	// Prefixes below passing have an order, and those from failing on have none.
+	// Prefixes with an index below passing are linearizable; those at or above failing are not.
 	for passing, failing, stride := 0, len(replies), 0; passing < failing; stride = 2*stride + 1 {
 		n := min(passing+stride, (passing+failing)/2)
 		q := broker.New(p.Rules, until(p.Ops, p.Ops[replies[n]].Return))
@@ -153,7 +153,7 @@ func until(ops []foreign.Op, instant int64) []foreign.Op {
 func merge(ops []foreign.Op, list []Violation, v Violation) []Violation {
 	last := decisive(&v.Violation)
 	if purge := &ops[last]; v.Class == broker.WrongCount {
-		// A purge that fits nowhere also contradicts the correct reads that saw its effect.
+		// A purge that cannot be linearized also fails the correct reads that saw its effect.
 		list = slices.DeleteFunc(list, func(w Violation) bool {
 			read := &ops[decisive(&w.Violation)]
 			return read.Call <= purge.Return && purge.Call <= read.Return

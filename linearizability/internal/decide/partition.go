@@ -15,7 +15,7 @@ type Decision struct {
 	Outcome
 	// Violations explain a failure.
 	Violations []Violation
-	// Evidence is what a pass rests on.
+	// Evidence summarizes the observations that support a pass.
 	Evidence broker.Evidence
 }
 

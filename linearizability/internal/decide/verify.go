@@ -13,10 +13,10 @@ import (
 	"purgelab/model/search"
 )
 
-// The model words a violation from one order of the earlier operations. Where outcomes are
-// unknown or operations overlap, that order may not be what happened, and the wording may
-// blame the wrong message. A verifier therefore checks the cited operations by themselves,
-// and cites more of them if they have an order.
+// The model describes a violation based on one order of the earlier operations. Where outcomes
+// are unknown or operations overlap, that order may not be what happened, and the description
+// may blame the wrong message. A verifier therefore checks the cited operations by themselves,
+// and cites more operations if those are linearizable.
 
 // Violation describes why a history is not linearizable. Its Class, such as a lost write, is set
 // only if a separate check of the cited operations has confirmed the explanation.
@@ -164,7 +164,7 @@ type effect uint8
 const (
 	remains effect = iota
 	excused
-	obscured // by another violation, or by a limit
+	obscured // another violation or a search limit hides the answer
 )
 
 func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
@@ -175,7 +175,8 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 	others = others[max(len(others)-maxContext, 0):]
 	result, found := v.check(v.Support(slices.Concat(cited, others), kind), kind, func(_ *broker.Rules, find func(int32) *foreign.Op) {
 		for _, i := range others {
-			if o := find(i); o.Ask.Keep != nil && kind == broker.Sparse { // what it keeps may be left out
+			if o := find(i); o.Ask.Keep != nil && kind == broker.Sparse {
+				// A sparse excerpt may omit the messages that this purge keeps.
 				o.Ask.Keep, o.Outcome, o.Return, o.Answer = nil, history.Unknown, history.Never, foreign.Answer{}
 			}
 		}

@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The decoders of this file go by a value's text, so a number or a boolean may be
-// quoted, and a table's cell is just a string.
+// The decoders in this file parse a value's text, so a number or a boolean may be
+// quoted, and a table cell can be passed as a string.
 
 // Where returns the value whose position an error should cite: the named field of map v, or v
 // itself if it lacks the field.

@@ -121,7 +121,7 @@ type Decoder struct {
 	// Ignore receives the name of each field that is skipped. If it is nil, an unknown field
 	// is an error.
 	Ignore func(name string)
-	// Opaque accepts opaque positions. With Verbatim, every quoted position is one.
+	// Opaque accepts opaque positions. With Verbatim, every quoted position is opaque.
 	Opaque, Verbatim bool
 
 	line     Line

@@ -18,15 +18,15 @@ var (
 		"append", "poll", "store-bookmark", "delete-bookmark", "get-bookmark", "list-offsets", "delete-records", "purge",
 		"settle", "return", "register", "new-incarnation",
 	}, Lifecycle...)
-	// Lifecycle are those that the nemesis may also use, as names of faults.
+	// Lifecycle lists the values of f that the nemesis may also use as names of faults.
 	Lifecycle = []string{"create-consumer", "delete-consumer", "seek-consumer", "recreate-topic"}
 	// Types lists the values of type, in the order of history.Type.
 	Types = []string{"invoke", "ok", "fail", "info"}
 
 	// The first requiredLineFields of lineFields must be present.
 	lineFields = [...]string{"process", "type", "f", "time", "value", "partition", textfile.VersionField}
-	// valueOnly lists the fields that belong inside "value". Beside it they are an error, because
-	// no logger adds them for other purposes.
+	// valueOnly lists the fields that belong inside "value". At the top level they are an error,
+	// because no logger adds them for other purposes.
 	valueOnly = []string{"payloads", "records", "position", "code", "strategy", "auto_commit", "accepted", "keep"}
 )
 

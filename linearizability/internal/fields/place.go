@@ -97,8 +97,8 @@ func (d *Decoder) place(v *form.Value, to *Place) error {
 	if *to, ok = TryPlace(Integral(v.Text)); ok && (!d.Verbatim || v.Kind == form.Number) {
 		return nil
 	}
-	// A number that is too long for an offset is opaque, and a fraction is not. Nor is a word
-	// such as NaN, which marks a missing value.
+	// A number that is too large for an offset is an opaque position. A fraction is not, and
+	// neither is a word such as NaN, which marks a missing value.
 	opaque := d.Opaque && (d.Verbatim || strings.ContainsAny(v.Text, "0123456789") && !tagPattern.MatchString(v.Text))
 	if opaque && IsOpaque(v.Text) && (v.Kind == form.String || !strings.ContainsAny(v.Text, ".eE")) {
 		*to = Place{Ledger: NoLedger, Text: unique.Make(v.Text)}

@@ -20,9 +20,9 @@ import (
 	"purgelab/model/op"
 )
 
-// An operation that is left out did happen: without an acknowledged append, the next one
-// follows a gap. The remaining operations must therefore fail for the reason for which the
-// whole history does, and for no other:
+// Removing an operation can create a false violation: without an acknowledged append, the next
+// append follows a gap in the offsets. The remaining operations must therefore fail for the same
+// reason as the whole history, and for no other:
 //
 //   - If the violation has a class, the checker has already verified a small set of
 //     operations as an excerpt. That set is the result.
@@ -32,10 +32,10 @@ import (
 
 // Recorded is a history whose subsets can be checked.
 type Recorded struct {
-	Name  string // of the file and the contract
+	Name  string // names the file and the contract
 	Calls []Call // one for each operation
-	// Judge checks the operations with the given indexes, which ascend, as they were at an
-	// instant. It returns one result for each partition, with the lines of the whole history.
+	// Judge checks the operations with the given ascending indexes, as of the instant until.
+	// It returns one result for each partition, with the line numbers of the whole history.
 	Judge func(ctx context.Context, ops []int, until int64) ([]check.Result, error)
 
 	// judgeExcerpt is Judge for an excerpt. It may be nil.
@@ -48,24 +48,24 @@ type Call struct {
 	Partition    op.Partition
 	Line         int
 	Call, Return int64        // Return is history.Never if the outcome is unknown
-	Appends      []op.Payload // whatever the outcome
+	Appends      []op.Payload // payloads that the call tried to append, whatever its outcome
 	Reads        []op.Payload
 }
 
 // HistoryOptions configure History.
 type HistoryOptions struct {
-	Jobs     int // candidates at a time; one per core when 0
+	Jobs     int // parallel checks; 0 means one per core
 	State    string
 	Progress func(ddmin.Progress)
 }
 
 // HistoryResult is the smallest failing history that was found.
 type HistoryResult struct {
-	Ops    []int // what is left, ascending
-	Until  int64 // the instant at which it ends
+	Ops    []int // indexes of the remaining operations, ascending
+	Until  int64 // the instant at which the minimized history ends
 	Result check.Result
-	Before int // operations, those that had no effect included
-	Runs   int // checks that were made
+	Before int // original number of operations, including those without effect
+	Runs   int // number of checks run
 	Ended  error
 
 	excerpt broker.Excerpt
@@ -84,7 +84,7 @@ type left struct{ ops []int }
 func (l *left) Key() string {
 	h := xxhash.New()
 	for _, i := range l.ops {
-		_ = binary.Write(h, binary.LittleEndian, int64(i)) // a hash takes everything
+		_ = binary.Write(h, binary.LittleEndian, int64(i)) // writing to a hash cannot fail
 	}
 	return fmt.Sprintf("%016x", h.Sum64())
 }
@@ -95,7 +95,7 @@ func (l *left) Size() (ops, faults int) { return len(l.ops), 0 }
 type wrong struct {
 	*Recorded
 	partition op.Partition
-	until     int64 // its end
+	until     int64 // the instant at which the history ends
 	// The violation that must remain. It has no class if only its last reply is known.
 	class  judge.Class
 	reason string
@@ -137,7 +137,7 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	}
 	begin := w.beginning(ctx)
 	if ctx.Err() != nil {
-		return nil, ctx.Err() // another beginning would be other work
+		return nil, ctx.Err() // an incomplete starting point would not match the state file
 	}
 	if err := m.Start(begin, o.State, fmt.Sprintf("of %s with %d operations", r.Name, len(r.Calls))); err != nil {
 		return nil, err

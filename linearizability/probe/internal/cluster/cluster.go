@@ -38,7 +38,7 @@ type Node struct {
 	Name    string
 	Dir     string // the working directory, which survives a power loss
 	DataDir string
-	// BootIDFile has a content that changes with each power loss, like the kernel's boot ID.
+	// BootIDFile is a file whose content changes with each power loss, like the kernel's boot ID.
 	BootIDFile string
 	Command    Command
 
@@ -179,7 +179,7 @@ func (c *Cluster) StartAll() (err error) {
 func (c *Cluster) Exited() (errs []error) {
 	for _, n := range c.Nodes {
 		if p := n.process; p != nil && !p.Running() {
-			p.Kill() // its children
+			p.Kill() // kill any child processes that it left
 			n.process = nil
 			errs = append(errs, fmt.Errorf("%s exited by itself (%s); see logs/%s", n.Name, p.cmd.ProcessState, filepath.Base(n.log)))
 		}

@@ -18,9 +18,9 @@ import (
 
 const (
 	logFile = "adapter.log"
-	// logTail is the part of the log in which its last line is sought, in bytes.
+	// logTail is how many bytes at the end of the log are searched for its last line.
 	logTail = 4096
-	// A program is wrong if it exits at maxExits requests of one kind, during at least
+	// An adapter counts as broken if it exits on maxExits requests of one kind, over at least
 	// exitPatience, and has never responded to that kind.
 	maxExits     = 3
 	exitPatience = time.Second

@@ -40,8 +40,8 @@ const silenceHint = 5 * time.Second
 type broker struct {
 	target.Config
 	fences   bool
-	contract contract.Contract // that the adapter declares
-	// needsPositions says that requests name positions that only appends can tell.
+	contract contract.Contract // declared by the adapter
+	// needsPositions is set if requests take opaque positions, which only append replies provide.
 	needsPositions bool
 	exits          exits
 }
@@ -50,7 +50,7 @@ type broker struct {
 // broker.
 type declaration struct {
 	target.Profile
-	// Fences is the adapter's promise for Resolver.
+	// Fences declares that the broker fences earlier requests; see Resolver.
 	Fences bool `json:"fences"`
 }
 

@@ -95,8 +95,8 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	if target.Status(err) != http.StatusBadRequest {
 		return p, err
 	}
-	// Since 0.9.0 that option is refused, and later servers have no purge. A route that
-	// exists answers another method with 405.
+	// Since 0.9.0 the server refuses enforce_fsync, and later servers have no purge. If the purge
+	// route exists, it answers a GET with 405.
 	switch err = c.call(ctx, http.MethodGet, c.topic+"/purge", nil, nil); target.Status(err) {
 	case http.StatusMethodNotAllowed:
 		return p, c.createTopic(ctx, durable())

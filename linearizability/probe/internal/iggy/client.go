@@ -21,7 +21,7 @@ type client struct {
 	name     string // of the stream and of the topic
 	topic    string // the path of the topic
 	token    string
-	segments *segments // or nil
+	segments *segments // nil if the server has a purge
 }
 
 func (c *client) Close() { c.http.Close() }

@@ -20,7 +20,7 @@ const (
 	segmentSize = 1 << 20
 	// maxSegmentRead keeps the response to a poll below the HTTP client's limit.
 	maxSegmentRead = 32
-	// lookPause separates two looks at a deletion that has not been applied.
+	// lookPause is the interval between checks of whether a deletion has been applied.
 	lookPause = 5 * time.Millisecond
 )
 
@@ -32,10 +32,10 @@ const (
 // removes the segments one by one after its reply. The checker would count a partial deletion as a
 // violation, so polls wait until the deletion has finished.
 type segments struct {
-	// A re-creation holds both locks, and a deletion holds mu. An append holds topic for
-	// reading, and a poll mu.
+	// Re-creating the topic write-locks both mutexes, and a deletion write-locks mu. An append
+	// read-locks topic, and a poll read-locks mu.
 	topic, mu sync.RWMutex
-	// start is the highest cutoff that was sent. If pending is set, it has not been seen to apply.
+	// start is the highest cutoff that was sent. pending is set until that deletion is observed.
 	start   int64
 	pending bool
 	// newest is the offset of an acknowledged message. All segments before it are sealed.

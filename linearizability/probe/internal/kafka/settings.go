@@ -72,7 +72,7 @@ func (b *broker) describeSettings(p *target.Profile) {
 		p.Features = append(p.Features, target.MessageKeys)
 	}
 	if s["timestamps"] != "" {
-		p.MaxAppend = 1 // a history has the timestamp of an append only if that is of one message
+		p.MaxAppend = 1 // a history records the timestamp only of a single-message append
 		p.Features = append(p.Features, target.ProducerTime)
 	}
 	if b.RecreatesTopic() {
@@ -102,7 +102,7 @@ func (b *broker) topicConfig() map[string]string {
 		config["min.cleanable.dirty.ratio"] = "0"
 	}
 	if b.Settings["timestamps"] != "" {
-		config["retention.ms"] = "-1" // the timestamps are those of 1970
+		config["retention.ms"] = "-1" // the probe's timestamps lie in 1970 and would expire
 	}
 	return config
 }

@@ -61,7 +61,7 @@ type response struct {
 		Last  int64 `json:"last_seq"`
 	}
 	Cluster *struct{ Name, Leader string }
-	// Of a consumer.
+	// Fields of a response about a consumer.
 	Pending   int `json:"num_pending"`
 	Delivered struct {
 		Seq int64 `json:"stream_seq"`
@@ -135,7 +135,7 @@ func (c *client) bound(ctx context.Context, which op.Which) (foreign.Answer, err
 	case err != nil:
 		return foreign.Answer{}, err
 	case r.Cluster != nil && r.Cluster.Name != "" && r.Cluster.Leader == "":
-		return foreign.Answer{}, errNoLeader // any replica answers then, with its own state
+		return foreign.Answer{}, errNoLeader // without a leader, any replica answers from its own state
 	case which == op.EarliestOffset:
 		return foreign.Answer{Position: foreign.At(r.State.First)}, nil
 	}

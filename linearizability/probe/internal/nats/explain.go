@@ -59,6 +59,6 @@ func explainAPI(path string, request map[string]any) string {
 	var body strings.Builder
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(request) // the client has encoded it too
+	_ = encoder.Encode(request) // cannot fail: the client has already encoded it
 	return text + " with `" + strings.TrimSpace(body.String()) + "`"
 }

@@ -33,7 +33,7 @@ var Actions = []string{Kill, Restart, Pause, Partition, Power, Wipe, FsyncError,
 const (
 	// commandTimeout bounds each of the user's commands.
 	commandTimeout = 2 * time.Minute
-	// leaderTimeout bounds the question for the leader, and electTimeout the attempts to move it.
+	// leaderTimeout bounds a leader lookup, and electTimeout the attempts to move leadership.
 	leaderTimeout, electTimeout = 2 * time.Second, 15 * time.Second
 )
 
@@ -215,7 +215,7 @@ func (n *Nemesis) Elect(ctx context.Context) (err error) {
 				e.Detail = refusal.Error() // the node may not have caught up yet
 			}
 		case n.wiped:
-			cancel() // the cluster would be without two nodes
+			cancel() // stopping the leader after a wipe would leave two nodes unavailable
 		default:
 			n.Cluster.Stop(ctx.Done(), []int{leader}, syscall.SIGTERM)
 			err, pause = n.Cluster.StartAll(), time.Second

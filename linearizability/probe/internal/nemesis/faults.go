@@ -12,7 +12,7 @@ import (
 
 // The names of the faults.
 const (
-	Kill         = "kill" // one of the next four
+	Kill         = "kill" // a random choice of KillOne, KillLeader, KillAll and KillPurge
 	KillOne      = "kill-one"
 	KillLeader   = "kill-leader"
 	KillAll      = "kill-all"
@@ -57,13 +57,13 @@ func ActionOf(fault string) string {
 }
 
 const (
-	// A fault follows the call that it is aimed at within that call's usual latency. Half
-	// of the faults come within nearAim, and all within farAim.
+	// A fault that targets a call is injected within that call's usual latency: half of such
+	// faults within nearAim of the call, and all within farAim.
 	nearAim, farAim = 2 * time.Millisecond, 20 * time.Millisecond
 	// longFault is the longest pause or partition, in intervals. With the default interval
 	// it exceeds the election timeouts of the brokers.
 	longFault = 5
-	// missedPurges is the number of purges that the cluster acknowledges without a node that lags.
+	// missedPurges is the number of acknowledged purges that a lagging node misses.
 	missedPurges = 3
 )
 
@@ -73,7 +73,7 @@ func (n *Nemesis) inject(ctx, stop context.Context, name string) error {
 	case name == Kill:
 		name = []string{KillOne, KillLeader, KillAll, KillPurge}[n.Rand.IntN(4)]
 	case name == Wipe && n.wiped:
-		name = Lag // nothing shows when the first node has copied everything back
+		name = Lag // there is no way to tell when the node wiped earlier has caught up
 	}
 	e := Event{Fault: name, Role: n.drawRole(name)}
 	var nodes []int
@@ -152,7 +152,7 @@ func (n *Nemesis) holdFault(stop context.Context, fault string, nodes []int) {
 			n.hold(stop, n.Interval)
 		}
 	default:
-		if fault == FsyncError || len(nodes) < len(n.Cluster.Nodes) { // the clients can go on
+		if fault == FsyncError || len(nodes) < len(n.Cluster.Nodes) { // the clients can still reach a node
 			n.hold(stop, n.Interval)
 		}
 	}

@@ -48,7 +48,7 @@ type Nemesis struct {
 	active  *active // nil while no fault is active
 	victims []int   // the nodes of the latest fault
 	wiped   bool
-	purges  int // acknowledged before the latest heal
+	purges  int // number of purges acknowledged before the latest heal
 	turn    int
 	// calm is what remains of the time before the next fault, or 0 if it is not drawn yet.
 	calm time.Duration

@@ -95,7 +95,7 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 // broker manages the probe's topic, in the Pulsar namespace public/default.
 type broker struct {
 	target.Config
-	path string // of the topic, below each API's root
+	path string // the topic's path, relative to each API's root
 	// turns holds one token per subscription, which admits one consumer at a time.
 	turns map[string]chan struct{}
 }

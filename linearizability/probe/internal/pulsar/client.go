@@ -26,11 +26,11 @@ type client struct {
 	*broker
 	http     *target.HTTP
 	producer *websocket.Conn
-	// newest is the message that every poll should reach, or "". A subscription delivers it
-	// each time, unless it is in acked.
+	// newest is the message that every poll should reach, or "". A subscription delivers it in
+	// every poll until it acknowledges the message, which acked records.
 	newest op.Payload
 	acked  map[string]bool
-	ids    map[op.Payload][]byte // of the messages that subscriptions have delivered
+	ids    map[op.Payload][]byte // IDs of the messages that subscriptions have delivered
 }
 
 // Expect implements target.Streaming. It tells the client which message is the newest in the log,
@@ -61,7 +61,7 @@ func (c *client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 	if c.Login.Token != "" {
 		header.Set("Authorization", "Bearer "+c.Login.Token)
 	}
-	// The library would follow redirects unless the client has a policy, which it has.
+	// The library follows redirects by default, but this HTTP client has its own redirect policy.
 	conn, resp, err := websocket.Dial(ctx, c.http.Base+"/ws/v2/"+path, &websocket.DialOptions{HTTPClient: c.http.Client, HTTPHeader: header})
 	if err != nil && resp != nil && resp.StatusCode == http.StatusConflict {
 		return nil, errBusy

@@ -24,16 +24,17 @@ const maxPollBytes = 1 << 20
 type broker struct {
 	target.Config
 	path string // of the topic
-	// advance is set if the topic has that design, where a partition's session numbers its purges.
+	// advance is set if the topic uses the advance design, in which a purge takes its sequence
+	// number from a partition session.
 	advance bool
-	// incarnation is the latest that the clients know.
+	// incarnation is the latest incarnation that the clients know.
 	incarnation     atomic.Uint32
 	purges, appends atomic.Int64 // sent so far
-	issued          sync.Map     // each issuedSession so far
+	issued          sync.Map     // set of every issuedSession so far
 
 	mu      sync.Mutex
 	idle    []*sessions
-	clients int // that have got sessions
+	clients int // number of clients that have received sessions
 	// transfers is the last count of state transfers of each server process.
 	transfers map[process]int
 }

@@ -44,7 +44,7 @@ type reply struct {
 		Timestamp op.Timestamp
 		Payload   op.Payload
 	}
-	// Partitions has the replies of a topic's purge, or describes a topic.
+	// Partitions holds the per-partition results of a topic purge, or describes a topic.
 	Partitions []struct {
 		Position    string
 		Incarnation op.Incarnation
@@ -150,7 +150,7 @@ func (c *client) exchange(ctx context.Context, req request) (r reply, err error)
 	}
 	err = c.http.Call(ctx, req.method, req.path, "", body, &r)
 	if e, ok := errors.AsType[*target.StatusError](err); ok && json.Unmarshal(e.Body, &r) != nil {
-		r = reply{} // not the server's own response, so it promises nothing
+		r = reply{} // the body is not a purgelabd reply, so it says nothing about the outcome
 	}
 	return r, err
 }
