@@ -76,10 +76,10 @@ type Options struct {
 	Rate int
 	// Timeout is how long a client waits for an answer.
 	Timeout time.Duration
-	// Seed selects the requests and faults. Timing makes each probe different all the same.
+	// Seed selects the requests and faults. Timing still makes each probe different.
 	Seed uint64
-	// Vary lets the seed also draw the requests, the settings that Settings lacks, and the
-	// options whose flags Fixed does not name: nodes, clients, rate, duration, timeout,
+	// Vary lets the seed also choose the requests, the settings missing from Settings, and these
+	// options, unless Fixed names their flags: nodes, clients, rate, duration, timeout,
 	// settle-interval, faults and fault-interval.
 	Vary  bool
 	Fixed []string
@@ -96,15 +96,15 @@ type Options struct {
 	// SettleInterval is the time that the workload runs between two settles. 0 selects a
 	// quarter of Duration, up to 10 seconds.
 	SettleInterval time.Duration
-	// SettleTimeout bounds the wait for the broker to catch up before a settled period. 0
-	// selects that of Defaults.
+	// SettleTimeout bounds the wait for the broker to catch up before a settled period. 0 selects the
+	// value in Defaults.
 	SettleTimeout time.Duration
 
 	Faults []string
 	// FaultInterval is the mean time from the broker's recovery to the next fault.
 	FaultInterval time.Duration
-	// FaultCommand and HealCommand are shell commands that break and repair a broker that
-	// the probe did not start. For one that it starts, they are the fault "command".
+	// FaultCommand and HealCommand are shell commands that break and repair a broker that the probe
+	// did not start. If the probe starts the broker, they implement the fault "command".
 	FaultCommand, HealCommand string
 
 	// ServerBin is another build of the server: a program, or a directory of jars.
@@ -120,8 +120,8 @@ type Options struct {
 	// supports Faults. docs/adapters.md lists its placeholders.
 	NodeCommand string
 
-	// Replay is the file of a script, whose steps then take the place of the workload and of
-	// Faults. Its settings apply unless Settings has others, and its nodes unless Fixed names them.
+	// Replay is the path of a script whose steps replace the workload and Faults. Settings overrides
+	// the script's settings, and Nodes its node count if Fixed contains "nodes".
 	Replay string
 	// ShrinkTimeout bounds the replays that shrink the workload to a script after a violation.
 	// 0 means that there are none.

@@ -79,7 +79,7 @@ type Result struct {
 	Semantics string   `json:"semantics,omitempty"`
 	Allow     []string `json:"allow,omitempty"`
 	Without   []string `json:"without,omitempty"`
-	// Settings holds those that differ from their defaults.
+	// Settings holds the broker settings that differ from their defaults.
 	Settings map[string]string `json:"settings,omitempty"`
 	// Contract describes Semantics, Allow and the contract's settings in a line.
 	Contract string `json:"contract,omitempty"`
@@ -101,7 +101,7 @@ type Result struct {
 	Reduced int `json:"reduced,omitempty"`
 	// Reproduction is set after a violation if the workload was shrunk.
 	Reproduction *Reproduction `json:"reproduction,omitempty"`
-	// Attempts is how often a replay ran its script. The other fields describe the last time.
+	// Attempts is how often a replay ran its script. The other fields describe the last attempt.
 	Attempts int `json:"attempts,omitempty"`
 	// BugReport is the path of BugFile, if a replay has failed.
 	BugReport string `json:"bug_report,omitempty"`
@@ -204,7 +204,7 @@ type probe struct {
 
 	// output guards Log, Progress and the warnings, which several goroutines use.
 	output sync.Mutex
-	logged atomic.Int32 // warnings
+	logged atomic.Int32 // number of warnings logged
 }
 
 func newProbe(o Options) (*probe, error) {
@@ -303,7 +303,7 @@ func claimDirectory(dir string, force bool) error {
 			return fmt.Errorf("--out %s holds an earlier probe; choose another directory, or replace it with --force", dir)
 		}
 		if name == FaultsFile {
-			continue // it marks the directory, and is emptied below
+			continue // this file marks a probe's directory, and is truncated below
 		}
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err

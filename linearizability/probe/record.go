@@ -115,7 +115,7 @@ func (p *probe) deleteTopic(ctx context.Context, broker target.Broker, created b
 func (p *probe) dropTopic(ctx context.Context, broker target.Broker) {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
-	_ = broker.Delete(ctx) // the topic ends with the deployment in any case
+	_ = broker.Delete(ctx) // the topic is removed with the deployment in any case
 }
 
 func (p *probe) selectContract(profile *target.Profile) error {

@@ -20,7 +20,7 @@ type replayer struct {
 
 	mu      sync.Mutex
 	idle    []idleBroker   // the least recently used first
-	replays map[string]int // of each script so far
+	replays map[string]int // number of replays so far, by script
 }
 
 type idleBroker struct {
@@ -106,7 +106,7 @@ func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
 	defer r.remove(p.Out)
 	p.SettleTimeout = max(min(p.SettleTimeout, replaySettleTimeout), p.MaxPurgeDelay)
 	if !p.local() {
-		_ = r.check(ctx, p) // the result has the reason
+		_ = r.check(ctx, p) // p.result records any error
 		return p.result
 	}
 	b, err := r.acquire(ctx, p)

@@ -22,8 +22,8 @@ import (
 const (
 	// A script is confirmed by this many replays on new brokers, or by fewer if a start is slow.
 	confirmations, slowConfirmations = 5, 3
-	// The search for a script that fails at all makes this many rounds of replays that must show
-	// the class of the original violation, and then this many that may show any.
+	// The search for an initial failing script runs sameClassRounds rounds that require the class of
+	// the original violation, and then anyClassRounds rounds that accept any violation.
 	sameClassRounds, anyClassRounds = 3, 9
 	// replayJobs is the number of replays at a time on a broker that starts quickly and then
 	// mostly waits for elections.
@@ -39,7 +39,7 @@ type Reproduction struct {
 	Script string `json:"script"`
 	Report string `json:"report,omitempty"`
 	Steps  int    `json:"steps"`
-	// Reproduced of Replays replays, each on a new broker, showed a violation.
+	// Reproduced counts the replays that showed a violation, out of Replays, each on a new broker.
 	Reproduced int `json:"reproduced"`
 	Replays    int `json:"replays"`
 	// Command replays the script.
@@ -49,7 +49,7 @@ type Reproduction struct {
 
 // Cause lists the nodes, settings and steps that a script needs to show a violation.
 type Cause struct {
-	// Class is that of the violation, or empty if it has none.
+	// Class is the violation's class, or empty if it has none.
 	Class string `json:"class"`
 	Nodes int    `json:"nodes"`
 	// Settings names the settings that differ from their defaults.
@@ -122,7 +122,8 @@ func (p *probe) reproduce(ctx context.Context) error {
 	defer cancel()
 	whole, cited := p.transcript(v)
 	s := shrinker.Reproduce(limited, whole, cited, sameClassRounds)
-	if s == nil { // what a fault destroys, and so the class, can differ from one run to the next
+	if s == nil {
+		// A fault may destroy different data in each run, which can change the violation's class.
 		class = ""
 		s = shrinker.Reproduce(limited, whole, cited, anyClassRounds)
 	}
@@ -131,8 +132,8 @@ func (p *probe) reproduce(ctx context.Context) error {
 		return p.writeScript(whole, &Reproduction{Cause: causeOf(whole, v)})
 	}
 	s = shrinker.Shrink(limited, s)
-	// One bug can show as several violations. If a part of the script fails in any way, with
-	// any read, the whole is no evidence of a second bug.
+	// One bug can cause several classes of violation. Shrink again, accepting any class and allowing
+	// all reads, so that a longer script is not mistaken for a second bug.
 	class = ""
 	complete := *s
 	if complete.Without = nil; len(s.Without) > 0 && shrinker.Fails(ctx, &complete) {
@@ -164,7 +165,8 @@ func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *scri
 		})
 	}
 	if r.Reproduced < r.Replays {
-		// About one replay in twenty then misses a violation that is as frequent as here.
+		// At the observed failure rate, this many attempts reproduce the violation about 95% of the
+		// time.
 		s.Attempts = 3 * r.Replays / max(r.Reproduced, 1)
 	}
 	if report != nil {

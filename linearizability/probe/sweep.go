@@ -46,7 +46,7 @@ type SweepResult struct {
 	Format  int    `json:"format"`
 	Target  string `json:"target"`
 	Version string `json:"version,omitempty"`
-	// Probes counts those that ran to a verdict, and Passed those that passed.
+	// Probes counts the probes that reached a verdict, and Passed those that passed.
 	Probes    int         `json:"probes"`
 	Passed    int         `json:"passed"`
 	Groups    []*Group    `json:"groups"`

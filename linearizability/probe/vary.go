@@ -71,7 +71,7 @@ func (o *Options) draw(r *rand.Rand) {
 		o.SettleInterval = o.Duration / time.Duration(pick(r, 1, 2, 4))
 	}
 	if open("timeout") && o.local() && !o.target.SlowStart {
-		o.Timeout = time.Second // a request that a fault has swallowed would outlast the probe
+		o.Timeout = time.Second // otherwise a request lost to a fault would outlast the probe
 	}
 	settings := o.drawSettings(r)
 	maps.Copy(settings, o.Settings)
@@ -81,11 +81,11 @@ func (o *Options) draw(r *rand.Rand) {
 func (o *Options) drawSettings(r *rand.Rand) map[string]string {
 	settings := map[string]string{}
 	for _, s := range o.settings() {
-		odds := 6 // of 12
+		odds := 6 // chance in 12 of a non-default value
 		if s.Rare {
 			odds = 1
 		} else if s.Name == target.Sync.Name && len(o.Faults) > 0 {
-			odds = 9 // the broker then promises the most
+			odds = 9 // with fsync the broker gives its strongest guarantees
 		}
 		if r.IntN(12) >= odds || s.Server && !o.local() || s.Name == designSetting && o.Server.Design != "" {
 			continue
@@ -127,8 +127,9 @@ var (
 // read always remain.
 func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []string) {
 	r := rand.New(rand.NewPCG(seed, requestStream))
-	// With a single kind of purge, no other repairs its damage before a fault. Probes without
-	// faults are the better place to combine kinds, and for naks, which a fault may undo.
+	// With a single kind of purge, no other kind can mask a faulty purge before a fault. Probes
+	// without faults therefore combine kinds more often. They also use naks more often, because a
+	// fault may undo a nak.
 	single, naks := r.IntN(4) == 0, r.IntN(2) == 0
 	if faults {
 		single, naks = r.IntN(4) > 0, r.IntN(8) == 0
@@ -140,7 +141,7 @@ func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []s
 			omitted := r.IntN(4) == 0
 			switch {
 			case profile.Expires() && (f == target.Purge || f == target.ListOffsets):
-				omitted = false // these show a purge even if the limit leaves only one message
+				omitted = false // these expose a purge even if retention leaves only one message
 			case slices.Contains(purges, f) && single:
 				omitted = f != only
 			case slices.Contains(purges, f):
@@ -148,11 +149,11 @@ func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []s
 			case f == target.Naks:
 				omitted = !naks
 			case f == target.PollNext && profile.Has(target.PurgeKey):
-				omitted = false // only a consumer sees such a purge
+				omitted = false // only a consumer's poll observes a purge of its backlog
 			case f == target.ListOffsets:
 				omitted = r.IntN(8) == 0 // it is the most direct view of a purge
 			case f == target.Acks && profile.Has(target.Channels):
-				omitted = false // a channel would hold every message for ever
+				omitted = false // without acks a channel would hold every message forever
 			}
 			if omitted && profile.Has(f) {
 				without = append(without, string(f))

@@ -73,7 +73,7 @@ func (c *collector) readCounterexample() {
 		c.splitState(s) // collects the names of all rows
 	}
 	rank := func(row string) uint {
-		return uint(slices.Index(replicaRows, row)) // others, at -1, come last
+		return uint(slices.Index(replicaRows, row)) // unlisted rows have index -1, so they sort last
 	}
 	slices.SortStableFunc(d.Rows, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
 	slices.Sort(d.Shared)

@@ -47,9 +47,9 @@ type violationData struct {
 	Event     int   `json:"event"`
 	// Ops are the op numbers that the reason mentions.
 	Ops []int `json:"ops"`
-	// Action is the kind of event that the reason describes, if its words tell.
+	// Action is the kind of event that the reason describes, if the text identifies one.
 	Action string `json:"action,omitempty"`
-	read   string // the name of the operation that an Answer served
+	read   string // if Action is "Answer", the name of the operation answered
 }
 
 type opData struct {
@@ -132,7 +132,7 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 		})
 	}
 	c.readCounterexample()
-	// The sizes were estimates, which escaping can exceed several times.
+	// The item sizes were estimates, and JSON escaping can make an item several times larger.
 	for {
 		text, err := json.Marshal(c.finish())
 		if err != nil || len(text) <= budget {

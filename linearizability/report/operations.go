@@ -26,7 +26,7 @@ func Operations(events []history.Event) []Operation {
 		}
 		i, ok := open[e.Process]
 		if !ok {
-			continue // an end without a beginning is for the parser to refuse
+			continue // the parser rejects a completion without an invocation
 		}
 		delete(open, e.Process)
 		o := &out[i]

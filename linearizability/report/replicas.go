@@ -27,7 +27,7 @@ type replicaState struct {
 
 	incarnation op.Incarnation
 	generation  op.Generation
-	boundary    op.Number // 0: none, or unknown if generation is not 0
+	boundary    op.Number // 0 means none in generation 0, and unknown in later ones
 	applied     op.Number
 	start, end  op.Offset
 	bookmarks   *bookmarks
@@ -36,7 +36,7 @@ type replicaState struct {
 // bookmarks is an immutable copy of a replica's stored consumer offsets at one point of a trace.
 type bookmarks struct {
 	offsets    map[string]op.Offset
-	partial    bool      // there are others, whose values the trace does not give
+	partial    bool      // more bookmarks exist, but the trace lacks their values
 	since      op.Number // the op that made this version
 	generation op.Generation
 }

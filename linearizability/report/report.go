@@ -54,7 +54,7 @@ type Check struct {
 	Detail   string
 	Replay   string // the command that reproduces it
 	Seconds  float64
-	// Topics lists, separated by spaces, the topics that occurred in the check.
+	// Topics lists, separated by spaces, the themes that the check exercised, such as purge or retry.
 	Topics string `json:",omitempty"`
 }
 
@@ -121,7 +121,7 @@ type Violation struct {
 	Promise  string // one sentence; if empty, Promise(Property)
 	Reason   string
 	Expected bool   // a known limit of the design
-	Replay   string // if it differs from that of the run
+	Replay   string // the replay command, if it differs from the run's
 
 	At        int64 // time at which it was detected
 	Partition int   // AnyPartition if it is not known

@@ -102,7 +102,7 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 type pageView struct {
 	Page
 	Runs    []runView
-	Layers  []layer // counts all checks, also those that are left out
+	Layers  []layer // counts all checks, including those omitted from the page
 	Omitted []string
 	limits  limits
 }

@@ -23,7 +23,8 @@ type Group struct {
 	Seeds    []uint64        `json:"seeds"`
 	// Cheapest is the run with the fewest steps.
 	Cheapest Red `json:"cheapest"`
-	// Others are the other properties that some of the runs violate first.
+	// Others lists the properties, other than that of Cheapest, that a run of the group violates
+	// first.
 	Others []string `json:"others,omitempty"`
 }
 
@@ -32,7 +33,7 @@ type Group struct {
 // varying order, so two groups are joined if a run of one also fails the first check of the other.
 func Groups(list []Red) []Group {
 	first := make([]string, len(list))
-	joined := map[string]string{} // a first symptom -> another of its group, or itself
+	joined := map[string]string{} // union-find parent of each run's first symptom
 	for i := range list {
 		first[i] = symptom(list[i].Property, list[i].Reason)
 		joined[first[i]] = first[i]
@@ -115,7 +116,7 @@ var (
 	messages = regexp.MustCompile(`\bm[0-9]+\.*`)
 	several  = regexp.MustCompile(`m#([ ,]+m#)+`)
 	numbers  = regexp.MustCompile(`-?[0-9]+`)
-	asked    = regexp.MustCompile(`(process #: \S+) [^→]*→ [^;]*`) // an operation of a history
+	asked    = regexp.MustCompile(`(process #: \S+) [^→]*→ [^;]*`) // matches an operation of a history
 )
 
 // Shape normalizes a failure reason for grouping. It removes numbers, the arguments and

@@ -100,7 +100,7 @@ type simulation struct {
 	unmet   string // describes an intent that was never settled
 	seen    *Result
 	rested  int64 // ticks from the last fault to quiescence
-	ended   error // why it ended early
+	ended   error // why the run ended early
 }
 
 func simulate(ctx context.Context, s *Settings, open func(replica.Config) (sim.Member, error)) (*simulation, error) {

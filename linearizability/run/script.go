@@ -20,7 +20,7 @@ type script struct {
 	timeouts    []int64 // timeout of each client's current operation
 	quiet       bool
 	reads       []*op.Request // remaining final reads or probes
-	probing     bool          // see serve
+	probing     bool          // the liveness probes are running; they are not recorded
 	unserved    string        // describes a refused probe
 	ended       int           // calls that ended
 	abandoned   []abandonedPurge
@@ -115,7 +115,8 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 		}
 	}
 	if s.quiet || c.Request.Kind == op.Register || c.Sibling || o == sim.Accepted && c.Request.Expected != nil {
-		return // an accepted conditional purge may still be rejected
+		// The workload learns nothing here. An accepted conditional purge may still be rejected.
+		return
 	}
 	learned := &reply
 	if o == sim.Accepted {

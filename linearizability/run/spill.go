@@ -39,7 +39,7 @@ func stream(ctx context.Context, s Settings, dir string) (*Result, error) {
 		if *f, err = os.CreateTemp(dir, ".purgelab-*"); err != nil {
 			return nil, errors.Join(fmt.Errorf("run: %w", err), sp.close())
 		}
-		os.Remove((*f).Name()) // where an open file can be removed, a killed run leaves none
+		os.Remove((*f).Name()) // unlink now, if the OS allows, so a killed run leaves no file
 	}
 	sp.events = traces.NewWriter(sp.trace, traces.Header{})
 	m, err := simulateTo(ctx, &s, nil, sp)
@@ -61,7 +61,7 @@ func (r *Result) Close() error {
 type spill struct {
 	history, trace, workload *os.File
 
-	events *traces.Writer // to trace, with an empty header; nil after finish
+	events *traces.Writer // writes to trace, with an empty header; nil after finish
 	err    error
 
 	// Set by finish.

@@ -52,7 +52,7 @@ type Red struct {
 	Property string          `json:"property"`
 	Violated []string        `json:"violated,omitempty"` // all violated properties
 	Reason   string          `json:"reason"`
-	Symptoms []string        `json:"symptoms,omitempty"` // of all its failures; see Groups
+	Symptoms []string        `json:"symptoms,omitempty"` // one per failed check; see Groups
 	Steps    uint64          `json:"steps"`              // length of the run
 	Replay   string          `json:"replay"`
 	Dir      string          `json:"dir,omitempty"`

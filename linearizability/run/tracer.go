@@ -13,7 +13,7 @@ type tracer struct {
 	check  *invariant.Checker
 	keep   bool
 	events []observe.Event
-	first  [][]committed // by partition and op
+	first  [][]committed // the first commit seen, by partition and op number
 	in     []int         // current incarnation, by partition
 }
 

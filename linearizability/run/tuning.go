@@ -17,7 +17,7 @@ import (
 // parameter is a low-level setting of a run: one name=value pair of Settings.Tune.
 type parameter struct {
 	name     string
-	min, max int   // of the values other than 0, which always selects the default
+	min, max int   // bounds of a nonzero value; 0 always selects the default
 	varied   []int // what a varied run draws from; repeats add weight
 }
 

@@ -51,7 +51,7 @@ func (s *Scenario) requestsAnswered(step *Step) []string {
 		}
 		requests = append(requests, earlier.request)
 		if step.verb == "end" {
-			break // repeat goes on: which requests are numbered depends on the design
+			break // repeat needs all: the design decides which have sequence numbers
 		}
 	}
 	return requests

@@ -37,9 +37,9 @@ type call struct {
 	asked  op.Number // the commit index when the call began
 	reply  *op.Reply
 
-	incarnation op.Incarnation // that the request targets
+	incarnation op.Incarnation // the incarnation that the request targets
 	delayed     bool           // held back until an arrive step
-	copies      int            // sent and not answered
+	copies      int            // attempts sent and not yet answered
 }
 
 // resendMillis is the timeout after which a request is sent again.

@@ -34,7 +34,7 @@ func (e *NoStepError) Error() string {
 
 // These types mirror the records of spec/Contract.tla.
 type (
-	specPosition struct{ I, G, O int } // I = 0: bare
+	specPosition struct{ I, G, O int } // incarnation, generation, offset; I is 0 for a bare offset
 	specRecord   struct{ P int }
 	specState    struct {
 		Inc, Gen, Settled, Start int

@@ -22,7 +22,7 @@ type Counterexample struct {
 	Defect string
 	// Difference is the first deviation of the defective replica from the behaviour, or nil.
 	Difference *replay.Difference
-	// Shows means that the behaviour only demonstrates that a legal state is reachable.
+	// Shows is set if the behaviour only demonstrates that a legal state is reachable.
 	Shows bool
 	// Limit is the violated property if the design cannot provide it even without a defect.
 	Limit string
@@ -188,7 +188,7 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 // A draftStep is a step of the scenario being generated.
 type draftStep struct {
 	text   string
-	silent bool   // it has no answer
+	silent bool   // the step has no answer
 	want   string // the answer that the behaviour requires, if any
 	act    int    // the index of the action that requires it
 }

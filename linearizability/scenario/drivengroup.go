@@ -44,7 +44,7 @@ type drivenGroup struct {
 	sessions   map[op.Session]*driveCall
 	last       *driveCall // the request of the current step
 	processes  int
-	agrees     bool // it follows AgreedLog, where a replica can hold unacknowledged ops
+	agrees     bool // the group follows AgreedLog, where a replica can hold unacknowledged ops
 }
 
 // driveCall is a client request. A client with a session may send it several times.

@@ -15,7 +15,7 @@ func (w *partition) addRule(n *node, rule faultfs.Rule, line int) {
 	n.Faults.Add(rule)
 	n.rules = append(n.rules, armedRule{rule, line})
 	n.Faults.Hit = func(hit *faultfs.Error) {
-		// A hit identifies its rule by value. Of equal rules the oldest is due first.
+		// A hit identifies its rule by value. Among equal rules, the oldest fires first.
 		for _, armed := range n.rules {
 			if armed.rule == hit.Rule && !w.fired[armed.line] {
 				w.fired[armed.line] = true

@@ -28,7 +28,7 @@ func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 				stamps[p] = e.Reply.Timestamp
 			}
 		}
-		if e.Type == history.OK { // covers appends that got no reply
+		if e.Type == history.OK { // reads supply the timestamps of appends that got no reply
 			for _, x := range e.Reply.Records {
 				stamps[x.Payload] = x.Timestamp
 			}

@@ -20,7 +20,8 @@ func (w *partition) checkSequenceLoss() {
 		if !n.Off {
 			return
 		}
-		if found, err := n.PurgedTo(w.Partition, n.Incarnation); err == nil { // otherwise it will refuse to boot
+		if found, err := n.PurgedTo(w.Partition, n.Incarnation); err == nil {
+			// A replica with an error here will refuse to boot.
 			g = max(g, found)
 		}
 		sink{w, n.ID, w.shard}.Observe(observe.Event{Action: "BeginSequence"})

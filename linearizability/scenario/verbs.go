@@ -103,7 +103,7 @@ func init() {
 
 		"purge-topic": {answers: true, read: readPurgeTopic},
 
-		"take": {answers: true}, // readTake
+		"take": {answers: true}, // parsed by readTake
 	}
 }
 

@@ -119,16 +119,16 @@ func shorten(b []byte) string {
 
 // keys holds the field names of a JSON text in lower case, because the decoder ignores case.
 type keys struct {
-	first map[string]int // where each stands first
-	twice string         // the first that one object has twice, as it is written
+	first map[string]int // byte offset of each name's first occurrence
+	twice string         // the first name repeated within an object, in its original case
 	at    int
 }
 
 // scan collects the field names of a well-formed JSON value.
 func scan(b []byte) keys {
 	k := keys{first: map[string]int{}}
-	var open []map[string]bool // per object or array around; nil: an array
-	name := false              // the next string is one
+	var open []map[string]bool // the names seen in each enclosing object; nil for an array
+	name := false              // the next string is a field name
 	for i := 0; i < len(b); i++ {
 		switch b[i] {
 		case '{':

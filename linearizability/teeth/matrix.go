@@ -21,12 +21,12 @@ type Options struct {
 	Layers []Layer
 	Runs   int // limit per defect; 0 means DefaultRuns
 	Jobs   int // parallel tasks; 0 means one per core
-	// Tool, Spec and Models serve the spec and trace layers. Tool is called at most once.
+	// Tool, Spec and Models are the inputs of the spec and trace layers. Tool is called at most once.
 	// If it fails, those layers are undecided.
 	Tool   func(context.Context) (tlc.Tool, error)
 	Spec   string // directory of the specification
 	Models []models.Model
-	// Scenarios serve the scenario layer.
+	// Scenarios are the input of the scenario layer.
 	Scenarios []*scenario.Scenario
 	// Progress, if not nil, is called after each cell. Calls are not concurrent.
 	Progress func(done, all int)
@@ -40,7 +40,7 @@ type Row struct {
 
 // Control is the result of a checking method (a layer) with no defect enabled. It must find nothing.
 type Control struct {
-	Of      string  `json:"withoutDefect"` // the layers
+	Of      string  `json:"withoutDefect"` // the layers that the control covers
 	Outcome Outcome `json:"outcome"`
 	Runs    int     `json:"runs"` // runs, traces or models
 	Reason  string  `json:"reason,omitempty"`
@@ -201,7 +201,7 @@ const controlRuns = 10
 func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Control {
 	control := Control{Of: "history, boot", Outcome: Holds}
 	var list []run.Settings
-	caught := map[string][]string{} // replay command to the properties that caught a defect
+	caught := map[string][]string{} // the properties that caught a defect, by replay command
 	for _, h := range seeds {
 		for _, seed := range h.controlSeeds() {
 			s := h.tooth.settings(seed)

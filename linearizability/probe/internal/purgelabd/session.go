@@ -17,26 +17,26 @@ const (
 	// It is short, so that a retry often races its first attempt.
 	attemptTimeout = time.Second
 	retryPause     = 20 * time.Millisecond
-	// A client sends every repeatEvery-th decided request again before its next one.
+	// A client resends one in repeatEvery of its answered requests, to test deduplication.
 	repeatEvery = 4
-	// One in retryingShare clients retries. The others read after an error, and those reads
-	// meet a new leader at its election, when a stale one is most likely.
+	// One in retryingShare clients retries. The others read after an error, so their reads reach a
+	// newly elected leader, when a stale read is most likely.
 	retryingShare = 4
 )
 
 // sessions holds the deduplication sessions of one client. They outlive the client's connections,
 // so that reconnecting does not fill the server's session tables.
 type sessions struct {
-	incarnation       uint32 // that the client names in its requests
+	incarnation       uint32 // the incarnation sent in the client's requests
 	partition, purger session
-	// retries is set if the client numbers all its mutations and repeats them.
+	// retries is set if the client gives all its mutations sequence numbers and retries them.
 	retries bool
 }
 
 // session gives requests sequence numbers, so that the server can deduplicate retries. Its id is 0
 // until it has registered.
 type session struct {
-	purger       bool // of the metadata plane, not of the partition
+	purger       bool // the session is with the metadata plane, not the partition
 	id, sequence int64
 	// repeat is the latest request if it is to be sent again, and first is its reply.
 	repeat *request
@@ -77,14 +77,15 @@ func (c *client) sendOnce(ctx context.Context, s *session, req request) (reply, 
 	s.number(req)
 	r, err := c.attempt(ctx, req)
 	if !r.final() && r.Effect != "none" && !errors.Is(err, target.ErrNoEffect) {
-		// A refusal that ignores the session does not tell what the first attempt did.
+		// A refusal that bypasses deduplication does not reveal the first attempt's outcome.
 		if r, err = c.insist(ctx, req); !r.final() || r.Code == op.StaleIncarnation.String() || r.Code == op.SessionExpired.String() {
 			r, err = reply{}, fmt.Errorf("no retry showed the outcome: %v", err)
 		}
 	}
 	if r.Code == op.SessionExpired.String() {
 		*s = session{purger: s.purger}
-	} else if r.final() && s.sequence%repeatEvery == 0 && path.Base(req.path) != "poll" { // a poll may be gone by then
+	} else if r.final() && s.sequence%repeatEvery == 0 && path.Base(req.path) != "poll" {
+		// A poll is not resent, because its messages may have been purged by then.
 		s.repeat, s.first = &req, r
 	}
 	return r, err
@@ -135,7 +136,8 @@ func (c *client) repeat(ctx context.Context, s *session) error {
 	}
 	s.repeat = nil
 	r, _ := c.attempt(ctx, *req)
-	lost := r.Code == op.StaleIncarnation.String() || r.Code == op.SessionExpired.String() // the next request shows that too
+	// The next request detects this too.
+	lost := r.Code == op.StaleIncarnation.String() || r.Code == op.SessionExpired.String()
 	if !r.final() || lost || r.summary() == s.first.summary() {
 		return nil
 	}

@@ -9,9 +9,9 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// The history is that of the topic's last partition. The others get appends and purges that it
-// does not record, so the checker finds any effect that they have on that partition, and a
-// purge of the topic that misses it.
+// The history records only the topic's last partition. The other partitions get unrecorded appends and
+// purges. The checker then detects if these affect the last partition, or if a purge of the topic
+// skips it.
 
 const (
 	// One in siblingShare appends follows a request to another partition, and one in

@@ -36,7 +36,7 @@ type client struct {
 	conn     *amqp.Connection
 	channel  *amqp.Channel
 	returned chan amqp.Return
-	tags     map[op.Payload]uint64 // of unsettled deliveries
+	tags     map[op.Payload]uint64 // delivery tags of unacknowledged messages
 }
 
 func (b *broker) Connect(ctx context.Context, node int) (target.Client, error) {

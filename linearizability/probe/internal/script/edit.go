@@ -30,7 +30,7 @@ func (s *Script) filter(keep func(i int, step *Step) bool) *Script {
 		if keep(i, &step) {
 			c.Steps = append(c.Steps, step)
 		} else if !step.Races && i+1 < len(s.Steps) && s.Steps[i+1].Races {
-			c.Steps = append(c.Steps, Step{}) // separates the next step from the race before
+			c.Steps = append(c.Steps, Step{}) // keeps the next step from joining the preceding race
 		}
 	}
 	return c.repaired(s)

@@ -264,7 +264,7 @@ func (p *parser) message(s *Step, name op.Payload) error {
 func (p *parser) reference(text string) (Reference, error) {
 	match := reference.FindStringSubmatch(text)
 	r := Reference{Message: op.Payload(match[1])}
-	r.Offset, _ = strconv.ParseInt(match[2], 10, 64) // empty or short
+	r.Offset, _ = strconv.ParseInt(match[2], 10, 64) // 0 if absent; the pattern rules out overflow
 	if !p.appended[r.Message] {
 		return r, fmt.Errorf("no earlier step appends %s", r.Message)
 	}

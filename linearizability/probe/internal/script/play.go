@@ -23,8 +23,8 @@ type Stage struct {
 	Nemesis *nemesis.Nemesis
 	// Jitter replaces the delay of each racing step with a random one of up to twice its length.
 	Jitter bool
-	// Await calls a function that tries until its context is done, and gives up when the
-	// broker has had time enough.
+	// Await calls a function that retries until its context is done, and ends that context after a
+	// timeout.
 	Await func(context.Context, func(context.Context) error) error
 }
 
@@ -75,7 +75,8 @@ func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) 
 		Stage: stage, Script: s, player: stage.Traffic.Player(s.highestNumber()),
 		played: make([]Played, len(s.Steps)+1), stored: map[op.Payload]stored{},
 	}
-	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }() // after an error
+	// Ends a fault that an error left active.
+	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }()
 	for from, to := 0, 0; from < len(s.Steps) && err == nil; from = to {
 		for to = from + 1; to < len(s.Steps) && s.Steps[to].Races; to++ {
 		}

@@ -69,7 +69,7 @@ type Step struct {
 	Ask   foreign.Ask  // of a request
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
-	// Line is that of the step in its file, or of the request in the history that it was made from.
+	// Line is the step's line in the script file, or its request's line in the source history.
 	Line int
 }
 

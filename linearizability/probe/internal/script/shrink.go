@@ -13,7 +13,7 @@ import (
 const (
 	// maxTries bounds how often Shrink tries each candidate.
 	maxTries = 12
-	// wholePoll is the limit that lets one poll take the place of several.
+	// wholePoll is a message limit large enough for one poll to replace several.
 	wholePoll = 100
 )
 
@@ -40,7 +40,7 @@ func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int, ro
 		if search.First(ctx, len(starts), func(i int) *Script { return starts[i] }) >= 0 {
 			k.tries = min(1+3*round, maxTries)
 			if slices.ContainsFunc(search.Best.Steps, func(s Step) bool { return s.Races }) {
-				k.tries = max(k.tries, 4) // it would not race if it failed without
+				k.tries = max(k.tries, 4) // the sequential candidates passed, so timing matters
 			}
 			return search.Best
 		}
@@ -101,7 +101,7 @@ func (k *Shrinker) search(first *Script, tries int) *ddmin.Search[*Script] {
 		}
 		return false, nil
 	}}
-	_ = search.Start(first, "", "") // fails only on a file
+	_ = search.Start(first, "", "") // cannot fail without a state file
 	return search
 }
 
@@ -179,7 +179,7 @@ func (s *Script) withWholePolls() *Script {
 
 // simplifications each make a step simpler, or return false if they do not apply to it.
 var simplifications = []func(*Step) bool{
-	func(s *Step) bool { // a kill in place of a fault of the disk
+	func(s *Step) bool { // replace a disk fault with a kill
 		applies := s.Verb == nemesis.Power || s.Verb == nemesis.Wipe
 		s.Verb = nemesis.Kill
 		return applies
@@ -194,7 +194,7 @@ var simplifications = []func(*Step) bool{
 		s.Races, s.Delay = false, 0
 		return applies
 	},
-	func(s *Step) bool { // a purge with fewer arguments
+	func(s *Step) bool { // drop arguments of a purge
 		applies := s.Verb == foreign.Purge && s.Ask.Subject != ""
 		s.Ask.Subject = ""
 		return applies
@@ -209,7 +209,7 @@ var simplifications = []func(*Step) bool{
 		s.Ask.Keep = new(uint32(1))
 		return applies
 	},
-	func(s *Step) bool { // a position nearer to its message
+	func(s *Step) bool { // move a position closer to the message that it refers to
 		applies := s.At.Offset > 1 || s.At.Offset < 0
 		s.At.Offset = max(min(s.At.Offset, 1), 0)
 		return applies

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// pace is the time of a history after which its script waits as long.
+	// pace is the granularity of wait steps: one is added once this much history time has passed.
 	pace = 200 * time.Millisecond
 	// unknownLatency is how long a request without an answer counts as in flight.
 	unknownLatency = 20 * time.Millisecond
@@ -88,7 +88,7 @@ func requests(ops []foreign.Op) (steps []timed) {
 			settled = o.Under().Settled
 			steps = append(steps, timed{Step: Step{Verb: CatchUp}, from: settled})
 		}
-		// A history repeats a request that overlapped the re-creation of the topic.
+		// An append that overlapped a re-creation of the topic appears twice in the history.
 		if o.Outcome == history.NoEffect || o.F == foreign.Append && appended[o.Ask.Payloads[0]] {
 			continue
 		}
@@ -98,10 +98,10 @@ func requests(ops []foreign.Op) (steps []timed) {
 		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
 		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil
 		if s.Ask.Key != "" && !slices.Contains(target.Keys, s.Ask.Key) {
-			s.Ask.Key = target.Keys[0] // a channel
+			s.Ask.Key = target.Keys[0] // replaces a channel's name with a standard consumer
 		}
 		if s.isPull() {
-			s.Ask.Subject = "" // the consumer's filter
+			s.Ask.Subject = "" // the subject is the consumer's filter, not an argument
 		}
 		// Positions up to 0 have a meaning of their own, such as the end of the log.
 		if at := s.Ask.At; at != nil && (at.Offset > 0 || !at.Bare()) {

@@ -22,9 +22,9 @@ type Profile struct {
 	MaxAppend int `json:"max_append"`
 	MaxRead   int `json:"max_read"`
 	MaxPull   int `json:"max_pull"`
-	// DeliveryLimit is that of the allowance delivery-limit, if it is not the default.
+	// DeliveryLimit, if not nil, overrides the default limit of the delivery-limit allowance.
 	DeliveryLimit *int `json:"delivery_limit"`
-	// Limits are those of the topic, without their times, which are MaxAge and AckWait.
+	// Limits are the topic's limits, except for the durations, which are MaxAge and AckWait.
 	Limits          history.Limits `json:"-"`
 	MaxAge, AckWait time.Duration  `json:"-"`
 	// RefusesPurges means that the topic's settings forbid every purge.
@@ -142,8 +142,8 @@ const (
 	SeekConsumer Feature = "seek-consumer"
 	// RecreateTopic means that a Client deletes and creates the topic while the others work.
 	RecreateTopic Feature = "recreate-topic"
-	// MessageKeys means that messages have one of AllSubjects or CompactionKeys, by which no
-	// request selects them.
+	// MessageKeys means that each message has a key from AllSubjects or CompactionKeys, but that
+	// requests cannot filter by key.
 	MessageKeys Feature = "message-keys"
 	// ProducerTime means that an append sets the timestamp of its message.
 	ProducerTime Feature = "producer-time"
@@ -154,7 +154,7 @@ const (
 	// Sessions means that clients number their mutations and retry them.
 	Sessions   Feature = "sessions"
 	TopicPurge Feature = "topic-purge"
-	// Recreate means that the Broker is Recreating.
+	// Recreate means that the Broker implements Recreating.
 	Recreate Feature = "recreate"
 )
 

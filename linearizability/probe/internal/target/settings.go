@@ -13,12 +13,11 @@ import (
 // --set, or --vary chooses one at random.
 type Setting struct {
 	Name, Help string
-	// Values are those that a varied probe draws. The first is the default, which a number
-	// writes as 0.
+	// Values are the choices for --vary. The first is the default, written as 0 for a number.
 	Values []string
-	// Undrawn lists further words that a user may set.
+	// Undrawn lists further values that a user may set but --vary never chooses.
 	Undrawn []string
-	// Min and Max bound a number other than 0. Max is 0 if the setting is a word.
+	// Min and Max bound a nonzero numeric value. Max is 0 if the setting is not numeric.
 	Min, Max int
 	// Rare is set if a varied probe seldom draws the setting, because it narrows what the probe tests.
 	Rare bool

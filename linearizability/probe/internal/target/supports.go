@@ -16,7 +16,7 @@ var PollFeatures = map[op.Strategy]Feature{op.Next: PollNext, op.AtOffset: PollO
 // Supports returns an error unless the broker supports request o with all its fields. The generated
 // workload has only supported requests, but a script may contain any.
 func (p *Profile) Supports(o *foreign.Op) error {
-	if p.Has(MessageKeys) && o.F == foreign.Append { // which may be any
+	if p.Has(MessageKeys) && o.F == foreign.Append { // any message key is supported
 		unkeyed := *o
 		unkeyed.Ask.Subject, o = "", &unkeyed
 	}

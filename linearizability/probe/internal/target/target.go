@@ -20,8 +20,8 @@ type Target struct {
 	Nodes []int
 	// SlowStart is set if a node takes many seconds to start. Varied probes then run longer.
 	SlowStart bool
-	// Settings lists the broker's own settings. Check, if not nil, refuses those that do not go
-	// with each other or with the faults.
+	// Settings lists the broker's own settings. Check, if not nil, rejects settings that conflict with
+	// each other or with the faults.
 	Settings []Setting
 	Check    func(*Config) error
 	// Launch defines the nodes of a local cluster without starting them. It sets
@@ -97,7 +97,7 @@ type Replicated interface {
 
 // Electing is a Replicated broker that can move the topic's leader.
 type Electing interface {
-	// Elect asks once that the node lead. The probe repeats the call until it does.
+	// Elect makes one attempt to make the node the leader. The probe repeats it until the node leads.
 	Elect(ctx context.Context, node int) error
 }
 
@@ -112,8 +112,7 @@ type Wiping interface {
 type Explaining interface {
 	// Setup lists what Create does.
 	Setup() []string
-	// Explain says how a client sends a request, or returns "" if it has no better words than
-	// the history's.
+	// Explain describes how a client sends a request, or returns "" to use the history's wording.
 	Explain(*foreign.Op) string
 }
 
@@ -127,10 +126,10 @@ type Transferring interface {
 // Fencing is a Broker for which the probe can record fences: points in the history by which every
 // earlier request of unknown outcome has taken effect or never will.
 type Fencing interface {
-	// Resolver is called when all nodes are down, so that a request of unknown outcome can
-	// be only on their disks. The returned function gets each write that is sent after the
-	// restart and acknowledged. It returns true once these show that the request has taken
-	// effect or never will. Each adapter states its argument.
+	// Resolver is called when all nodes are down, so a request of unknown outcome can survive only on
+	// their disks. The returned function receives each write that is sent after the restart and
+	// acknowledged. It returns true once these writes show that the request has taken effect or never
+	// will. Each adapter documents why its rule is sound.
 	Resolver(unknown *foreign.Op) func(acknowledged *foreign.Op) bool
 }
 
@@ -172,7 +171,7 @@ var (
 	ErrSetup = errors.New("invalid setup")
 	// ErrProtocol marks an invalid response of the user's adapter program.
 	ErrProtocol = errors.New("invalid response from the adapter")
-	// ErrExited marks a request during which that program exited.
+	// ErrExited marks a request during which the adapter program exited.
 	ErrExited = errors.New("the adapter exited without a response")
 )
 

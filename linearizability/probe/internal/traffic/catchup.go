@@ -13,7 +13,7 @@ const (
 	// minReadMargin and minPurgeMargin are the shortest waits for the reads and the purges
 	// whose progress the probe cannot observe.
 	minReadMargin, minPurgeMargin = 20 * time.Millisecond, 200 * time.Millisecond
-	// The pause between two looks at a broker that is behind doubles within these bounds.
+	// The pause between two checks of a lagging broker doubles within these bounds.
 	minLookPause, maxLookPause = time.Millisecond, 500 * time.Millisecond
 )
 
@@ -135,7 +135,7 @@ func (s *settling) ask(ctx context.Context, c target.Lagging) (bool, error) {
 // broker's whole state.
 type wait struct {
 	deadline time.Time
-	expired  bool // a condition did not come true
+	expired  bool // the deadline passed before a condition held
 }
 
 // until evaluates a condition until it holds or the deadline has passed.

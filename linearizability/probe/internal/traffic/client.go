@@ -17,7 +17,7 @@ const (
 	// A client doubles its pause between two failed attempts within these bounds.
 	minBackoff, maxBackoff = 10 * time.Millisecond, 200 * time.Millisecond
 	// One in eagerShare clients of the workload pauses only for eagerPause during the first
-	// eagerPeriod of an outage. Its reads meet a new leader before that has caught up.
+	// eagerPeriod of an outage, so that its reads reach a new leader that has not yet caught up.
 	eagerShare              = 2
 	eagerPause, eagerPeriod = time.Millisecond, time.Second
 )
@@ -28,7 +28,7 @@ type client struct {
 	id          int
 	conn        target.Client // nil after an error
 	connections int
-	connectedTo op.Partition // see succession
+	connectedTo op.Partition // the history partition that conn was opened for; see succession
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.
 	held, parked []delivery
@@ -52,7 +52,8 @@ func (c *client) run(ctx, stop context.Context) {
 				keep = 0
 			}
 			c.generator.shuffle(c.held)
-			_ = c.acknowledge(ctx, keep, c.profile.Has(target.Naks) && !c.profile.VolatileNaks) // the history has the error
+			// The history records any error.
+			_ = c.acknowledge(ctx, keep, c.profile.Has(target.Naks) && !c.profile.VolatileNaks)
 		}
 	}
 }

@@ -29,15 +29,16 @@ type generator struct {
 	workload *workload.Workload
 	// The numbers of payloads, requests, purges and calls of settlingPurge so far.
 	payloads, requests, purges, settles int
-	// look is the next request, or nil. If atEdge is set, the one after it is an edgePurge.
+	// look, if not nil, is the read to send next, after a purge. If atEdge is set, an edgePurge
+	// follows.
 	look   *foreign.Op
 	atEdge bool
 	// edgeKind is the index of the latest edgePurge among purgeKinds.
 	edgeKind int
 	// purged is when the latest purge was acknowledged.
 	purged time.Time
-	// only, if not empty, is the subject that all purges of this mix select. The messages of
-	// the other subject then live long enough for a wrong purge to hit them.
+	// only, if not empty, is the subject that all purges of the current request mix select. Messages
+	// of the other subject then live long enough for a faulty purge to remove them.
 	only string
 	// start and end are the bounds last seen. The generation counts the purges that
 	// restarted the offsets, which tells the workload to forget its positions.

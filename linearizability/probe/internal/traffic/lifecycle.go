@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// One in moveShare requests deletes or seeks a consumer, and one in createShare creates a
-	// deleted one again.
+	// One in moveShare requests deletes or seeks a consumer, and one in createShare re-creates a
+	// deleted consumer.
 	moveShare, createShare = 25, 12
-	// One in recreateShare requests re-creates the topic, once that has had recreateAfter requests
-	// and, unless it is the first, a settle.
+	// One in recreateShare requests re-creates the topic, but only after recreateAfter requests to the
+	// current topic, and with a settle between any two re-creations.
 	recreateShare, recreateAfter = 20, 60
-	// The timestamps of a producer rise by timeStep a message, and are up to timeSkew too high.
+	// Producer timestamps rise by timeStep per message, plus a skew of up to timeSkew.
 	timeStep, timeSkew = 10, 300
 	// ackWaitMargin is how late the timer of a redelivery may be.
 	ackWaitMargin = 200 * time.Millisecond
@@ -27,7 +27,8 @@ const (
 // re-created the topic.
 type lifecycle struct {
 	deleted []string
-	// recreated is set from a re-creation to the next settle, and topicSince counts the requests before it.
+	// recreated is set from a re-creation until the next settle. topicSince is the request count at
+	// the latest re-creation.
 	recreated  bool
 	topicSince int
 }

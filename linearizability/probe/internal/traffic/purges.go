@@ -74,7 +74,8 @@ func (g *generator) edgePurge() (foreign.Op, bool) {
 		return foreign.Op{}, false
 	}
 	g.edgeKind = (g.edgeKind + 1 + g.rand.IntN(max(len(kinds)-1, 1))) % len(kinds)
-	if has(target.Purge) && g.edgeKind == 0 && g.rand.IntN(3) > 0 { // it would leave little to go wrong
+	if has(target.Purge) && g.edgeKind == 0 && g.rand.IntN(3) > 0 {
+		// A full purge leaves little to go wrong, so it is usually redrawn.
 		g.edgeKind = g.rand.IntN(len(kinds))
 	}
 	o := kinds[g.edgeKind]

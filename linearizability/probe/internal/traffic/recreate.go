@@ -31,21 +31,21 @@ type succession struct {
 	mu        sync.Mutex
 	partition op.Partition
 	inFlight  map[*client]*flight
-	// timedOut are the writes that the broker may still hold.
+	// timedOut holds the writes that timed out, which the broker may still apply.
 	timedOut []foreign.Op
 	// During a re-creation, done is not nil, overlapped holds the clients that have sent their
 	// request, and pending counts those requests and the re-creation until they end.
 	done       chan struct{}
 	overlapped map[*client]bool
 	pending    int
-	// copies counts the copies of requests, each of which has a process of its own.
+	// copies counts the writes copied into a later partition's history. Each gets its own process.
 	copies int
 }
 
 // flight is a request in flight, which may overlap a re-creation of the topic.
 type flight struct {
 	op *foreign.Op
-	// copy is that of a write in the next partition.
+	// copy, if not nil, is the write's duplicate in the history of the next partition.
 	copy     *foreign.Op
 	overlaps bool
 }
@@ -163,7 +163,7 @@ func (c *client) sendRecreation(ctx context.Context, o *foreign.Op) (foreign.Ans
 			return answer, nil
 		}
 		if !Sleep(ctx, maxBackoff) {
-			return answer, fmt.Errorf("%v", err) // an earlier attempt may have had an effect
+			return answer, fmt.Errorf("%v", err) // drops ErrNoEffect: an earlier attempt may have applied
 		}
 	}
 }

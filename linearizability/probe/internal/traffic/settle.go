@@ -14,7 +14,7 @@ const (
 	// consumer gets, before the purge. Both are odd, so that the first and the last message
 	// have the subject that every consumer reads.
 	liveMessages, backlogMessages = 3, 5
-	// purgeAttempts is how often one settle tries its purge before it does without.
+	// purgeAttempts is how often one settle tries its purge before it skips the purge.
 	purgeAttempts = 3
 )
 
@@ -45,7 +45,7 @@ func (t *Traffic) Settle(ctx context.Context) error {
 	for _, c := range t.clients {
 		if c.acknowledge(ctx, 0, false) == nil && len(c.unconfirmed) > 0 {
 			o := c.generator.single(target.AllSubjects[0])
-			_ = c.do(ctx, &o) // confirms the acks; the history has the error
+			_ = c.do(ctx, &o) // confirms the acks; the history records any error
 		}
 	}
 	s := &settling{client: t.clients[0]}
@@ -90,7 +90,7 @@ func (s *settling) run(ctx context.Context) error {
 		err = s.readSurvivors(ctx)
 	}
 	if err == nil {
-		_, err = s.append(ctx, 1) // ends the period, which the workload's reads must not meet
+		_, err = s.append(ctx, 1) // ends the settled period before the workload resumes
 	}
 	return err
 }
@@ -193,7 +193,8 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 			purged = backlog[0]
 		}
 	}
-	if s.profile.Expires() { // after the next appends, the limit would explain the removal too
+	if s.profile.Expires() {
+		// Read now: after more appends, a retention limit could also explain the removal.
 		_, err = s.readLog(ctx, false)
 	}
 	return purged, err

@@ -25,8 +25,8 @@ type Options struct {
 	// Timeout is how long a client waits for one answer.
 	Timeout time.Duration
 	Seed    uint64
-	// Varied lets the seed also draw how often the clients purge, at which edges and instants,
-	// and in which order they acknowledge.
+	// Varied lets the seed also choose the frequency, cutoffs and timing of purges, and the order of
+	// acknowledgements.
 	Varied bool
 	// PayloadBytes is the size to which payloads are padded, or 0.
 	PayloadBytes int
@@ -49,8 +49,8 @@ type Traffic struct {
 	clients   []*client
 	topics    succession
 
-	// Only Settle uses these: the longest delay of a purge so far, the turn of the consumer
-	// that is drained during a wait, and the number of waits that timed out.
+	// Only Settle uses these: the longest delay of a purge so far, a round-robin counter that selects
+	// the consumer to drain during a wait, and the number of waits that timed out.
 	purgeDelay      time.Duration
 	canary, overdue int
 
@@ -59,7 +59,7 @@ type Traffic struct {
 	appending chan struct{} // see announceAppend
 	waiter    atomic.Pointer[waiter]
 	written   atomic.Int64 // acknowledged appends
-	// latency is that of the latest successful write of each Aim, in nanoseconds.
+	// latency holds, by Aim, the duration of the latest successful write, in nanoseconds.
 	latency [AtBookmark + 1]atomic.Int64
 }
 
@@ -73,7 +73,7 @@ func New(b target.Broker, p *target.Profile, r *Recorder, o Options) *Traffic {
 		v = drawVariation(random)
 	}
 	if p.Expires() {
-		v.firstSettle = 0 // a limit may leave a partial purge nothing to remove
+		v.firstSettle = 0 // retention may leave nothing for a partial purge to remove
 	}
 	t.generator = newGenerator(p, random, v)
 	for id := range o.Clients {

@@ -53,7 +53,7 @@ func Samples(p *target.Profile, at *foreign.Position) []Sample {
 // unanswered for each request that got no reply. It must not be called during Run.
 func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Feature, err error)) error {
 	c := t.clients[0]
-	// try repeats a request while the program exits, which it may do only a few times.
+	// try resends a request if the adapter program exits. Only a few exits are tolerated.
 	try := func(feature target.Feature, send func() error) error {
 		return c.retry(ctx, ctx, false, func() error {
 			err := send()

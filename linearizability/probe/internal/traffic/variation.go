@@ -24,13 +24,13 @@ type variation struct {
 	maxHeld, flushShare int
 	// In one of oneSubjectShare mixes, all purges select the same subject.
 	oneSubjectShare int
-	// edges adds purges that aim at an edge of the log, half as many as purgeShare allows, and
-	// follows half of all purges with another.
+	// edges adds purges with a cutoff at an edge of the log, half as many as purgeShare allows. It
+	// also follows half of all purges with such a purge.
 	edges bool
 	// races sends half of the purges while another client's append is in flight.
 	races bool
-	// looks follows each purge with a read of the start, before an append can repair what the
-	// purge left.
+	// looks follows each purge with a read of the log's start, before an append can mask a faulty
+	// purge.
 	looks bool
 	// shuffledAcks acknowledges deliveries in a random order.
 	shuffledAcks bool
