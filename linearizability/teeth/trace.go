@@ -54,7 +54,7 @@ func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
 type traceSearch struct {
 	seedSearch    *seedSearch
 	failing       int    // the number of failingSeeds already used
-	lowest        uint64 // the number of lowest seeds already used
+	lowest        uint64 // seeds 1 to lowest were used after the failing rounds
 	seed          uint64 // of the latest trace
 	skipCorrupted bool
 }

@@ -84,14 +84,14 @@ type Result struct {
 
 // Shown is an operation of a history, formatted for people to read.
 type Shown struct {
-	Line    int    `json:"line"` // at which it is invoked
+	Line    int    `json:"line"` // history line of the invocation
 	Process int    `json:"process"`
-	Call    int64  `json:"call"`             // as the history counts time
-	Return  int64  `json:"return,omitempty"` // 0: never
+	Call    int64  `json:"call"`             // in the history's time unit
+	Return  int64  `json:"return,omitempty"` // 0 if it never returned
 	Request string `json:"request"`
 	Answer  string `json:"answer"`
-	// File is set in a merged history. The other fields hold the file's own text, where
-	// that differs from the numbers above.
+	// File is set in a merged history. ProcessName, CallTime and ReturnTime hold the file's own text,
+	// where that differs from Process, Call and Return.
 	File        string `json:"file,omitempty"`
 	ProcessName string `json:"process_name,omitempty"`
 	CallTime    string `json:"call_time,omitempty"`

@@ -34,7 +34,7 @@ func sampleDeleteRecords(w *Workload, p *partition) *op.Request {
 		r.At = w.position(p)
 		if span := int64(p.end - p.start); span > 1 && w.rand.IntN(2) == 0 {
 			r.At = p.latest
-			r.At.Offset = p.start + op.Offset(w.rand.Int64N(span/2+1)) // leave something
+			r.At.Offset = p.start + op.Offset(w.rand.Int64N(span/2+1)) // keep at least half the log
 		}
 	}
 	if w.rand.IntN(6) == 0 {

@@ -62,7 +62,7 @@ func (s *Script) Last() int64 {
 
 // Player gives clients the steps of a script.
 type Player struct {
-	left [][]Step // by client
+	left [][]Step // remaining steps, by client
 }
 
 // Play returns a Player at the start of the script.

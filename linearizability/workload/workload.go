@@ -65,7 +65,7 @@ type Workload struct {
 	rand        *rand.Rand
 	partitions  []partition
 	mix         []family // families with this run's weights
-	calm, race  int      // sums of the weights
+	calm, race  int      // total weights of mix: normally, and right after a purge
 	issued      int
 	recreations int
 	unknown     int // mutations that timed out or still may
@@ -153,7 +153,7 @@ var families = []family{
 // weight, the default, or double. Appends and polls never get less than the default.
 func (w *Workload) drawMix() {
 	for i, f := range families {
-		third := 1 + w.rand.IntN(6) // 1: a third, 2 to 4: usual, 5, 6: double
+		third := 1 + w.rand.IntN(6) // 1: a third of the weight; 2-4: the default; 5-6: double
 		switch {
 		case third == 1 && i > 1:
 			f.calm, f.race = max(1, f.calm/3), f.race/3
