@@ -15,7 +15,7 @@ type Evidence struct {
 	Messages int
 	// Purges counts the acknowledged purges and deletions.
 	Purges int
-	// Seen lists those of them without which a later reply would be wrong.
+	// Seen lists the acknowledged purges and deletions whose effect a later reply shows.
 	Seen []int32
 	// Expiries counts the steps at which the limits of the topic removed messages.
 	Expiries int
@@ -84,7 +84,7 @@ type effectWatch struct {
 
 func (w *effectWatch) step(x execution, before, after search.State) {
 	if w.without != nil && x.index == w.purge {
-		return // a purge does not vouch for itself
+		return // the purge's own reply is not evidence of its effect
 	}
 	if w.without != nil {
 		switch w.scratch = w.model.apply(w.without, x, w.scratch[:0]); {

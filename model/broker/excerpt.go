@@ -17,9 +17,9 @@ type Excerpt string
 const (
 	// Whole is not an excerpt.
 	Whole Excerpt = ""
-	// Contiguous may lack operations, but none that moved the end between the others.
+	// Contiguous may omit operations, but none that moved the log's end between those it keeps.
 	Contiguous Excerpt = "contiguous"
-	// Sparse may lack any append. Replies are checked only for the messages that it appends.
+	// Sparse may omit any append. Replies are checked only for messages that the excerpt appends.
 	Sparse Excerpt = "sparse"
 )
 

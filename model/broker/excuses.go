@@ -24,10 +24,11 @@ type excuseWatch struct {
 	taken  int     // steps of the order so far
 	now    int64   // the earliest instant of the current state
 	latest []int64 // latest[n] is the latest instant of step n of the order
-	// reads are the reads without a step that have not been called yet, by call. The open
-	// ones have not fitted so far.
+	// reads holds the floating reads that have not been called yet, sorted by call time. open holds
+	// those that were called and that the strict contract has rejected in every state so far.
 	reads, open []floatingRead
-	// unapplied are the late purges that have not taken effect, by call.
+	// unapplied holds the purges that may apply after their acknowledgement and have not taken effect
+	// yet, sorted by call time.
 	unapplied []int32
 	cutSeen   int64             // the cutoff of the latest deletion of unknown outcome that a reply showed
 	counted   map[*message]bool // dropped messages of a queue
@@ -38,7 +39,7 @@ type excuseWatch struct {
 // rejects it at all of those instants.
 type floatingRead struct {
 	execution
-	excuse Allowance // that explains it in the first state in which it was tried
+	excuse Allowance // explains the read in the first state in which it was tried
 }
 
 func newExcuseWatch(p *Partition, order *search.Order, allowances []Allowance) *excuseWatch {
@@ -205,7 +206,7 @@ func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
 	if x.F != foreign.Poll {
 		return ""
 	}
-	passes := x.Call // messages enqueued before this instant were ahead
+	passes := x.Call // the poll skipped any remaining message enqueued before this time
 	if x.phase == primary {
 		switch got := w.of[x.index][x.nth]; {
 		case got.append == noOp:

@@ -6,9 +6,9 @@ import (
 	"purgelab/model/search"
 )
 
-// An Optional step with a finite Return takes effect by that instant or never. The search
-// knows only Optional steps without a deadline, so the model enforces it: each such instant
-// is a required step, after which the steps that it fences no longer fit.
+// An Optional step with a finite Return takes effect by that deadline or never. The search does not
+// support deadlines on Optional steps, so the model enforces them: each deadline becomes a required
+// step, a fence, after which the model rejects the steps that have this deadline.
 
 // fencedState is a model state together with the latest fence that has passed. A fence is a time
 // after which earlier requests of unknown outcome can no longer take effect.

@@ -21,8 +21,8 @@ type Limits struct {
 	PaddedTo, MessageOverhead, AppendOverhead int64
 	// PerSubject is the number of messages that each subject keeps.
 	PerSubject int
-	// Aged maps the call of an append to the last instant at which its messages are not
-	// older than the limit.
+	// Aged maps an append's call time to the last instant at which its messages are within the age
+	// limit.
 	Aged func(called int64) int64
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
 	// nothing; see stream_ackwait.go.
@@ -60,8 +60,8 @@ func (p *Partition) expiries() (list highWater) {
 		if p.Limits.Aged != nil && m.append != noOp {
 			due[n] = min(due[n], min(p.Limits.Aged(p.Ops[m.append].Call), search.Forever-1)+1)
 		}
-		// A stream stamps its messages in order. In a log an older message may follow a younger
-		// one, and expire once a deletion has removed that.
+		// A stream's timestamps are in order. In a log, an older message may follow a newer one, and
+		// may expire once a deletion has removed the newer one.
 		if p.Kind == Log && m.append != noOp {
 			later = min(later, due[n])
 			due[n] = later
@@ -92,7 +92,8 @@ func (p *Partition) displacements() []int64 {
 		total = total.plus(volumeOf(m))
 		through[n] = total
 	}
-	// filled is the call of the append that fills a limit after placed[n], given other messages.
+	// filled returns the call time of the append with which the messages after placed[n], plus
+	// others, reach a size limit.
 	filled := func(n int, others volume) int64 {
 		k := n + sort.Search(len(through)-n, func(k int) bool { return p.Limits.reachedBy(through[n+k].minus(through[n]).plus(others)) })
 		switch {

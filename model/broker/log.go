@@ -25,7 +25,7 @@ type logModel struct {
 	// written is the highest end that the leader's log may have, and confirmed the highest
 	// that a reply has shown.
 	written, confirmed highWater
-	// named are the offsets that operations name, sorted; only with Holes.
+	// named holds the offsets that appear in operations, sorted. It is set only with Holes.
 	named []int64
 	// endMatters says that an operation of unknown outcome deletes records or expects an end.
 	endMatters bool
@@ -36,8 +36,8 @@ type logModel struct {
 	empty     *logState
 
 	// The remaining fields serve Rules.Protocol.
-	born     op.Incarnation // in which the history begins
-	bornBy   int32          // the operation that shows it
+	born     op.Incarnation // the incarnation in which the history begins
+	bornBy   int32          // the operation that shows that incarnation
 	sessions sessionUse
 	purges   purgeFacts
 	times    timeFacts
@@ -51,8 +51,8 @@ type logState struct {
 	entries   []entry
 	bookmarks []bookmark // by key
 	sessions  []session
-	// kept is the state to which the next incarnation returns, or nil before it diverges.
-	// Lost lists the operations since then that may be retried.
+	// kept is the state to which the next incarnation rolls back, or nil before the diverge step.
+	// lost lists the operations since that step that may be retried.
 	kept  *logState
 	lost  []int32
 	model *logModel
@@ -69,7 +69,7 @@ type logBounds struct {
 	unsure int64
 	// expirable is the offset up to which the start may move without a request.
 	expirable   int64
-	timestamp   int64  // the highest so far
+	timestamp   int64  // the highest timestamp so far
 	content     uint64 // hash of the entries
 	time        int64  // see timeClock
 	settled     int64  // the highest intent that was applied or refused
@@ -300,8 +300,8 @@ func (m *logModel) addSplitPoll(s search.Step) {
 	s.Flags |= search.Observes
 	commit.Key, commit.After = s.Key, m.push(s, part{})
 	commit.After = m.push(commit, part{phase: secondary})
-	// Iggy then queues the commit as a write, which applies it again and may follow the
-	// reply. That shows only if another write lowers the bookmark in between.
+	// Iggy also queues the commit as a write, so it is applied a second time, possibly after the
+	// reply. That is observable only if another write lowers the bookmark in between.
 	if m.lowering(o.Ask.Key).overlaps(o) {
 		commit.Return = m.queuedUntil(o)
 		m.push(commit, part{phase: secondary})
@@ -313,7 +313,7 @@ func (m *logModel) addDeletion(s search.Step) {
 	m.delay(&s)
 	fixedCutoff := !deletesAll(o) || m.concrete && granted(o) && !m.LowWatermarks
 	if (m.monotone || isTagged(o.Answer.Position)) && fixedCutoff {
-		s.Flags |= search.Observes // the start never falls, so a no-op stays one
+		s.Flags |= search.Observes // the start never falls, so a no-op deletion stays a no-op
 	}
 	if s.Is(search.Optional) {
 		s.Class = m.class(o.F, o.Ask.At, o.Ask.Expected, answered(o), m.classSuffix(o))

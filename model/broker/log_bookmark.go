@@ -247,7 +247,7 @@ func (x *logStep) blindPoll() bool {
 	case x.model.compacts():
 		last = span{from.lo, x.end - 1}
 	case x.model.SplitAutoCommit:
-		last.lo = absent // the commit may also be still to come
+		last.lo = absent // the commit may not have been applied yet
 	case x.model.ShortPolls || x.Ask.Max == nil:
 		last.lo = from.lo
 	}

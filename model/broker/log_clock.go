@@ -186,7 +186,7 @@ func (m *logModel) boundRequest(s *search.Step) {
 		m.between(s, e.first(), last.last())
 		return
 	case last > e && at.Generation < m.successions[e/2].Answer.Agreed.Generation:
-		last = e // no recovery returns to that generation
+		last = e // the recovery cannot roll back to that generation
 	}
 	lo, hi := e.first(), last.through(int64(at.Generation))
 	if m.concrete {

@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Compaction may remove a message once its subject has Limits.PerSubject newer ones. Offsets
-// and the start stay as they are. A read is checked against the log without all such messages
-// that it does not return. The state then loses only those that the read is known to have passed.
+// Compaction may remove a message once its subject has Limits.PerSubject newer ones. Offsets and the
+// start do not change. To check a read, the model hides every removable message that the read does
+// not return. It then removes from the state only those that the read is known to have skipped.
 
 func (p *Partition) compacts() bool { return p.Limits.PerSubject > 0 }
 

@@ -141,7 +141,7 @@ func mayLose(l op.Losses, f string) bool {
 	switch f {
 	case foreign.Poll, foreign.StoreBookmark, foreign.DeleteBookmark:
 		needed = op.LosesBookmarks
-	case foreign.Purge: // it is as durable as the stricter policy
+	case foreign.Purge: // a purge is as durable as the stricter of the two policies
 		needed = op.LosesBookmarks | op.LosesMessages
 	}
 	return l&op.LosesSynced != 0 || l&needed == needed

@@ -13,12 +13,12 @@ import (
 
 // purgeFacts summarize what the whole history shows about the purges that restart offsets.
 type purgeFacts struct {
-	// firstSeen is the earliest return of a reply that shows a generation, and generations
-	// lists its keys in order.
+	// firstSeen maps each generation to the earliest return time of a reply that shows it.
+	// generations lists the keys of firstSeen in order.
 	firstSeen   map[int64]int64
 	generations []int64
-	intents     map[op.Generation]int // purges by intent
-	// mismatches are the purges that were refused, by return.
+	intents     map[op.Generation]int // number of purges with each intent
+	// mismatches are the purges that were refused, sorted by return time.
 	mismatches      []*foreign.Op
 	longestMismatch int64
 }
@@ -145,7 +145,7 @@ func (m *logModel) addRestart(s search.Step) {
 		s.Return, s.Flags = min(s.Return, max(o.Call, m.purges.firstSeen[int64(o.Ask.Intent)])), 0
 	}
 	if o.Ask.Intent != 0 {
-		s.Flags |= search.Observes // an intent that was overtaken stays so
+		s.Flags |= search.Observes // a superseded intent stays superseded
 	}
 	if s.Is(search.Optional) {
 		s.Class = m.class(foreign.Purge, generationOf(o), o.Ask.Expected, m.classSuffix(o))
@@ -200,7 +200,7 @@ func (x *logStep) restart() bool {
 	switch {
 	case g == 0:
 	case g <= x.generation.lo:
-		// An intent that a later one has overtaken succeeds and changes nothing.
+		// An intent that a later one has superseded succeeds and changes nothing.
 		return x.Ask.Intent != 0 || !acknowledged || x.reject(StaleRead, by(x.purgeBy), "the purge begins generation %d, but the generation is %s", g, x.generation)
 	case g <= x.settled:
 		return x.reject(WrongAcceptance, by(x.settledBy), "the purge succeeded, although the higher intent %d had been refused", x.settled)

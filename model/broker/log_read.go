@@ -24,7 +24,7 @@ func (x *logStep) listOffsets() bool {
 	case !x.reaches(at + 1):
 		return x.endIs(at + 1)
 	}
-	// A row with only one timestamp may mean that of the query.
+	// If the history records only one timestamp, it may be the query's and not the record's.
 	if i, shown := seek(x.entries, at), x.model.stamp(x.Answer.Timestamp); x.model.askedTime(x.Op) != unknown && i < len(x.entries) {
 		if e := x.entries[i]; e.offset == at && !x.hasTimestamp(e, shown) {
 			return false

@@ -52,7 +52,7 @@ func (x *logStep) boundsHold() bool {
 // the reply.
 func (x *logStep) refusal() bool {
 	a := &x.Answer
-	// The bounds in the mismatch of a purge are those of a later instant.
+	// A purge's Mismatch reply reports the bounds at a later instant, so they are not checked.
 	if hasBounds(x.Op) && (x.F != foreign.Purge || x.model.Protocol && a.Code != op.Mismatch) && !x.boundsHold() {
 		return false
 	}

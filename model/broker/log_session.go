@@ -14,8 +14,8 @@ import (
 // client sends one request at a time, with rising sequence numbers, and stops after an unknown
 // outcome.
 type sessionUse struct {
-	// kept are the sessions that the state holds. The sequence numbers of the sequenced ones
-	// matter; of the others, only that they exist.
+	// kept holds the sessions that the state tracks. sequenced holds those whose sequence numbers can
+	// affect a reply; for the others, only their existence can.
 	kept, sequenced map[op.Session]bool
 	// copies counts the requests of sequenced sessions by number.
 	copies map[requestNumber]int
@@ -34,8 +34,8 @@ type session struct {
 	last op.Sequence // 0 before its first request
 	// by is the operation that executed the last sequence number, or else opened the session.
 	by int32
-	// If another request has the same number, before is the state in which it was executed
-	// and timestamp that of an append. Together they determine the first reply.
+	// If several requests have sequence number last, before is the state in which the first one
+	// executed, and timestamp is its timestamp if it is an append. Together they determine its reply.
 	before    *logState
 	timestamp int64
 	// reply is a hash of that reply.
@@ -122,7 +122,7 @@ func (m *logModel) addRegister(s search.Step) {
 	case refused(o):
 		s.Flags = search.Observes
 	case m.Sessions == 0 && !m.rollsBack && !m.sessions.kept[id]:
-		s.Flags = search.Commutes // its bound keeps it after all lower sessions
+		s.Flags = search.Commutes // its clock bound orders it after all lower session IDs
 	}
 	m.push(s, part{})
 }
@@ -189,7 +189,7 @@ func (x *logStep) repeats(s session) bool {
 	first := x.model.Ops[s.by]
 	first.Ask.Incarnation = x.Ask.Incarnation
 	if s.before == nil || first.DescribeRequest() != x.DescribeRequest() {
-		// The client reused the number for another request.
+		// The client reused the sequence number for another request.
 		return !answered(&first) || first.DescribeAnswer() == x.DescribeAnswer()
 	}
 	fits := false

@@ -18,7 +18,7 @@ type logStep struct {
 	mark bookmark
 	// changed says that the step changed a part of the state besides logBounds and mark.
 	changed bool
-	// timestamps are those that the variants of an append choose.
+	// timestamps are the candidate timestamps of an append; the variant selects one.
 	timestamps []int64
 	// refusedUnseen says that a request of unknown outcome is refused, which only uses up
 	// its sequence number.
@@ -85,7 +85,7 @@ func (x *logStep) result() *logState {
 
 func (x *logStep) run() bool {
 	if x.Settled() && x.unsure > 0 {
-		// What a settled broker shows of a deletion is final.
+		// In a settled period, a deletion of unknown outcome can no longer be undone.
 		x.start.hi, x.unsure = max(x.start.hi, x.unsure), 0
 	}
 	switch {
@@ -340,7 +340,7 @@ func (x *logStep) deleteRecords() bool {
 			cutoff.lo = x.endAtCall()
 		}
 		if x.model.Holes {
-			cutoff.hi = infinite // the next append bounds it
+			cutoff.hi = infinite // the offset of the next append will bound the cutoff
 		}
 	}
 	if x.model.late(x.Op) {
@@ -359,7 +359,7 @@ func (x *logStep) deleteRecords() bool {
 	}
 	x.start.raise(cutoff)
 	if x.model.concrete && !x.model.StaleReads {
-		x.entries = x.entries[seek(x.entries, x.start.lo):] // so that a copy costs only what is readable
+		x.entries = x.entries[seek(x.entries, x.start.lo):] // drop deleted entries to keep copies cheap
 	}
 	return reported == unknown || x.model.LowWatermarks || x.startIn(exactly(reported))
 }

@@ -34,11 +34,11 @@ func (p *Partition) askedTime(o *foreign.Op) int64 {
 // the timestamps to try for an append that got no reply. They are used only if the history's replies
 // have all their fields.
 type timeFacts struct {
-	// ends is the highest end that any operation may need in a generation, or in anyGeneration.
+	// ends maps a generation, or anyGeneration, to the highest end offset that an operation may need.
 	ends map[int64]int64
-	// appends are the acknowledged ones, by position.
+	// appends are the acknowledged appends, sorted by position.
 	appends []placedAppend
-	// shown are the timestamps that replies show at a position without its payload.
+	// shown holds, by position, the timestamps from replies that do not include the payload.
 	shown map[logPosition][]int64
 	// asked are the times from which polls of unknown outcome read, sorted.
 	asked []int64

@@ -19,15 +19,15 @@ type message struct {
 	payload op.Payload
 	subject string
 	id      uint64
-	size    int64 // as a limit on bytes counts it, or 0 without one
+	size    int64 // as counted by the byte limit; 0 if there is no such limit
 	append  int32 // noOp if the recording has no append of it
 	// shared says that several appends have this payload, so reads do not identify it.
 	shared bool
 	// recurs says that a poll may have read another copy of it.
 	recurs bool
 
-	at, timestamp       int64 // or unknown
-	placedBy, stampedBy int32 // the operations that show them
+	at, timestamp       int64 // position and timestamp; each may be unknown
+	placedBy, stampedBy int32 // the operations that show at and timestamp
 	readers             []int32
 	// stored is a time by which the message had been stored. needed is a time at which it had not
 	// yet been removed.
@@ -253,7 +253,7 @@ func (p *Partition) indexPositions() {
 	}
 	slices.SortStableFunc(p.placed, func(a, b *message) int { return cmp.Compare(a.at, b.at) })
 	unique := !p.reusesOffsets()
-	var appended *message // the first one
+	var appended *message // the lowest message that has a recorded append
 	for n, m := range p.placed {
 		switch {
 		case unique && n > 0 && p.placed[n-1].at == m.at && !p.sameRequest(p.placed[n-1], m):

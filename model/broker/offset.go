@@ -14,7 +14,7 @@ const (
 	unknown = math.MinInt64
 	// infinite exceeds every offset, and leaves room for arithmetic.
 	infinite = 1 << 62
-	// entryBits is the part of an offset that holds the entry of a ledger.
+	// entryBits is the number of low bits of an offset that hold the entry ID within a ledger.
 	entryBits = 26
 )
 

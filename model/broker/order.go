@@ -88,7 +88,7 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 			stepsOf[s.Op] = append(stepsOf[s.Op], n)
 			continue
 		}
-		s.After = min(s.After, 1) * int32(len(c.Steps)) // the steps of a succession are adjacent
+		s.After = min(s.After, 1) * int32(len(c.Steps)) // a new incarnation's steps are adjacent
 		c.push(s, p.parts[n])
 	}
 	wrong := func(place int, i int32, reason string) error {
@@ -98,7 +98,7 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	previous, called := int32(0), int64(0)
 	for place, x := range order {
 		if int(x.Index) >= len(effective) || stepsOf[effective[x.Index]] == nil || x.Kind != itself && p.Protocol {
-			continue // the entry has no step, or one that stays free
+			continue // the entry has no step, or its step stays unconstrained
 		}
 		i := effective[x.Index]
 		first := int32(len(c.Steps))

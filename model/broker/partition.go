@@ -18,7 +18,7 @@ type Partition struct {
 	Rules
 	search.Problem
 	Ops []foreign.Op
-	// Violations are those that need no search, at most one of each class.
+	// Violations lists the violations found without a search, at most one of each class.
 	Violations []Violation
 	// Unsupported says why no search can check the history. It is usually empty.
 	Unsupported string
@@ -30,7 +30,7 @@ type Partition struct {
 	keys    map[string]search.Key
 	names   []string // by key
 	classes map[string]int32
-	repeat  []bool              // by operation: a retry that an earlier operation stands for
+	repeat  []bool              // by operation: is a retry merged into an earlier operation
 	ledgers bool                // positions name ledgers
 	ids     []*foreign.Position // all positions in order; only with Opaque
 	fenced  bool                // some step is a fence, and all states are fencedStates
@@ -41,7 +41,8 @@ type Partition struct {
 	// creation is the recreate-topic with which the partition begins empty, or noOp.
 	creation int32
 
-	// rollsBack says that the history has a new-incarnation. Successions are the answered ones.
+	// rollsBack says that the history has a new-incarnation operation. successions lists those that
+	// have a reply.
 	rollsBack   bool
 	successions []succession
 	copies      map[int32]*foreign.Op // see unanswered
@@ -61,7 +62,7 @@ type machine interface {
 type part struct {
 	phase phase
 	role  role
-	nth   int32 // of the operation's messages
+	nth   int32 // index among the operation's messages
 	key   search.Key
 }
 
@@ -70,7 +71,7 @@ type phase uint8
 const (
 	primary   phase = iota
 	secondary       // what follows the effect: a commit, a reply, or the end of a batch
-	blind           // a poll whose records nobody saw
+	blind           // a poll whose records are not in the history
 	diverge         // see log_incarnation.go
 	rewind
 	fence  // the instant after which some operations of unknown outcome never take effect
@@ -86,8 +87,8 @@ type role uint8
 
 const (
 	sole   role = iota
-	resent      // the request has retries, which may take effect if it is lost
-	retry       // such a retry
+	resent      // the original of a request whose retries may take effect if it is lost
+	retry       // a retry of a resent request
 	intent      // a purge that the metadata plane proposes until it is settled
 )
 

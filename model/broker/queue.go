@@ -14,7 +14,7 @@ type queueModel struct {
 	*Partition
 	// releases lists the settles and returns of each message.
 	releases map[*message][]int32
-	// blindKeys are the consumers that have a poll whose records nobody saw.
+	// blindKeys are the consumers that have a poll whose records are not in the history.
 	blindKeys   map[string]bool
 	blindPurges bool // some purge has an unknown outcome
 	// With Prefetch: the first call of each consumer, and its latest delivery step.
@@ -121,7 +121,8 @@ func (m *queueModel) add(i int32) {
 		s.Class, m.blindPurges = m.class(o.F), m.blindPurges || !answered(o)
 		m.push(s, part{})
 	case o.F == foreign.Settle && !answered(o):
-		// A message that its consumer holds for ever is as good as settled.
+		// No step is needed: a message that its consumer holds forever is equivalent to a settled
+		// one.
 	case o.F == foreign.Append, !answered(o) && !m.deliveryOpen(i):
 		s.Return, s.Flags = s.Call, search.Commutes
 		m.addLanding(i, m.push(s, part{}))

@@ -12,16 +12,16 @@ import (
 // the call of its publish and enqueued from the return, and it may be delivered whenever no
 // other message was enqueued before its publish was called.
 //
-// This accepts exactly the histories of a FIFO queue. Give each publish, in the order in
-// which the messages leave, the earliest instant after its call, after the previous
-// publish, and after the last purge or empty poll that it outlived. That instant precedes
-// its return: every message that left earlier was called by then, and a message outlives a
-// purge or an empty poll only while in flight. The same holds for returned messages.
+// This accepts exactly the histories of a FIFO queue. Take the publishes in the order in which their
+// messages leave the queue. Linearize each at the earliest instant after its call, after the previous
+// publish, and after the last purge or empty poll that its message survived. That instant precedes
+// its return: every earlier publish was called by then, and a message survives a purge or an empty
+// poll only while in flight. The same holds for returned messages.
 
 // item is a message in a queue or with a consumer.
 type item struct {
 	*message
-	op         int32 // that put it there
+	op         int32 // the operation that put the message there
 	call, done int64 // the interval in which it was enqueued
 	// after is the previous message of the same operation.
 	after      *message
@@ -46,8 +46,8 @@ func removeAt(items []item, i int) []item { return slices.Concat(items[:i], item
 
 // pool is a FIFO queue whose order is only partly known. Its lists are immutable.
 type pool struct {
-	flying []item // by done
-	// The enqueued items are front and then back, by done. Removing one copies only front.
+	flying []item // messages in flight, sorted by done
+	// The enqueued items are front followed by back, sorted by done. A removal copies only front.
 	front, back []item
 	hash        uint64
 }

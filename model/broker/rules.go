@@ -40,7 +40,7 @@ type Rules struct {
 	// Rules of a Log.
 	Restarts          bool // a purge deletes the bookmarks and restarts offsets at 0
 	AcceptedPurges    bool // a purge may apply after its acknowledgement
-	LateDeletions     bool // so may a deletion whose reply has no position
+	LateDeletions     bool // like AcceptedPurges, for a deletion whose reply has no position
 	UndoneCuts        bool // a deletion of unknown outcome may be seen and then undone
 	LowWatermarks     bool // a deletion reports any start from its cutoff to the current one
 	SampledCuts       bool // a deletion of everything reads the end first and moves the start later
@@ -50,7 +50,7 @@ type Rules struct {
 	ProducerTime      bool // timestamps may fall
 	EmptyAboveEnd     bool // a poll at an offset that is being replicated is empty
 	EmptyBeyondEnd    bool // a poll at any offset beyond the end is empty
-	AwaitsOffsets     bool // the same, but only for a poll that names its offset
+	AwaitsOffsets     bool // like EmptyBeyondEnd, but only for a poll with an explicit offset
 	SplitAutoCommit   bool // an auto-commit follows its read as a separate step
 	ReadsEverything   bool // the consumers together read the log from its beginning
 	// Protocol applies the sessions, intents and incarnations of docs/contract.md.
@@ -70,8 +70,8 @@ type Rules struct {
 	Redelivery       bool // an acknowledged message may be delivered again
 	LaggingConsumers bool // a consumer may not yet have seen an append or a purge
 	AlwaysAdvances   bool // a delivery counts as acknowledged
-	// Opaque says that positions have an order and no arithmetic. A read or a purge may name
-	// any position, and neither changes the end. It requires Holes.
+	// Opaque says that positions can be compared, but not added or subtracted. A read or a purge may
+	// name any position, and neither changes the end. Opaque requires Holes.
 	Opaque bool
 
 	// Rules of a Queue.

@@ -51,7 +51,7 @@ type streamBounds struct {
 	oldStart, oldEnd int64
 	// expirable is the position below which messages may be removed without a request.
 	expirable int64
-	// expired is the position below which they have been.
+	// expired is the position below which messages have been removed without a request.
 	expired int64
 	// aged is the position below which messages may have reached the limit on their age.
 	aged    int64
@@ -122,7 +122,7 @@ func (s *streamState) String() string {
 func newStream(p *Partition) *streamModel {
 	m := &streamModel{Partition: p, nakked: map[delivery][]int32{}, firstBlindPurge: search.Forever}
 	for i := range p.Ops {
-		// Pulsar's client delays a nak, so there it promises nothing.
+		// Pulsar's client delays naks, so a Pulsar nak guarantees nothing.
 		if o := &p.Ops[i]; o.F == foreign.Return && granted(o) && !p.Cursors {
 			for _, named := range p.of[i] {
 				d := delivery{o.Ask.Key, named}
@@ -237,9 +237,9 @@ func (m *streamModel) add(i int32) {
 		m.addAppend(s)
 	case o.Repositions():
 		m.addReposition(s)
-	case o.F == foreign.Return && !answered(o): // an unacknowledged message may come again anyway
+	case o.F == foreign.Return && !answered(o): // an unacked message may be redelivered anyway
 	case o.F != foreign.StoreBookmark && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.nakked[delivery{o.Ask.Key, named}] != nil }):
-		// An ack that cancels no nak only forbids a redelivery, so it enables nothing.
+		// An ack that cancels no nak only forbids a redelivery, so it enables no other step.
 		if s.Key, s.Flags = m.keys[o.Ask.Key], search.Observes; answered(o) {
 			m.push(s, part{})
 		}

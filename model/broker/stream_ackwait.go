@@ -7,19 +7,19 @@ import (
 	"purgelab/linearizability/history"
 )
 
-// Without a stated ack wait, an unacknowledged message may come again at any time, or never.
-// With one, it comes again neither earlier, nor later than the next settled period. Both rules
-// hold in any order, so they need no search.
+// If the history states no ack wait, an unacknowledged message may be redelivered at any time, or
+// never. Otherwise it must be redelivered no earlier than the end of its ack wait, and no later than
+// the next settled period. Neither rule depends on the linearization, so they need no search.
 
 // consumerRequests are the requests of one consumer that bear on its redeliveries.
 type consumerRequests struct {
 	key        string
-	acks, naks map[*message]int64 // the first call of each
+	acks, naks map[*message]int64 // by message: the call time of its first ack or nak
 	// acksAll is the first call of a cumulative ack.
 	acksAll int64
-	// blindUntil is the last instant at which a poll may have got messages that nobody saw.
+	// blindUntil gives the last instant at which a poll may have received unrecorded messages.
 	blindUntil highWater
-	// cleared is the activity of the purges that move the consumer past unacknowledged messages.
+	// cleared holds the periods in which a purge may move the consumer past unacknowledged messages.
 	cleared activity
 	// drained are the polls of settled periods that found no further message.
 	drained []int32
@@ -75,7 +75,7 @@ func calledBy(first map[*message]int64, m *message, instant int64) bool {
 // checkEarlyRedelivery reports a message that was redelivered before its ack wait had passed,
 // without a nak. polls are the consumer's polls that got the message, in call order.
 func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
-	for n := 1; n < len(polls) && !m.Redelivery; n++ { // a crash may also forget a delivery
+	for n := 1; n < len(polls) && !m.Redelivery; n++ { // with Redelivery, a crash may erase a delivery
 		both := foreign.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
 		if both.Return < m.Limits.AckDeadline(both.Call) && !calledBy(c.naks, got, both.Return) && !m.repositions[c.key].overlaps(&both) {
 			m.report(Redelivered, polls[n], by(got.append, polls[n-1]), "%s got %s again before its ack wait had passed", foreign.Printable(c.key), got)

@@ -12,7 +12,7 @@ import (
 type existence int64
 
 const (
-	presumed existence = iota // no request has shown it yet
+	presumed existence = iota // no request has shown yet whether the consumer exists
 	present
 	deleted
 )
@@ -60,7 +60,7 @@ func (m *streamModel) mayBeStale(i int32) bool {
 	}
 	since := foreign.Op{Call: o.Call, Return: o.Return}
 	for _, named := range m.of[i] {
-		delivered := int64(1) // the first instant
+		delivered := int64(1) // the start of the history, unless a delivery is found
 		for _, j := range named.readers {
 			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Process == o.Process && poll.Return <= o.Call {
 				delivered = max(delivered, poll.Call)

@@ -15,9 +15,9 @@ type cursor struct {
 	// cleared is the position below which a purge has cleared the backlog. It matters only
 	// with Redelivery.
 	cleared int64
-	// unacked are the delivered positions that may come again, as after an ack timeout.
+	// unacked are the delivered positions that may be redelivered, for example after an ack timeout.
 	unacked []int64
-	// returned are those that a nak puts before all new messages.
+	// returned are the nakked positions, which are redelivered before any new message.
 	returned  []int64
 	existence existence
 	// by is the operation that last moved the cursor, and clearedBy its latest purge.

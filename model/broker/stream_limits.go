@@ -7,15 +7,15 @@ import (
 	"purgelab/model/search"
 )
 
-// An append to a stream with limits on its size is two steps. The first stores the message,
-// and the excess may disappear from then on. The second removes what is left of the excess.
-// An append of unknown outcome has one step that does both.
+// An append to a stream with size limits has two steps. The first stores the message; from then on,
+// the messages over the limit may be removed. The second removes any of them that remain. An append
+// of unknown outcome has one step that does both.
 
 func (m *streamModel) addAppend(s search.Step) {
 	stored := m.push(s, part{})
 	if m.Limits.bySize() && !s.Is(search.Optional) {
 		s = m.step(s.Op)
-		s.After, s.Flags = stored, search.Observes // another append's excess has a step of its own
+		s.After, s.Flags = stored, search.Observes // each append has its own removal step
 		m.push(s, part{phase: secondary})
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The violations of this file hold in any order. The search finds them too, but many
-// operations of unknown outcome can exhaust it first.
+// This file finds violations that do not depend on the linearization. The search finds them too, but
+// with many operations of unknown outcome it may reach its limits first.
 
 // checkPurges reports a message that was read after a purge that had to remove it.
 func (m *streamModel) checkPurges() {
@@ -60,10 +60,11 @@ func (m *streamModel) checkSurvivors() {
 			missed[at] = i
 		}
 	}
-	survivors := map[string]*message{} // subject → the older message that was needed last
+	survivors := map[string]*message{} // subject → the older message known to exist the longest
 	purges := m.grantedPurges()
 	for _, lost := range m.placed {
-		if lost.append == noOp || m.purgeBeforeRead(lost, purges) != noOp { // that read is wrong, and shows no survivor
+		// A read of a purged message is itself a violation, and does not show that it survived.
+		if lost.append == noOp || m.purgeBeforeRead(lost, purges) != noOp {
 			continue
 		}
 		older := survivors[lost.subject]

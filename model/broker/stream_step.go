@@ -17,7 +17,7 @@ type streamStep struct {
 	execution
 	streamState
 	model *streamModel
-	// cursor is that of the step's key, and moved says that it changed.
+	// cursor belongs to the step's consumer. moved says that the step changed it.
 	cursor cursor
 	moved  bool
 	// variants is the number of the step's outcomes, if there are several.
@@ -370,7 +370,7 @@ func (x *streamStep) sampledEnd(candidates []entry) int64 {
 func (x *streamStep) purge() bool {
 	filter, below := x.Ask.Subject, offsetOf(x.Ask.At)
 	selected := x.selectLive(0, infinite, filter, math.MaxInt)
-	// old bounds the number of removed messages from before the recording.
+	// old is an upper bound on the number of purged messages that predate the recording.
 	old := x.oldEnd - x.oldStart
 	switch n := keep(x.Op); {
 	case below > 0:

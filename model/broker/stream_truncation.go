@@ -22,7 +22,7 @@ import (
 // each subscription.
 type purgeOrder struct {
 	last map[search.Key][]int32
-	// exists is an instant by which a reply has shown the subscription.
+	// exists maps each subscription to a time by which a reply has shown that it exists.
 	exists map[search.Key]int64
 }
 

@@ -11,13 +11,13 @@ type attempt struct {
 	*graph
 	supply *supply
 	goal   int32
-	// suspects are the projections that are checked. Each has explained a dead end.
+	// suspects are the projections used for pruning. Each has explained an earlier dead end.
 	suspects []view
 	// culprit is the key whose projection failed last.
 	culprit Key
 	failed  frontier
 	novelty novelty         // nil unless the attempt is narrow
-	passed  map[uint64]bool // nodes of projections, with their used steps
+	passed  map[uint64]bool // hashes of (node, used steps) that lead past goal
 }
 
 // Estimated memory of a visited node, and of a node on the stack.

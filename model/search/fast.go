@@ -29,7 +29,7 @@ func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) R
 		return ask()
 	}
 	if f.run() {
-		return Result{Linearizable: true, Order: new(f.order), Steps: f.steps} // a copy frees the rest of f
+		return Result{Linearizable: true, Order: new(f.order), Steps: f.steps} // copied so that f can be freed
 	}
 	return Result{Err: f.err, Steps: f.steps, Reached: f.deadlineAt(int(f.tip().progress())), Key: f.culprit}
 }
@@ -44,16 +44,16 @@ type fast struct {
 	// checkpoints are nodes of the order: all recent ones, and a sample of the others.
 	checkpoints []checkpoint
 	thinned     int     // checkpoints[:thinned] are the sample
-	spent       []int32 // by class, the Optional steps in the order
+	spent       []int32 // number of Optional steps in the order, by class
 	keyed       bool    // some step has a key
 	culprit     Key
-	// giveUp is asked before each level of a repair, with the steps spent on that repair.
+	// giveUp is called before each level of a repair, with the number of steps spent on that repair.
 	giveUp func(level int, spent int64) bool
 }
 
 type checkpoint struct {
 	*node
-	length int // of the order
+	length int // length of the order at this node
 }
 
 const (

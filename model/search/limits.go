@@ -23,7 +23,7 @@ type meter struct {
 	limits Limits
 	steps  int64
 	bytes  int64
-	err    error // the limit that was met
+	err    error // the limit that was reached
 	// pauseAt ends the current attempt, but not the search, at this count of steps.
 	pauseAt int64
 }
@@ -68,7 +68,7 @@ const (
 // Sized is a State that reports the size of its lists, so that they count towards the memory limit.
 // A State needs it if it may copy the lists of the previous state instead of sharing them.
 type Sized interface {
-	// Bytes estimates the size of those lists.
+	// Bytes estimates the size of the state's lists.
 	Bytes() int
 }
 

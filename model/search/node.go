@@ -37,7 +37,7 @@ type graph struct {
 	*schedule
 	classes *classes
 	scratch []State
-	// eager are the flags of the changes that are taken without branching.
+	// eager holds the flags of the state-changing steps that are applied without branching.
 	eager Flags
 }
 
@@ -87,7 +87,7 @@ func (g *graph) child(n *node, v view, rank int32, m move) *node {
 
 // project returns n without the steps of the consumers that are not in view v.
 func (g *graph) project(n *node, v view) *node {
-	// No step has the key All, so settle skips the reads that did not fit n.
+	// No step has the key All, so settle does not retry the reads that the model rejected at n.
 	p := &node{clock: n.clock, called: n.called, changed: All, open: make([]int32, 0, len(n.open))}
 	p.state, p.used = n.state, g.classes.relevant(n.used, v, &n.clock)
 	for _, rank := range n.open {
@@ -162,8 +162,8 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 type cursor struct {
 	*node
 	pass    int
-	index   int    // in open
-	rank    int32  // of the step with which the pending moves end
+	index   int    // index into open
+	rank    int32  // rank of the step with which the pending moves end
 	pending []move // generated and not yet returned
 }
 

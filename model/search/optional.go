@@ -15,7 +15,7 @@ import "slices"
 type supply struct {
 	*meter
 	*classes
-	offered []int32 // classes
+	offered []int32 // the classes that the search may use
 	until   int64   // the deadline that the search has to pass
 	// spent counts, by class, the steps used before the search began.
 	spent []int32
@@ -28,7 +28,7 @@ type supply struct {
 	// unlimited lets every chain reuse all Optional steps. That allows extra orders, so such a
 	// search can only prove a violation.
 	unlimited bool
-	// narrow keeps one order of each set of Forced steps.
+	// narrow tries only one permutation of each set of Forced steps.
 	narrow bool
 }
 

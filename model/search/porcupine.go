@@ -36,7 +36,7 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 // model to apply the step before any later one.
 type Adapter struct {
 	supply    supply
-	followers map[int32][]int32 // the steps whose After names a step
+	followers map[int32][]int32 // step → the steps whose After refers to it
 }
 
 // NewAdapter returns an Adapter that presents problem p to porcupine, for one run within limits.

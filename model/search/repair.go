@@ -7,8 +7,8 @@ import (
 
 // effort holds the limits and heuristics of one attempt to get past a dead end.
 type effort struct {
-	distance    int // in ranks before the dead end, at which the attempt begins
-	age         int // in ranks before the dead end, within which Optional steps were called
+	distance    int // the attempt begins this many ranks before the dead end
+	age         int // use only Optional steps called within this many ranks of the dead end
 	quota       int
 	speculative bool
 	// narrow takes Harmless steps at once and prunes by novelty. It can miss an order.
@@ -110,7 +110,7 @@ func (e effort) within(other effort) bool {
 func (f *fast) try(e effort) bool {
 	goal := f.tip().progress()
 	kept := sort.Search(len(f.checkpoints), func(i int) bool { return int(f.checkpoints[i].progress()) > int(goal)-e.distance })
-	var from checkpoint // without a node: the initial states
+	var from checkpoint // a nil node stands for the initial states
 	if kept > 0 {
 		from = f.checkpoints[kept-1]
 	}

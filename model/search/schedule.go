@@ -12,7 +12,7 @@ type schedule struct {
 	byRank   []int32 // rank → step
 	rankOf   []int32 // step → rank
 	deadline []int64 // by step
-	byCall   []int32 // steps
+	byCall   []int32 // steps sorted by call time
 	// futureHi[i] is the lowest upper bound of the steps byCall[i:].
 	futureHi []Clock
 }

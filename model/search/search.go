@@ -110,8 +110,8 @@ const (
 	Timed
 	// Barrier marks a Shared step past which no Optional step can be postponed.
 	Barrier
-	// Observes claims that if the step can leave a state unchanged, it enables nothing in
-	// that state or a later one. All reads qualify.
+	// Observes claims that if the step can leave a state unchanged, it enables no other step in that
+	// state or a later one. All reads qualify.
 	Observes
 	// Commutes claims that the step has one outcome, and that taking it as soon as it fits
 	// disables no other step.
@@ -133,7 +133,7 @@ type Problem struct {
 // Taken is one element of an Order: a step, and which of its possible next states the search chose.
 type Taken struct {
 	Step int32
-	// Outcome indexes the states that Apply returns, or is unchanged.
+	// Outcome is an index into the states that Apply returns, or the constant unchanged.
 	Outcome int32
 }
 
@@ -174,7 +174,7 @@ type Result struct {
 	Steps int64
 	// Reached is the time before which Fast ordered every step that returned.
 	Reached int64
-	// Key is the projection that has no order, if the history has none.
+	// Key identifies the projection that is not linearizable, if the history is not.
 	Key Key
 }
 
