@@ -24,7 +24,7 @@ const fewItems = 8
 // such value, which counts as a record with one unnamed field.
 type itemShape struct {
 	fields  []string
-	numbers []bool // for each field, whether it is a number or a word
+	numbers []bool // for each field, true for a number and false for a string
 }
 
 // A fragment is a part of an encoded TLC state: TLA+ text, followed by a long sequence if items is

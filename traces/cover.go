@@ -13,7 +13,7 @@ import (
 // to a purge.
 type Shown struct {
 	Design string `json:"design"`
-	What   string `json:"what"` // Ordered!PurgeBegin, or a situation
+	What   string `json:"what"` // an action such as Ordered!PurgeBegin, or a situation
 	Count  int    `json:"count"`
 	First  string `json:"first,omitempty"` // the seed or file of the first trace that contains it
 	Trace  string `json:"trace,omitempty"` // the name of that trace

@@ -30,7 +30,7 @@ const Version = 2
 type Behaviour struct {
 	Header
 	Acts []Act
-	Line int // of the header in its file
+	Line int // line of the header in the behaviour's file
 
 	actLines []int // line of each act; nil unless read from a file
 }
@@ -63,7 +63,7 @@ type Header struct {
 // that creates the partition. Its Time is the index of the step.
 type Act struct {
 	observe.Event
-	// With holds the parameters, by their names in the variable last.
+	// With holds the action's parameters, keyed by their names in the TLA+ variable "last".
 	With map[string]any `json:"with,omitempty"`
 	// State holds all variables after the step; a file stores only the changed ones.
 	// Records and functions are objects. Sequences and sorted sets are arrays.

@@ -22,8 +22,9 @@ type adapter struct {
 	fair   string            // the fairness condition of a liveness model
 	set    string            // constants to add to the configuration
 	other  map[string]string // constants to replace; an empty value removes one
-	// led and shows are action constraints for models with and without a defect. They exclude
-	// shortest counterexamples that replicas cannot follow, or in which nothing is observable.
+	// led is the action constraint for models with a defect, and shows for those without. They
+	// exclude shortest counterexamples that replicas cannot follow, or in which nothing is
+	// observable.
 	led   string
 	shows string
 }

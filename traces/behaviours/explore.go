@@ -130,7 +130,7 @@ func printed(s string) (mark, last, shown string, ok bool) {
 	if !ok {
 		return "", "", "", false
 	}
-	// The record last ends at its matching bracket.
+	// The value of the variable "last" is a record, which ends at the matching bracket.
 	depth := 0
 	for i := range len(rest) {
 		switch rest[i] {

@@ -13,9 +13,9 @@ type Graph struct {
 	head   Header
 	states []map[string]any
 	acts   []Act // by transition, without states
-	from   []int // per transition
+	from   []int // source state of each transition
 	to     []int
-	out    [][]int // transitions of each state
+	out    [][]int // outgoing transitions of each state
 }
 
 // States returns the number of states in the graph, and Transitions the number of transitions.
