@@ -29,8 +29,8 @@ type encoder struct {
 	shapeAt map[shapeKey]int // indexes into shapes
 	words   []string         // the non-numeric TLA+ values
 	wordAt  map[string]int
-	pieces  [][][]int // by job and step
-	logs    [][][]int // by job and sequence
+	pieces  [][][]int // the encoded steps, indexed by job and step
+	logs    [][][]int // the encoded logs, indexed by job and sequence of ops
 	// The states in which the parts begin; see carry.go.
 	carried    [][]fragment
 	itemShapes []itemShape

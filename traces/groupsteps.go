@@ -66,7 +66,7 @@ func (b *builder) addGroup(r *replicaState, l Line) {
 	case Rejoin:
 		*r = emptyReplica
 	case StageManifest:
-		if !r.running && !b.design.resets { // it is part of a CopyState
+		if !r.running && !b.design.resets { // the event is part of a CopyState
 			return
 		}
 	case CommitInstall:

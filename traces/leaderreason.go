@@ -21,7 +21,7 @@ func leaderReason(s step, f specState) string {
 	comes, commit := f.number("comes"), f.number("commit")
 	switch {
 	case s.ended:
-	case s.Action == Commit && s.moved: // its state belongs to another point of the piece
+	case s.Action == Commit && s.moved: // its reported state is from another point; see step.moved
 	case comes > 0 && comes != int64(s.Replica):
 		return fmt.Sprintf("replica %d reported the Commit of op %d and must apply it next, but this event is from replica %d", comes, commit, s.Replica)
 	case s.Action == Commit && !s.moved && int64(s.Op) == commit+1:

@@ -18,7 +18,7 @@ type localState struct {
 	reset        resetProgress // under reset-record
 	staged       stagedSnapshot
 	manifests    int       // the StageManifest events so far
-	known        op.Number // the specification has received the ops up to here
+	known        op.Number // the last op that the specification has received
 
 	materialized map[op.Number][]int // by op: the indexes of its Materialize events in the piece
 }
@@ -90,7 +90,7 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 		b.supplyOps(l.Applied, l)
 		r.hasState = true
 	case StageManifest:
-		if r.running || b.design.resets { // otherwise it is part of a CopyState
+		if r.running || b.design.resets { // otherwise the event is part of a CopyState
 			b.addManifest(l)
 		}
 		return
@@ -160,8 +160,8 @@ func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 	} else {
 		b.inferMarker(r, *boot)
 	}
-	// The disk can show one op beyond the last reported one. Its replay after the Boot tells
-	// what it did. If it is never replayed, the Boot's front is left unchecked.
+	// The disk can hold the effect of one op after the last reported one. The op's Materialize
+	// event after the Boot gives that effect. Without such an event, boot.Front is not checked.
 	if boot.Front == r.applied+1 && boot.Applied <= r.applied && boot.Front != boot.Op {
 		if e, ok := b.nextMaterialize(boot.Front, i); ok {
 			b.inferBeforeCrash(r, e)

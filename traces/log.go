@@ -21,15 +21,16 @@ type partitionLog struct {
 // incarnationLog is the log of one incarnation. Its op numbers continue those of its predecessor.
 type incarnationLog struct {
 	incarnation op.Incarnation // 0 for the first
-	// The incarnation starts with the ops up to base. Those up to kept equal its predecessor's,
-	// and the predecessor reported those up to reported as committed: reported <= kept <= base.
-	// The other ops come from a journal, and no replica reported them before the end.
+	// The incarnation inherits the ops up to base. The ops up to kept equal its predecessor's.
+	// The field reported is the last of those whose Commit the predecessor reported, so
+	// reported <= kept <= base. The inherited ops after it come from a journal, and no replica
+	// reported them before the predecessor ended.
 	base, kept, reported op.Number
 	// start is the first NewIncarnation event of this incarnation, or zero.
 	start observe.Event
 
 	commits map[op.Number]observe.Event // the first Commit of each op, including inherited ops
-	own     map[op.Number]observe.Event // those that were reported in this incarnation
+	own     map[op.Number]observe.Event // the commits reported in this incarnation
 	// effects holds the first Materialize, PurgeComplete or PurgeDuplicate of each op. A
 	// PurgeComplete takes precedence over a PurgeDuplicate.
 	effects map[op.Number]observe.Event
@@ -207,8 +208,8 @@ func (l *incarnationLog) records() []string {
 		c, effect := l.commits[n], l.effects[n]
 		text := opRecord(effect)
 		if c.Kind == "purge" {
-			// A purge to a new generation that is skipped expected another position. It only
-			// settles its intent.
+			// If a purge to a new generation was skipped, its expected position did not match.
+			// Such a purge only settles its intent and removes nothing.
 			kind := "purge"
 			if c.Generation > settled {
 				if effect.Action == PurgeDuplicate {

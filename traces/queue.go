@@ -26,8 +26,8 @@ type job struct {
 	kind                *batchKind
 
 	from, to int         // the current part is steps[from:to]
-	carried  []tlc.Value // the states in which it begins; nil for the first part
-	final    []tlc.Value // the states in which TLC ended it
+	carried  []tlc.Value // the initial states of the current part; nil for the first part
+	final    []tlc.Value // the states that TLC reached at the end of the current part
 	accepted bool        // the current part is accepted
 	done     bool        // the last part is accepted
 	reached  int         // the furthest step that TLC is known to have reached

@@ -130,7 +130,7 @@ func resetStart(p Piece, restarted bool) string {
 	}
 	done := e.Generation
 	if e.Kind == "begun" {
-		done-- // or any lower generation
+		done-- // the last completed purge may be older; any lower generation will do
 	}
 	return fmt.Sprintf("[g |-> %d, floor |-> %d, done |-> %d]", e.Generation, e.Op, done)
 }

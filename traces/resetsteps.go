@@ -65,7 +65,8 @@ func (p *resetProgress) booted(boot Line) {
 	p.journal, p.stage = boot.Last, stageNone
 	p.resetting, p.recorded, p.completed = boot.Resetting, boot.Generation, boot.Generation
 	if boot.Kind == "begun" {
-		p.stage, p.completed = stageClean, boot.Generation-1 // or any lower generation
+		// The last completed purge may be older; any lower generation will do.
+		p.stage, p.completed = stageClean, boot.Generation-1
 	}
 }
 

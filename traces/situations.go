@@ -223,7 +223,8 @@ func isPurgeStep(a observe.Action) bool {
 // Inferred steps count too.
 func crashesIn(steps []step) []string {
 	var out []string
-	last, found := observe.Action(""), false // found: the last Boot found a purge that is still incomplete
+	// found is set while a purge that the last Boot found is still incomplete.
+	last, found := observe.Action(""), false
 	for i := range steps {
 		switch s := &steps[i]; s.Action {
 		case ProcessCrash, PowerLoss:
@@ -257,9 +258,9 @@ func (w *situationFinder) log(a *partitionLog, deletes bool) {
 			}
 		}
 		var settled op.Generation
-		var executed bool          // the purge op that settled that generation removed the messages
+		var executed bool          // whether the purge op of generation settled removed the messages
 		var term uint64            // the term of that op
-		var across string          // the situation that a retried append would be, given the last removal
+		var across string          // the situation to report if an append is retried after the last removal
 		appended := map[int]bool{} // the sizes of the batches appended since that removal
 		for n, last := op.Number(firstOp+1), l.last(); n <= last; n++ {
 			c, did := l.commits[n], l.effects[n]

@@ -31,7 +31,7 @@ type Asker struct {
 	// results maps a resultKey to the check's failure, which is empty for a pass, and a
 	// detectorKey to the name of a check.
 	results  *batch.Store[string]
-	baseline singleflight.Group // runs of checks without a mutation
+	baseline singleflight.Group // deduplicates concurrent runs of a check without a mutation
 }
 
 // NewAsker prepares mutation testing of the TLA+ specification of the project in directory root. The
@@ -190,9 +190,9 @@ func (a *Asker) run(ctx context.Context, w *workspace, c *check, g *Guard) (stri
 // Answer summarizes which checks have run on one mutation of the specification, and whether one
 // detected it.
 type Answer struct {
-	Kind      Kind   // of the check that detects it
+	Kind      Kind   // the kind of the check that detects the mutation
 	By        string // the name of that check, or empty
-	Says      string // its failure
+	Says      string // that check's failure message
 	Asked     int    // checks that were run
 	Senseless int    // checks for which TLC could not evaluate the mutation
 	Left      int    // applicable checks that were not run

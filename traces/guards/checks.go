@@ -35,7 +35,7 @@ const (
 type check struct {
 	name string
 	kind Kind
-	pkg  string // the package of its Go test, if it is one
+	pkg  string // the package of the test, if the check is a Go test
 	// modules lists the root modules that TLC reads.
 	modules []string
 	// configs lists the TLC configurations that it reads, by their names in the manifest.
@@ -51,7 +51,7 @@ type check struct {
 	applies func(*Guard) bool
 
 	reads map[string]bool // modules, including those imported transitively
-	hash  string          // of all inputs
+	hash  string          // the hash of all the check's inputs
 }
 
 // prepare computes which TLA+ modules the check reads, and the hash of its inputs under which its
@@ -119,7 +119,7 @@ const (
 	maxSeconds = 30
 	// The timeout of a model is generous, so that a loaded machine still gets results.
 	minTimeout       = 10 * time.Minute
-	timeoutPerSecond = 40 * time.Second // per second in the manifest
+	timeoutPerSecond = 40 * time.Second // for each second of the model's time in the manifest
 )
 
 // allChecks returns all checks in the order in which they are tried. The comparisons of the
@@ -153,7 +153,7 @@ func modelCheck(m models.Model) check {
 		switch g.Change {
 		case Always:
 			return m.Expect == g.Name
-		case Dropped: // it only adds behaviours, so a violation remains one
+		case Dropped: // dropping a guard only adds behaviours, so a failing model still fails
 			return m.Expect == models.ExpectPass
 		}
 		return true

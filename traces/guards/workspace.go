@@ -16,7 +16,7 @@ import (
 //	traces/tla/                    the trace modules
 //	model/, traces/replay/, …      where tests run
 type workspace struct {
-	dir, root string // root of the project
+	dir, root string // the workspace's directory and the project's root
 	tool      tlc.Tool
 	tests     *programs
 }

@@ -13,14 +13,16 @@ import (
 
 // Options say how models are checked.
 type Options struct {
-	Dir      string        // of the specification
-	Workers  int           // of TLC, per model; 0: one
-	Jobs     int           // models at once; 0: as many as the processors allow
-	Timeout  time.Duration // per model; 0: none
-	Keep     string        // a directory that keeps TLC's output
-	Enough   bool          // compare state counts even of modified models, and stop one that exceeds its count
-	Coverage bool          // count how often each action is taken, in models that must pass
-	Observer Observer      // receives interim reports; may be nil
+	Dir     string        // the directory of the specification
+	Workers int           // TLC workers per model; 0 means one
+	Jobs    int           // concurrent models; 0 means as many as the processors allow
+	Timeout time.Duration // per model; 0 means none
+	Keep    string        // a directory that keeps TLC's output
+	// Enough compares state counts even for modified models, and stops a model that exceeds
+	// its recorded count.
+	Enough   bool
+	Coverage bool     // count how often each action is taken, in models that must pass
+	Observer Observer // receives interim reports; may be nil
 }
 
 // Observer receives TLC's progress reports while models are checked. Models that run in parallel

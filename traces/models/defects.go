@@ -126,7 +126,7 @@ func runWithSwitches(ctx context.Context, tool tlc.Tool, o tlc.Options) (*tlc.Re
 		return nil, err
 	}
 	defer os.RemoveAll(scratch)
-	// A user's module may extend a design without its defects.
+	// A user's module may not import the defect modules, so a generated root module extends both.
 	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n====\n", rootWithDefects, strings.Join(append([]string{root}, modules...), ", "))
 	o.Dir, o.Library, o.Module, o.Config = scratch, dirs, rootWithDefects+".tla", rootWithDefects+".cfg"
 	for name, text := range map[string]string{o.Module: module, o.Config: text} {

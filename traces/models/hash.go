@@ -51,7 +51,7 @@ func walkModules(dirs []string, root string, read reading, visit func(name, text
 	add = func(name string) error {
 		path, ok := pending[name]
 		if !ok {
-			return nil // visited already, a standard module, or just a word
+			return nil // already visited, a standard module, or not a module name
 		}
 		delete(pending, name)
 		raw, err := os.ReadFile(path)

@@ -50,9 +50,9 @@ type Model struct {
 	Defect   string  `json:"defect"` // the defect that is switched on, if any
 	Why      string  `json:"why"`
 
-	// Of a simulation.
-	Count int   `json:"count,omitempty"` // behaviours
-	Steps int   `json:"steps,omitempty"` // length of each, at most
+	// Count and Steps apply only to a simulation.
+	Count int   `json:"count,omitempty"` // the number of behaviours
+	Steps int   `json:"steps,omitempty"` // the maximum length of a behaviour
 	Seed  int64 `json:"seed,omitempty"`
 	// Deadlock says that a state without a successor is no error.
 	Deadlock bool `json:"deadlock,omitempty"`

@@ -32,7 +32,7 @@ var ErrInput = errors.New("cannot prove")
 // Module is a TLA+ module whose theorems have been translated into proof obligations for Z3.
 type Module struct {
 	Name     string
-	Theorems []string // their source
+	Theorems []string // the source text of the theorems
 	proof    *smt.Proof
 }
 
@@ -64,8 +64,8 @@ func (m *Module) Steps() []string {
 
 // Options say how a module is proved.
 type Options struct {
-	Timeout time.Duration // for each step; 0: none
-	Jobs    int           // steps at once; 0: as many as there are processors
+	Timeout time.Duration // for each step; 0 means none
+	Jobs    int           // concurrent steps; 0 means one per processor
 	// Done, if set, is called after each step, one call at a time.
 	Done func(Result)
 }

@@ -10,7 +10,8 @@ import (
 // attempt is one set of settings with which Z3 is run on a proof obligation. The settings affect
 // only whether Z3 finds an answer.
 type attempt struct {
-	// rlimit limits the work in Z3's own unit, so an attempt ends alike under any load.
+	// settings are Z3 parameters. rlimit counts Z3's resource units instead of time, so the
+	// result does not depend on the machine's load.
 	settings []string
 	// bounds, if set, restrict the query to small states. Such an attempt can only refute.
 	bounds *smt.Bounds
@@ -65,7 +66,7 @@ func (s solver) satisfiable(ctx context.Context, goal *smt.Goal) (bool, *smt.Exa
 		answer, example, err := s.try(ctx, goal, a)
 		switch {
 		case err != nil && found:
-			return true, nil, nil // only the example is missing
+			return true, nil, nil // an earlier attempt answered sat; only the example is missing
 		case err != nil:
 			return false, nil, err
 		case answer == unsat:

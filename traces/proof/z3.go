@@ -43,7 +43,7 @@ const z3Advice = "install Z3 (Debian and Ubuntu: apt-get install z3; macOS: brew
 type Z3 struct {
 	Path    string
 	Version string // such as "4.15.4"
-	Source  string // where the program came from, for the reader of the output
+	Source  string // where the program came from, for messages
 }
 
 func (z Z3) String() string { return "Z3 " + z.Version + " (" + z.Source + ")" }
@@ -139,7 +139,7 @@ func downloadZ3(ctx context.Context, tools, sum string, log io.Writer) error {
 	if err := verify("z3 in "+wheels[0], program, sum); err != nil {
 		return err
 	}
-	// The rename keeps other processes from seeing half a program.
+	// Write and then rename, so that other processes never see a partly written file.
 	if err := os.WriteFile(filepath.Join(into, z3File), program, 0o755); err != nil {
 		return err
 	}

@@ -166,7 +166,7 @@ func parseOperand(a *behaviours.Act, words []string, from int) (at int, err erro
 		default:
 			least := 0
 			if kind == "advance" || kind == "store" && field == "g" {
-				least = -1 // the end; no generation
+				least = -1 // -1 means the log end in an advance, and no generation in a store
 			}
 			if o[field], err = parseNumber(field, word, least); err != nil {
 				return at, err

@@ -20,10 +20,10 @@ import (
 // nil receiver.
 type agreedLog struct {
 	acks     []ack          // by ID: the latest acknowledgement to the current leader
-	late     []ack          // by ID: the last one from before the replica lost writes
+	late     []ack          // by ID: the last acknowledgement before the replica lost writes
 	floor    int            // the first op of the leader's term
 	term     int            // the specification's term
-	terms    map[uint64]int // Raft's terms in this incarnation, to those of the specification
+	terms    map[uint64]int // maps this incarnation's Raft terms to the specification's terms
 	admitted []op.Number    // membership ops, which the specification lacks
 }
 
@@ -179,7 +179,8 @@ func (g *group) replicateOne(a *groupAct, to, n int) error {
 	if m.Replica == nil || to == l.ID || m.Replica.View().Syncing {
 		return &notTaken{a.Action}
 	}
-	if err := g.heartbeat(m); err != nil { // learn the term first, so that the op is its next write
+	// The follower must learn the term first, so that its next write is the op.
+	if err := g.heartbeat(m); err != nil {
 		return err
 	}
 	own := g.raftIndex(n)
@@ -247,7 +248,8 @@ func takeCommitBy(g *group, a *groupAct) error {
 			continue
 		}
 		m := g.members[id]
-		if g.agreed.acks[id].op < g.raftIndex(by) && m.Replica != nil && m.Replica.View().Last >= g.implOp(by) { // it has rebooted since it acknowledged
+		// A follower that has rebooted since it acknowledged the op must acknowledge it again.
+		if g.agreed.acks[id].op < g.raftIndex(by) && m.Replica != nil && m.Replica.View().Last >= g.implOp(by) {
 			if err := g.replicateOne(a, id, by); err != nil {
 				return err
 			}

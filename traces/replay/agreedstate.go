@@ -79,11 +79,12 @@ type agreedState struct {
 	Stable, Acked map[string]int
 	Suspect       map[string]int // notSuspect, lostAll, or the length that a suspect journal keeps
 	Down          replicaSet
-	Due           replicaSet // the replicas that have synced as part of another action, before their SyncJournal
-	Leader        replicaSet
-	Commit        int
-	Floor         int // the first op of the leader's term
-	Basis, Inc    int
+	// Due holds the replicas that synced during another action and still await their SyncJournal.
+	Due        replicaSet
+	Leader     replicaSet
+	Commit     int
+	Floor      int // the first op of the leader's term
+	Basis, Inc int
 }
 
 const notSuspect, lostAll = -1, -2
@@ -101,7 +102,7 @@ type agreedReplicaView struct {
 	Down, Suspect bool
 	Journal       []agreedEntry
 	Stable, Acked int
-	Shows         *int // nil if it reports that it has lost its journal
+	Shows         *int // the journal length that a suspect replica reports; nil if it lost the journal
 }
 
 func (s *agreedState) check(g *group) error {

@@ -11,7 +11,7 @@ import (
 
 // Difference is the first deviation of the implementation from the specification.
 type Difference struct {
-	Behaviour int    `json:"behaviour"` // its number
+	Behaviour int    `json:"behaviour"` // the number of the behaviour
 	Act       int    `json:"act"`       // counted from 0, which is Init
 	Action    string `json:"action"`
 	// Field is the path of the differing value, such as disk.dirs.1.segs[0].op. It is

@@ -50,9 +50,9 @@ type driver struct {
 	log        []proposal // op n of the specification is log[n-1], and op n+1 of the replica
 	divergedAt int        // the replica's journal may diverge from log above this op
 	term       uint64
-	cut        int // ops that the replica still holds but the next append will overwrite
+	cut        int // how many of the replica's ops the next append will overwrite
 	committed  int
-	intent     op.Generation // the highest that the replica was given
+	intent     op.Generation // the highest purge intent given to the replica
 
 	events      []observe.Event
 	sink        observe.Sink // may be nil
@@ -61,16 +61,16 @@ type driver struct {
 	purged      progress
 	partialBoot *partialBoot // the boot in progress, or nil
 	left        []string     // unsynced changes that survived the last power loss
-	lost        int          // the number that did not
+	lost        int          // the number of unsynced changes that it lost
 	incoming    incoming
 	// image, if not nil, is the disk as of the middle of the last action. A crash in the next
 	// action starts from it.
 	image *crashfs.Disk
 
-	// While the replica is the leader.
+	// These fields are used while the replica is the leader.
 	leads bool
-	sent  []*raftpb.Message // not yet answered
-	asked op.Sequence       // of the last request
+	sent  []*raftpb.Message // the replica's Raft messages that the driver has not yet answered
+	asked op.Sequence       // the sequence number of the last request
 }
 
 func newDriver(design replica.Design, defects defect.Set) (*driver, error) {

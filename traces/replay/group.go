@@ -38,8 +38,8 @@ type group struct {
 	begun       []int         // the specification's ops that started later incarnations
 	basis       op.Number     // the last op of earlier incarnations, or 1
 	change      change        // the last membership change that was proposed
-	most        []op.Position // by incarnation: how far its successor may claim to agree with it
-	claimed     *Difference   // a claim beyond that limit
+	most        []op.Position // by incarnation: the last position that its successor may claim to share
+	claimed     *Difference   // set if a new incarnation claimed a position beyond that limit
 	agreed      *agreedLog    // nil unless the behaviour is of AgreedLog
 }
 
@@ -49,10 +49,10 @@ type member struct {
 	g     *group
 	seen  []observe.Event
 	pull  fetch
-	saved op.Number // its last checkpoint
+	saved op.Number // the last applied op in its latest checkpoint
 
 	base   *replica.Base   // the base of its incarnation; nil in the first
-	missed *replica.Config // of an incarnation that ended while it was down, or nil
+	missed *replica.Config // its configuration in an incarnation that ended while it was down, or nil
 
 	dataDir string // its current data directory
 	apart   bool   // it has not been readmitted, so it receives no ops

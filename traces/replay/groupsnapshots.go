@@ -135,7 +135,7 @@ func (m *member) staged() (stagedView, error) {
 func (m *member) manifest() (*transfer.Manifest, string, error) {
 	fs := m.Disk.FS()
 	number := func(dataDir string) int {
-		n, _ := strconv.Atoi(strings.TrimPrefix(dataDir, "h")) // 0 is the first
+		n, _ := strconv.Atoi(strings.TrimPrefix(dataDir, "h")) // the first data directory counts as 0
 		return n
 	}
 	names, err := fs.List(m.dir())

@@ -32,7 +32,7 @@ type groupAct struct {
 	Reply      reply
 	V          string // the durability of an op in AgreedLog
 	S, By      replicaSet
-	Without    replicaSet // the replicas that take no part
+	Without    replicaSet // the replicas that are excluded from the action
 	Commit     int
 	First      int // the first op of the leader's term
 	Applied    int

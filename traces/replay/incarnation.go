@@ -172,7 +172,7 @@ func (m *member) losePower(n int) error {
 			return of && c.Nth < count
 		}
 	}
-	m.Disk.Clone().PowerLossKeeping(prefix(0)) // counts the writes
+	m.Disk.Clone().PowerLossKeeping(prefix(0)) // a dry run that sets writes
 	for count := writes; count >= 0; count-- {
 		d := m.Disk.Clone()
 		d.PowerLossKeeping(prefix(count))
@@ -180,7 +180,8 @@ func (m *member) losePower(n int) error {
 		if err != nil {
 			return err
 		}
-		admitted := m.g.agreed != nil && m.g.specOp(m.g.basis+jr.Last()-1) == n // with membership changes
+		// Under AgreedLog, the journal may also hold membership ops, which the specification lacks.
+		admitted := m.g.agreed != nil && m.g.specOp(m.g.basis+jr.Last()-1) == n
 		if admitted || uint64(jr.Last()) == m.g.raftIndex(n) {
 			m.crash(host.SelectivePowerLoss(prefix(count)))
 			return jr.Close()
@@ -220,7 +221,8 @@ func takeNewIncarnation(g *group, a *groupAct) error {
 			return err
 		}
 	}
-	if again { // the incarnation had started, and the plane now has the remaining reports
+	// The incarnation has already started, and the metadata plane now has the remaining log reports.
+	if again {
 		return g.copyBases()
 	}
 	return g.startIncarnation(false)

@@ -9,7 +9,7 @@ import (
 // This file performs the single-replica actions that the designs share.
 
 func takeBoot(d *driver, _ *localAct) error {
-	if d.incoming.installed != nil { // the install has already rebooted it
+	if d.incoming.installed != nil { // the snapshot install has already rebooted the replica
 		d.Replica, d.incoming.installed = d.incoming.installed, nil
 		d.incoming.release(d.sink)
 		return nil

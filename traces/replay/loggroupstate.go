@@ -22,7 +22,7 @@ type logGroupState struct {
 	// These are zero unless the module has membership changes.
 	Member map[string]string `tla:",optional"`
 	Held   map[string]int    `tla:",optional"` // the lengths of the journals
-	Stale  replicaSet        `tla:",optional"` // the journals that end with ops of an old leader
+	Stale  replicaSet        `tla:",optional"` // the replicas whose journals end with an old leader's ops
 	Basis  *int
 	Most   *position
 	Change *struct {
@@ -116,7 +116,7 @@ func (s *logGroupState) viewReplica(m *member, want, got *logReplicaView) *Diffe
 		return m.unreadable("msgs", want.Msgs, err)
 	}
 	if s.Member != nil {
-		// The op that starts an incarnation counts as applied with its predecessor.
+		// The op that starts an incarnation counts as applied once the op before it is applied.
 		for want.Applied < len(s.Log) && s.Log[want.Applied].Kind == "begin" {
 			want.Applied++
 		}
@@ -171,7 +171,7 @@ func (s *logGroupState) completeParameters(a *behaviours.Act) {
 			set(a, "commit", s.Commit)
 		}
 	case "NewIncarnation":
-		unset(a, "n", "rest", "o") // the plane decides the first two, and o is an unconstrained hint
+		unset(a, "n", "rest", "o") // the metadata plane decides n and rest; o is an unconstrained hint
 		if s.Most != nil {
 			set(a, "most", s.Most)
 		}
@@ -186,7 +186,7 @@ func (s *logGroupState) completeParameters(a *behaviours.Act) {
 		unset(a, "o")
 	case "StageManifest", "RefuseTransfer":
 		if sender, _ := a.With["s"].(string); !s.Older.has(sender) {
-			unset(a, "s") // the leader
+			unset(a, "s") // the sender is the leader
 		}
 	case "StageChunk":
 		unset(a, "s", "j")

@@ -12,7 +12,7 @@ import (
 // MisreadError reports an action that is unknown or has malformed parameters or state.
 type MisreadError struct {
 	Behaviour, Act int // Act is counted from 0, which is Init
-	Line           int // of the file
+	Line           int // the line number in the file
 	Action         string
 	Err            error
 }

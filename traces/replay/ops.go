@@ -29,8 +29,8 @@ type operation struct {
 	Kind       string `tla:"k"`
 	N          int    // the number of messages
 	Key        string
-	Offset     int    `tla:"o"` // of an advance, -1 means the end
-	Generation int    `tla:"g"` // of a store, -1 means none
+	Offset     int    `tla:"o"` // in an advance, -1 means the log end
+	Generation int    `tla:"g"` // in a store, -1 means no generation
 	Client     string `tla:"id"`
 	Bare       bool   // the store is sent without its generation
 }

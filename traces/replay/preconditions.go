@@ -77,7 +77,7 @@ func (g *group) wantsDown(a observe.Action) bool {
 // checkEnabled returns an error if the action is impossible in its replica's state.
 func (g *group) checkEnabled(a *groupAct) error {
 	if a.R == "" || slices.Contains(ofAny, a.Action) {
-		return nil // it applies to the leader or the whole group
+		return nil // the action applies to the leader or the whole group
 	}
 	switch down := g.of(a).Replica == nil; {
 	case down && !g.wantsDown(a.Action):

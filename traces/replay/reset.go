@@ -18,7 +18,7 @@ import (
 // each step, the driver repeats the boot on a copy of the disk and interrupts it at that step.
 type partialBoot struct {
 	before *crashfs.Disk // the disk before the boot
-	last   vfs.Label     // the last call to complete; empty stops before the cleanup
+	last   vfs.Label     // the last disk call to complete; if empty, stop before the bookmark cleanup
 	times  int           // which occurrence of that call
 }
 
@@ -38,7 +38,7 @@ func (o *partialBoot) image(d *driver) (disk *crashfs.Disk, there bool) {
 		stop = host.Trigger{Label: "purge.bookmark.", Nth: 1}
 	}
 	stop.Arm(disk)
-	_, _ = replica.Open(d.config(disk)) // the trigger interrupts it
+	_, _ = replica.Open(d.config(disk)) // the armed crash interrupts Open, so an error is expected
 	disk.Arm(nil)
 	there = disk.Crashed()
 	disk.ProcessCrash()
@@ -80,7 +80,7 @@ func takeJournal(d *driver, a *localAct) error {
 	if err != nil {
 		return err
 	}
-	if n > len(d.log) { // otherwise CommitElsewhere has added it
+	if n > len(d.log) { // otherwise CommitElsewhere has already added op n
 		d.propose(r)
 	}
 	if err := d.runConsensus(); err != nil {

@@ -18,7 +18,7 @@ type resetGroupState struct {
 	First  int // the first op of the leader's term
 	Leader string
 	Rep    map[string]resetReplica
-	Stale  replicaSet // the journals that end with ops of an old leader
+	Stale  replicaSet // the replicas whose journals end with an old leader's ops
 	Bare   bool       `tla:",optional"` // the consumer stores offsets without a generation
 
 	Given map[string]struct{ N int } `tla:",optional"` // the op of each staged snapshot
@@ -162,7 +162,7 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 	case "Boot":
 		set(a, "applied", r.Applied)
 	case "StageManifest":
-		unset(a, "s") // the leader
+		unset(a, "s") // the sender is the leader
 	}
 }
 

@@ -31,7 +31,7 @@ func takeBeginSequence(d *driver, a *localAct) error {
 	d.partialBoot, d.image = nil, nil
 	d.powerLoss(func(crashfs.Change) bool { return false })
 	host.Trigger{Label: restartLabel, Nth: 2, After: true}.Arm(d.Disk)
-	_, err := replica.Open(d.config(d.Disk)) // the trigger interrupts it
+	_, err := replica.Open(d.config(d.Disk)) // the armed crash interrupts Open
 	d.Disk.Arm(nil)
 	if !d.Disk.Crashed() {
 		return fmt.Errorf("%w: %w", &notTaken{a.Action}, err)

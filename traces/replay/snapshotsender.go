@@ -79,7 +79,8 @@ func (d *driver) reportOffer(m *transfer.Manifest) {
 // apply the log up to x, and returns a sender and a manifest for that replica's state.
 func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest, error) {
 	fail := func(err error) (*transfer.Sender, *transfer.Manifest, error) {
-		return nil, nil, fmt.Errorf("preparing the snapshot sender for op %d: %v", x.Op, err) // not %w: this is no error of the replica under test
+		// Not wrapped with %w, because the error is not from the replica under test.
+		return nil, nil, fmt.Errorf("preparing the snapshot sender for op %d: %v", x.Op, err)
 	}
 	from, err := newDriver(d.design, 0)
 	if err != nil {
@@ -102,7 +103,7 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 		}
 		if saved, err := from.saved(); err != nil {
 			return fail(err)
-		} else if saved < i { // otherwise a purge has written one
+		} else if saved < i { // otherwise a purge has already written the checkpoint
 			if err := from.until(replica.Save, "Checkpoint"); err != nil {
 				return fail(err)
 			}

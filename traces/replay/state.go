@@ -31,7 +31,8 @@ type localAct struct {
 	Step       string
 	X          *snapshotPoint
 
-	// What survives a power loss: see the tables. A scenario has only Keep.
+	// These fields select what survives a power loss; see the PowerLoss rows in Table.
+	// A scenario sets only Keep.
 	Batches   int    `tla:"s"`
 	Bookmarks int    `tla:"b"`
 	Marker    marker `tla:"m"`
@@ -62,10 +63,10 @@ type commonState struct {
 
 	// Stage is nil, and the others are zero, unless the module has snapshot transfers.
 	Stage *stageState
-	Kept  int `tla:",optional"` // the chunks that are durable before all are synced
+	Kept  int `tla:",optional"` // the number of durable chunks while Stage.Synced is false
 	Root  *struct {
 		N     int    // the op of the last installed snapshot
-		There string // gone if a defect has lost its data directory
+		There string // "gone" if a defect has lost the snapshot's data directory
 	}
 	// The ops in the journal: First under reset-record, and Journal otherwise.
 	First   int `tla:",optional"`
@@ -99,7 +100,7 @@ type memory struct {
 	Applied, Gen, Boundary, Start, End, Settled int
 
 	Bookmarks map[string]bookmark `tla:"bm"`
-	Orphan    bool                `tla:",optional"` // a ghost of ResetRecord; never compared
+	Orphan    bool                `tla:",optional"` // exists only in ResetRecord.tla; never compared
 }
 
 // A bookmark is an offset and the op that stored it. Offset -1 means that there is none.

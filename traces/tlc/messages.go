@@ -112,11 +112,11 @@ var (
 type reader struct {
 	printed   func(string) // gets the lines outside of frames, if set
 	result    *Result
-	most      int64       // distinct states; 0: any number
+	most      int64       // the limit on distinct states; 0 means none
 	stop      func(error) // ends the run early
 	several   bool        // TLC has several workers
 	success   bool
-	violation Message        // the first one that names or implies a violation
+	violation Message        // the first message that names or implies a violation
 	progress  func(Progress) // gets interim reports, if set
 	finished  bool
 	badState  error
@@ -164,7 +164,7 @@ func (r *reader) message(m Message) {
 			res.Coverage = append(res.Coverage, ActionCount{Action: f[1], Module: f[2], Distinct: number(f[3]), Total: number(f[4])})
 		}
 	case msgBehaviour, msgTemporalBehaviour:
-		// An introduction to the states that follow.
+		// These messages only introduce the states of a counterexample.
 	case msgInvariantInitial, msgPropertyInitial, msgInvariant, msgActionProperty, msgDeadlock, msgTemporal, msgAssumptionFalse, msgAssertion:
 		if r.violation.Number == 0 {
 			r.violation = m
@@ -172,7 +172,7 @@ func (r *reader) message(m Message) {
 		}
 	default:
 		if m.Number == msgErrorPosition && r.violation.Number == msgAssertion {
-			return // it locates the assertion and is not a second error
+			return // the message locates the failed assertion and is not a second error
 		}
 		if m.Class == classError {
 			res.Errors = append(res.Errors, strings.TrimSpace(m.Text))

@@ -21,15 +21,15 @@ type Options struct {
 	Config  string   // file name; see Locate
 	Library []string // further directories that hold modules; see SearchPath
 
-	Workers  int           // 0: one; a liveness check always has one
-	Timeout  time.Duration // 0: none beyond the context's
+	Workers  int           // 0 means one; a liveness check always uses one
+	Timeout  time.Duration // 0 means that only the context limits the run
 	Heap     string        // Java heap, "4g" by default
 	Short    bool          // the run takes seconds, so tune the JVM for startup
 	Deadlock bool          // allow states without a successor
 	Coverage bool          // count how often each action is taken
 	Simulate int           // if positive, check this many random behaviours instead of all states
 	Depth    int           // the length of a simulated behaviour; 0 means TLC's default
-	Seed     int64         // of a simulation
+	Seed     int64         // the random seed of a simulation
 	Most     int64         // if positive, stop as undecided beyond this many distinct states
 
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
@@ -60,8 +60,8 @@ var codeOf = map[int][]int{
 	msgPropertyInitial:  {12, 13},
 	msgActionProperty:   {13},
 	msgTemporal:         {13},
-	// 14 in an action; the others when TLC was evaluating an assumption, an initial
-	// state, an invariant or an action property.
+	// TLC exits with 14 if an Assert fails in an action, and with the other codes if it fails in an
+	// assumption, an initial state, an invariant or an action property.
 	msgAssertion: {14, 10, 75, 76, 77},
 }
 

@@ -81,7 +81,7 @@ type Result struct {
 	Reason   string // one line: why the run is undecided, or TLC's violation message
 
 	Generated int64 // states generated
-	Distinct  int64 // distinct states; of a simulation, 0
+	Distinct  int64 // distinct states; 0 in a simulation
 	Depth     int   // the depth of the state graph; 0 if TLC did not report it
 	Seconds   float64
 	Workers   int    // the number of worker threads

@@ -42,8 +42,8 @@ const (
 	String // the name is its contents
 	Constant
 	Variable
-	Parameter  // of a definition, or a bound variable
-	Definition // of the module, or of a LET
+	Parameter  // a parameter of a definition, or a bound variable
+	Definition // a definition in the module or in a LET
 )
 
 // Decl is the declaration that a name in a TLA+ module refers to. Declarations are compared by
@@ -120,7 +120,7 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 		// The exporter hides the place of a syntax error, which SANY's own command prints.
 		again := exec.CommandContext(ctx, tool.Java, append(java, "tla2sany.SANY", name)...)
 		again.Dir = dir
-		out, _ := again.CombinedOutput() // it fails too
+		out, _ := again.CombinedOutput() // the command is expected to fail; only its output matters
 		if _, syntax, ok := strings.Cut(string(out), "***Parse Error***"); ok {
 			return nil, fmt.Errorf("%w: syntax error: %s", ErrInvalid, explain(syntax))
 		}

@@ -14,8 +14,8 @@ type action struct {
 	name      string
 	formula   *sany.Expr
 	scope     scope
-	arguments []binding // the variables of the \E around it
-	given     string    // that they are in their sets
+	arguments []binding // the variables of the \E around the action
+	given     string    // the formula stating that each argument is in its set
 }
 
 // actions splits a TLA+ action into its alternatives, at each \/ and \E. A variable that \E binds
@@ -93,7 +93,7 @@ func (t *translator) assignments(e *sany.Expr, s scope) map[*sany.Decl]value {
 			}
 		}
 	case e.Is("=") && e.Args[0].Is("'") && e.Args[0].Args[0].Op.Kind == sany.Variable:
-		// The IF checks the shape, and gives one to {} and <<>>.
+		// ite checks that the value has x's shape, and gives that shape to {} and <<>>.
 		x := e.Args[0].Args[0].Op
 		found[x] = ite("true", t.eval(e.Args[1], s), t.now[x])
 	case e.Is("UNCHANGED"):

@@ -15,7 +15,7 @@ import (
 // Bounds limit the values in the search for a counterexample, so that the search ends and its result
 // can be printed.
 type Bounds struct {
-	Size  int  // of each sequence and set
+	Size  int  // the maximum size of each sequence and set
 	Small bool // integers lie between -1 and Size, and a set may hold all of them
 }
 
@@ -175,7 +175,7 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 		if i, err := strconv.Atoi(text); v.kind == kindString && err == nil && i >= 0 && i < len(known) {
 			text = strconv.Quote(known[i])
 		} else if v.kind == kindString {
-			text = strconv.Quote("string " + text) // one that the module does not mention
+			text = strconv.Quote("string " + text) // a string that the module does not mention
 		} else if v.kind == kindBool {
 			text = strings.ToUpper(text)
 		}

@@ -23,7 +23,7 @@ type translator struct {
 type scope struct {
 	// names binds parameters by substitution, as TLA+ does: an argument is primed if its use is.
 	names  map[*sany.Decl]func(primed bool) value
-	old    *value // @
+	old    *value // the value of @ in an EXCEPT
 	primed bool
 }
 

@@ -12,7 +12,7 @@ type logic struct {
 	decls    []string // SMT-LIB declarations, in order
 	declared map[string]bool
 	strings  []string // a string is encoded as its index
-	names    int      // generated so far
+	names    int      // the number of names generated so far
 	bound    []value  // the variables of the quantifiers that are being built
 }
 

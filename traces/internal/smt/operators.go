@@ -6,8 +6,8 @@ import (
 	"purgelab/traces/internal/sany"
 )
 
-// This file gives the meaning of each supported operator. A function returns false for the
-// operators of the other groups.
+// This file translates the supported operators. Each function handles one group of operators,
+// and returns false for any other operator.
 
 func (t *translator) logical(o operands) (value, bool) {
 	var term string

@@ -44,14 +44,14 @@ const (
 // Proof holds the proof obligations for the theorems of a TLA+ module. Its methods are safe for
 // concurrent use.
 type Proof struct {
-	Theorems []string // their source
+	Theorems []string // the source text of the theorems
 	Steps    []*Step
 
 	mu          sync.Mutex // guards t, in which values declare their symbols on first use
 	t           *translator
 	module      *sany.Module
 	assumptions string
-	decls       []string // of the symbols in the obligations
+	decls       []string // the declarations of the symbols in the obligations
 }
 
 // Step is one step of a proof: a premise, such as an action, with the goals that must follow from
@@ -69,7 +69,7 @@ type Step struct {
 type Goal struct {
 	Name      string
 	Conjuncts []Conjunct
-	// Given says that each conjunct is literally one of the premise, so no solver is needed.
+	// Given reports that each conjunct appears verbatim in the premise, so no solver is needed.
 	Given bool
 }
 

@@ -31,7 +31,8 @@ type value struct {
 
 	// has tests membership in a set, or in the domain of a function or sequence.
 	has func(value) string
-	// member has the shape of such a member; its terms mean nothing. It is nil for {}.
+	// member gives the shape of the members of that set or domain; its terms are placeholders.
+	// It is nil for {}.
 	member *value
 
 	// at applies a function or sequence, inside its domain only. It is nil for <<>>.
