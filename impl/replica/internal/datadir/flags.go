@@ -139,16 +139,18 @@ func verify(e engine.Engine) error {
 	}
 }
 
+const sealLabel = "replica.seal"
+
 // Seal writes the flag file that keeps this replica stopped, because its incarnation of the
 // partition has ended.
 func (d *Dir) Seal() error {
-	return record.Write(d.FS, "replica.seal", d.Path+"/sealed", d.Identity, nil)
+	return record.Write(d.FS, sealLabel, d.Path+"/sealed", d.Identity, nil)
 }
 
 // SyncSeal fsyncs the directory of the flag file that marks this incarnation as ended. Call it when
 // Sealed finds that file at startup, because the process may have crashed between renaming the file
 // into place and fsyncing the directory.
-func (d *Dir) SyncSeal() error { return d.FS.SyncDir("replica.seal.dirsync", d.Path) }
+func (d *Dir) SyncSeal() error { return d.FS.SyncDir(sealLabel+".dirsync", d.Path) }
 
 // Sealed reports whether Seal has recorded the end of this incarnation. A corrupt flag file counts
 // as set.
