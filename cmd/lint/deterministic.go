@@ -34,7 +34,8 @@ var fromSeed = map[string]bool{"New": true, "NewPCG": true, "NewChaCha8": true, 
 // order does not matter.
 const unordered = "//purgelab:unordered "
 
-// checkPackage applies the rules about the contents of one package.
+// checkPackage lints one package. Every package needs a package comment. A package that must be
+// deterministic is also checked for sources of nondeterminism, such as map iteration order.
 func checkPackage(m *module, p *listed) ([]finding, error) {
 	files, err := m.parse(p, p.GoFiles)
 	if err != nil || len(files) == 0 {
@@ -176,8 +177,8 @@ func (w *walker) sorts(c *ast.CallExpr) bool {
 	return false
 }
 
-// block reports ranges over maps in a list of statements. It allows one that only fills a slice
-// which the same block later sorts.
+// block flags each loop in list that iterates over a map, because the order is random. A loop is
+// allowed if it only fills a slice that a later statement in list sorts.
 func (w *walker) block(list []ast.Stmt) {
 	for i, s := range list {
 		if l, ok := s.(*ast.LabeledStmt); ok {

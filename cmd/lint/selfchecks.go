@@ -10,8 +10,8 @@ import (
 // selfChecks are the packages that test purgelab itself. Product code must not import them.
 var selfChecks = []string{"linearizability/teeth", "linearizability/crashpoints", "traces/guards", "cmd/internal/coverage"}
 
-// selfCheckUsers are the only non-test files of product code that may import a package listed in
-// selfChecks.
+// selfCheckUsers lists the only non-test files of product code that may import the packages which
+// exist to test purgelab itself (selfChecks).
 var selfCheckUsers = []string{
 	// The self-check commands.
 	"cmd/purgelab/teeth.go", "cmd/purgelab/teethreasons.go", "cmd/purgelab/minimizedefects.go", "cmd/purgelab/tracecoverage.go",
@@ -19,8 +19,9 @@ var selfCheckUsers = []string{
 	"linearizability/minimize/table.go",
 }
 
-// checkSelfCheckImports reports the files of p that import a package listed in selfChecks. Package
-// minimize imports such a package, so importing minimize is reported too, except in cmd/purgelab.
+// checkSelfCheckImports keeps product code independent of the packages that exist to test purgelab
+// itself (selfChecks). It reports each file of p that imports one. Package minimize depends on one,
+// so importing minimize is reported too, except in cmd/purgelab.
 func checkSelfCheckImports(m *module, p *listed) ([]finding, error) {
 	from := m.rel(p.ImportPath)
 	if matchesAny(selfChecks, from) {

@@ -14,8 +14,9 @@ import (
 	"purgelab/model/op"
 )
 
-// needsCertificates returns an error if the broker contract c does not support certificates, which
-// are stored linearizations that prove that a history passes.
+// needsCertificates is the precondition of commands that use a certificate: a stored linearization
+// that proves a history correct. It returns a usage error if certificates are not implemented for
+// the broker semantics c.
 func needsCertificates(c *contract.Contract, h *contract.History) error {
 	if !c.HasCertificates() {
 		return usageError("%s: certificates are supported for --semantics restart, continue, kafka and iggy, but not for %s", h.Path, c.Name)

@@ -161,9 +161,9 @@ func designNames() []string {
 	return out
 }
 
-// choose restricts o to the selected designs and fault classes. The remaining cells are copied from
-// the guarantee matrix embedded in the binary, so --runs, if given, must equal the number of runs
-// with which that matrix was computed.
+// choose sets up o to recompute only part of the guarantee matrix: the designs and fault classes
+// selected on the command line. Results for the rest are copied from the matrix embedded in the
+// binary. Both parts must use the same number of runs, so a different --runs is an error.
 func (p *partOfMatrix) choose(o *guarantee.Options, runsGiven bool) error {
 	if p.designs == nil && p.classes == nil {
 		return nil

@@ -156,9 +156,9 @@ func recordedRun(dir string) (run.Settings, error) {
 	return s, nil
 }
 
-// claim prepares out as the output directory for minimizing the run in dir. If out holds an
-// interrupted search, it is kept so that the search resumes. Other run files there are an error. With
-// --force, both are deleted instead.
+// claim prepares the output directory (out) for minimizing a recorded run (dir). The state of an
+// interrupted minimization is kept, so that it resumes. Otherwise, files of an earlier run in the
+// output directory are an error. With --force, claim deletes the state and the files instead.
 func (f *minimizeFlags) claim(out, dir string) error {
 	if filepath.Clean(out) == filepath.Clean(dir) {
 		return usageError("--out %s: must differ from the directory of the run", out)

@@ -138,9 +138,9 @@ func printPolicies(w io.Writer, all []run.PolicySweep) error {
 	return err
 }
 
-// printTicks prints how long the slowest simulated run took, after its last fault, to become
-// quiescent (rested) and then to serve requests again (served). The times are in ticks of the
-// replicas' timers, and each is printed with its limit.
+// printTicks prints the worst recovery times of simulated runs, in timer ticks, next to the maximum
+// that a run is allowed. The parameter rested is the time from the last fault until the cluster was
+// quiescent. The parameter served is the further time until it had served requests again.
 func printTicks(w io.Writer, rested, served int64) {
 	fmt.Fprintf(w, "after the last fault: settled within %s (limit %d), served an append and a purge on every partition within %d more (limit %d)\n",
 		plural(int(rested), "tick"), run.RestTicks, served, run.ServeTicks)

@@ -220,7 +220,8 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	return err
 }
 
-// printGroup prints the size of a group of similar runs and its shortest run.
+// printGroup summarizes runs that did not pass for the same probable cause. It prints how many there
+// are, and then the details of the shortest one.
 func printGroup(b *bytes.Buffer, g *run.Group) {
 	r := &g.Cheapest
 	fmt.Fprintf(b, "%s: %s %s, shortest is seed %d\n", plural(len(g.Seeds), "run"), r.Verdict, r.Property, r.Seed)

@@ -19,10 +19,10 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// fixedRuns are the settings and seeds of the simulated runs on which coverage of the specification
-// is measured. Together their traces contain every TLA+ action that a trace can show, and every
-// notable combination of events that the coverage check requires. After a change to the simulator, a
-// seed may no longer produce its combination; TestCoverageGate then names what is missing.
+// fixedRuns are the settings and seeds of the simulated runs on which coverage of the specification is
+// measured. Together their traces contain every TLA+ action that a trace can show, and every scenario
+// that the coverage check requires, such as a crash between two purge steps. After a change to the
+// simulator, a seed may no longer produce its scenario; TestCoverageGate then names what is missing.
 var fixedRuns = []struct {
 	run.Settings
 	seeds []uint64
@@ -51,8 +51,9 @@ var fixedRuns = []struct {
 	{run.Settings{Design: "reset-record", Faults: "all", Ops: 100, Replicas: 5, CompactOps: 5}, []uint64{228}},
 }
 
-// leaderCutOff is a fault plan in which a purge cannot delete its bookmark files, which makes the
-// leader hold requests back. The leader is then cut off from the network and has to refuse them.
+// leaderCutOff is a fault plan that makes a leader refuse waiting requests. First, a disk fault
+// keeps a purge from deleting its bookmark files, so requests wait for the purge to finish. Then the
+// leader is cut off from the network.
 var leaderCutOff = &faults.Plan{Faults: []faults.Fault{
 	{At: 300, For: 3000, Kind: faults.DiskFault, Replicas: []int{1, 2, 3}, Rule: "fail-before label=purge.bookmark.unlink times=0"},
 	{At: 700, For: 1500, Kind: faults.Partition, Replicas: []int{3}},

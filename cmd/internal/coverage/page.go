@@ -64,8 +64,9 @@ The last column gives the number of states that TLC reaches through the action i
 	return b.String()
 }
 
-// firstShown returns the flags of the first run whose trace contains the action or situation r, or
-// the reason why no trace contains it.
+// firstShown returns a cell of the coverage table for r, which is a TLA+ action or a scenario such
+// as a crash during a purge. The cell holds the command-line flags that reproduce the first run to
+// cover r, or says why no run did.
 func firstShown(r *traces.Shown) string {
 	switch {
 	case r.Count > 0:

@@ -20,8 +20,8 @@ var designs = []struct{ name, purge, offsets string }{
 // compared are the properties that get their own row in the demo's comparison of the designs.
 var compared = []string{"BoundaryAgreement", "NoResurrectedMessage", "NoHiddenFresh", "OffsetUnique", "Linearizable"}
 
-// anyProperty takes the place of a property's name in a tally key, to count the overall verdicts of
-// runs.
+// anyProperty is the property name under which the demo counts the overall verdicts of runs, next to
+// its verdict counts for each real property.
 const anyProperty = ""
 
 // tally counts the verdicts of the demo's simulated runs that have more than one replica. Its key is

@@ -74,7 +74,8 @@ type Result struct {
 	Seconds  float64
 }
 
-// demo accumulates results while the stages run.
+// demo collects the results of the demo's proofs, model checks, simulated runs and trace
+// validations, for the final report.
 type demo struct {
 	Options
 	begun   time.Time
@@ -109,8 +110,8 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return d.finish()
 }
 
-// add records a check in the report, and lets v count towards the demo's overall verdict. If
-// c.Verdict is empty, the report shows v.
+// add appends the row c to the report's table of checks, and merges the verdict v into the demo's
+// overall verdict. The row displays v too, unless c.Verdict already holds another label.
 func (d *demo) add(c report.Check, v verdict.Verdict) {
 	if c.Verdict == "" {
 		c.Verdict = v.String()
@@ -149,9 +150,9 @@ func (d *demo) finish() (*Result, error) {
 // retried purge deletes a newer message.
 const exampleModel = "defect-duplicate-purge-wipes"
 
-// withExampleFirst reorders the report's sections so that its step-by-step example of a bug comes
-// first, after any real failure. Without TLC, the example is an expected violation in a simulated
-// run.
+// withExampleFirst moves the section that explains one bug step by step to the front. (The report
+// still shows real failures above it.) That section is a TLC counterexample or, if TLC did not run,
+// a simulated run with an expected violation.
 func withExampleFirst(sections []report.Run) []report.Run {
 	i := slices.IndexFunc(sections, func(r report.Run) bool { return r.Name == exampleModel })
 	if i < 0 {

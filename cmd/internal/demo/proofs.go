@@ -48,8 +48,8 @@ func (d *demo) proveFile(ctx context.Context, file string) ([]proof.Result, erro
 	return m.Prove(ctx, d.Z3, proof.Options{Timeout: toolTimeout, Done: func(proof.Result) { step() }}), nil
 }
 
-// addProof records the proof of one TLA+ module as a check of the demo. If the proof did not pass,
-// the check describes the first proof step that caused that verdict.
+// addProof adds a row to the demo's report for the proof of one TLA+ module. If the proof failed or
+// is undecided, the row describes the first proof step with that outcome.
 func (d *demo) addProof(c report.Check, results []proof.Result) {
 	v := proof.Verdict(results)
 	if v == tlc.Pass {

@@ -157,8 +157,9 @@ var searches = [numTopics]struct {
 	transfer: {faults.Transfer, compactOps, "a snapshot is installed"},
 }
 
-// findSample tries more runs until a trace exercises the given demo topic, such as a retried purge,
-// and keeps that run. The search also stops at a run that does not pass, and reports it.
+// findSample simulates more runs until one exercises a given behaviour, such as a retried purge, and
+// keeps that run. The parameter topic selects the behaviour; it is not a broker topic. The search
+// also stops at a run that does not pass, and reports it.
 func (d *demo) findSample(ctx context.Context, topic int) error {
 	search := searches[topic]
 	s := run.Settings{Design: "ordered", Replicas: 3, Faults: string(search.faults), CompactOps: search.compactOps}
@@ -230,8 +231,8 @@ func unexpected(s *run.Settings, failing []run.Red) []run.Red {
 	})
 }
 
-// addSweep records one check for a sweep of seeds, and one for each group of similar runs that
-// failed unexpectedly or are undecided.
+// addSweep adds a summary row for a sweep of seeds to the demo's report. Runs that failed
+// unexpectedly or are undecided get further rows, one per probable cause.
 func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds float64) {
 	filtered := *sum
 	filtered.Reds = unexpected(s, sum.Reds)

@@ -48,7 +48,8 @@ func (c *counts) add(o counts) {
 	}
 }
 
-// occurred returns the names of the demo topics, such as purge or retry, whose count is not zero.
+// occurred returns the names of the behaviours (purge, retry, recovery, state transfer) that were
+// exercised at least once.
 func (c counts) occurred() []string {
 	var names []string
 	for t, n := range c {
@@ -89,8 +90,8 @@ func (d *demo) coverage() []Coverage {
 	return out
 }
 
-// countModel counts the transitions that TLC took while it checked a model, or the
-// steps of the counterexample if it found one.
+// countModel counts how often a TLC model check exercised purge, retry, recovery and state transfer.
+// It counts the transitions that TLC took, or the steps of the counterexample if there is one.
 func countModel(r *tlc.Result) counts {
 	taken := map[observe.Action]int{}
 	for _, a := range r.Coverage {

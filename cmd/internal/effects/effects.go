@@ -12,7 +12,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// crashes are the kinds of fault that stop a node.
+// crashes lists the fault kinds that crash a node.
 var crashes = []faults.Kind{faults.ProcessCrash, faults.PowerLoss, faults.CrashAt, faults.CrashAmid}
 
 // disks are the kinds of fault that cause disk errors or corruption.
@@ -67,8 +67,8 @@ var causes = map[string][]faults.Kind{
 	"requests for deleted partitions":              nil,
 }
 
-// recreation lists the labels of the simulator's counters that concern deleted and re-created
-// partitions (--recreate).
+// recreation names the simulator's event counters that deleting and re-creating a partition
+// (--recreate) can raise, even in a run without faults.
 var recreation = []string{"replicas of deleted partitions", "partitions created again", "requests for deleted partitions"}
 
 // needsCompaction reports whether a counter of sim.Effects can rise only if the run compacts its

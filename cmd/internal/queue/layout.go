@@ -10,13 +10,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Keys in the JetStream metadata of the queue's stream and its consumers.
+// The work queue of a distributed sweep is a JetStream stream. These metadata keys, on the stream
+// and its consumers, record the queue's format version and the sweep that it belongs to.
 const (
 	versionKey = "purgelab.version"
 	sweepKey   = "purgelab.sweep"
 )
 
-// maxIdleJobs is how many requests for a task, from all workers together, can wait at a time.
+// maxIdleJobs limits the JetStream pull requests that can wait on the work queue at once, across all
+// workers. An idle worker sends such a request to get its next task.
 const maxIdleJobs = 100_000
 
 // layout holds the JetStream resources that a coordinator has created on the NATS server.
@@ -91,8 +93,8 @@ func (q *Queue) owner(ctx context.Context) (string, error) {
 	return metadata[sweepKey], nil
 }
 
-// announce subscribes to the queue's liveness subject, so that other coordinators can see that
-// the queue is in use.
+// announce starts answering pings on a NATS subject. A process that is about to coordinate another
+// sweep can then see that this work queue is already in use.
 func (q *Queue) announce() (*nats.Subscription, error) {
 	return q.conn.Subscribe(q.subject("coordinator"), func(m *nats.Msg) { _ = m.Respond(nil) })
 }

@@ -20,7 +20,8 @@ import (
 // version is the format version of a queue's messages and of its resources on the NATS server.
 const version = 1
 
-// Limits on the seeds in one task, and on the size of a job (the data that all tasks share).
+// Size limits for a distributed sweep: the number of seeds that a worker receives in one task, and
+// the bytes of the input that all tasks share (the job).
 const (
 	maxTaskSeeds = 100
 	maxJobBytes  = 256 << 20
@@ -57,7 +58,8 @@ type task struct {
 	Seeds  []uint64 `json:"seeds"` // ascending
 }
 
-// result answers a task with an outcome per seed, or with the error that stops the sweep.
+// result is a worker's reply after it has run a batch of seeds (a task) for a distributed sweep. It
+// holds one outcome per seed, or an error that stops the sweep.
 type result struct {
 	header
 	Number   int            `json:"number"`

@@ -84,8 +84,8 @@ func (r *Run) placeInTrace(v *report.Violation) {
 	})
 }
 
-// Rejected returns v with its location set to e, the trace event on the given line that the
-// specification rejected.
+// Rejected returns a copy of the violation v that points at the trace event which the specification
+// rejected. e is that event, and line is its line number in the trace file.
 func Rejected(v report.Violation, line int, e observe.Event) report.Violation {
 	v.At, v.Partition, v.Replica, v.Event = e.Time, int(e.Partition), e.Replica, line-1
 	return v

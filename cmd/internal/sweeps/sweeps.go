@@ -83,9 +83,10 @@ type TraceCounts struct {
 	Tool      string `json:"tlc"`
 }
 
-// CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if traces
-// were not validated. The sweep's summary lists each run under only one property. If that is another
-// property, and the run's trace was not accepted either, the trace's result is in secondary.
+// CountTraces counts the accepted, rejected and undecided traces of a sweep, or returns nil if
+// traces were not validated. It also returns, as secondary, the rejected or undecided traces that
+// the sweep's summary hides. The summary shows one problem per run, so it hides a trace's result if
+// the run also has a problem with another property.
 func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
 	if validator == nil {
 		return nil, nil

@@ -69,9 +69,9 @@ func (b *Broker) form() (formed bool, err error) {
 	return true, b.adopt(rand.Uint64()|1, disks)
 }
 
-// adopt makes this node part of a cluster, and formats its metadata replica if the node is a
-// founding member. After a crash before the membership is saved, the replica is formatted again,
-// which is harmless because it has not run yet.
+// adopt records that this node belongs to a cluster. If the cluster was bootstrapped with this node's
+// present disk, adopt first initializes the storage of the node's metadata replica. A crash between the
+// two steps repeats the initialization, which is harmless because the replica has not run yet.
 func (b *Broker) adopt(cluster uint64, founders []uint64) error {
 	founder := founders[b.cfg.ID-1] == b.identity.get().Disk
 	if founder {

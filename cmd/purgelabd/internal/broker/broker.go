@@ -175,9 +175,8 @@ func (b *Broker) load() (err error) {
 }
 
 // openPlane opens this node's replica of the metadata plane, once the node has joined a cluster. It
-// first calls pairing.claim, so that no copy of this data directory can use the database that holds
-// the messages. If the directory replaces a lost one, that call is postponed until the cluster has
-// accepted the replacement.
+// first takes ownership of the message database, which locks out any copy of this data directory. A
+// node whose disk was replaced takes ownership later, once the cluster has accepted the new disk.
 func (b *Broker) openPlane() error {
 	if !b.identity.get().Replacement {
 		if err := b.pairing.claim(); err != nil {

@@ -52,8 +52,9 @@ func (c *catalog) numbered(id op.Partition) *partition {
 	return c.partitions[id]
 }
 
-// findUnsupervised collects the partitions that have a local directory or an entry in the node's
-// identity file, so that those which the cluster has deleted can be removed.
+// findUnsupervised fills b.unsupervised with the partitions that this node has on disk but does not
+// run yet, so that those which the cluster has deleted can be removed. It finds them by their
+// directories and in the node's stored list of replicas.
 func (b *Broker) findUnsupervised() error {
 	b.unsupervised = map[op.Partition]bool{}
 	for id := range b.identity.get().Formatted {
@@ -114,11 +115,12 @@ func (b *Broker) reconcile(s *meta.State, applied op.Number) error {
 	return nil
 }
 
-// inheritReplicas keeps a node whose disk was replaced from starting empty partition replicas under
-// their old Raft identities. It records every partition in s as already initialized on this node, so
-// each replica finds its files missing and rejoins as a new Raft member. It takes effect once, when
-// the node's metadata replica has become a voter: by then s lists every partition that the lost disk
-// may have held.
+// inheritReplicas keeps a node whose disk was replaced from restarting its replicas, now empty,
+// under their old Raft IDs. It records that this node has held every partition in s. Each replica
+// then treats its missing files as data loss, and rejoins as a new Raft member.
+//
+// It takes effect once, when the node's metadata replica has become a voter. By then, s lists every
+// partition that the lost disk may have held.
 func (b *Broker) inheritReplicas(s *meta.State, applied op.Number) error {
 	if !b.identity.get().Replacement {
 		return nil

@@ -63,8 +63,8 @@ func (b *Broker) askLeader(ctx context.Context, leader func() (int, error), q *q
 	}
 }
 
-// forgetsEarlierAttempts reports whether r is a refusal, such as an expired session, that leaves it
-// unknown whether an earlier attempt of the same query took effect.
+// forgetsEarlierAttempts reports whether r is an error, such as an expired session, after which a retried
+// request has an unknown outcome. This attempt was refused, but an earlier one may have taken effect.
 func (r *result) forgetsEarlierAttempts() bool {
 	code := cmp.Or(r.Command.Code, r.Purge.Code)
 	return code == op.SessionExpired || code == op.StaleSequence || code == op.StorageError

@@ -50,8 +50,8 @@ func (d *deletions) attempted(err error) {
 	}
 }
 
-// total returns the progress of all background removals: those of deleted topics, plus those within
-// the partitions of the given topics.
+// total returns the combined status of the background deletion of obsolete data. It covers the data
+// of deleted topics, and purged or deleted messages in the given topics.
 func (d *deletions) total(topics []Topic) engine.Removal {
 	d.mu.Lock()
 	defer d.mu.Unlock()

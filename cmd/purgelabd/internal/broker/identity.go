@@ -42,7 +42,8 @@ type nodeRecord struct {
 	Applied op.Number `json:"applied,omitempty"`
 }
 
-// identity holds the node's nodeRecord and keeps it on disk.
+// identity manages the file that stores this node's ID, its cluster and its list of replicas. It
+// caches the file's content in memory.
 type identity struct {
 	fs      vfs.FS
 	writing sync.Mutex

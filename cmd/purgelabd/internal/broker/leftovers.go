@@ -69,9 +69,10 @@ func (b *Broker) dropLogs(ctx context.Context, drop func(op.Partition, op.Incarn
 	return store.SweepWatched(ctx, b.store(), b.identity.get().Cluster, b.cfg.ID, func(id op.Partition, i op.Incarnation) bool { return !drop(id, i) }, b.deletions.setBytes)
 }
 
-// disposable reports whether the database's logs of one incarnation of a partition may be dropped.
-// The incarnation's directory must be gone, and the cluster must have deleted the topic or replaced
-// the incarnation without data loss. Stale metadata can delay a drop, but never cause a wrong one.
+// disposable reports whether the messages of incarnation i of a partition may be dropped from the
+// database. The incarnation's local directory must be gone. Also, either the topic was deleted, or a
+// newer incarnation took over without an operator forcing it, so that no data was lost. Stale
+// metadata can delay a drop, but never cause a wrong one.
 func (b *Broker) disposable(id op.Partition, i op.Incarnation) bool {
 	c := b.catalog.Load()
 	if p := c.numbered(id); p != nil {

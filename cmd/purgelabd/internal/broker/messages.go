@@ -45,9 +45,9 @@ type control struct {
 	Result *result       `cbor:"4,keyasint,omitempty"`
 }
 
-// query is a request that a node forwards to a leader. Command is for the leader of the metadata
-// plane. Purge is for a partition's leader, and holds either a purge or the request to open the
-// session under which a purge is then sent.
+// query is a request that a node forwards to a leader. The field Command goes to the leader of the
+// metadata plane. The field Purge goes to a partition's leader. It holds either a purge, or a
+// request to open the client session that deduplicates retries of a purge.
 type query struct {
 	Command *meta.Request `cbor:"1,keyasint,omitempty"`
 	Purge   *op.Request   `cbor:"2,keyasint,omitempty"`

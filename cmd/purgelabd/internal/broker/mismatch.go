@@ -74,9 +74,9 @@ func (b *Broker) openStore() (err error) {
 	return b.disk.Remove("broker.storage.remove", pairingFile)
 }
 
-// check returns a *MismatchError unless the node's data directory belongs with the database that
-// holds its messages. The parameter from reads that database, and is nil if the node has no durable
-// one.
+// check returns a *MismatchError if the node was started with a message database that does not
+// belong to its data directory. The store.Reader gives access to the database. It is nil if the node
+// has no durable database.
 func (p *pairing) check(ctx context.Context, from store.Reader) (err error) {
 	node, r, kind := p.b.identity.get(), p.record.Load(), cmp.Or(p.b.cfg.StoreKind, segmentFiles)
 	if r == nil && (from == nil || node.Cluster == 0 || node.Replacement) {
@@ -113,8 +113,9 @@ func (p *pairing) refusal(cause string, found stamp) error {
 	return &MismatchError{Cause: cause, Token: fmt.Sprintf("%08x", token)}
 }
 
-// explain describes the likely reason why the database's stamp (the version marker that ties it to
-// a data directory) differs from the stamps that this directory has recorded.
+// explain returns, for an error message, the likely reason why the database does not belong to this
+// data directory. Each keeps a copy of a stamp: the directory's ID and a change counter. The cause
+// is inferred from how the database's copy (found) differs from the directory's (r).
 func (p *pairing) explain(r *pairingRecord, found stamp) string {
 	counters := fmt.Sprintf("(the directory's counter is %d, the store's %d)", r.Current.Counter, found.Counter)
 	switch {
@@ -130,9 +131,10 @@ func (p *pairing) explain(r *pairingRecord, found stamp) string {
 	return "a copy of the directory has used the store " + counters
 }
 
-// checkVacant returns an error if this node's data directory is new and the message database already
-// belongs to another directory, unless the new one may be that directory's replacement in a cluster.
-// It protects databases that allow only one writer, where opening one would lock its owner out.
+// checkVacant keeps a new data directory from taking over a message database that is already in use:
+// opening a single-writer database would lock its owner out. It returns an error if another
+// directory owns the database. The exception is a previous directory of the same node in a
+// multi-node cluster, because the node's disk may have been replaced.
 func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	node := p.b.identity.get()
 	if node.Cluster != 0 {
@@ -149,9 +151,10 @@ func (p *pairing) checkVacant(ctx context.Context, from store.Reader) error {
 	return err
 }
 
-// compareLogs checks that a data directory and a database belong together by comparing their
-// partitions. It is used when neither has a version stamp, because they are new or from an earlier
-// release. It returns the cause of a mismatch, or "".
+// compareLogs checks that the message database is the one that this data directory was used with, by
+// comparing the partitions that each holds. It is the fallback when neither stores a stamp that
+// identifies the pair, because they are new or from an earlier release. It returns the cause of a
+// mismatch, or "".
 func (p *pairing) compareLogs(ctx context.Context, from store.Reader) (string, error) {
 	logs, err := p.b.ownLogs(ctx, from)
 	if err != nil {

@@ -88,9 +88,9 @@ func (b *Broker) ForceIncarnation(ctx context.Context, topic string, partition i
 	return b.describeForce(&t, p.currentTarget().Source), nil
 }
 
-// sealedTarget returns a partition and its metadata. It fails with ErrNotSealed unless the
-// partition is stopped for recovery and a replica has reported its log, as ForceIncarnation
-// requires.
+// sealedTarget looks up a partition that an operator wants to force into a new incarnation, and
+// returns it with its metadata. It fails with ErrNotSealed unless the metadata plane has stopped the
+// partition after possible data loss, and at least one replica has reported what its log holds.
 func (b *Broker) sealedTarget(ctx context.Context, topic string, index int, ending op.Incarnation) (*partition, target, error) {
 	p, err := b.repairable(ctx, topic, index)
 	if err != nil {

@@ -50,8 +50,8 @@ func (s stamp) state() store.State {
 	return store.State{Version: s.Counter, Writer: s.Nonce, Timestamp: op.Timestamp(s.Directory)}
 }
 
-// pairingRecord is the JSON content of pairingFile, in which the data directory records the version
-// stamp that it expects its database to have.
+// pairingRecord is the JSON file in which a data directory remembers its message database. It holds
+// a stamp, made of the directory's ID and a change counter, that the database must hold too.
 type pairingRecord struct {
 	Version int    `json:"version"`
 	Kind    string `json:"kind"`
@@ -63,7 +63,9 @@ type pairingRecord struct {
 
 func (r *pairingRecord) knows(s stamp) bool { return s == r.Current || s == r.Next && s != stamp{} }
 
-// pairing maintains the stamp, a version marker that ties a data directory to its database. It does
+// pairing detects a message database that does not belong to the data directory, for example because
+// only one of them was restored from a backup. Both store the same stamp: the directory's ID and a
+// counter that rises as the database changes. Different stamps reveal a mismatch. pairing does
 // nothing if the messages are in segment files or in memory.
 type pairing struct {
 	b      *Broker
@@ -121,17 +123,18 @@ func (p *pairing) save(r pairingRecord) error {
 	return nil
 }
 
-// errNotRecorded marks a failure to write the next version stamp to the data directory; the stamp
-// ties the directory to its message database. A full disk must not keep a node from starting or
-// purging, so the old stamp then stays until the database changes again.
+// errNotRecorded marks a failure to write the data directory's copy of the change counter that it shares
+// with the message database. A full disk must not keep a node from starting or purging, so the error is
+// tolerated. Both sides keep the old value, and the next change to the database tries again.
 var errNotRecorded = errors.New("record the store's stamp")
 
 func tolerable(err error) bool {
 	return errors.Is(err, errNotRecorded) && !errors.Is(err, record.ErrNotSynced)
 }
 
-// adopt pairs the data directory with the database, by recording whichever version stamp the
-// database currently has.
+// adopt accepts the configured database as the one that belongs to this data directory. It copies
+// the database's stamp (owner ID and change counter) into the directory, so that later checks find
+// them equal.
 func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 	found, err := p.load(ctx, p.b.cfg.Store)
 	if err != nil {
@@ -140,9 +143,10 @@ func (p *pairing) adopt(ctx context.Context, overridden bool) error {
 	return p.save(pairingRecord{Version: pairingVersion, Kind: p.b.cfg.StoreKind, Current: found, Overridden: overridden})
 }
 
-// claim advances the version stamp that the data directory and the database share, before any
-// replica runs. Copies of the directory keep the old stamp, so they can no longer use the database.
-// openStore has already checked that the directory and the database belong together.
+// claim takes exclusive ownership of the message database, before any replica runs. It increments a
+// counter that is stored both in the database and in the data directory. Any copy of the directory
+// still has the old value, and is refused from then on. openStore has already checked that the
+// database belongs to this directory.
 func (p *pairing) claim() (err error) {
 	if !p.durable() {
 		return nil
@@ -165,9 +169,9 @@ func (p *pairing) claim() (err error) {
 	return fmt.Errorf("claim the store: %w", err)
 }
 
-// raise advances the version stamp that the data directory and the message database share, so that an
-// earlier copy of either no longer matches the other. Concurrent calls may share one increment of the
-// stamp, but only one that began after each of those calls did.
+// raise increments the counter that is stored both in the data directory and in the message database, so
+// that an earlier copy of either no longer matches the other. Concurrent calls are batched: a call
+// returns without incrementing if another increment began after the call did, and succeeded.
 func (p *pairing) raise(ctx context.Context) error {
 	before := p.begun.Load()
 	select {
@@ -202,8 +206,9 @@ func (p *pairing) raise(ctx context.Context) error {
 
 func (p *pairing) directory() int64 { return int64(p.b.identity.get().Disk & math.MaxInt64) }
 
-// verify returns the database's version stamp, or a *MismatchError if it is not one that the data
-// directory has recorded.
+// verify checks that the database still belongs to this data directory. It reads and returns the
+// database's stamp (owner ID and change counter). The error is a *MismatchError if the directory
+// expects a different stamp.
 func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	for {
 		r, began := p.record.Load(), time.Now()
@@ -222,9 +227,9 @@ func (p *pairing) verify(ctx context.Context) (stamp, error) {
 	}
 }
 
-// judge handles an error from advancing or verifying the version stamp that ties the data directory
-// to its message database. It stops the node if the error cannot be repaired. It returns nil or a
-// store.ErrNoEffect ("nothing was changed"), so that no replica mistakes the error for data loss.
+// judge handles an error from checking or updating the record that ties the message database to this data
+// directory. It ignores a tolerable error, and stops the node on an unrecoverable one. Any error that it
+// returns wraps store.ErrNoEffect, so that a replica sees a failed call and not data loss.
 func (p *pairing) judge(err error) error {
 	if err == nil || tolerable(err) {
 		return nil
@@ -237,8 +242,9 @@ func (p *pairing) judge(err error) error {
 	return fmt.Errorf("%w: check the store's stamp: %s", store.ErrNoEffect, err.Error())
 }
 
-// followChanges advances the version stamp that the data directory and the database share whenever
-// the database has changed, until the broker stops.
+// followChanges runs until the broker stops. After the database changes, it increments a counter
+// that is stored both there and in the data directory, so that restoring only one of them from a
+// backup is detected.
 func (p *pairing) followChanges() {
 	for {
 		if _, err := await(p.b.ctx, p.b, p.changed); err != nil {
@@ -255,8 +261,8 @@ func (p *pairing) followChanges() {
 	}
 }
 
-// close advances the version stamp once more if the database has changed since the last time. If
-// that fails, the data directory and the database still match.
+// close runs at shutdown. The data directory and the database store the same change counter, and close
+// increments it if a database change has not been counted yet. If that fails, the two still match.
 func (p *pairing) close() {
 	if len(p.changed) > 0 && !p.broken.Load() {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

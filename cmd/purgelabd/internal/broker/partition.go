@@ -32,8 +32,8 @@ const (
 	maxRetry = 30 * time.Second
 )
 
-// target is the desired state of a partition: its entry in the cluster metadata, as of the metadata
-// log index in the field applied.
+// target is the desired state of a partition, copied from the cluster metadata. target.applied is
+// the index in the metadata log at which the copy was taken.
 type target struct {
 	meta.Partition
 	applied  op.Number
@@ -123,8 +123,9 @@ func (p *partition) supervise() {
 	p.b.fail(p.stop())
 }
 
-// tend starts the local replica, stops it for recovery (seals it) or replaces it, so that it
-// matches the partition's committed metadata t.
+// tend reconciles the local replica with the partition's committed metadata t. It starts the
+// replica, replaces it with one of a newer incarnation, or stops (seals) it because the partition
+// may have lost acknowledged writes.
 func (p *partition) tend(t *target) {
 	if p.decisions.Outdated(&t.Partition) {
 		p.failed(p.stop())
@@ -199,8 +200,9 @@ func (p *partition) open(t *target) error {
 	return nil
 }
 
-// record durably applies change to the file that identifies this node and lists its replicas. The
-// argument applied is the index in the metadata log that the change reflects, and is stored too.
+// record durably updates the file that identifies this node and lists its replicas. The callback
+// edits the file's content. The file also stores the given op number, as the index in the metadata
+// log that it is up to date with.
 func (p *partition) record(applied op.Number, change func(*nodeRecord)) error {
 	err := p.b.identity.update(func(r *nodeRecord) {
 		r.Applied = max(r.Applied, applied)
@@ -259,9 +261,9 @@ func (p *partition) backOff() {
 	p.retryAt = time.Now().Add(p.retry)
 }
 
-// retire removes the directories of the partition's earlier incarnations (lifetimes of its Raft
-// log), once the current replica has copied the log from which it continues. A directory whose
-// incarnation an operator ended by force is kept for the operator instead.
+// retire removes the directories of the partition's earlier incarnations. A new incarnation starts
+// from a copy of an earlier one's log, so retire must run only after that copy is complete. If an
+// operator ended an incarnation by force, its directory is kept for the operator instead.
 func (p *partition) retire(t *target) {
 	for p.retired = max(p.retired, t.First); p.retired < t.Incarnation; p.retired++ {
 		dir := p.b.replicaDir(p.id, p.retired)

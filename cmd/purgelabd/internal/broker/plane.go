@@ -210,8 +210,8 @@ func (p *plane) watch() (planeStatus, <-chan struct{}) {
 	return p.status, p.progress
 }
 
-// until waits until the predicate holds returns true for the status of this node's metadata replica,
-// and returns that status.
+// until blocks until the status of this node's metadata replica satisfies the given predicate, and
+// returns that status.
 func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeStatus, error) {
 	for {
 		status, changed := p.watch()
@@ -224,7 +224,8 @@ func (p *plane) until(ctx context.Context, holds func(planeStatus) bool) (planeS
 	}
 }
 
-// offer queues an input for the metadata replica, unless its inbox is full.
+// offer queues a message or request for this node's member of the metadata Raft group, without
+// blocking. It returns false if the queue is full.
 func (p *plane) offer(in planeInput) bool {
 	select {
 	case p.inbox <- in:
@@ -248,8 +249,8 @@ func (p *plane) call(ctx context.Context, r *meta.Request) (meta.Answer, error) 
 	return a, err
 }
 
-// stands passes the recovery status of a local partition replica to this node's metadata replica,
-// which reports it to the metadata leader.
+// stands records whether a local partition replica may have lost acknowledged writes, and which log
+// it holds. This node's metadata replica forwards that report to the metadata leader.
 func (p *plane) stands(l meta.Local) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -29,8 +29,9 @@ func (b *Broker) RegisterPurger(ctx context.Context) (op.Session, error) {
 	return res.Command.Session | purgerBit, nil
 }
 
-// executeAsPurger runs a command of the metadata plane under the client's session from RegisterPurger
-// or, if the client names none, under one of the node's own sessions.
+// executeAsPurger runs a metadata command, such as a topic purge, within a session that deduplicates
+// retries. It uses the client's session, which must have been opened by RegisterPurger. If the
+// request names no session, it uses one of the node's own.
 func (b *Broker) executeAsPurger(ctx context.Context, r meta.Request) (result, error) {
 	switch {
 	case r.Session == 0 && r.Sequence == 0:
@@ -118,9 +119,10 @@ func (b *Broker) askPartition(ctx context.Context, p *partition, req *op.Request
 	return replica.Answer{Reply: res.Purge, Leader: to, Op: res.Op}, err
 }
 
-// PurgeTopic purges every partition of a topic, from any node, and returns their replies by
-// index. Session and sequence are those of RegisterPurger, or 0. After any error but
-// ErrUnknownTopic and ErrNotReady the outcome is unknown.
+// PurgeTopic purges every partition of a topic, and returns the replies in partition order. It works
+// on any node. To make retries safe, pass a session opened by RegisterPurger and a sequence number;
+// otherwise pass 0 for both. ErrUnknownTopic and ErrNotReady mean that nothing was purged. Any other
+// error leaves the outcome unknown.
 func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session, sequence op.Sequence) ([]op.Reply, error) {
 	t, err := b.findTopic(ctx, name, 0)
 	if err != nil {
@@ -154,10 +156,11 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 }
 
 // planPurge is the first step of purging a whole topic. It commits one entry to the metadata log, so
-// that a retry purges no partition twice. Normally the entry holds a purge request (an intent) for
-// each partition. If the topic purges by advancing its start offset, like Kafka's DeleteRecords, the
-// entry instead holds a session for each partition, under which the partition deduplicates retries.
-// For such a topic, nothing is committed if the client has no session.
+// that a retry purges no partition twice. Normally the entry holds an intent for each partition.
+//
+// A topic that purges by advancing its start offset has no intents. For it, planPurge opens a
+// deduplication session on each partition and commits the session IDs, so that a retry reuses them.
+// It skips all this if the client has no session of its own.
 func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, sequence op.Sequence) (meta.Reply, error) {
 	r := meta.Request{Kind: meta.PurgeTopic, Topic: t.id, Session: session, Sequence: sequence}
 	switch {

@@ -31,20 +31,22 @@ func (c *Call) Wait(ctx context.Context) (replica.Answer, error) {
 }
 
 // Do runs a client's request on this node's replica of a partition, and waits for the answer. An
-// unknown topic or partition is answered with op.UnknownPartition, overload with op.Transient, and a
-// replica that is down after a failure with op.StorageError. A follower answers op.NotLeader with a
-// hint at the leader. req.Partition and req.Intent are ignored. An error means an unknown outcome.
+// error means an unknown outcome. req.Partition and req.Intent are ignored.
 //
-// If the topic's design commits purges in the metadata plane first (Design.Intents), a Purge works on
-// any node. Its Session and Sequence, if not 0, are those of RegisterPurger, and make a retry safe.
-// If the topic purges by advancing its start offset, as Kafka does, a Purge is an ordinary request to
-// the partition.
+// An unknown topic or partition is answered with op.UnknownPartition, overload with op.Transient,
+// and a replica that is down after a failure with op.StorageError. A follower answers op.NotLeader
+// with a hint at the leader.
+//
+// A purge that advances the start offset, as in Kafka, is an ordinary request. In the other designs
+// a purge goes through the metadata plane, so it works on any node. To retry such a purge safely,
+// open a session with RegisterPurger, and set req.Session and req.Sequence.
 func (b *Broker) Do(ctx context.Context, topic string, partition int, req *op.Request) (replica.Answer, error) {
 	return b.Submit(topic, partition, req).Wait(ctx)
 }
 
-// Submit is Do without the wait. Requests reach the replica in the order of their Submit calls,
-// except that a purge through the metadata plane starts in Wait. The request must not change
+// Submit starts a client's request on a partition without blocking; Call.Wait returns the answer.
+// Requests reach the replica in the order of their Submit calls. The exception is a purge that the
+// metadata plane must commit first: it is not sent until Call.Wait. The caller must not modify req
 // afterwards.
 func (b *Broker) Submit(topic string, partition int, req *op.Request) *Call {
 	c, p := &Call{kind: req.Kind}, b.catalog.Load().partition(topic, partition)
@@ -78,8 +80,9 @@ func refuse(code op.Code) func(context.Context) (replica.Answer, error) {
 	return func(context.Context) (replica.Answer, error) { return refusal(code), nil }
 }
 
-// refuseUnknown answers a request for a partition that this node did not know. If the node's
-// metadata may have been stale, the answer tells the client to try again.
+// refuseUnknown answers a request for a partition that is missing from this node's copy of the
+// metadata. It returns op.UnknownPartition if a new lookup confirms that there is no such partition.
+// Otherwise the copy may be stale, and it returns the retriable op.NotReady.
 func (b *Broker) refuseUnknown(ctx context.Context, name string, index int) replica.Answer {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -21,8 +21,8 @@ func (b *Broker) engine() engine.Factory {
 	return tagged.Factory{Store: b.store(), Kind: b.cfg.StoreKind}
 }
 
-// store returns the database that holds the messages. A durable one is wrapped so that, before a
-// change, it is checked to still belong to the data directory.
+// store returns the database that holds the messages. It wraps a durable database in a checkedStore,
+// which guards against modifying a database that no longer belongs to this data directory.
 func (b *Broker) store() store.Store {
 	if !b.pairing.durable() {
 		return b.cfg.Store
@@ -44,8 +44,9 @@ func (s checkedStore) verify(ctx context.Context) error {
 	return s.pairing.judge(err)
 }
 
-// mayChange verifies, before a change, that the database still matches the data directory. It skips
-// the check if one has just succeeded, so a burst of changes needs only one.
+// mayChange is called before a write to the database. It returns an error if the database no longer
+// belongs to this data directory, for example after a restore from a backup. It skips the check if
+// one has just succeeded, so a burst of writes needs only one.
 func (s checkedStore) mayChange(ctx context.Context) error {
 	if at := s.pairing.verifiedAt.Load(); at != nil && time.Since(*at) < stampEvery && !s.pairing.broken.Load() {
 		return nil
@@ -53,9 +54,9 @@ func (s checkedStore) mayChange(ctx context.Context) error {
 	return s.verify(ctx)
 }
 
-// confirm runs a read of the database, and makes sure that a "not found" does not come from a
-// database that was swapped or emptied. After a miss, it verifies that the database matches the data
-// directory, reads again, and verifies again if that read misses too.
+// confirm runs a database read, and guards against a "not found" that comes from a swapped or
+// emptied database. It tries the read up to twice. After each miss, it checks that the database
+// still belongs to this data directory.
 func (s checkedStore) confirm(ctx context.Context, read func() (miss bool, err error)) error {
 	for range 2 {
 		if miss, err := read(); err != nil || !miss {
@@ -102,9 +103,9 @@ func (s checkedStore) Find(ctx context.Context, log string, from op.Offset, ts o
 	return b, found, err
 }
 
-// Commit writes to a log. Only when it creates the log does it verify that the database matches the
-// data directory. A write to an existing log is conditional on the log's version, so it conflicts in
-// a mismatched database. The engine then calls Load, which detects the mismatch.
+// Commit writes to a log in the database. Before it creates a log, it checks that the database belongs to
+// this data directory. Other writes need no such check: they are a compare-and-swap on the log's version,
+// which fails in the wrong database. The engine then reloads the log, and Load reports the mismatch.
 func (s checkedStore) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
 	if next.Version == 1 {
 		if err := s.mayChange(ctx); err != nil {

@@ -152,8 +152,9 @@ func (b *Broker) DeleteTopic(ctx context.Context, name string) error {
 	return err
 }
 
-// DeleteTopicOnce is DeleteTopic with a session from RegisterPurger, so that a retry cannot delete
-// a new topic of the same name. The returned code is op.OK, or says why the session was refused.
+// DeleteTopicOnce deletes a topic and deduplicates retries, so that a retry cannot delete a new topic of
+// the same name. The client identifies the request by a session, which it opens with RegisterPurger, and
+// a sequence number. The returned code is op.OK, or says why the session was refused.
 func (b *Broker) DeleteTopicOnce(ctx context.Context, name string, session op.Session, sequence op.Sequence) (op.Code, error) {
 	if checkName(name) != nil {
 		return 0, ErrUnknownTopic

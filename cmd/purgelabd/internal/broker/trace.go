@@ -20,10 +20,10 @@ const (
 	maxTraceAge = 24 * 24 * time.Hour
 )
 
-// tracer writes the trace of this node's replicas of one topic; see docs/traces.md. A trace must
-// begin at a replica's creation, so the tracer picks the first topic that the node creates. It stops
-// before the first step that cannot be validated without the events of other nodes. Stopping early
-// is safe, because any prefix of a valid trace is valid.
+// tracer records the steps of this node's replicas of one topic, for validation against the TLA+
+// specification; see docs/traces.md. A trace must begin at a replica's creation, so the tracer picks the
+// first topic that the node creates. It sees only this node, so it stops recording when validating a step
+// would need another node's events. That is safe, because any prefix of a valid trace is valid.
 type tracer struct {
 	cfg   *Config
 	file  *TraceFile            // cfg.Trace, if it is one
@@ -44,12 +44,13 @@ func (t *tracer) check() error {
 	return t.file.checkOwner(t.cfg)
 }
 
-// continues reports whether the trace file was left by a killed process, whose trace this process
-// continues.
+// continues reports whether this process appends to a trace file that an earlier, killed process
+// left unfinished.
 func (t *tracer) continues() bool { return t.file != nil && t.file.previous != nil }
 
-// begin is called for each topic before its replicas are opened; fresh is true if they do not exist
-// yet. It starts tracing the first fresh topic, or resumes the trace of a killed process.
+// begin decides whether to record a topic's steps in the trace for TLA+ validation. It is called for
+// each topic before its replicas are opened; fresh is true if the topic is new on this node. Only
+// one topic is traced: the one that a killed process was tracing, or else the first new one.
 func (t *tracer) begin(of *topic, fresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,8 +13,9 @@ import (
 	"purgelab/traces"
 )
 
-// TraceFile is a trace output (Config.Trace) that the next process continues if this one is killed.
-// While the trace can be continued, the file PATH.open beside it names the node that owns it.
+// TraceFile is a file for Config.Trace that survives a kill of the server: after a restart, the
+// server appends to the same trace. While the trace is unfinished, a second file with the added
+// suffix ".open" names the node that owns it.
 type TraceFile struct {
 	*os.File
 	// previous is the trace that earlier, killed processes recorded, or nil if the file is new.
@@ -81,8 +82,9 @@ func (f *TraceFile) checkOwner(c *Config) error {
 	return nil
 }
 
-// claim writes PATH.open beside the trace file. That file names the node and the traced topic, and
-// allows a later process to continue the trace.
+// claim marks the trace as unfinished and owned by this node, so that the server can resume it after
+// a kill. It writes the node's identity and the traced topic to a file named like the trace file,
+// plus the suffix ".open".
 func (f *TraceFile) claim(c *Config, topic meta.Topic) error {
 	dir, err := filepath.Abs(c.Dir)
 	if err != nil {

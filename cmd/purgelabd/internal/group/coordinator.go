@@ -168,11 +168,12 @@ func (c *Coordinator) Tick(now Millis) {
 	}
 }
 
-// SetTopics tells the group coordinator which topics exist, and drops the committed offsets of all
-// others. The map must therefore include every topic that the offsets log or an earlier call
-// mentions, unless that topic was deleted. The coordinator retains the map.
+// SetTopics tells the group coordinator which topics exist. The map must be complete and up to date:
+// a missing topic counts as deleted, and its committed offsets are dropped. The coordinator retains
+// the map.
 //
-// See outlived for the members that were assigned a deleted topic.
+// If a topic was deleted and created again, a member that was assigned the old one is removed from
+// its group at its next heartbeat (see outlived).
 func (c *Coordinator) SetTopics(topics map[string]Topic) {
 	if c.topics != nil && maps.Equal(c.topics, topics) {
 		return

@@ -17,13 +17,14 @@ import (
 //	| version 2 | offset | group | kind | body |
 //	| version 1 | origin | group | partition | commit |
 //
-// In version 2, offset is the log offset at which the writer expected the record to land. A record
-// found at another offset is ignored, because its writer had not seen the records before it. This
-// discards the writes of a coordinator that has been replaced. Among the other records, the last one
-// about a group's membership or a committed offset wins.
+// In version 2, the field "offset" is not a consumer's offset. It is the position in the offsets topic at
+// which the writer expected the record to land. A record found at another position is ignored, because
+// its writer had not seen the records before it. This discards the writes of a coordinator that has been
+// replaced. Among the other records, the last one about a group's membership or a committed offset wins.
 //
-// In version 1, origin is -1 in a new commit. In a copy that compaction made, it is the log offset of
-// the original. The commit with the highest origin wins.
+// In version 1, each record holds one committed consumer offset, in the field "commit". The field
+// "origin" is -1 in a new record. In a copy that compaction made, it is the position of the
+// original. The record with the highest origin wins.
 const (
 	commitOnlyVersion = 1
 	recordVersion     = 2

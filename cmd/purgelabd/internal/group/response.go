@@ -43,9 +43,10 @@ func Refuse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	panic(fmt.Sprintf("group: unexpected request %T", req))
 }
 
-// Trim frees the memory of a JoinGroup or SyncGroup request that Coordinator.Step has handled but not
-// yet answered. It clears all fields except those that Refuse needs to build an error response. The
-// coordinator has copied the data that it needs, and its memory limits count only those copies.
+// Trim shrinks a JoinGroup or SyncGroup request whose response is delayed until a rebalance
+// proceeds. Call it once the coordinator has processed the request, and so has copied the data that
+// it needs. Trim clears every field that an error response does not need, because the coordinator's
+// memory limits count only its own copies.
 func Trim(req kmsg.Request) {
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:
@@ -55,8 +56,9 @@ func Trim(req kmsg.Request) {
 	}
 }
 
-// Size estimates the memory that a Kafka request or response needs beyond the request's own bytes:
-// the log records that an OffsetCommit produces, or the stored data that a response carries.
+// Size estimates the extra memory, in bytes, that serving a Kafka group request takes; the encoded
+// request itself is not counted. For an OffsetCommit request, that is the log records it produces.
+// For a response, it is the group data that the response carries.
 func Size(message any) (n int) {
 	switch m := message.(type) {
 	case *kmsg.OffsetCommitRequest:

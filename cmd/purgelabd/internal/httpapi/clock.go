@@ -8,15 +8,16 @@ import (
 	"purgelab/model/op"
 )
 
-// clockTolerance is how far a Kafka producer's fast clock may push a partition's latest timestamp
-// into the future without changing how HTTP appends are stored. Up to this limit, appended messages
-// take the partition's timestamp. Beyond it, each message carries the current time in its payload.
+// clockTolerance is how far a partition's latest timestamp may be ahead of the server's clock before
+// HTTP appends stop using it. A Kafka producer with a fast clock can cause such a lead. Beyond this
+// limit, each message appended over HTTP stores the server's time in its payload.
 const clockTolerance = time.Second
 
-// append appends messages to a partition. They normally take the partition's timestamp, which never
-// decreases because it indexes look-ups by time. A Kafka producer can push that timestamp up to an
-// hour into the future. In that case append stores the current time inside each message, as a Kafka
-// record does, so that readers see the real time of the append.
+// append appends messages to a partition. The partition normally timestamps them, and never uses a
+// time earlier than its latest, because look-ups by time need that order. So after a Kafka producer
+// has sent a future timestamp (up to an hour ahead), new messages would get that time too. In that
+// case append stores the current time inside each message, as a Kafka record does, so that readers
+// see the real time of the append.
 func (s *Server) append(c *call, topic string, partition int, request *op.Request) (replica.Answer, error) {
 	now := time.Now()
 	last := s.config.Broker.LastTimestamp(topic, partition)
@@ -39,9 +40,9 @@ func (s *Server) append(c *call, topic string, partition int, request *op.Reques
 	return answer, err
 }
 
-// datedByProducer reports whether t, a partition's latest timestamp that lies in the future, may have
-// been set by a Kafka producer. If not, a server whose clock was ahead set it. HTTP appends must then
-// use t instead of the current time, so that the timestamps which servers assign never decrease.
+// datedByProducer reports whether the future timestamp t, the latest in a partition, may have come from a
+// Kafka producer. False means that it came from a server whose clock was ahead. In that case, HTTP
+// appends must use t instead of the current time, so that server-assigned timestamps never decrease.
 func (s *Server) datedByProducer(c *call, topic string, partition int, t op.Timestamp) bool {
 	answer, err := s.do(c, topic, partition, &op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Timestamp: t, Max: 1})
 	records := answer.Reply.Records

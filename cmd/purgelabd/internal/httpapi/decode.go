@@ -24,7 +24,7 @@ import (
 // client's unset variable must not turn a conditional purge into an unconditional one.
 type field func(*jsontext.Decoder) error
 
-// fields are the members that an object may have.
+// fields maps each key that is allowed in a JSON object of a request to the decoder of its value.
 type fields map[string]field
 
 // decode reads a body that is empty or one JSON object, and returns the names of its

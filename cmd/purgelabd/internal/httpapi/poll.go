@@ -44,7 +44,8 @@ type records struct {
 	list  []op.Record
 }
 
-// record is a message. Only Kafka producers write keys, headers and null payloads.
+// record is the JSON form of one message in the response to a poll. Only messages from Kafka
+// producers can have a key, headers or a null payload.
 type record struct {
 	Offset    op.Offset    `json:"offset"`
 	Timestamp op.Timestamp `json:"timestamp"`

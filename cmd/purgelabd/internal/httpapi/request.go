@@ -47,7 +47,8 @@ func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
 	return r, cmp.Or(err, checkSession(r))
 }
 
-// requestFields returns the JSON fields that fill in r, and the names of those that are required.
+// requestFields returns the JSON keys that an HTTP request of kind r.Kind accepts, each with a
+// decoder that stores the value in r. It also returns the keys that are required.
 func requestFields(r *op.Request) (f fields, required []string) {
 	f = fields{"incarnation": integer(&r.Incarnation, 1, math.MaxUint32)}
 	switch r.Kind {

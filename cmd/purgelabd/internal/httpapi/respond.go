@@ -78,7 +78,8 @@ var codes = map[op.Code]struct {
 	op.BadRequest:       {http.StatusBadRequest, "the request is malformed"},
 }
 
-// refuse returns the failure of a request that had no effect.
+// refuse builds the HTTP error response for a rejected request. The response tells the client that
+// the request had no effect.
 func refuse(code op.Code, format string, args ...any) failure {
 	return failure{outcome{Code: code.String(), Effect: effectNone, Message: fmt.Sprintf(format, args...), status: codes[code].status}}
 }

@@ -152,8 +152,8 @@ func (b *batchBuilder) add(offset op.Offset, r op.Record, reserve func(bytes int
 	return true, nil
 }
 
-// bytes returns the encoded batch. Without records it returns an empty slice, because clients
-// reject a null one.
+// bytes returns the encoded batch. If there are no records, it returns an empty slice rather than
+// nil, because Kafka clients reject a null records field.
 func (b *batchBuilder) bytes() []byte {
 	if b.batch.NumRecords == 0 {
 		return []byte{}

@@ -187,8 +187,9 @@ func (c *coordinator) load(ctx context.Context) error {
 	return nil
 }
 
-// persist appends the group coordinator's new records to the offsets topic. If there are only
-// responses, it checks instead that no other coordinator has written to that topic.
+// persist appends the group coordinator's new records to the offsets topic. If out has responses to
+// send but no records to write, persist instead checks that this coordinator is still current: no
+// other coordinator may have written to that topic.
 func (c *coordinator) persist(ctx context.Context, out group.Output) error {
 	if len(out.Records) == 0 && len(out.Answers) > 0 {
 		bounds, err := c.bounds(ctx, c.store)

@@ -167,9 +167,9 @@ func concurrently[T any](items []T, f func(T)) {
 	wg.Wait()
 }
 
-// outcome converts the result of a write on a replica to the reply and its Kafka error. The argument
-// unknown is the error from waiting for the replica. If it is not nil, the write may or may not have
-// happened, which is reported as RequestTimedOut.
+// outcome converts a replica's answer to a write into a reply and a Kafka error. Its second argument
+// is the error, if any, from waiting for that answer. After such an error the write may or may not
+// have happened, so outcome returns RequestTimedOut.
 func outcome(a replica.Answer, unknown error) (op.Reply, error) {
 	if unknown != nil {
 		return op.Reply{}, kerr.RequestTimedOut

@@ -119,12 +119,13 @@ func (r *request) prepare(b *producedBatch) (*op.Request, error) {
 	return decodeBatch(b.raw, found.compactOnly, time.Now(), r.lease)
 }
 
-// resume resubmits a batch that was refused because of its sequence number. On this second attempt,
-// a producer that the partition does not know may begin at any sequence number, as in Kafka: the
-// partition may have evicted the producer, or its topic may have been created again. The producer's
-// later batches, which were refused as gaps, are resubmitted in order.
+// resume retries an idempotent producer's batch that failed the sequence number check. Kafka lets an
+// unknown producer start at any sequence number, since the partition may have evicted it or the
+// topic may have been re-created. The first attempt refuses such a producer, and this retry allows
+// it. The producer's later batches, refused for the resulting gap, are retried in order too.
 //
-// A batch that follows a failed one stays refused, so that the producer can retry both in order.
+// If the preceding batch failed for good, this one is not retried, so that the producer can resend
+// both in order.
 func (c *conn) resume(ctx context.Context, b *producedBatch) {
 	first, next := sequencesOf(b.header[:])
 	after, failed := c.afterFailure[b.partition]

@@ -69,7 +69,8 @@ func (b *Budget) evict(n int64) bool {
 	return true
 }
 
-// Lease is one request's part of a Budget. The budget's lock guards its fields.
+// Lease is the memory that one request has reserved from the server's memory budget. The budget's
+// lock guards its fields.
 type Lease struct {
 	budget *Budget
 	held   int64
@@ -95,10 +96,10 @@ func (l *Lease) Grow(n int) error {
 	return nil
 }
 
-// GrowSpare adds n bytes to a request's share of the memory budget only if memory is plentiful, and
-// reports whether it did. It is for bytes that a response can do without, such as the records after
-// its first, so responses shrink as memory gets scarce. The lease may grow to at most (3/4 of the
-// budget - the bytes of all other leases) / 4.
+// GrowSpare reserves n more bytes for this request only if memory is plentiful, and reports whether
+// it did. It is for optional data, such as the records after a response's first, so responses shrink
+// as memory gets scarce. The request may hold at most a quarter of the spare memory. Spare memory is
+// 3/4 of the budget, minus what other requests hold.
 func (l *Lease) GrowSpare(n int) bool {
 	b := l.budget
 	b.mu.Lock()
@@ -118,9 +119,9 @@ func (l *Lease) Shrink(n int) {
 	l.add(min(int64(n)-l.held, 0))
 }
 
-// Sending declares that the request only waits for its client to read the response. Until
-// Release, the budget may take the lease's bytes back and call abort, which must make the write
-// fail and must not block. The lease must not grow meanwhile.
+// Sending marks the request as blocked on writing its response to the client. From now until Release, the
+// server may evict the request to free its reserved memory, and then calls abort. That callback must make
+// the write fail, and must not block. The request must not reserve more memory meanwhile.
 func (l *Lease) Sending(abort func()) {
 	b := l.budget
 	b.mu.Lock()
@@ -146,8 +147,9 @@ func (l *Lease) release() {
 
 func (l *Lease) add(n int64) { l.held, l.budget.used = l.held+n, l.budget.used+n }
 
-// Read reads n bytes like io.ReadFull, and returns what it has read even with an error.
-// The lease grows as bytes arrive, so announcing a large request reserves almost nothing.
+// Read reads n bytes like io.ReadFull, and returns what it has read even with an error. It reserves
+// memory from the server's budget only as bytes arrive, so a client that merely announces a large
+// request ties up almost nothing.
 func (l *Lease) Read(r io.Reader, n int) ([]byte, error) {
 	var buf []byte
 	for len(buf) < n {

@@ -206,8 +206,8 @@ func (s *Store) Find(ctx context.Context, log string, from op.Offset, ts op.Time
 	return layout.Find(ctx, s, log, from, ts)
 }
 
-// Remove implements store.Store. It deletes some of a log's batches with after < End <= upTo, lowest
-// first, and returns the offset to pass as after in the next call.
+// Remove implements store.Store. It deletes up to limit batches of a log, lowest first, whose end
+// offsets lie in the range (after, upTo]. It returns the lower bound of the range for the next call.
 func (s *Store) Remove(ctx context.Context, log string, after, upTo op.Offset, limit int) (op.Offset, error) {
 	objects, err := s.list(ctx, log, keyAfter(log, after), limit+1)
 	if err != nil {

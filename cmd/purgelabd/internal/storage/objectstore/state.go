@@ -23,23 +23,26 @@ type record struct {
 	tag   string
 }
 
-// term is a run of consecutive commits to a log by one writer (it is not a Raft term). The commits
-// have the versions First to Last, and their batches end at the offset End.
+// term records that one writer made a series of consecutive writes to a log in the bucket. It is
+// unrelated to Raft terms. Each write increments the log's version number, and the series covers
+// versions First to Last. Its batches end at offset End.
 type term struct {
 	Writer, First, Last int64
 	End                 op.Offset
 }
 
-// committed reports whether the batches in object o are part of the log. A commit writes that object
-// first and the log's state r afterwards, so a failed commit can leave one that readers must ignore.
+// committed reports whether the bucket object o holds committed batches, according to the log's
+// metadata record r. A commit uploads the object first and updates the record afterwards. A failed
+// commit can therefore leave an orphaned object, which readers must ignore.
 func (r record) committed(o object) bool {
 	return slices.ContainsFunc(r.Terms, func(t term) bool {
 		return t.Writer == o.writer && t.First <= o.version && o.version <= t.Last
 	})
 }
 
-// advance returns the log's state record as it will be after a commit that sets the state to next.
-// It also notes which writer made that commit, so that readers accept the commit's batches.
+// advance returns the log's metadata record, updated for one more commit; next is the log's state
+// after that commit. The record also lists the writer and version of the commit. Readers treat an
+// uploaded object as committed only if its writer and version are listed.
 func (r record) advance(next store.State, hasBatches bool) record {
 	terms := slices.Clone(r.Terms)
 	if last := len(terms) - 1; last >= 0 && terms[last].Writer == next.Writer && terms[last].Last == r.Version {
@@ -94,8 +97,9 @@ func (s *Store) record(ctx context.Context, log string, goodEnough func(record) 
 	return r, nil
 }
 
-// pruneTerms keeps the log's state record r small. It forgets each run of commits by one writer
-// whose batches lie below the log's start offset and have all been removed from the bucket.
+// pruneTerms keeps the log's metadata record r small. r.Terms lists which writers committed which
+// batches. An entry is dropped once all its batches are below the start offset and have been removed
+// from the bucket.
 func (s *Store) pruneTerms(ctx context.Context, log string, r record) (record, error) {
 	first, err := s.list(ctx, log, "", 1)
 	r.Terms = slices.DeleteFunc(slices.Clone(r.Terms), func(t term) bool {

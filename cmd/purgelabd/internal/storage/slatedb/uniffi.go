@@ -129,7 +129,8 @@ func (o object) free() {
 	owned.Add(-1)
 }
 
-// method returns the symbol of one of the object's methods.
+// method returns the name of the symbol under which the SlateDB library exports a method of this
+// Rust object.
 func (o object) method(name string) string { return "method_" + o.class + "_" + name }
 
 // construct creates a Rust object of the given class, by calling the named constructor of the
@@ -164,7 +165,8 @@ func (o object) start(name string) future {
 	return exported[func(uint64) future](o.method(name))(o.ref())
 }
 
-// startWith begins an asynchronous method with one serialized argument.
+// startWith calls the named async method of this Rust object with one serialized argument, and
+// returns its future.
 func (o object) startWith(name string, argument []byte) future {
 	return exported[func(uint64, buffer) future](o.method(name))(o.ref(), lower(argument))
 }

@@ -44,11 +44,11 @@ type Store struct {
 // Close closes the connections.
 func (s *Store) Close() error { return s.db.Close() }
 
-// Load implements store.Store.
+// Load implements store.Store. It reads a log's state, such as its version and its start and end offsets.
 //
-// Postgres shows a commit that was interrupted while it waited for a synchronous standby, although
-// a failover would lose it. After an unknown outcome, Load therefore commits a write of its own,
-// which the standby can confirm only together with all earlier ones.
+// If an earlier commit had an unknown outcome, Load also commits a no-op write. Postgres can show an
+// interrupted commit that has not reached the synchronous standby, and that a failover would lose.
+// Once the standby confirms the no-op write, it has all earlier commits too.
 func (s *Store) Load(ctx context.Context, log string) (state store.State, err error) {
 	err = s.query(ctx, func(rows *sql.Rows) error {
 		return rows.Scan(&state.Version, &state.Writer, &state.Applied, &state.Start, &state.End, &state.Timestamp)

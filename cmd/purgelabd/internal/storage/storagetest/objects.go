@@ -65,8 +65,9 @@ func newS3(t testing.TB) Database {
 
 func (d s3Database) Interrupt(testing.TB) func() { return d.proxy.interrupt() }
 
-// memoryDatabase is an in-memory bucket that all calls of its Open method share. Opening its URL
-// creates a separate, empty bucket.
+// memoryDatabase is a test database backed by an in-memory bucket. Every store from its Open method
+// uses that same bucket. Its URL does not identify the bucket: code that opens the URL directly gets
+// a new, empty one.
 type memoryDatabase struct {
 	location
 	objects

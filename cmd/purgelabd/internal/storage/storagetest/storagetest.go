@@ -113,8 +113,8 @@ func (s *sharedServer) close() error {
 	return s.server.Close()
 }
 
-// location is the URL of a test database. Types embed it to get those methods of the interface
-// Database that need only the URL.
+// location is the URL of a test database. Implementations of Database embed it to share the methods
+// that depend only on the URL.
 type location string
 
 func (l location) URL() string { return string(l) }
