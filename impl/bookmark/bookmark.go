@@ -111,7 +111,8 @@ type Log struct {
 	buf       []byte
 }
 
-// LastOp returns the highest op after the checkpoint that is recorded in the log file, or 0.
+// LastOp returns the op number of the newest change in the bookmark log file. It returns 0 if the
+// file has no change newer than the checkpoint.
 func (l *Log) LastOp() op.Number { return l.lastOp }
 
 // Get returns the position that bookmark k stores, and whether that bookmark exists.
@@ -150,9 +151,9 @@ func (l *Log) Delete(n op.Number, k op.Key) error {
 	return nil
 }
 
-// Passed checks the bookmark log against the journal, and must be called after op n is applied. It
-// reports corruption if the file holds a bookmark change of an op up to n that replaying the
-// journal did not make again.
+// Passed checks the bookmark log against the journal, and must be called after op n is applied.
+// After a restart, journal replay must reproduce each bookmark change that the file holds beyond the
+// checkpoint. Passed reports corruption if replay has reached such a change's op without doing so.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].Op <= n {
 		return &corrupt.Error{File: l.name(l.number), What: "op of the next stored bookmark", Want: fmt.Sprintf("above %d, which wrote nothing", n), Got: l.ahead[0].Op}
@@ -160,7 +161,8 @@ func (l *Log) Passed(n op.Number) error {
 	return nil
 }
 
-// write appends frame f to the log file, unless the file already holds it from before a restart.
+// write appends the bookmark change f to the log file. Journal replay after a restart repeats changes
+// that the file already holds; write only checks that those match, and does not append them again.
 func (l *Log) write(f frame) error {
 	if l.failed != nil {
 		return l.failed

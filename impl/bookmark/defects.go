@@ -7,8 +7,9 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defectExposeUnreplayed makes Open expose the bookmark changes made after the checkpoint at once,
-// instead of when journal replay reaches their ops.
+// defectExposeUnreplayed reports whether an injected bug is on that makes bookmark changes visible
+// too early after a restart. Changes newer than the checkpoint then apply at Open, instead of when
+// journal replay reaches their ops.
 func (l *Log) defectExposeUnreplayed() bool { return l.o.Defects.Has(defect.FutureBookmarks) }
 
 // Overwrite changes a bookmark in memory without writing to the log file. Only the storage engine's
@@ -19,8 +20,8 @@ func (l *Log) Overwrite(k op.Key, p op.Position) {
 	}
 }
 
-// Adopt copies the bookmarks of the log old into l, including those written after old's checkpoint,
-// and labels them with generation g. Only the engine's injected bugs use it.
+// Adopt copies into l the bookmarks of another log, including those written after that log's
+// checkpoint, and labels them with generation g. Only the engine's injected bugs use it.
 func (l *Log) Adopt(old *Log, g op.Generation) {
 	for _, f := range old.ahead {
 		if f.flags&tombstone != 0 {

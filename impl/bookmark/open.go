@@ -98,8 +98,8 @@ func (l *Log) checkHeader(name string, b []byte) error {
 }
 
 // fits returns a corruption error if f, the next entry read from the log file, has an impossible op
-// number. In the part of the file that the checkpoint covers, no op may be above the checkpoint's
-// op. In the rest, ops must be above it and ascending.
+// number. An entry written before the checkpoint cannot be newer than the checkpoint's op. An entry
+// written after it must be newer than both the checkpoint's op and the previous entry.
 func (l *Log) fits(f frame) error {
 	bad := func(want string) error {
 		return &corrupt.Error{File: l.name(l.number), Offset: l.size + 16, What: "bookmark op", Want: want, Got: f.Op}
@@ -114,8 +114,8 @@ func (l *Log) fits(f frame) error {
 	return nil
 }
 
-// take loads a frame at startup. It applies f if the checkpoint covers it, and otherwise saves f
-// until journal replay reaches its op.
+// take loads one bookmark change f from the log file at startup. A change that the checkpoint includes
+// takes effect at once. A newer one is set aside, and takes effect when journal replay reaches its op.
 func (l *Log) take(f frame) {
 	covered := l.size < l.o.Length
 	l.size += frameSize

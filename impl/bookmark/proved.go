@@ -2,8 +2,9 @@ package bookmark
 
 import "purgelab/impl/corrupt"
 
-// Proved lists the byte ranges of the bookmark log that the checkpoint in o covers. They are known
-// to be durable, so corruption in them must be detected.
+// Proved returns the byte ranges of the bookmark log that were fsynced by the last checkpoint, as
+// given by o.Number and o.Length. Damage there cannot be a torn write, so a test that corrupts them
+// can require the replica to detect it.
 func Proved(o Options) []corrupt.Span {
 	if o.Length == 0 {
 		return nil

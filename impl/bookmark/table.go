@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Table reads the bookmarks as of the checkpoint that o describes, and returns them sorted by key.
-// It does not open the log for writing.
+// Table reads a bookmark log file up to its checkpointed length, o.Length, and returns the resulting
+// bookmarks sorted by key. It does not open the file for writing.
 func Table(o Options) ([]Entry, error) {
 	if o.Length == 0 {
 		return nil, nil
@@ -39,9 +39,9 @@ func Table(o Options) ([]Entry, error) {
 	return l.table, nil
 }
 
-// WriteTable creates and fsyncs log file o.Number with the bookmarks in list, which is sorted by
-// key. An empty list creates no file. The caller must store the returned file number and length in
-// its checkpoint.
+// WriteTable creates and fsyncs a new bookmark log file that holds the given bookmarks, which must
+// be sorted by key. o.Number is the number in the file's name. Without bookmarks, no file is
+// created. The caller must store the returned file number and length in its checkpoint.
 func WriteTable(o Options, list []Entry) (Capture, error) {
 	c := Capture{Number: o.Number}
 	if len(list) == 0 {

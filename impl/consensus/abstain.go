@@ -6,6 +6,6 @@ package consensus
 // down. In a group of one it has no effect.
 func (n *Node) Abstain(on bool) { n.abstains = on && len(n.members.Voters) > 1 }
 
-// silent reports whether this node is a leader that is giving up leadership (see Abstain), and so
-// drops its outgoing heartbeats and entries.
+// silent reports whether this node is a leader that wants to step down, for example because its disk is
+// failing. Such a leader drops its outgoing heartbeats and entries, so that the others elect a new one.
 func (n *Node) silent() bool { return n.abstains && n.role == Leader }

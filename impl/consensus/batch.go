@@ -133,8 +133,8 @@ func (n *Node) Advance() []Changed {
 	return changed
 }
 
-// anyPersisted reports whether any of the entries needs an fsync before it is acknowledged. That
-// fsync also covers all earlier entries, including those of older terms.
+// anyPersisted reports whether any of the entries is of a kind that must be persisted, that is, fsynced
+// before it is acknowledged. That fsync also covers all earlier entries, including those of older terms.
 func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 	if n.persisted == nil {
 		return len(es) > 0
@@ -147,13 +147,13 @@ func (n *Node) anyPersisted(es []raftlog.Entry) bool {
 	return false
 }
 
-// save returns the raft hard states to write before and after the entries es; nil means no write.
-// If only the commit index has changed, nothing is written, unless it commits a membership change.
+// save decides which Raft hard states to write along with a batch of new log entries: one before the
+// entries and one after them. nil means no write. A change of only the commit index is not written,
+// unless it commits a membership change.
 //
-// Two states are needed because a power loss may keep any prefix of the unsynced writes, and a
-// commit index beyond the end of the log would look like lost data. The first state's commit index
-// therefore stays below es. If a membership change in es is committed, the second state records
-// that.
+// A power loss may keep the first state but lose the entries, and a commit index beyond the end of
+// the log would look like lost data. The first state's commit index therefore excludes the new
+// entries. The second state is written only if they include a committed membership change.
 func (n *Node) save(es []*raftpb.Entry) (before, after *raftlog.State) {
 	if n.hard == n.saved || len(es) == 0 && n.hard.Term == n.saved.Term && n.hard.Vote == n.saved.Vote && len(n.changes) == 0 {
 		return nil, nil

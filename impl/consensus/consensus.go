@@ -129,8 +129,9 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// New starts a member from its log. An *ErrSuspect means that it must not
-// start; other errors are the log's, or a faulty Config.
+// New starts a Raft member from its stored log. It returns an *ErrSuspect if the log may have lost
+// acknowledged data, which makes it unsafe to vote under the old ID. Any other error means that the
+// log could not be read or that c is invalid.
 func New(c Config) (n *Node, err error) {
 	if err := c.validate(); err != nil {
 		return nil, err

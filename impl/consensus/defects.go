@@ -42,8 +42,9 @@ func (n *Node) defectWithholdFirstEntry(ms []*raftpb.Message) {
 
 // Replies that are sent before the fsync.
 
-// defectNoteCarried supports the injected bug that acknowledges entries from an earlier Raft term before
-// their fsync. If that bug is on, it records for defectAckEarly whether es begins with such an entry.
+// defectNoteCarried is part of an injected bug that acknowledges entries from an earlier Raft term
+// before their fsync. If the bug is on, it sets n.carried when the first of the given entries is
+// from an earlier term. defectAckEarly then sends the early acknowledgement.
 func (n *Node) defectNoteCarried(es []*raftpb.Entry) {
 	n.carried = n.defects.Has(defect.AckCarried) && len(es) > 0 && es[0].GetTerm() < n.term
 }
@@ -74,8 +75,9 @@ func (c *Config) defectClampCommit(applied, commit *op.Number) {
 // entries. Such a member still takes no part in elections.
 func (n *Node) defectOnlyAcks() bool { return n.forgot && n.defects.Has(defect.SuspectAcks) }
 
-// defectMute filters the outgoing messages of a member that an injected bug lets run after data
-// loss. It drops either the votes or the acknowledgements, so that each bug breaks only one rule.
+// defectMute is part of two injected bugs that keep a Raft member running after it has lost data. In
+// one the member wrongly votes, and in the other it wrongly acknowledges entries. defectMute drops
+// the other kind of outgoing message, so that each bug is tested in isolation.
 func (n *Node) defectMute(ms []*raftpb.Message) []*raftpb.Message {
 	if !n.forgot {
 		return ms

@@ -5,8 +5,7 @@ const (
 	joinSpread = 7
 )
 
-// JoinPause returns how many ticks a joining member waits before it repeats its request. The leader
-// periodically resets its record of which followers are active, and cannot promote a member just
-// after a reset. The pause varies with the attempt, so that requests do not always arrive at that
-// moment.
+// JoinPause returns how many ticks a joining member waits before it repeats its request; asked
+// counts its attempts. The pause varies to avoid lockstep with the leader's periodic quorum check.
+// Just after that check, the leader sees every follower as inactive and cannot promote one.
 func JoinPause(asked int) int { return joinTicks + asked%joinSpread }

@@ -163,9 +163,9 @@ func (n *Node) Step(m *raftpb.Message) error {
 	return nil
 }
 
-// mayBe reports whether to accept message m from its sender. A message from a leader or a candidate
-// is accepted even from an unknown member, unless that member was removed: this member's log may
-// not yet hold the change that added the sender. Responses are accepted only from known members.
+// mayBe reports whether the sender of m is allowed to send it. Responses must come from a known member.
+// Messages of a leader or candidate may also come from an unknown sender, because the local log may lack
+// the membership change that added it. They are refused if the sender is known to have been removed.
 func (n *Node) mayBe(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:

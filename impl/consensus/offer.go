@@ -50,8 +50,8 @@ func (n *Node) Offered() (Offer, bool) {
 	return o, o.From != 0
 }
 
-// Fetching reports that a follower is still downloading this leader's snapshot, which keeps the
-// offer alive.
+// Fetching tells the leader that follower id is still downloading its snapshot. It restarts the
+// timeout after which the leader would treat the transfer as failed.
 func (n *Node) Fetching(id uint64) {
 	for i := range n.offers {
 		if n.offers[i].to == id {
@@ -75,11 +75,12 @@ func (n *Node) Fetched(id uint64, ok bool) {
 	n.dirty = true
 }
 
-// offerTicks returns the lifetime of an offer in raft ticks. raft is ticked once per heartbeat
-// interval.
+// offerTicks returns how long a leader waits for a follower to make progress on downloading a
+// snapshot. The unit is ticks of the raft library, one per heartbeat interval.
 func (n *Node) offerTicks() int { return offerTimeouts * n.election / n.heartbeat }
 
-// noteOffers starts an expiry timer for each snapshot offer among the outgoing messages ms.
+// noteOffers starts a timeout for each outgoing MsgSnap in ms. Such a message only offers a
+// snapshot, which the follower then has to download.
 func (n *Node) noteOffers(ms []*raftpb.Message) {
 	for _, m := range ms {
 		if m.GetType() == raftpb.MsgSnap {
@@ -88,7 +89,8 @@ func (n *Node) noteOffers(ms []*raftpb.Message) {
 	}
 }
 
-// ageOffers expires the snapshot offers that have seen no progress.
+// ageOffers advances the timeouts of the snapshots that followers were asked to download. A transfer
+// whose timeout expires without progress is marked as failed.
 func (n *Node) ageOffers() {
 	for i := 0; i < len(n.offers); {
 		if n.offers[i].left--; n.offers[i].left > 0 {
@@ -99,10 +101,12 @@ func (n *Node) ageOffers() {
 	}
 }
 
-// takeOffer handles a leader's message that offers a snapshot. If this member's log already has the
-// snapshot's last op, it returns true: the caller passes m to the raft library, which merely
-// acknowledges it. Otherwise it saves an offer from the current leader for Offered to return, and
-// drops any other.
+// takeOffer handles a MsgSnap, which invites this member to download the leader's snapshot. It
+// returns true if the local log already has the snapshot's last op; the caller then passes m to the
+// raft library, which merely acknowledges it.
+//
+// Otherwise the snapshot is needed, and takeOffer saves the invitation for the caller to collect
+// with Offered. It ignores one that is not from the current leader.
 func (n *Node) takeOffer(m *raftpb.Message) (forRaft bool, err error) {
 	meta := m.GetSnapshot().GetMetadata()
 	o := Offer{From: m.GetFrom(), Op: op.Number(meta.GetIndex()), Term: meta.GetTerm()}

@@ -14,8 +14,9 @@ type ErrPanic struct {
 
 func (e *ErrPanic) Error() string { return fmt.Sprintf("consensus: panic: %v", e.Value) }
 
-// Recovered converts v, a value recovered from a panic, into an error, as Node.Recovered does. If n
-// is nil, the error is always an *ErrPanic.
+// Recovered converts v, a value recovered from a panic, into an error. With a node, it lets
+// Node.Recovered classify the panic. n may be nil, and the result is then an *ErrPanic with v and
+// the stack trace.
 func Recovered(n *Node, v any) error {
 	if n == nil {
 		return &ErrPanic{Value: v, Stack: debug.Stack()}

@@ -35,7 +35,7 @@ type Span struct {
 	Of       Kind
 }
 
-// Kind says what a Span contains.
+// Kind says what type of data a byte range of a file (a Span) holds, such as bookmarks.
 type Kind string
 
 // The kinds of data in a Span.

@@ -7,9 +7,9 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// LayoutError means that a data directory holds a purge's progress file in the format of another
-// storage engine (package flat or package tagged). Open cannot interpret that file, and ignoring it
-// would replay purged ops, so Open refuses the directory and changes nothing.
+// LayoutError means that a data directory was written by a storage engine with a different on-disk
+// layout. Each engine records its purges in a file of its own format, and Open has found the other
+// engine's file. Ignoring it would replay purged ops, so Open refuses the directory and changes nothing.
 type LayoutError struct {
 	File, Layout string
 }

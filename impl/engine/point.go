@@ -15,9 +15,9 @@ var ErrNoPoint = errors.New("engine: no checkpoint is usable as a snapshot")
 // ErrGone means that the exported messages have since been purged or deleted.
 var ErrGone = segment.ErrGone
 
-// Point describes a snapshot: the checkpointed state of a partition as of op Applied. It also lists
-// the segment files, so two replicas that applied the same ops have equal Points only if their files
-// begin at the same offsets.
+// Point describes a snapshot: the checkpointed state of a partition as of op Applied, including its
+// list of segment files. Replicas may split their segments at different offsets, so the same ops do
+// not always give equal Points.
 type Point struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation

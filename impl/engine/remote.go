@@ -8,8 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The errors of an engine whose messages are in a store (package store). A store that has
-// lost data, or holds other data than the journal, gives corrupt.ErrCorrupt.
+// The errors of an engine that keeps its messages in an external database (package store). If the
+// database has lost data or contradicts the journal, the engine returns corrupt.ErrCorrupt instead.
 var (
 	// ErrPending means that the engine waits for a store call. Nothing has changed, and the
 	// caller tries again after a call has finished or a tick has passed.
@@ -75,18 +75,21 @@ type Call struct {
 	err  error
 }
 
-// Run does the I/O. It may run on any goroutine, beside other calls and steps of the replica.
-// The driver limits its duration through ctx.
+// Run performs this queued call to the message database, and saves the result. It may run on any
+// goroutine, concurrently with other calls and with the replica. The caller sets the timeout through ctx.
 func (c *Call) Run(ctx context.Context) { c.err = c.do(ctx) }
 
-// Err returns the result of Run.
+// Err returns the error of the database call, or nil if it succeeded. It is valid once Call.Run has
+// returned.
 func (c *Call) Err() error { return c.err }
 
-// Finish hands the result to the engine, on the replica's goroutine. An error stops the replica.
+// Finish passes the result of this database call to the storage engine's callback. It must be called
+// after Run, on the replica's goroutine. An error stops the replica.
 func (c *Call) Finish() error { return c.then(c.err) }
 
-// Poller is background work that is polled regularly, so that it can start calls to the message
-// store.
+// Poller is a part of a storage engine that does background work in the message database, such as
+// committing buffered writes. It has no goroutine of its own. Instead, Calls.Take polls it, and it
+// then queues the database calls that are due.
 type Poller interface {
 	// Poll starts the calls that are due. now counts ticks.
 	Poll(now int64)
@@ -109,8 +112,8 @@ type Calls struct {
 	started []*Call
 }
 
-// Attach registers the background worker p with the queue. Until Detach, every Take first polls p,
-// so that p can queue its database calls.
+// Attach registers p as a source of background database calls. Until Detach, p.Poll is called each
+// time the queued calls are collected (Calls.Take), so that p can add those that are due.
 func (q *Calls) Attach(p Poller) { q.pollers = append(q.pollers, p) }
 
 // Detach undoes Attach.
@@ -118,13 +121,15 @@ func (q *Calls) Detach(p Poller) {
 	q.pollers = slices.DeleteFunc(q.pollers, func(x Poller) bool { return x == p })
 }
 
-// Start queues the store call do, which must not touch the engine's state. The callback "then"
-// receives the result.
+// Start queues an asynchronous call to the message database. The first function performs the call.
+// It may run on another goroutine, so it must not touch the storage engine's state. The second
+// function receives the result on the replica's goroutine.
 func (q *Calls) Start(do func(context.Context) error, then func(error) error) {
 	q.started = append(q.started, &Call{do: do, then: then})
 }
 
-// Wait runs the store call do at once, instead of queuing it, and returns its result.
+// Wait makes a synchronous call to the message database: it runs the given function at once and
+// returns its error. Start is the asynchronous form.
 func (q *Calls) Wait(do func(context.Context) error) error {
 	if q.Blocking == nil {
 		return do(context.Background())
@@ -134,11 +139,12 @@ func (q *Calls) Wait(do func(context.Context) error) error {
 	return c.err
 }
 
-// Tick advances the queue's logical clock by one tick. The attached Pollers use that clock to
-// decide which database calls are due.
+// Tick advances the logical clock that schedules the storage engine's background database calls,
+// such as commits and garbage collection.
 func (q *Calls) Tick() { q.now++ }
 
-// Take returns the store calls that are ready to run. The caller must Run and then Finish each.
+// Take removes and returns the queued calls to the message database. For each, the caller must
+// invoke Call.Run to do the I/O, and then Call.Finish to deliver the result.
 func (q *Calls) Take() []*Call {
 	for _, p := range q.pollers {
 		p.Poll(q.now)

@@ -12,7 +12,8 @@ type Removal struct {
 	Err error
 }
 
-// Add returns the combined progress of r and other. If both have an error, it keeps that of r.
+// Add combines two status reports on the background deletion of obsolete data, by summing their
+// bytes and failures. If both have an error, it keeps that of r.
 func (r Removal) Add(other Removal) Removal {
 	return Removal{Bytes: r.Bytes + other.Bytes, Failures: r.Failures + other.Failures, Err: cmp.Or(r.Err, other.Err)}
 }

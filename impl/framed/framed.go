@@ -31,8 +31,9 @@ import (
 // Castagnoli is the CRC-32C table that all checksums on disk use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Sum returns the CRC-32C of its argument. A log passes the identity of a file's owner and seeds the
-// checksums of the file's frames with the result, so that another owner's frames fail the check.
+// Sum returns the CRC-32C of its argument. A log calls it on the encoded identity of its replica,
+// and uses the result as the initial value of every frame checksum. A frame from another replica's
+// file then fails its checksum.
 func Sum(owner []byte) uint32 { return crc32.Checksum(owner, Castagnoli) }
 
 // SealHeader appends the checksum to the header that begins at b[at:].
@@ -59,8 +60,9 @@ func CheckHeader(file, what string, b []byte, size int, magic uint32) error {
 	return nil
 }
 
-// Seal completes the encoded frame f by writing its magic number, length and checksum into its header.
-// fixed is the size of the frame's fixed part, which the length excludes, and sum seeds the checksum.
+// Seal completes the encoded frame f by writing its magic number, length and checksum into its
+// header. The stored length is len(f) - fixed, which excludes the fixed-size fields that begin each
+// frame. The parameter sum is the initial value of the CRC.
 func Seal(f []byte, fixed int, magic, sum uint32) {
 	binary.LittleEndian.PutUint32(f, magic)
 	binary.LittleEndian.PutUint32(f[4:], uint32(len(f)-fixed))

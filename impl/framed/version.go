@@ -28,10 +28,11 @@ func (e *VersionError) Error() string {
 // Is makes errors.Is(err, ErrVersion) true.
 func (e *VersionError) Is(target error) bool { return target == ErrVersion }
 
-// OtherVersion returns a *VersionError if b begins with the same three letters as magic but another
-// version digit. The caller must first verify the checksum that covers the magic, because otherwise
-// a flipped bit could pass for another version. To make that possible, every version of a format
-// keeps that checksum in the same place.
+// OtherVersion returns a *VersionError if b is in another version of the expected file format. A
+// magic number is three letters for the format and one digit for the version.
+//
+// The caller must first verify the checksum over the magic number, or a flipped bit could pass for
+// another version. Every version of a format therefore keeps that checksum in the same place.
 func OtherVersion(file, format string, b []byte, magic uint32) error {
 	const letters = 1<<24 - 1
 	found := binary.LittleEndian.Uint32(b)

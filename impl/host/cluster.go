@@ -33,8 +33,8 @@ type Cluster[R Replica] struct {
 	isolated []bool // by machine ID
 }
 
-// Driver connects the replicas of one partition to the code that schedules them, such as the
-// simulator.
+// Driver holds the callbacks that a test harness, such as the simulator, supplies to run the replicas of
+// one partition. One configures a replica at boot, and the other delivers an input to it.
 type Driver struct {
 	// Config returns the configuration of a node that is booting; see Node.Config.
 	Config func(id int) replica.Config
@@ -127,8 +127,8 @@ func (c *Cluster[R]) stepOnce() (bool, error) {
 	return false, nil
 }
 
-// TickPlane advances the metadata plane by one tick. On each machine in turn, it reports the recovery
-// status of every partition replica to that machine's metadata replica, and then ticks the latter.
+// TickPlane ticks the metadata replica of each machine once. Before its tick, each is told whether
+// the partition replicas on its machine may have lost acknowledged writes, and which logs they hold.
 func (c *Cluster[R]) TickPlane() error {
 	for _, m := range c.Machines[1:] {
 		for _, g := range c.Groups {

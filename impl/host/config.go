@@ -63,8 +63,9 @@ func Identity(id int, p op.Partition, i op.Incarnation) record.Identity {
 	return record.Identity{Cluster: ClusterID, Partition: p, Replica: uint32(id), Incarnation: i}
 }
 
-// Base says which replica's log a partition's current incarnation inherits from an earlier
-// incarnation, as the metadata plane chose it. It returns nil for a first incarnation.
+// Base returns the source of the initial log of p's current incarnation. After possible data loss,
+// the metadata plane picks one replica's surviving log, and the new incarnation starts from a copy
+// of it. Base returns nil for a first incarnation, which starts empty.
 func Base(p *meta.Partition) *replica.Base {
 	if p.Incarnation == p.First {
 		return nil
@@ -95,10 +96,11 @@ func MayLose(p replica.Policy) (losses op.Losses) {
 	return losses
 }
 
-// FixedTimer returns a random generator that gives a replica the same election timeout every time,
-// so that the caller decides which replica campaigns by choosing which one to tick. fraction places
-// the timeout between the shortest (0) and the longest (0xfff). boot, also of 12 bits, identifies
-// this start of the replica, so that its proposal IDs differ from those of other starts.
+// FixedTimer returns a rigged random source for a replica, which makes its randomized election timeout
+// constant. The caller can then decide which replica campaigns by choosing which one to tick.
+//
+// Both arguments have 12 bits. The first selects the timeout, from the shortest (0) to the longest
+// (0xfff). The second must differ for each restart of the replica, to keep its proposal IDs unique.
 func FixedTimer(fraction, boot uint64) *rand.Rand {
 	return rand.New(&counter{fraction<<52 | boot&0xfff<<40})
 }

@@ -80,8 +80,8 @@ type Failure struct{ losePower func(*crashfs.Disk) }
 // ProcessCrash returns a Failure that keeps the page cache, so every completed write survives.
 func ProcessCrash() Failure { return Failure{} }
 
-// PowerLoss returns a power loss after which only the unsynced disk changes that kept selects
-// survive; nil selects none.
+// PowerLoss returns a Failure that simulates a power loss. Its argument selects the unsynced disk
+// changes that survive. If it is nil, all of them are lost.
 func PowerLoss(kept crashfs.Image) Failure {
 	return Failure{func(d *crashfs.Disk) { d.PowerLossAs(kept) }}
 }
@@ -97,8 +97,9 @@ func SelectivePowerLoss(keep func(crashfs.Change) bool) Failure {
 	return Failure{func(d *crashfs.Disk) { d.PowerLossKeeping(keep) }}
 }
 
-// Crash applies f to the disk, invalidates all open files, and returns the action to
-// record in the trace. The driver must drop the machine's replicas.
+// Crash simulates the failure f, a process crash or a power loss, on the machine's disk, and
+// invalidates all open files. It returns the name of the matching TLA+ action, for the trace. The
+// caller must discard the machine's replicas.
 func (m *Machine) Crash(f Failure) observe.Action {
 	if f.losePower == nil {
 		m.Disk.ProcessCrash()
@@ -118,8 +119,9 @@ type Trigger struct {
 	Fired func() // optional
 }
 
-// Arm installs t on disk d, replacing any earlier trigger. Once t fires, every disk call returns
-// vfs.ErrCrashed until the driver calls Crash.
+// Arm schedules a simulated crash at the call to disk d that t selects, and cancels any crash
+// scheduled earlier. From that call on, every disk call returns vfs.ErrCrashed, until the test
+// harness calls Machine.Crash.
 func (t Trigger) Arm(d *crashfs.Disk) {
 	d.Arm(func(label vfs.Label, _ string) crashfs.Action {
 		if !strings.HasPrefix(string(label), t.Label) {

@@ -35,8 +35,9 @@ func (n *Node[R]) Up() bool {
 	return n.Replica != none
 }
 
-// Config returns the configuration for the node's replica in its current incarnation. It is the given
-// settings with the default member list and the machine's own fields filled in (see Machine.Config).
+// Config completes the given settings into the configuration of this node's replica. It fills in the
+// replica's identity and incarnation, the simulated machine's file system, data directory and boot
+// ID, and defaults for the member list and the timeouts.
 func (n *Node[R]) Config(settings replica.Config) replica.Config {
 	if settings.Members == nil {
 		settings.Members = Members(len(n.group.Nodes) - 1)
@@ -44,9 +45,9 @@ func (n *Node[R]) Config(settings replica.Config) replica.Config {
 	return n.Machine.Config(n.group.Partition, n.Incarnation, settings)
 }
 
-// Prepare creates the data directory of an incarnation, bypassing injected faults. It formats the
-// directory only the first time. If the disk is replaced later, the replica finds an unformatted
-// directory and so detects the loss.
+// Prepare makes sure that the data directory of incarnation i exists, bypassing injected faults.
+// Only the first call for an incarnation also writes a new replica's initial files. After a disk
+// replacement, the replica therefore finds an empty directory and detects the loss.
 func (n *Node[R]) Prepare(i op.Incarnation) error {
 	label, p := n.group.cluster.label, n.group.Partition
 	if i <= n.formatted {
@@ -98,8 +99,9 @@ func (n *Node[R]) Step(in replica.Input) (out replica.Output, err error) {
 	return out, err
 }
 
-// input passes an input to the node's replica through the group's Driver, or drops it if the replica
-// is down.
+// input delivers an input, such as a message or a tick, to the node's replica. It does so through
+// the test harness's callback Driver.Step, which also routes the output. If the replica is down, the
+// input is dropped.
 func (n *Node[R]) input(in replica.Input) error {
 	if !n.Up() {
 		return nil
@@ -107,10 +109,12 @@ func (n *Node[R]) input(in replica.Input) error {
 	return n.group.driver.Step(n.ID, in)
 }
 
-// Inspect updates two fields of n from the running replica: Copying, which says that it is still
-// copying the previous incarnation's log, and Shift, the difference between op numbers and raft
-// indexes. It reports whether that copy is complete (see HasBase). Call it after a boot, and after
-// each step while n.Copying is set.
+// Inspect refreshes what n caches about its replica's inherited log: a new incarnation starts by
+// copying the log of the previous one. n.Copying is true during the copy. After it, n.Shift is the
+// difference between op numbers and Raft indexes that the inherited ops cause.
+//
+// Inspect returns true if the copy is complete and the replica has not been stopped (see HasBase).
+// Call it after a boot, and after each step while n.Copying is set.
 func (n *Node[R]) Inspect() (hasBase bool) {
 	v := n.Replica.View()
 	n.Copying = v.Copying
@@ -146,8 +150,9 @@ func (n *Node[R]) FollowIntents(p *meta.Partition) error {
 // if the status has changed since the last report.
 func (n *Node[R]) Report(to *meta.Machine) { n.ReportAs(to, n.group.Partition) }
 
-// ReportAs is like Report, for a partition that the metadata plane knows under a different number,
-// id.
+// ReportAs tells a metadata replica whether this node's replica may have lost acknowledged writes,
+// and which log it holds. It sends only changes. Unlike Report, it takes the ID under which the
+// metadata plane knows the partition.
 func (n *Node[R]) ReportAs(to *meta.Machine, id op.Partition) {
 	r, ok := any(n.Replica).(interface{ Standing() replica.Standing })
 	if !ok || !n.Up() {

@@ -11,9 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Standing converts a replica's recovery status to the report that the metadata plane takes. The
-// report describes the replica's log only if the replica may have lost acknowledged writes, or has
-// stopped because its incarnation is ending.
+// Standing converts a replica's report on possible data loss to the metadata plane's type. It
+// includes the term and last op of the replica's log only if the replica may have lost acknowledged
+// writes, or has been stopped so that a new incarnation can take over.
 func Standing(s replica.Standing) meta.Standing {
 	out := meta.Standing{Suspect: s.Suspect, Sealed: s.Sealed, Copied: s.Copied, Of: s.Of, Baseless: s.Baseless}
 	if s.Suspect || s.Sealed {
@@ -22,8 +22,8 @@ func Standing(s replica.Standing) meta.Standing {
 	return out
 }
 
-// Ending returns the latest incarnation of partition p that the metadata plane has stopped (sealed)
-// or replaced.
+// Ending returns the newest incarnation of partition p that must no longer run. That is the current
+// one if the metadata plane has ordered it to stop (p.Sealed), and otherwise the previous one.
 func Ending(p *meta.Partition) op.Incarnation {
 	if p.Sealed {
 		return p.Incarnation
@@ -86,7 +86,8 @@ func (p *Plane) Leader() int {
 	return 0
 }
 
-// Report passes the recovery status of a machine's partition replica to the metadata plane.
+// Report tells the metadata replica on machine id whether that machine's replica of a partition may
+// have lost acknowledged writes, and which log it holds.
 func (p *Plane) Report(id int, partition op.Partition, i op.Incarnation, s meta.Standing) {
 	p.replicas[id].Stands(meta.Local{Partition: partition, Incarnation: i, Standing: s})
 }

@@ -51,8 +51,9 @@ func Acknowledges(m *raftpb.Message) (op.Number, bool) {
 	return op.Number(m.GetIndex()), m.GetType() == raftpb.MsgAppResp && !m.GetReject()
 }
 
-// IncarnationReply converts the trace event e, which says that a partition began a new incarnation, to
-// the reply of the pseudo-operation op.NewIncarnation, which records that fact in a client history.
+// IncarnationReply builds the reply for an op.NewIncarnation entry in a client history. No client
+// sends that operation: it tells the checker that the partition began a new incarnation. e is the
+// trace event that announced the incarnation.
 func IncarnationReply(e *observe.Event) op.Reply {
 	agreed, err := op.ParsePosition(e.Key)
 	if err != nil {

@@ -9,11 +9,12 @@ import (
 	"purgelab/model/op"
 )
 
-// Supervisor decides how one replica follows the metadata plane: when it is replaced by the next
-// incarnation, when it must stop (seal), and which committed purge requests (intents) it still needs.
-// The server and every simulated cluster use it. Create a new one whenever the replica is opened.
+// Supervisor tells its caller what to do to keep one replica in line with the cluster metadata. It
+// decides when to stop the replica, when to replace it with the next incarnation, and which intents
+// to pass to it. The server and every simulated cluster use it. Create a new one whenever the
+// replica is opened.
 //
-// Its methods take the partition as the metadata replica on the same machine knows it.
+// Each method takes the partition's entry in the local machine's copy of the metadata.
 type Supervisor struct {
 	// Incarnation is the one that the replica runs, or ran last; 0 before the first boot.
 	Incarnation op.Incarnation
@@ -25,8 +26,9 @@ type Supervisor struct {
 // Outdated reports whether the replica must be replaced by one of a later incarnation.
 func (s *Supervisor) Outdated(p *meta.Partition) bool { return p.Incarnation > s.Incarnation }
 
-// Seal reports whether the caller must now stop the running replica with Input.Seal, because the
-// metadata plane has ended the replica's own incarnation. It returns true at most once.
+// Seal reports whether the caller must now stop the running replica for good, because the metadata
+// plane is about to replace its incarnation. It does not stop the replica itself: the caller sends
+// Input.Seal. It returns true at most once.
 func (s *Supervisor) Seal(p *meta.Partition) bool {
 	if s.sealed || !p.Sealed || p.Incarnation != s.Incarnation {
 		return false

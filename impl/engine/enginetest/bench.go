@@ -113,7 +113,7 @@ func (b *bench) store(k op.Key, o op.Offset) {
 	b.apply(engine.Effect{Kind: engine.Store, Key: k, Position: b.at(o)})
 }
 
-// finish takes all steps of a task.
+// finish runs a multi-step engine operation, such as a checkpoint or a purge, to completion.
 func (b *bench) finish(t engine.Task) {
 	for done := false; !done; {
 		var err error
@@ -124,7 +124,8 @@ func (b *bench) finish(t engine.Task) {
 
 func (b *bench) checkpoint() { b.finish(b.e.Checkpoint(nil)) }
 
-// reclaim calls Reclaim until nothing is left to remove, and returns the number of calls.
+// reclaim has the engine remove all its obsolete data, such as the files of purged generations. It
+// returns the number of Engine.Reclaim calls that this took.
 func (b *bench) reclaim() int {
 	for calls := 1; ; calls++ {
 		require.Less(b, calls, 1000, "reclaim ends")
@@ -136,8 +137,8 @@ func (b *bench) reclaim() int {
 	}
 }
 
-// purge purges the engine under test as its next op, which starts generation g. It works both for
-// engines that count a finished purge as an applied op (tagged) and for those that do not (flat).
+// purge runs a purge that starts generation g, and gives it the next unused op number. Some engines
+// mark that op as applied when the purge finishes. For the others, purge applies it as a no-op.
 func (b *bench) purge(g op.Generation) {
 	n := b.highest() + 1
 	b.journal = append(b.journal, engine.Effect{})

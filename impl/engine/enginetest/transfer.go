@@ -95,8 +95,8 @@ func (b *bench) fill(m engine.Import, x engine.Export, size, limit int) bool {
 	return false
 }
 
-// take installs snapshot x, which the fixture "from" exported, in b. It imports all of x, copies
-// the sender's journal, and opens b's engine.
+// take simulates a snapshot transfer to this test replica. It imports the whole snapshot x, copies
+// the journal of the sending replica (the last argument), and reopens the engine.
 func (b *bench) take(imp Import, x engine.Export, from *bench) {
 	m := imp(b.importOptions(), x.Point())
 	require.NoError(b, m.Begin())
@@ -252,8 +252,9 @@ func exportCut(b *bench, imp Import) {
 	}
 }
 
-// exportDeleted checks that messages deleted after an export can no longer be read from it, even
-// if their file remains, while the others can. A new export needs a new checkpoint.
+// exportDeleted tests deleting messages while a snapshot is being sent. Reading a deleted message
+// from the snapshot must fail, even if its file still exists. The remaining messages must stay
+// readable. Creating another snapshot must require a new checkpoint.
 func exportDeleted(b *bench, _ Import) {
 	for range 30 {
 		b.append(3)
@@ -278,8 +279,8 @@ func exportDeleted(b *bench, _ Import) {
 	require.Empty(b, b.export("").Point().Pieces)
 }
 
-// exportPurged checks that an export fails after a purge, although the new generation has a
-// segment file of the same name.
+// exportPurged checks that a snapshot created before a purge cannot be read after it, even though
+// the new generation has a segment file of the same name.
 func exportPurged(b *bench, imp Import) {
 	for range 4 {
 		b.append(3)

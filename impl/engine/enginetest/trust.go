@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// trusted fills the fixture, checkpoints it and reopens it, so that Open skips reading most segment
-// files. It returns the path of the first skipped file.
+// trusted appends enough messages for several segment files, takes a checkpoint and restarts the
+// engine. Open trusts the checkpointed files, and leaves most of them unread. trusted returns the
+// path of the first unread file.
 func (b *bench) trusted() string {
 	b.append(2)
 	b.purge(1)
@@ -37,7 +38,8 @@ func bootTakesOnTrust(b *bench) {
 	b.holds(10, 40, 2)
 }
 
-// check calls Check until all messages are verified, and returns the number of calls.
+// check has the engine verify the checksums of all messages that it did not read at startup. It
+// returns the number of Engine.Check calls that this took.
 func (b *bench) check() int {
 	for calls := 1; ; calls++ {
 		more, err := b.e.Check()
@@ -48,8 +50,9 @@ func (b *bench) check() int {
 	}
 }
 
-// trustedAndDamaged corrupts a segment that Open skipped. Reads and exports must not return the
-// corrupt data, and Check must find it.
+// trustedAndDamaged corrupts a checkpointed segment file, which the engine does not verify at
+// startup. Neither reads nor snapshots may return the corrupt data, and the background scan
+// (Engine.Check) must find it.
 func trustedAndDamaged(b *bench) {
 	const batches = 3 * segment.FirstByte // a byte offset among the file's batches
 	for _, at := range []int64{segment.FirstByte, segment.FirstByte + 45, batches} {

@@ -22,8 +22,8 @@ import (
 // copies, and the first intact one counts. If that is the older one, journal replay restores the
 // change.
 //
-// Each copy has up to three versions, oldest first: as of the durable checkpoint, as of the
-// checkpoint in progress, and the newest. Little endian:
+// Within each copy, the bookmark has up to three values (versions), oldest first: its value at the
+// durable checkpoint, at the checkpoint in progress, and now. Little endian:
 //
 //	+0    magic     u32   "PLK2"
 //	+4    identity  20
@@ -32,7 +32,7 @@ import (
 //	+32   3 × { op u64, flags u32 (1: set, 0: removed), incarnation u32,
 //	            generation u32, zero u32, offset i64 }
 //
-// Incarnation and generation are zero unless bookmarks are tagged. A short file without an intact
+// Incarnation and generation are zero unless Options.Tagged is set. A short file without an intact
 // copy, or one of all zeros, was never fully written or fsynced, and holds no bookmark.
 const (
 	markMagic   = 0x324b4c50
@@ -52,8 +52,8 @@ type version struct {
 	at  op.Position
 }
 
-// mark is one bookmark. The field now is its value as of the last applied op, and the field disk
-// holds the versions that are stored in its file.
+// mark is the in-memory state of one bookmark. mark.now is its value after the last applied op.
+// mark.disk mirrors the bookmark's file, which keeps up to three recent values for crash recovery.
 type mark struct {
 	key   op.Key
 	now   version
@@ -105,8 +105,9 @@ func (m *marks) lastOp() op.Number {
 	return n
 }
 
-// write sets or removes bookmark k as of op v.op. If the bookmark's file already records that op or
-// a later one, only the value in memory changes.
+// write applies the change v, which sets or removes bookmark k, in memory and in that bookmark's own
+// file. The file also keeps the bookmark's values at the two given checkpoint ops. During journal
+// replay the file may already hold v or a later change, and is then left alone.
 func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) error {
 	i, ok := m.search(k)
 	x := &mark{key: k}
@@ -178,7 +179,7 @@ func (m *marks) count(n op.Number) uint32 {
 	return out
 }
 
-// reclaim deletes the file of one bookmark that has been removed.
+// reclaim deletes at most one file that is left over from a deleted bookmark, and reports whether it did.
 func (m *marks) reclaim(o *Options, applied op.Number) (bool, error) {
 	for i, x := range m.list {
 		if v := x.disk[len(x.disk)-1]; v.set || v.op > applied || x.dirty {
@@ -212,8 +213,9 @@ func (m *marks) close() {
 	}
 }
 
-// load reads all bookmark files, and fails if they hold fewer than want bookmarks as of op
-// applied.
+// load reads all bookmark files, and restores each bookmark to its value at the checkpoint. The last
+// two arguments are the checkpoint's op number and its count of bookmarks. Finding fewer bookmarks
+// than that is a corruption error.
 func (m *marks) load(o *Options, f *engine.Facts, applied op.Number, want uint32) error {
 	m.newNames = [2]bool{true, true}
 	for _, kind := range []op.ConsumerKind{op.Consumer, op.Group} {
@@ -271,7 +273,8 @@ func encodeMark(o *Options, list []version) []byte {
 	return b
 }
 
-// readMark reads one bookmark file. A result without versions means that there is no bookmark.
+// readMark opens the file of bookmark k, and returns it with the recent values of the bookmark that
+// it stores, oldest first. An empty list means that the bookmark does not exist.
 func readMark(o *Options, k op.Key, f *engine.Facts) (vfs.File, []version, error) {
 	name := o.bookmarkFile(k)
 	h, err := o.FS.Open(name)

@@ -17,9 +17,9 @@ import (
 // did not exist, instead of reporting the corruption.
 func (o *Options) defectIgnoreCorruptRecord() bool { return o.Defects.Has(defect.DamagedRecordAbsent) }
 
-// defectWrongFloor injects a bug that falsifies the number of the last op that the latest purge
-// removed. Depending on the defect, it sets that number to 0, or raises it to the one that a
-// deleted partition of the same name had stored.
+// defectWrongFloor injects two bugs that corrupt the purge boundary, which is the last op that the
+// latest purge removed. One bug resets the boundary to 0. The other inherits a higher boundary from
+// a deleted partition that had the same name.
 func (e *Engine) defectWrongFloor() {
 	switch e.o.Defects {
 	case defect.FloorNotKept:
@@ -29,9 +29,9 @@ func (e *Engine) defectWrongFloor() {
 	}
 }
 
-// deletedPartitionFloor returns the highest floor (the last op that a purge covers) stored by
-// deleted partitions of the same name. Their directories are <dir> for the first incarnation and
-// <dir>-i<number> for the others.
+// deletedPartitionFloor is part of an injected bug in which a re-created partition inherits the
+// purge boundary (the last purged op) of its deleted predecessors. It returns the highest boundary
+// stored in their directories: <dir> for the first incarnation and <dir>-i<number> for the others.
 func deletedPartitionFloor(o Options) (highest op.Number) {
 	first, _, _ := strings.Cut(o.Dir, "-i")
 	for i := o.Identity.Incarnation - 1; i > 0; i-- {
@@ -102,7 +102,8 @@ func (m *imported) defectKeepOwnFloor() {
 	}
 }
 
-// defectSkipDirSyncs writes a snapshot without any fsync of a directory.
+// defectSkipDirSyncs injects a bug, if it is switched on: a received snapshot is written without any
+// directory fsync.
 func (m *imported) defectSkipDirSyncs() {
 	if m.o.Defects.Has(defect.StagedRenameWithoutSync) {
 		m.o.FS = noDirSync{m.o.FS}

@@ -8,7 +8,8 @@ import (
 	"purgelab/impl/segment"
 )
 
-// export is an exported checkpoint. It becomes invalid when a purge removes its files.
+// export is a snapshot of the last checkpoint, opened for sending to another replica. It becomes
+// invalid when a purge removes its files.
 type export struct {
 	e      *Engine
 	wiped  int // Engine.wiped when the export was made
@@ -17,10 +18,13 @@ type export struct {
 	files  *segment.Reader
 }
 
-// Export implements engine.Engine. It fails while a purge is in progress. A purge can cover ops that
-// are not applied yet; the snapshot then also includes the state from before the purge, which the
-// receiver needs to execute those ops. The snapshot omits the bookmarks of older generations and
-// those at or above the end offset.
+// Export implements engine.Engine. It returns a snapshot of the last checkpoint, and fails while a
+// purge is in progress. The snapshot omits the bookmarks of older generations and those at or above
+// the end offset.
+//
+// In this engine, a purge can run before all the ops that precede it are applied. If the checkpoint
+// lacks some of those ops, the snapshot also carries the pre-purge state, which the receiver needs
+// to apply them.
 func (e *Engine) Export() (engine.Export, error) {
 	cp, f := &e.cp, &e.facts
 	pieces, known, err := e.segs.Pieces(cp.start, e.mark)

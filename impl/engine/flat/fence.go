@@ -30,7 +30,8 @@ func (f fence) Create(label vfs.Label, path string) (vfs.File, error) {
 	return fencedFile{h}, nil
 }
 
-// Sync implements vfs.File. If the fsync fails, the error matches vfs.ErrUnsure.
+// Sync fsyncs the file. It wraps a failure in vfs.ErrUnsure, which means that the written data may
+// be lost even if a later fsync succeeds.
 func (f fencedFile) Sync(label vfs.Label) error { return unsure(f.File.Sync(label)) }
 
 func unsure(err error) error {

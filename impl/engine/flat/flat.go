@@ -157,8 +157,8 @@ func (o *Options) segmentOptions(cp checkpoint) segment.Options {
 	}
 }
 
-// pending marks the current purge as unfinished in the engine's state summary (Facts): the purge
-// has removed the messages but not yet the bookmarks.
+// pending sets e.facts.Pending, which tells the engine's caller that a purge is half done: it has
+// removed the messages but not yet the bookmarks.
 func (e *Engine) pending() {
 	f := &e.facts
 	f.Pending = &engine.Marker{State: purge.Begun, Generation: f.Generation, Before: f.Settled, Incarnation: f.Incarnation, Boundary: f.Boundary}
@@ -207,9 +207,11 @@ func (e *Engine) FirstAt(ts op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 	return e.segs.FirstAt(ts, e.facts.Start, e.facts.End)
 }
 
-// Apply implements engine.Engine. It stores the effect of op n. In this engine a purge can run
-// before the ops that it removes are applied. Such a late op leaves the current generation alone,
-// and changes only the saved copy of the state from before the purge.
+// Apply implements engine.Engine. It stores the effect of op n.
+//
+// In this engine, purges bypass the log, so an op that precedes a purge may be applied after it.
+// Such an op must not change the new generation. It updates only Facts.Previous, the engine's record
+// of the purged generation's offsets and bookmarks.
 func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	f := &e.facts
 	if n != f.Applied+1 {
@@ -256,8 +258,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// setOld sets bookmark k to b in list, which holds the bookmarks from before the last purge. A nil
-// b removes the bookmark.
+// setOld returns a copy of the sorted list in which bookmark k is set to b, or removed if b is nil.
+// The list holds the purged generation's bookmarks, which are kept until every op that precedes the
+// purge has been applied.
 func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []engine.BookmarkEntry {
 	kept := make([]engine.BookmarkEntry, 0, len(list)+1)
 	for _, x := range list {
@@ -276,8 +279,9 @@ func setOld(list []engine.BookmarkEntry, k op.Key, b *engine.BookmarkEntry) []en
 	return kept
 }
 
-// versionsNeeded returns the last op of the durable checkpoint and that of the checkpoint in
-// progress. A restart may begin at either op, so a bookmark's file must keep its value as of both.
+// versionsNeeded returns the op numbers from which crash recovery could start: that of the durable
+// checkpoint, and that of the checkpoint being written, if any. Each bookmark file must retain the
+// value that its bookmark had at each of them.
 func (e *Engine) versionsNeeded() [2]op.Number {
 	if e.task != nil {
 		return [2]op.Number{e.cp.applied, e.task.cp.applied}
@@ -305,7 +309,8 @@ func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 // below the start offset.
 func (e *Engine) Backlog() int64 { return e.segs.BytesBelow(e.facts.Start) }
 
-// Check implements engine.Engine. It verifies some of the old messages that Open did not read.
+// Check implements engine.Engine. Open skips checkpointed messages to start quickly, and each call
+// of Check verifies the checksums of some of them. It reports whether more remain.
 func (e *Engine) Check() (more bool, err error) { return e.segs.Check() }
 
 // Close implements engine.Engine. It closes all files without an fsync.

@@ -22,17 +22,18 @@ type imported struct {
 	steps []func(*imported) error
 }
 
-// Importer returns a function that starts the import of a snapshot. tagged makes the bookmark files
-// record their generation. An import writes the snapshot into a data directory in this order:
+// Importer returns a function that starts installing a received snapshot. Its argument sets
+// Options.Tagged, so that bookmark files record their generation. The snapshot is written into a
+// data directory in this order:
 //
 //	messages                     segment files, each fsynced
-//	bookmarks                    one file per step, each fsynced
+//	bookmarks                    one file each, written and fsynced one at a time
 //	their directories            fsynced
 //	checkpoint                   written atomically
 //	purge.reset, purge.gen       written atomically, if there was a purge
 //
-// The sender's number of the last purged op replaces the receiver's, because the snapshot was built
-// from the sender's ops.
+// The receiver adopts the sender's purge boundary (the last purged op), because the snapshot was
+// built with that boundary.
 func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Import {
 	return func(o engine.ImportOptions, p *engine.Point) engine.Import {
 		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{

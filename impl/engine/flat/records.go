@@ -11,8 +11,10 @@ import (
 	"purgelab/model/op"
 )
 
-// checkpoint is the content of the checkpoint file. That file and the two that track a purge are
-// replaced atomically (package record). Their formats follow, little endian.
+// checkpoint is the content of the checkpoint file. Two other files track a purge: purge.reset is
+// written once the messages are removed, and purge.gen once the purge is complete. All three are
+// replaced atomically. In their formats below, which are little endian, "reset" means a purge and
+// "floor" is the last op that a purge removes.
 //
 // checkpoint:
 //

@@ -70,7 +70,9 @@ func (t *save) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names fsyncs the next directory that has newly created files. Each call fsyncs at most one.
+// names is the step of a checkpoint that makes new file names durable. Each call fsyncs one segment
+// or bookmark directory in which files were created. When none is left, it goes on to write the
+// checkpoint file.
 func (t *save) names() (bool, error) {
 	e := t.e
 	if e.segs.NewNames() {
@@ -112,9 +114,10 @@ type wipe struct {
 	kind  op.ConsumerKind // whose directory is synced next
 }
 
-// Purge implements engine.Engine. It returns a task that starts generation g and purges all ops up
-// to n: they have no effect in g, even if they are applied only later. If the purge for g is
-// retried, the n of the first attempt stays in force.
+// Purge implements engine.Engine. It returns a task that purges the partition and starts generation
+// g. Op n is the purge boundary: ops up to n belong to the purged data. Some of them may not be
+// applied yet, and will have no effect on g when they are. A retry of the same purge keeps the
+// boundary of the first attempt.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()
@@ -175,7 +178,8 @@ func (t *wipe) syncSegments() (bool, observe.Action, error) {
 	return true, "SyncSegments", nil
 }
 
-// record writes purge.reset, which commits the purge and switches to the new generation.
+// record commits the purge by writing the file purge.reset, and switches the engine to the new
+// generation.
 func (t *wipe) record() (bool, observe.Action, error) {
 	e, f := t.e, &t.e.facts
 	t.defectAdvanceEarly()

@@ -71,9 +71,9 @@ type Store interface {
 	Drop(ctx context.Context, log string, limit int) (done bool, err error)
 }
 
-// Volatile reports whether a store loses its contents when the process ends. A store declares that
-// with a method Volatile() bool. A replica with such a store never compacts its journal, and replays
-// all of it at startup to restore the messages.
+// Volatile reports whether the message database s loses its contents when the process ends. An
+// implementation declares that through an optional method, also named Volatile. A replica with such
+// a database never compacts its journal, and replays all of it at startup to restore the messages.
 func Volatile(s Store) bool {
 	v, ok := s.(interface{ Volatile() bool })
 	return ok && v.Volatile()

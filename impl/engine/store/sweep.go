@@ -12,16 +12,18 @@ import (
 // failure the limit is divided by sweepShrink, in case the call was too large for the database.
 const sweepChunk, sweepShrink = 512, 8
 
-// Sweep drops one machine's logs of deleted partitions and of earlier incarnations: those for which
-// keep returns false. It lists the logs before it calls keep, so it never drops a log that is created
-// after keep has answered. If Sweep fails, a later call finishes the work.
+// Sweep garbage-collects one machine's messages of deleted partitions and earlier incarnations from
+// the database s. It drops each message log that the callback (keep) does not want to retain. The
+// logs are listed before the callback is consulted, so an outdated answer cannot drop a newer log.
+// If Sweep fails, a later call finishes the work.
 func Sweep(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool) error {
 	return SweepWatched(ctx, s, cluster, machine, keep, nil)
 }
 
-// SweepWatched is like Sweep, but also calls left, if not nil, with an estimate of the bytes still
-// to be removed. An estimate costs extra store calls, so none is made until some log is too large
-// for one call of Drop, or that call fails.
+// SweepWatched drops one machine's obsolete message logs from the database, as Sweep does, and
+// reports its progress. The last argument is an optional callback that receives an estimate of the
+// bytes still to be removed. An estimate costs extra database calls, so none is made until a call of
+// Store.Drop fails or does not remove a whole log.
 func SweepWatched(ctx context.Context, s Store, cluster uint64, machine int, keep func(op.Partition, op.Incarnation) bool, left func(bytes int64)) error {
 	logs, err := s.Logs(ctx, fmt.Sprintf("c%x-r%d-", cluster, machine))
 	if err != nil {

@@ -40,8 +40,8 @@ func (e *Engine) defectReplayPurgedOps(m engine.Marker) {
 	}
 }
 
-// defectLoadOldBookmarks injects a bug that brings back stale bookmarks at startup: depending on
-// the defect, those of purged generations or those of a deleted partition of the same name.
+// defectLoadOldBookmarks injects two bugs that bring back stale bookmarks at startup. One loads the
+// bookmarks of purged generations. The other loads those of a deleted partition that had the same name.
 func defectLoadOldBookmarks(o engine.Options, cp *checkpoint, into *bookmark.Log) error {
 	switch o.Defects {
 	case defect.BookmarkGenerationIgnored:
@@ -52,7 +52,8 @@ func defectLoadOldBookmarks(o engine.Options, cp *checkpoint, into *bookmark.Log
 	return nil
 }
 
-// loadPurgedBookmarks loads the bookmarks of earlier generations that are still on the disk.
+// loadPurgedBookmarks implements an injected bug that undoes the purge of bookmarks. It loads those
+// of earlier generations that are still on disk into the current generation.
 func loadPurgedBookmarks(o engine.Options, present op.Generation, into *bookmark.Log) error {
 	gens, err := purge.Folders(o.FS, o.Dir)
 	if err != nil {
@@ -82,8 +83,9 @@ func loadPurgedBookmarks(o engine.Options, present op.Generation, into *bookmark
 	return nil
 }
 
-// loadDeletedBookmarks loads the bookmarks of earlier incarnations into an empty partition.
-// Their directories are <dir> for the first and <dir>-i<number> for the others.
+// loadDeletedBookmarks implements an injected bug in which a re-created, still empty partition
+// inherits the bookmarks of its deleted incarnations. Their directories are <dir> for the first and
+// <dir>-i<number> for the others.
 func loadDeletedBookmarks(o engine.Options, applied op.Number, into *bookmark.Log) {
 	first, _, _ := strings.Cut(o.Dir, "-i")
 	for i := o.Identity.Incarnation - 1; i > 0 && applied == engine.Bootstrap; i-- {
@@ -117,8 +119,8 @@ func loadDeletedBookmarks(o engine.Options, applied op.Number, into *bookmark.Lo
 // of its first stored batch as the start offset, although part of that batch may be deleted.
 func (e *Engine) defectStartFromRecords() bool { return e.o.Defects.Has(defect.EarliestFromRecords) }
 
-// factsFromRecords returns the partition's state summary with a wrong start offset, for an injected
-// bug: the first offset of the batch that contains the true start offset.
+// factsFromRecords implements an injected bug. It returns the partition's state with the start
+// offset wrongly rounded down to the beginning of its batch.
 func (e *Engine) factsFromRecords() engine.Facts {
 	f := e.facts
 	if base, _, ok := e.msgs.BatchAt(f.Start); ok {
@@ -146,8 +148,9 @@ func (e *Engine) defectDeleteTooMuch(kind engine.EffectKind) {
 	}
 }
 
-// defectKeepLeftovers leaves the obsolete files that startup found on disk until the next purge or
-// deletion.
+// defectKeepLeftovers reports whether an injected bug currently blocks the removal of obsolete
+// files. With this bug, removal does not resume after a restart. Only the next purge or deletion of
+// records starts it again.
 func (e *Engine) defectKeepLeftovers() bool {
 	return e.o.Defects.Has(defect.ReclaimNotResumed) && e.facts.Generation == e.opened.Generation && e.facts.Start == e.opened.Start
 }
@@ -169,12 +172,14 @@ func (t *Task) defectLocalBoundary() {
 	}
 }
 
-// defectSkipMarkerDirSync skips the directory fsync after the purge marker is renamed into place.
+// defectSkipMarkerDirSync reports whether an injected bug is on that omits a directory fsync: the
+// one after the file that records a purge's progress is renamed into place.
 func (e *Engine) defectSkipMarkerDirSync() bool { return e.o.Defects.Has(defect.MarkerNoDirSync) }
 
-// defectStartOver makes a purge that failed to write its completion marker go back a step and
-// recreate the new generation's directory. That is wrong, because the marker may have reached the
-// disk despite the error, and then refers to that directory.
+// defectStartOver injects a bug into the handling of a failed write of the file that marks a purge
+// as complete. Instead of only retrying the write, the purge creates the new generation's directory
+// again. That is wrong, because the write may have reached the disk despite the error, and the
+// directory is then already live.
 func (t *Task) defectStartOver() {
 	if t.e.o.Defects.Has(defect.CompletionStartedOver) {
 		t.next = (*Task).change
@@ -188,7 +193,8 @@ func (t *Task) defectCompleteEarly() {
 	}
 }
 
-// completeEarly marks the purge as complete and only then creates the new generation.
+// completeEarly implements an injected bug that swaps two purge steps: it marks the purge as
+// complete on disk before it creates the new generation.
 func (t *Task) completeEarly() (bool, observe.Action, error) {
 	m := t.marker
 	m.State = purge.Complete
@@ -203,13 +209,14 @@ func (t *Task) completeEarly() (bool, observe.Action, error) {
 
 // Snapshots.
 
-// defectKeepOldGenerations delays the removal of purged generations. That alone is harmless, but it
-// leaves old bookmarks on disk for defectAddOldBookmarks to put into a snapshot.
+// defectKeepOldGenerations reports whether the injected bug that sends purged bookmarks in snapshots is
+// on. The engine then keeps the files of purged generations, so that there are such bookmarks to send.
 func (e *Engine) defectKeepOldGenerations() bool {
 	return e.o.Defects.Has(defect.OldGenerationBookmarksTransferred)
 }
 
-// defectAddOldBookmarks adds the bookmarks of purged generations to those of a snapshot.
+// defectAddOldBookmarks injects a bug, if it is switched on: it adds the bookmarks of purged
+// generations to marks, the bookmarks of an outgoing snapshot.
 func (e *Engine) defectAddOldBookmarks(marks []engine.BookmarkEntry) ([]engine.BookmarkEntry, error) {
 	if !e.o.Defects.Has(defect.OldGenerationBookmarksTransferred) {
 		return marks, nil

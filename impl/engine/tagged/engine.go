@@ -77,7 +77,8 @@ func (e *Engine) Facts() engine.Facts {
 	return f
 }
 
-// Extra returns the caller's data in the last durable checkpoint.
+// Extra returns the opaque bytes that the replica asked the engine to store with the last durable
+// checkpoint.
 func (e *Engine) Extra() []byte { return e.cp.Extra }
 
 // Bookmark returns the position that bookmark k stores, and whether that bookmark exists.
@@ -159,8 +160,9 @@ func (e *Engine) Apply(n op.Number, eff engine.Effect) error {
 	return nil
 }
 
-// Reclaim frees disk space by removing one obsolete item: a file or directory of another generation, a
-// segment below the last checkpoint's start offset, or a bookmark log file that compaction has replaced.
+// Reclaim frees disk space by removing one obsolete file or directory per call. It starts with those
+// of other generations. Next come the segments below the last checkpoint's start offset. Last are
+// old bookmark files, whose live entries have been rewritten to a new file.
 func (e *Engine) Reclaim() (engine.Reclaimed, error) {
 	if !e.unclaimed || e.defectKeepLeftovers() {
 		return engine.Reclaimed{}, nil

@@ -110,10 +110,12 @@ func (f Factory) writeBinding(o engine.Options, directory uint64) error {
 	return record.Write(o.FS, "engine.store", bindingFile(o.Dir), o.Identity, codec.Encode(&binding{Kind: f.Kind, Directory: directory}))
 }
 
-// bind checks that a data directory was created for this factory's kind of storage, and returns the
-// ID under which the store knows the directory. found says whether the checkpoint cp was read from
-// disk. For a new directory that uses a store, bind writes a checkpoint with the InStore flag, so
-// that an engine configured for segment files will refuse the directory.
+// bind checks that a data directory was created for the configured message storage: segment files or
+// an external database. With a database, it returns the directory's ID, which is part of the names
+// of its logs there. The parameter found is true if cp was read from disk.
+//
+// If the directory is new and uses a database, bind records that in a checkpoint (InStore). An
+// engine configured for segment files then refuses the directory.
 func (f Factory) bind(o engine.Options, cp *checkpoint, found bool) (directory uint64, err error) {
 	if f.Store == nil && !cp.InStore {
 		return 0, nil
@@ -183,7 +185,8 @@ func (f Factory) startOver(o engine.Options) error {
 
 func newDirectory(o engine.Options) uint64 { return max(o.Store.NewID(), 2) }
 
-// logOptions returns the options for opening the store's log for the generation of checkpoint cp.
+// logOptions returns the options for opening a message log in the external database. Each generation
+// has its own log, and cp selects the generation and gives its checkpointed state.
 func (f Factory) logOptions(o engine.Options, directory uint64, cp *checkpoint) storelog.Options {
 	lo := storelog.Options{
 		Store: f.Store, Name: store.Name{Identity: o.Identity, Directory: directory, Generation: cp.Generation},
@@ -196,7 +199,9 @@ func (f Factory) logOptions(o engine.Options, directory uint64, cp *checkpoint) 
 	return lo
 }
 
-// otherDirectories returns the IDs of the replica's other data directories that are in use.
+// otherDirectories returns the IDs of the replica's other live data directories, such as one that is
+// receiving a snapshot. Message logs in the database are named by these IDs, and garbage collection
+// must keep those logs.
 func (e *Engine) otherDirectories() (ids []uint64, err error) {
 	if e.retained {
 		return nil, errors.New("engine: sweep: every log is retained")

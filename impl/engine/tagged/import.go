@@ -47,7 +47,8 @@ func newImport(f Factory, o engine.ImportOptions, p *engine.Point) engine.Import
 
 func (m *imported) generationDir() string { return purge.Folder(m.o.Dir, m.p.Generation) }
 
-// Begin implements engine.Import. It prepares the directory that will receive the snapshot.
+// Begin is the first step of installing a snapshot from another replica (engine.Import). It prepares
+// the directory that will receive the snapshot.
 func (m *imported) Begin() error {
 	if err := durable.Mkdir(m.o.FS, "transfer.home", m.generationDir()); err != nil {
 		return fmt.Errorf("engine: import: %w", err)
@@ -123,9 +124,9 @@ func (m *imported) bookmarks() (bool, error) {
 	return false, nil
 }
 
-// names fsyncs the generation's directory before the checkpoint is written, so that the checkpoint
-// never refers to a missing file. This is only a precaution, because the replica does not use the
-// data directory until the snapshot is completely installed.
+// names is the step of a snapshot install that fsyncs the directory that holds the received files. The
+// next step writes a checkpoint that refers to them, so their names must be durable first. This is only a
+// precaution, because the replica does not use the data directory until the install is complete.
 func (m *imported) names() (bool, error) {
 	if !m.defectSkipDirSyncs() {
 		if err := m.o.FS.SyncDir("transfer.names", m.generationDir()); err != nil {

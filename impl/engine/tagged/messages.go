@@ -54,8 +54,8 @@ func (m *messageStore) now() mark {
 	return mark{segs: m.segs.Mark()}
 }
 
-// found returns the point that the message log had reached at the checkpoint from which it was
-// opened. It must be called before any op is applied.
+// found returns the message log's position as of the checkpoint that was loaded at startup. It must
+// be called before any op is applied.
 func (m *messageStore) found() mark {
 	if m.log != nil {
 		return m.now()

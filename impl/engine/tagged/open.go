@@ -99,8 +99,9 @@ func (e *Engine) bootCheckpoint(g op.Generation, m engine.Marker) (checkpoint, e
 	return defectDiscardCheckpoint(o, cp, m)
 }
 
-// openGeneration opens the messages and the bookmarks that checkpoint cp covers. purged is true if a
-// purge has just written cp.
+// openGeneration opens the messages and the bookmarks of the generation that checkpoint cp describes. The
+// parameter purged is true if a purge has just created the generation. Its log then cannot exist in an
+// external database yet, so appends need not wait for earlier writers to be fenced.
 func (e *Engine) openGeneration(cp *checkpoint, purged bool) (messageStore, *bookmark.Log, segment.Report, bookmark.Report, error) {
 	msgs, sr, err := e.openMessages(cp, purged)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Proved lists the byte ranges of the current generation that are known to be durable, so that Open
-// or Check must detect their corruption: the purge's progress file, the checkpoint, and the
-// messages and bookmarks that the checkpoint covers.
+// Proved lists the byte ranges of the current generation that are known to be fsynced. Damage there
+// cannot be a torn write, so a test that corrupts them can require Open or Check to detect it. They are
+// the file that records the last purge, the checkpoint, and the checkpointed messages and bookmarks.
 func Proved(o engine.Options) ([]corrupt.Span, error) {
 	m, err := purge.Read(o.FS, o.Dir, o.Identity)
 	if err != nil {

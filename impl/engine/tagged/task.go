@@ -42,7 +42,8 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	return t
 }
 
-// abandoned reports whether the task was superseded by another checkpoint or by a purge.
+// abandoned reports whether this multi-step operation, a checkpoint or a purge, was superseded by
+// one that the engine started later.
 func (t *Task) abandoned() bool { return t.e.task != t }
 
 func (t *Task) syncSegments() (bool, observe.Action, error) {
@@ -152,8 +153,8 @@ func (t *Task) begin() (bool, observe.Action, error) {
 	return false, "PurgeBegin", nil
 }
 
-// change performs the step PurgeSwitch: it creates the new generation's directory with an empty
-// checkpoint.
+// change creates the new generation's directory with an empty checkpoint. This step of a purge is
+// the action PurgeSwitch in the TLA+ specification.
 func (t *Task) change() (bool, observe.Action, error) {
 	e := t.e
 	if err := purge.MakeFolder(e.o.FS, e.o.Dir, t.cp.Generation); err != nil {

@@ -142,8 +142,9 @@ func AppendReply(b []byte, r *op.Reply) []byte {
 	return f.b
 }
 
-// Reader is a fast decoder for the output of the Append functions. It gives no error for other
-// input: if Done returns false, the caller discards the result and falls back to Decode.
+// Reader is a fast-path CBOR decoder that accepts only the exact encoding that this package's Append
+// functions write. Its methods return no errors. The caller checks Reader.Done at the end; if that
+// is false, it discards the result and uses the general decoder, Decode.
 type Reader struct {
 	rest   []byte
 	failed bool
@@ -195,7 +196,7 @@ func (d *Reader) expect(c byte) bool {
 	return true
 }
 
-// Array reads the head of an array of n elements.
+// Array consumes a CBOR array header. It marks the Reader as failed unless the array has n elements.
 func (d *Reader) Array(n int) {
 	if d.head(majorArray, math.MaxInt32) != uint64(n) {
 		d.fail()

@@ -40,8 +40,9 @@ type writer struct {
 	succeededAt int64 // milliseconds
 }
 
-// commit is one write to the store. It holds the oldest buffered changes, which move the stored log
-// from state prev to state next.
+// commit is one atomic write to the message database. It carries the oldest appends and deletions
+// that are still buffered in memory. The fields prev and next are the log's state in the database
+// before and after the write.
 type commit struct {
 	prev, next store.State
 	batches    []store.Batch
@@ -78,9 +79,9 @@ func (l *Log) keepingUp() bool {
 		len(l.buffer) <= backlogChanges && l.bytes <= backlogBytes
 }
 
-// lingers reports whether the next commit to the store should be delayed. Commits that no caller
-// waits for are limited to one per tick, because each is a database transaction, which slows the
-// journal's writes if the database runs on the same machine.
+// lingers reports whether to delay the next database commit in order to batch more changes. While no
+// caller is waiting for a commit and the buffer is small, at most one commit starts per tick.
+// Frequent transactions would slow the journal's writes if the database runs on the same machine.
 func (l *Log) lingers() bool {
 	return l.o.Calls.Linger && l.now == l.writer.startedAt && len(l.buffer) < backlogChanges/2 && l.bytes < backlogBytes/2
 }
@@ -198,8 +199,9 @@ func (l *Log) commit(ctx context.Context, c *commit) error {
 	return l.lost(state, c.prev)
 }
 
-// lost returns the error for a store whose state differs from own, the state that this writer last
-// committed: either another writer has taken over, or the store has lost commits.
+// lost returns the error for a log whose state in the database (the first argument) is not what this
+// writer last committed (the second). Either another writer has taken over, or the database has lost
+// commits.
 func (l *Log) lost(state, own store.State) error {
 	if state.Version > own.Version && state.Writer != own.Writer {
 		return fmt.Errorf("%w: log %s", engine.ErrFenced, l.name)

@@ -10,7 +10,7 @@ import (
 
 // This file holds the defects of this package; see package defect.
 
-// defects holds the fields of a Log that only injected bugs use.
+// defects is the extra state that injected bugs keep in a database-backed message log (Log).
 type defects struct{ base, end op.Offset } // the last result of BatchAt
 
 // defectReverseRange makes a deletion remove the batches above the start offset instead of those
@@ -22,8 +22,9 @@ func (l *Log) defectReverseRange(after, upTo op.Offset) (op.Offset, op.Offset) {
 	return after, upTo
 }
 
-// BatchAt returns the first and the end offset of the batch that holds offset o. It waits for the
-// store. Only injected bugs use it, to derive the log's start offset from the stored batches.
+// BatchAt returns the first and the end offset of the batch that holds offset o. It may block on a
+// read of the message database. Only injected bugs use it, to derive the log's start offset from the
+// stored batches.
 func (l *Log) BatchAt(o op.Offset) (base, end op.Offset, ok bool) {
 	d := &l.defects
 	holds := func() bool { return d.base <= o && o < d.end }

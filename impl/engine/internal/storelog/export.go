@@ -11,14 +11,16 @@ import (
 	"purgelab/model/op"
 )
 
-// measureTicks is how long after a snapshot request the log keeps reading batches to compute the
-// sizes and checksums that the snapshot needs.
+// measureTicks bounds the background reads that compute a snapshot's sizes and checksums. They stop
+// this many ticks after the latest request for a snapshot, when it is presumably no longer wanted.
 const measureTicks = 500
 
-// table divides the log into pieces, which are the ranges of batches in which a snapshot is sent. A
-// snapshot's manifest needs the size and checksum of each piece, and appends update both in memory.
-// They are unknown for batches written before Open and for a piece that a deletion has shortened;
-// those are read back from the store when a snapshot is requested.
+// table is the in-memory index from which a snapshot's manifest is built. A snapshot is sent in
+// pieces, each a range of batches, and the manifest lists the size and checksum of each.
+//
+// Appends keep these values up to date. They are missing for batches written before Open, and for a
+// piece that a deletion has shortened. Such pieces are read back from the database when a snapshot
+// is requested.
 type table struct {
 	// pieces are contiguous from the start to the end. Size is 0 if a piece is not measured.
 	pieces      []segment.Piece
@@ -55,15 +57,16 @@ func (t *table) trim(start op.Offset) {
 	}
 }
 
-// unmeasured returns the index of the first snapshot piece (a range of batches) whose size and
-// checksum are not known yet, or -1.
+// unmeasured returns the index of the first range of batches that must be read back from the
+// database, to compute its size and checksum for a snapshot. It returns -1 if there is none.
 func (t *table) unmeasured() int {
 	return slices.IndexFunc(t.pieces, func(p segment.Piece) bool { return p.Size == 0 })
 }
 
-// measured records the size and checksum of a range of batches that a snapshot will send. The range
-// "of" lacked them, and p describes its first batches, just read from the database; p becomes a
-// range of its own. measured returns false if a deletion has shortened "of" meanwhile.
+// measured stores a newly computed size and checksum in the list of ranges that a snapshot sends.
+// The first argument is the range that was being read. p is the prefix of it that was actually read,
+// with its size and checksum; if p is shorter, the range is split in two. measured returns false if
+// a deletion has changed the range meanwhile.
 func (t *table) measured(of, p segment.Piece) bool {
 	i := slices.Index(t.pieces, of)
 	switch {
@@ -77,8 +80,8 @@ func (t *table) measured(of, p segment.Piece) bool {
 	return i >= 0
 }
 
-// measure reads the first batches of the offset range "of", and returns them as one snapshot piece
-// with its size and checksum.
+// measure reads batches from the start of the given offset range, up to the size limit for one piece
+// of a snapshot transfer. It returns the range that it read, with its size and checksum.
 func (l *Log) measure(ctx context.Context, of segment.Piece) (segment.Piece, error) {
 	p := segment.EmptyPiece(of.Base)
 	err := l.scan(ctx, of.Base, of.End, func(b *segment.Batch) bool {
@@ -120,14 +123,15 @@ func (l *Log) pollTable() {
 	})
 }
 
-// Mark identifies the point that a log had reached when a checkpoint began. Sync waits for the
-// database to commit up to that point, and a snapshot of the checkpoint ends there.
+// Mark is a position in the message log, taken when a checkpoint begins. The checkpoint waits until the
+// database has committed everything up to that position. A snapshot of the checkpoint ends there.
 type Mark struct {
 	applied op.Number
 	last    segment.Piece // the last piece, which later appends may extend
 }
 
-// Mark returns the log's current state, for a checkpoint that begins now.
+// Mark returns the log's current position: its last applied op and its last range of batches. A
+// checkpoint takes it when it begins.
 func (l *Log) Mark() Mark {
 	m := Mark{applied: l.applied.Applied}
 	if k := len(l.table.pieces); k > 0 {
@@ -136,8 +140,8 @@ func (l *Log) Mark() Mark {
 	return m
 }
 
-// Sync returns engine.ErrPending until the store has committed every change made before Mark returned
-// m.
+// Sync returns nil once the database has committed every change up to the log position m. Until then
+// it returns engine.ErrPending.
 func (l *Log) Sync(m Mark) error {
 	if s := l.Status(); !s.Fenced || s.Stored < m.applied {
 		return engine.ErrPending
@@ -145,8 +149,9 @@ func (l *Log) Sync(m Mark) error {
 	return nil
 }
 
-// Pieces divides the records from the start offset up to mark m into the pieces in which a snapshot
-// is sent. It returns engine.ErrPending while it computes their sizes and checksums.
+// Pieces returns the manifest of a snapshot that ends at the log position m: consecutive ranges of
+// batches from the start offset on, each with its size and checksum. It returns engine.ErrPending
+// while those values are still being computed.
 func (l *Log) Pieces(m Mark) ([]segment.Piece, error) {
 	t := &l.table
 	t.wantedUntil = l.now + measureTicks
@@ -197,8 +202,10 @@ type heldPiece struct {
 // NewReader returns a Reader for snapshots of this log.
 func (l *Log) NewReader() *Reader { return &Reader{l: l} }
 
-// Read returns whole batches of the snapshot piece p, from byte offset at: as many as fit in max
-// bytes, but at least one. It returns engine.ErrGone if p begins below the offset start.
+// Read returns the next chunk of p, one of the ranges of batches that make up a snapshot. The chunk
+// begins at the given byte position within p. It holds as many whole batches as fit in max bytes,
+// but at least one. Read returns engine.ErrGone if part of p has been deleted, that is, if p begins
+// below the given start offset.
 func (r *Reader) Read(p segment.Piece, start op.Offset, at int64, max int) ([]byte, error) {
 	if p.Base < start {
 		return nil, fmt.Errorf("%w: read of piece %d: the start offset is %d", engine.ErrGone, p.Base, start)

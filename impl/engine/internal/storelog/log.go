@@ -106,7 +106,8 @@ func Open(o Options) *Log {
 	return l
 }
 
-// Close discards the buffer and ignores the results of calls that are still running.
+// Close discards the changes that are not yet committed to the database. The results of database
+// calls that are still running are ignored.
 func (l *Log) Close() {
 	l.closed = true
 	l.o.Calls.Detach(l)
@@ -142,8 +143,9 @@ func (l *Log) Full() bool { return len(l.buffer) >= bufferChanges || l.bytes >= 
 // LastOp returns the last op that the store is known to hold.
 func (l *Log) LastOp() op.Number { return l.stored.Applied }
 
-// Append buffers the batch of messages of op n. The log must already have locked out (fenced)
-// earlier writers, unless Options.New is set.
+// Append buffers the batch of messages of op n, for a later commit to the database. If the log
+// already existed in the database, the caller must first wait until earlier writers are fenced off.
+// A new log (Options.New) has no earlier writers.
 func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.Payload) error {
 	a := &l.applied
 	if base != a.End || len(payloads) == 0 || ts < a.Timestamp && a.Start < a.End {
@@ -156,9 +158,10 @@ func (l *Log) Append(n op.Number, base op.Offset, ts op.Timestamp, payloads []op
 	return nil
 }
 
-// Applied tells the log that op n has been applied, and that the start offset is now start. If n is
-// the last op that the database holds, as happens during journal replay, Applied returns a
-// corruption error unless the replayed state matches the stored one.
+// Applied tells the log that op n has been applied, and gives the resulting start offset.
+//
+// After a restart, journal replay repeats ops that the database already holds. When replay reaches
+// the last of them, Applied compares the two states, and returns a corruption error if they differ.
 func (l *Log) Applied(n op.Number, start op.Offset) error {
 	a := &l.applied
 	if a.Applied = n; start != a.Start {
@@ -172,9 +175,11 @@ func (l *Log) Applied(n op.Number, start op.Offset) error {
 	return nil
 }
 
-// End commits op n, a purge, to the store as the last op of this log, and returns engine.ErrPending
-// until that is done. The commit fails if another writer has taken over the log. That keeps a stale
-// writer from completing the purge and then dropping the log that the new writer uses.
+// End closes this generation's log by committing the purge, op n, to the database as its last op. It
+// returns engine.ErrPending until that is done.
+//
+// The commit doubles as a fencing check: it fails if another process has taken over the log. Without
+// it, the old process could finish the purge and drop a log that its successor still uses.
 func (l *Log) End(n op.Number) error {
 	if !l.fenced() {
 		return engine.ErrPending
@@ -186,7 +191,8 @@ func (l *Log) End(n op.Number) error {
 	return l.Sync(Mark{applied: n})
 }
 
-// record buffers the latest applied change for the next commit, unless the store already has it.
+// record adds the change that was just applied to the buffer of the next database commit. b is the
+// appended batch, or nil. A replayed change that the database already has is skipped.
 func (l *Log) record(b *segment.Batch) {
 	if l.applied.Applied <= l.stored.Applied {
 		return

@@ -53,8 +53,9 @@ func (q *lookups) expire(now int64) {
 	q.all = slices.DeleteFunc(q.all, func(x *lookup) bool { return x.done && x.expires <= now })
 }
 
-// lookUp returns the result of query q if it is ready. Otherwise it returns engine.ErrPending, and
-// starts do in the background if necessary.
+// lookUp runs a database read without blocking; q identifies the read, and the callback performs it.
+// The first call starts the callback in the background, if there is capacity. Calls with the same q
+// return engine.ErrPending until the result is ready.
 func (l *Log) lookUp(q query, do func(context.Context, *lookup) error) (*lookup, error) {
 	all := &l.lookups
 	for _, x := range all.all {
@@ -104,7 +105,8 @@ func (l *Log) ReadBytes(from, limit op.Offset, max, maxBytes int) ([]op.Record, 
 	return slices.Clone(x.records), nil
 }
 
-// ReadNow returns at most max records from an offset on, and waits for the store.
+// ReadNow returns at most max records, beginning at the given offset. It blocks until the database
+// has answered, instead of returning engine.ErrPending.
 func (l *Log) ReadNow(from op.Offset, max int) ([]op.Record, error) {
 	page := segment.Page{From: from, Max: int(min(op.Offset(max), l.applied.End-from))}
 	to := min(from+op.Offset(page.Max), l.bufferBase())
@@ -119,7 +121,8 @@ func (l *Log) ReadNow(from op.Offset, max int) ([]op.Record, error) {
 	return page.Records, nil
 }
 
-// bufferBase returns the offset below which all records are in the store.
+// bufferBase returns the offset of the first record that is still buffered in memory, or the end
+// offset if there is none. All records below it are committed to the database.
 func (l *Log) bufferBase() op.Offset {
 	for _, c := range l.buffer {
 		if c.batch != nil {
@@ -198,7 +201,8 @@ func (l *Log) Check() (more bool, err error) {
 	return false, err
 }
 
-// fill adds the stored records below the offset "to" to page, until the page is full.
+// fill reads records from the database into the result buffer, starting at page.From. It stops when
+// the buffer is full or at the given end offset, which is exclusive.
 func (l *Log) fill(ctx context.Context, page *segment.Page, to op.Offset) error {
 	return l.scan(ctx, page.From, to, func(b *segment.Batch) bool {
 		page.Add(b)

@@ -54,7 +54,8 @@ func (l *Log) Reclaim(start op.Offset) (bool, error) {
 	return false, nil
 }
 
-// Sweep schedules a search for obsolete logs in the store, so that they are dropped.
+// Sweep schedules a background search of the database for message logs that are no longer needed,
+// such as those of purged generations. The logs that it finds are dropped.
 func (l *Log) Sweep() { l.cleaner.sweepAt = 0 }
 
 func (l *Log) pollCleaner() {
@@ -75,8 +76,9 @@ func (l *Log) pollCleaner() {
 	}
 }
 
-// clean runs do in the background, as a database call that removes obsolete data or looks for it.
-// If do succeeds, clean calls the callback "then", and the next such call waits for pause ticks.
+// clean starts one database call of the garbage collector in the background. The first callback
+// makes the call, and the second runs if it succeeds. The first argument is the number of ticks to
+// wait after a success before the next such call.
 func (l *Log) clean(pause int64, do func(context.Context) error, then func() error) {
 	c := &l.cleaner
 	c.running = true
@@ -123,8 +125,8 @@ func (l *Log) estimate() {
 	})
 }
 
-// removeChunk removes the next few deleted batches from the store. It selects them by end offset,
-// so a batch that contains the start offset stays.
+// removeChunk physically removes from the database the next few batches that lie below the log's
+// start offset. It selects them by end offset, so a batch that contains the start offset stays.
 func (l *Log) removeChunk() {
 	c := &l.cleaner
 	limit, pause := c.chunk()
@@ -155,13 +157,14 @@ func (l *Log) dropChunk() {
 	})
 }
 
-// list finds the obsolete logs in the store: those of earlier generations, and those of data
-// directories that are no longer in use.
+// list finds the obsolete message logs in the database. A log's name includes its generation and the
+// ID of the local data directory that created it. The log is obsolete if that generation was purged
+// or that directory is no longer in use.
 //
-// It lists the logs first and reads the IDs of the directories in use afterwards. A directory
-// records its ID before it creates a log, and IDs are never reused, so a listed log with an unknown
-// ID is obsolete for good. list also checks that no other writer has taken over this log, because a
-// stale writer must not drop its successor's logs.
+// The logs are listed before the IDs in use are read. A directory records its ID before it creates a
+// log, and IDs are never reused, so a listed log with an unknown ID is obsolete for good. list also
+// checks that no other writer has taken over this log, because a stale writer must not drop its
+// successor's logs.
 func (l *Log) list() {
 	c, own := &l.cleaner, l.stored
 	c.sweepAt = l.now + failurePause

@@ -284,7 +284,8 @@ func cancel(l *log) {
 	l.checkAll()
 }
 
-// random checks that no record at or above the start offset is lost, whatever is removed below it.
+// random is a test that makes random appends, deletions and changes of writer. It checks that no
+// record at or above the start offset is lost, whatever is removed below it.
 func random(l *log) {
 	r := rand.New(rand.NewPCG(1, 2))
 	within := func() op.Offset { return l.state.Start + op.Offset(r.Int64N(int64(l.state.End-l.state.Start)+1)) }
