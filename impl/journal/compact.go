@@ -34,11 +34,13 @@ import (
 // If last is above op, an entry in a later file has overwritten the ops between them. The first
 // file need not exist yet if no frame precedes it.
 
-// startBytes is the size of an encoded start record.
+// startBytes is the size of the value in the file <dir>/start, which records where a compacted
+// journal begins.
 const startBytes = 60
 
-// start describes the state of the log just before one of its files begins. The file <dir>/start
-// (the start record) stores this state for the oldest file that compaction has kept.
+// start is the point at which a journal file begins: the file's number, and the log position and
+// Raft hard state at that moment. The file <dir>/start stores it for the oldest file that
+// compaction has kept, so that recovery can begin there.
 type start struct {
 	number uint32
 	seq    uint64
@@ -48,11 +50,11 @@ type start struct {
 	state  raftlog.State
 }
 
-// firstStart describes where a journal that was never compacted begins: in file 1, after the
-// implicit first op.
+// firstStart is where a journal that was never compacted begins: in file 1, after op 1. Op 1 is a
+// placeholder that every log starts with and that is never stored.
 var firstStart = start{number: 1, op: Bootstrap, term: 1, last: Bootstrap, state: raftlog.State{Term: 1, Commit: Bootstrap}}
 
-// startFile returns the path of a journal's start record.
+// startFile returns the path of the file that records where the compacted journal in dir begins.
 func startFile(dir string) string { return dir + "/start" }
 
 func (s *start) encode() []byte {
@@ -91,8 +93,8 @@ func Begins(fs vfs.FS, dir string, id record.Identity) (op.Number, error) {
 	return s.op, err
 }
 
-// begun describes one journal file: its size, and the state of the log just before the file began.
-// Compaction needs that state when the file becomes the oldest one.
+// begun describes one journal file: its size, and the log position and Raft hard state at which it
+// begins. When compaction drops all earlier files, it saves these as the journal's new start.
 type begun struct {
 	start
 	bytes int64 // of the file, once it is full
@@ -107,8 +109,9 @@ func (j *Journal) Bytes() int64 {
 	return n
 }
 
-// Below returns the op up to which the log must be compacted to fit in the given number of bytes.
-// The file that is being written cannot be dropped, so the result is never an op in that file.
+// Below returns a compaction point for a size limit: compacting the journal up to the returned op
+// shrinks it to at most that many bytes. The file that is being written is never dropped, so the
+// journal may still exceed the limit.
 func (j *Journal) Below(bytes int64) op.Number {
 	over := j.Bytes() - bytes
 	for i := range j.files {
@@ -120,10 +123,9 @@ func (j *Journal) Below(bytes int64) op.Number {
 	return j.base
 }
 
-// BytesUpTo returns how many bytes would be freed by compacting the journal up to op n and
-// reclaiming the dropped files. If the journal holds an op up to n, that includes every file
-// without a later op, except the one being written. Each file that is already dropped but not yet
-// removed counts as a full file.
+// BytesUpTo returns how many bytes compacting the journal up to op n would free. It counts the
+// files that hold no op after n, except the one being written, and none if n precedes the journal's
+// first op. It also adds a full file's size for each dropped file that still awaits removal.
 func (j *Journal) BytesUpTo(n op.Number) int64 {
 	bytes := int64(len(j.below)) * int64(j.o.FileBytes)
 	for i := 1; n >= j.First() && i < len(j.files) && j.lastBefore(j.files[i].number) <= n; i++ {

@@ -4,7 +4,8 @@ import "purgelab/impl/defect"
 
 // This file holds the defects of this package; see package defect.
 
-// defectRetrySync repeats a failed fsync and trusts the second result.
+// defectRetrySync reports whether an injected bug is on that retries a failed fsync and trusts the
+// second result, although the first failure may have dropped the data.
 func (j *Journal) defectRetrySync() bool { return j.o.Defects.Has(defect.SyncRetried) }
 
 // defectSkipDirSync skips the directory fsync after a journal file is created, so a power loss can

@@ -109,9 +109,9 @@ func (j *Journal) open(numbers []uint32, from *start, r *Report) error {
 // scanBytes is the block size in which readFile skips the preallocated zeros at the end of a file.
 const scanBytes = 64 << 10
 
-// readFile reads a file into j.buf, a buffer that startup reuses for all files. If room is true, it
-// omits the blocks of zeros at the end, so that unused preallocated space takes no memory. The
-// result size is the length of the whole file, including those zeros.
+// readFile opens a journal file and reads it into a shared buffer, so b is valid only until the
+// next read. If the flag room is set, the file may end in preallocated zeros, and b omits those
+// blocks to save memory. The returned size is always that of the whole file.
 func (j *Journal) readFile(name string, room bool) (f vfs.File, b []byte, size int64, err error) {
 	if f, err = j.o.FS.Open(name); err != nil {
 		return nil, nil, 0, err
@@ -144,8 +144,8 @@ func (j *Journal) readAt(f vfs.File, at, size int64) error {
 
 func zeros(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
-// padded appends zeros to b up to size. That restores the end of a file, which readFile may have
-// omitted.
+// padded extends b with zeros to the given size. It restores a journal file's preallocated tail,
+// which is all zeros and which readFile skips to save memory.
 func padded(b []byte, size int64) []byte { return append(b, make([]byte, size-int64(len(b)))...) }
 
 // load reads one journal file during recovery. last says that it is the newest file. headed says that
@@ -231,8 +231,9 @@ func (j *Journal) follows(name string, number uint32, head *fileHead) error {
 	return nil
 }
 
-// proof tells corruption from a torn write. It reports whether the file contents b hold an intact
-// frame, at or after byte offset at, which records that the frame numbered seq was fsynced.
+// proof reports whether the damaged frame (journal write) with sequence number seq had been fsynced. If
+// so, the damage is corruption rather than a torn write. Each frame records how far the journal was
+// fsynced, so proof searches the file contents b, from the given offset, for an intact later frame.
 func (j *Journal) proof(name string, b []byte, at int64, seq uint64) bool {
 	for ; at+frameHeader <= int64(len(b)); at++ {
 		if b[at] != frameMagic&0xff {

@@ -10,10 +10,11 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// Proved lists the byte ranges whose corruption Open must detect: the record of where the journal
-// starts, and the entries of every frame that is known to be fsynced. That is known if the frame's
-// file is not the last, or if a later frame records the fsync. Damage to other frames looks like a
-// torn write. Raft's term and vote are not listed.
+// Proved lists the byte ranges of a journal in which Open must detect corruption. They are the file
+// that records where the journal starts, and all entries whose fsync is evident on disk.
+//
+// An fsync is evident if a later file exists, or if a later write records it. Damage to other
+// entries looks like a torn write. Raft's term and vote are not listed.
 func Proved(fs vfs.FS, dir string, id record.Identity) ([]corrupt.Span, error) {
 	j := &Journal{o: Options{FS: fs, Dir: dir, Identity: id}, sum: identitySum(id)}
 	var out []corrupt.Span

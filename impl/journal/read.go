@@ -111,7 +111,8 @@ func (j *Journal) Entries(lo, hi op.Number, maxBytes int) ([]raftlog.Entry, erro
 	return out, nil
 }
 
-// same reports whether op n is stored in the same frame as r.
+// same reports whether op n was written to disk in the same frame as the entry at location r. A
+// frame is a batch of entries that the journal writes together.
 func (j *Journal) same(n op.Number, r ref) bool {
 	s := j.index[n-j.base-1]
 	return s.file == r.file && s.at == r.at
@@ -162,10 +163,12 @@ func (j *Journal) readEntry(c *chunk, n op.Number, r ref) (raftlog.Entry, error)
 	return raftlog.Entry{Op: n, Term: r.term, Type: raftlog.EntryType(b[8]), Data: b[entryHeader:]}, nil
 }
 
-// readItem reads the frame or entry that starts at byte offset at of a file. Its header has the size
-// header, and holds the length of the rest at offset lengthAt. readItem returns bytes that begin
-// with the item, and the item's total length. It uses the buffer c and reads the file at most twice;
-// b is shorter than the item if the file ends early.
+// readItem reads one length-prefixed item, a log entry or a frame of entries, from the given file
+// and byte offset. It returns bytes that begin with the item, and the item's total length. The
+// bytes are fewer than that if the file ends early. It reads into buffer c, at most twice.
+//
+// The last two parameters give the size of the item's header, and the position in that header of
+// the field that holds the payload length.
 func (j *Journal) readItem(c *chunk, file, at uint32, header, lengthAt int) (b []byte, length int64, err error) {
 	for reads := 0; ; reads++ {
 		if b = c.from(file, at); len(b) >= header {

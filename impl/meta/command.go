@@ -102,7 +102,8 @@ type Request struct {
 	version2 bool
 }
 
-// Belief names a partition and the incarnation that the caller expects it to have.
+// Belief is a client's view of a partition: its ID, and the incarnation that the client assumes is
+// current.
 type Belief struct {
 	Partition   op.Partition   `cbor:"1,keyasint"`
 	Incarnation op.Incarnation `cbor:"2,keyasint"`

@@ -32,8 +32,9 @@ func (s *State) defectFailTogether(results []Result) {
 	}
 }
 
-// defectIgnoreSuspect makes the metadata plane overlook the log of a replica that may have lost
-// acknowledged writes, even if that is the best log for a new incarnation to continue from.
+// defectIgnoreSuspect reports whether an injected bug ignores report x when choosing the log that a
+// new incarnation starts from. The bug ignores replicas that may have lost acknowledged writes,
+// although one of them may still have the most up-to-date log.
 func (s *State) defectIgnoreSuspect(x *Standing) bool {
 	return x.Suspect && s.defects.Has(defect.SuspectsUnheard)
 }

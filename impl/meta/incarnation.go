@@ -75,10 +75,10 @@ func (x *Standing) above(y *Standing) bool {
 // acknowledged.
 func (x *Standing) vouches() bool { return x.Evidence.Intact && !x.Copied }
 
-// amendedBy reports whether x, a machine's new report on its log of partition p, may replace that
-// machine's final report, which it made after the incarnation ended. That is allowed only if the
-// final report showed no intact log that the machine wrote itself, and x shows such a log or a more
-// up-to-date one.
+// amendedBy reports whether x may replace the report in which a machine described its log of p
+// after the incarnation ended. Such a report is normally final. The exception is one whose log was
+// damaged, missing or only copied from a peer. x replaces it if x shows an intact original log, or
+// a more up-to-date log.
 func (p *Partition) amendedBy(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if i < 0 || !x.Sealed {
@@ -88,8 +88,9 @@ func (p *Partition) amendedBy(x *Standing) bool {
 	return last.Sealed && !last.vouches() && (x.vouches() || x.above(last))
 }
 
-// Source identifies the log that an incarnation continues from: Machine's log of incarnation From,
-// up to op Last of term Term. Machine 0 means that no log survived.
+// Source identifies the log that a new incarnation starts from. It names the incarnation that wrote
+// the log, the machine that holds it, and the term and number of its last op. The field Machine is
+// 0 if no log survived.
 type Source struct {
 	From    op.Incarnation
 	Machine int
@@ -111,8 +112,8 @@ func (p *Partition) standing(machine int) int {
 	return slices.IndexFunc(p.Standings, func(s Standing) bool { return s.Machine == machine })
 }
 
-// heard reports whether p already reflects x, a machine's report on the recovery status of its
-// replica.
+// heard reports whether x, a replica's report of lost data or of where its log ends, adds nothing
+// to what the metadata plane has already recorded for partition p.
 func (p *Partition) heard(x *Standing) bool {
 	i := p.standing(x.Machine)
 	if p.Sealed {
@@ -125,8 +126,8 @@ func (p *Partition) heard(x *Standing) bool {
 	return shown.Suspect == x.Suspect && shown.Baseless == x.Baseless
 }
 
-// baseless reports whether a machine has found that the log which p's current incarnation must
-// inherit from an earlier one is lost.
+// baseless reports whether the current incarnation of p has lost its starting point: the previous
+// incarnation's log is gone from the machine that was to supply it.
 func (p *Partition) baseless() bool {
 	return slices.ContainsFunc(p.Standings, func(s Standing) bool { return s.Baseless })
 }
@@ -159,16 +160,18 @@ func (s *State) report(p *Partition, x Standing) {
 	s.begin(p, false)
 }
 
-// seal marks the current incarnation of p as ended, which makes its replicas stop. It discards the
-// recovery status that they have reported so far, because each must now report its final log.
+// seal ends the current incarnation of p, which makes its replicas stop. It discards their earlier
+// reports. Each must now report where its log ends, so that the next incarnation can start from the
+// most up-to-date log.
 func (s *State) seal(p *Partition) {
 	if !p.Sealed {
 		p.Sealed, p.Standings = true, nil
 	}
 }
 
-// begin starts the next incarnation of a partition whose replicas were stopped (sealed), if enough
-// machines have reported their logs.
+// begin starts the next incarnation of a stopped (sealed) partition from its most up-to-date log.
+// Unless forced, it does nothing until every machine has reported where its log ends and a majority
+// of those logs are intact originals.
 func (s *State) begin(p *Partition, forced bool) {
 	source, safe := s.Choose(p)
 	if !p.Sealed || !forced && !safe {
@@ -182,9 +185,9 @@ func (s *State) begin(p *Partition, forced bool) {
 	p.Sealed, p.Standings = false, nil
 }
 
-// Choose returns the best log reported so far for a stopped (sealed) partition, from which its next
-// incarnation would continue. safe says whether that log is known to hold every op that was
-// acknowledged as fsynced.
+// Choose picks the log from which the next incarnation of a stopped (sealed) partition would start:
+// the most up-to-date one that its replicas have reported so far. The second result is true if that
+// log is known to hold every op that was acknowledged as fsynced.
 func (s *State) Choose(p *Partition) (source Source, safe bool) {
 	answered, shown := 0, 0
 	var best Standing
@@ -208,9 +211,9 @@ func (s *State) Choose(p *Partition) (source Source, safe bool) {
 	return Source{From: cmp.Or(best.Of, p.Incarnation), Machine: best.Machine, Term: best.Evidence.Term, Last: best.Evidence.Last}, enough && !few
 }
 
-// standing executes one of the commands that recover a partition from lost writes: ReportStanding
-// records a replica's recovery status, and SealPartition ends the current incarnation. The command
-// affects only the incarnation that it names.
+// standing applies either of two commands that recover a partition from lost writes. A ReportStanding
+// command records whether a replica may have lost data, and where its log ends. A SealPartition command
+// ends the current incarnation. Each affects only the incarnation that it names.
 func (s *State) standing(r *Request) Result {
 	p, refusal := s.existing(r)
 	if p == nil {

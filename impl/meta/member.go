@@ -149,8 +149,8 @@ func (c *Config) renounce() error {
 	return c.writeMember()
 }
 
-// joined records that this member has become a voter, and removes the files that the replica kept
-// under its earlier member IDs.
+// joined records on disk that this replica has become a voter. A replica that loses data rejoins
+// under a new Raft ID, so joined also removes the files left from its earlier IDs.
 func (c *Config) joined() error {
 	c.member.Joining = false
 	if err := c.writeMember(); err != nil {
@@ -204,8 +204,9 @@ func (m *Machine) join() {
 	}
 }
 
-// takeJoin handles a request to join the Raft group. That is either another replica's request, or
-// this replica's own, which the leader sends back to refuse it.
+// takeJoin handles a join message for the given Raft ID. If the ID is another machine's, that
+// machine asks to join the group. If it is this replica's own, the leader has refused it as a
+// removed ID, and the replica reopens under a new one.
 func (m *Machine) takeJoin(id memberID) error {
 	if machineOf(id) != m.cfg.ID {
 		m.admit(id)
@@ -262,8 +263,8 @@ func (m *Machine) admit(id memberID) {
 	_ = m.node.ProposeChange(c)
 }
 
-// changed records that this replica has finished joining, if one of the membership changes in list
-// has made it a voter.
+// changed processes a list of Raft membership changes. If this replica is joining the Raft group
+// and a change has made it a voter, it records on disk that the join is complete.
 func (m *Machine) changed(list []consensus.Changed) error {
 	for _, ch := range list {
 		if m.Joining() && ch.Members.Voter(m.cfg.member.ID) && !ch.Members.Joint() {

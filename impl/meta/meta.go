@@ -80,8 +80,8 @@ type Config struct {
 	member memberRecord // this replica's member record, as last read or written
 }
 
-// Message is what one replica sends to another. The raft message must not be
-// changed after it was sent.
+// Message is a network message between replicas of the metadata plane. The value that the field
+// Raft points to must not be modified after sending.
 type Message struct {
 	From, To int
 	Raft     *raftpb.Message
@@ -91,13 +91,15 @@ type Message struct {
 	Join uint64
 }
 
-// Call is a client's command. Token is an ID that the driver chooses, to match the answer.
+// Call is a client's request to the metadata plane, such as to create a topic. The caller chooses
+// Token, and gets it back in the Answer to match the two.
 type Call struct {
 	Token   uint64
 	Request *Request
 }
 
-// Answer is the reply to the Call with the same Token. Leader is a hint, 0 when unknown.
+// Answer is the metadata plane's reply to a client request. Token repeats the ID that the caller
+// gave the request. Leader is a hint at the current leader, or 0 if it is unknown.
 type Answer struct {
 	Token  uint64
 	Reply  Reply
@@ -107,8 +109,9 @@ type Answer struct {
 	Op op.Number
 }
 
-// Input is exactly one of a tick, a message, a call, or permission to do one
-// piece of disk work.
+// Input is one event for a replica of the metadata plane to process. Exactly one field is set: a
+// clock tick, a peer's message, a client request, or Work, which tells the replica to do one step
+// of its pending disk I/O.
 type Input struct {
 	Tick    bool
 	Message *Message
@@ -215,7 +218,8 @@ func openMember(cfg Config) (*Machine, error) {
 	return m, m.cfg.removeOthers()
 }
 
-// catchUp applies the ops that the journal records as committed.
+// catchUp replays the committed ops in the journal at startup, to bring this replica's copy of the
+// metadata up to date.
 func (m *Machine) catchUp() (err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -272,9 +272,9 @@ func (s *State) create(at Placement, after op.Incarnation) *Partition {
 	return &t.Partitions[j]
 }
 
-// renew resets p to an empty partition with incarnation after+1. Every command that creates a
-// partition calls it. The new incarnation lets replicas refuse the positions, sessions and requests
-// that were meant for a deleted partition of the same name, because those carry the old one.
+// renew resets p to an empty partition whose incarnation is one higher than the given one. Every
+// command that creates a partition calls it. Positions, sessions and requests carry an incarnation,
+// so replicas can refuse those meant for a deleted partition of the same name.
 func (s *State) renew(p *Partition, after op.Incarnation) {
 	p.Incarnation = after + 1
 	p.Serial = s.created

@@ -42,8 +42,8 @@ type predecessor struct {
 // if s is stale.
 func (s *State) Retired(id op.Partition) bool { return id < s.nextPartition && s.Partition(id) == nil }
 
-// NextPartition returns a bound on the partition numbers used so far. Every lower number either
-// belongs to a partition or will never be used again (see Retired).
+// NextPartition returns the lowest ID that a new partition may get. Every lower ID is either in use
+// or permanently retired.
 func (s *State) NextPartition() op.Partition { return s.nextPartition }
 
 func (s *State) named(name string) int {
@@ -66,8 +66,8 @@ func (s *State) room(exemptInternal bool) int {
 	return room
 }
 
-// countsInternal reports whether creating the topic that spec describes is allowed only because the
-// server's internal topics are exempt from MaxPartitions.
+// countsInternal reports whether the partition limit would refuse the topic in spec if the server's
+// internal topics counted towards it. It is false if the topic exceeds the limit even without them.
 func (s *State) countsInternal(spec *TopicSpec) bool {
 	return spec.Partitions > s.room(false) && (spec.Internal || spec.Partitions <= s.Room())
 }
@@ -109,9 +109,8 @@ func (s *State) deleteTopic(n op.Number, r *Request) (reply Reply) {
 	return reply
 }
 
-// predates reports whether command r would purge or delete a re-created topic, although its client's
-// session is older than the deletion of the previous topic with that name. The client may then have
-// meant the previous topic.
+// predates reports whether purge or delete command r may have been meant for an earlier topic of the
+// same name. That is so if the topic was deleted and re-created after the client opened its session.
 func (s *State) predates(r *Request) bool {
 	return slices.ContainsFunc(s.topics, func(t TopicState) bool {
 		if op.Number(r.Session) >= t.since {

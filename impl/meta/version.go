@@ -13,8 +13,9 @@ import "purgelab/model/op"
 // same state.
 func (r *Request) Version2() bool { return r.version2 }
 
-// needsVersion2 reports whether r must be logged in version 2 of the command format, because its
-// outcome may depend on a rule that version 1 lacks.
+// needsVersion2 reports whether r must be logged in version 2 of the command format, because a replica
+// that knows only version 1 could apply it differently. That concerns re-created topics, the exemption
+// of internal topics from the partition limit, and corrected reports of a replica's log.
 func (m *Machine) needsVersion2(r *Request) bool {
 	switch r.Kind {
 	case CreateTopic:
@@ -27,8 +28,8 @@ func (m *Machine) needsVersion2(r *Request) bool {
 	return false
 }
 
-// propose hands command r to Raft as proposal number m.counter. It returns op.OK, or the error code
-// with which the command is refused.
+// propose proposes command r to Raft, tagged with the current value of m.counter so that it can be
+// recognized when it commits. It returns op.OK, or the error code with which the command is refused.
 func (m *Machine) propose(r Request) op.Code {
 	// Ops of earlier terms that are not applied yet might delete a topic.
 	if own := m.node.Status().OwnTermEntry; r.Kind == CreateTopic && (own == 0 || m.applied < own) {

@@ -114,9 +114,9 @@ func (n *Node) sync(call func() error) {
 	}
 }
 
-// afterSync gives the replica the result of an fsync and lets it do its Raft work. If the replica
-// then has nothing to fsync or send, afterSync also lets it apply committed ops, so that clients are
-// answered without a switch to the goroutine of the node's main loop. n.mu must be held.
+// afterSync passes the result of an fsync to the replica and lets it do its Raft work. If nothing is
+// then left to fsync or send, it also lets the replica apply committed ops. Doing that here, instead of
+// in the node's main loop, saves a goroutine switch before clients are answered. n.mu must be held.
 func (n *Node) afterSync(result *replica.SyncResult) error {
 	if err := n.step(replica.Input{Sync: result}); err != nil || !n.work {
 		return err

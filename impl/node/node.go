@@ -216,8 +216,8 @@ func fill(c *replica.Config) {
 // tick), so that a lagging replica cannot monopolize the leader's disk and network.
 const tickBudget = 4 << 20
 
-// stored reports whether path names a segment file or a log of bookmarks. Appends to those files may
-// be buffered in memory, because the journal can restore them after a crash.
+// stored reports whether path names a file of applied state: a segment file or a bookmark log. The
+// journal can rebuild such files after a crash, so appends to them may be buffered in memory.
 func stored(path string) bool {
 	name := filepath.Base(path)
 	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")

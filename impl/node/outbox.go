@@ -36,7 +36,8 @@ type outbox struct {
 	changed chan struct{} // nil if nobody watches
 }
 
-// State returns the published state. It reflects every answer that the node has given.
+// State returns a copy of the replica's status as of the node's last round of work. It is at least
+// as recent as every reply that the node has sent to a client.
 func (n *Node) State() State {
 	n.out.mu.Lock()
 	defer n.out.mu.Unlock()

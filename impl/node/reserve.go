@@ -45,8 +45,9 @@ type Reserve struct {
 	measured time.Time
 }
 
-// NewReserve returns a reserve of that many bytes, or of the default size for 0. It does not
-// touch the directory, which the caller must have locked before the first use.
+// NewReserve returns a Reserve, which keeps disk space free so that the replicas in dir can still
+// delete messages when the disk fills up. A size of 0 bytes selects the default. NewReserve does
+// not touch dir, which the caller must lock before the first use.
 func NewReserve(dir string, bytes int64) *Reserve {
 	return &Reserve{dir: dir, bytes: bytes, measure: freeSpace}
 }
@@ -124,8 +125,9 @@ func (r *Reserve) retry(call func() error) error {
 	}
 }
 
-// Wrap returns fs with calls that free reserved space and retry when the disk is full. fs must be
-// on the same file system as the reserve.
+// Wrap returns a wrapper of fs that handles a full disk: a call that fails for lack of space
+// releases some of the disk space that r has set aside, and is retried. fs must be on the same file
+// system as r's directory.
 func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reservedFS{fs, r} }
 
 type reservedFS struct {

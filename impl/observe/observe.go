@@ -49,6 +49,6 @@ type Event struct {
 	End     op.Offset `json:"end"`
 }
 
-// Sink receives events in the order of the steps. A nil Sink is allowed
-// everywhere and costs one comparison.
+// Sink receives trace events, one for each step that a replica takes (such as applying an op), in
+// the order in which they happen. A nil Sink turns tracing off, at the cost of one comparison.
 type Sink interface{ Observe(Event) }

@@ -79,12 +79,13 @@ func (m Marker) Encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(m.Boundary))
 }
 
-// File returns the path of the marker in a partition's directory.
+// File returns the path of the marker file, which records the latest purge of the partition in dir.
 func File(dir string) string { return dir + "/marker" }
 
-// Read returns the marker of the partition in dir, with the state None if there is none. A marker
-// that is unreadable, corrupt, or of another replica or incarnation is an error, because the
-// current generation is then unknown.
+// Read reads the marker file, which records the generation and progress of the latest purge of the
+// partition in dir. The result has the state None if the file does not exist. A file that is
+// unreadable, corrupt, or of another replica or incarnation is an error, because the current
+// generation is then unknown.
 func Read(fs vfs.FS, dir string, id record.Identity) (Marker, error) {
 	b, a, err := record.Read(fs, File(dir), id)
 	if a == record.Absent {
@@ -117,8 +118,9 @@ func Write(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Write(fs, label(m), File(dir), id, m.Encode())
 }
 
-// WriteLoose stores the purge marker like Write, but does not fsync the directory, so a power loss
-// may restore the previous marker. Only an injected bug uses it.
+// WriteLoose writes m to the marker file, which records the partition's latest purge. Unlike Write,
+// it does not fsync the directory, so a power loss may restore the old contents. Only an injected
+// bug uses it.
 func WriteLoose(fs vfs.FS, dir string, id record.Identity, m Marker) error {
 	return record.Replace(fs, label(m), File(dir), id, m.Encode())
 }

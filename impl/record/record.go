@@ -44,7 +44,8 @@ type Identity struct {
 	Incarnation op.Incarnation
 }
 
-// IdentityBytes is the encoded size of an Identity.
+// IdentityBytes is the encoded size of an Identity: the cluster, partition, replica and incarnation
+// that own a file.
 const IdentityBytes = 20
 
 // Append encodes the identity to b.
@@ -92,8 +93,8 @@ var answerNames = [...]string{"io-error", "absent", "foreign", "damaged", "value
 
 func (a Answer) String() string { return answerNames[a] }
 
-// ForeignError means that Read found an intact record of another cluster, partition, replica or
-// incarnation.
+// ForeignError means that a metadata file is intact, but belongs to another cluster, partition,
+// replica or incarnation.
 type ForeignError struct {
 	File      string
 	Want, Got Identity
@@ -109,8 +110,8 @@ const (
 	crcAt      = 28
 )
 
-// Encode returns the contents of a record file: a header with the owner id and a checksum, followed
-// by value.
+// Encode returns the contents of a small metadata file that stores the given value. A header
+// precedes the value, with a checksum and the identity of the replica that owns the file.
 func Encode(id Identity, value []byte) []byte {
 	b := make([]byte, 0, headerSize+len(value))
 	b = binary.LittleEndian.AppendUint32(b, magic)
@@ -145,8 +146,8 @@ func Write(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) e
 	return nil
 }
 
-// Replace is Write without the fsync of the directory. The new value is intact, but a power loss
-// may restore the old one.
+// Replace atomically replaces the value in a small metadata file, by writing, fsyncing and renaming
+// a temporary file. It does not fsync the directory, so a power loss may restore the old value.
 func Replace(fs vfs.FS, label vfs.Label, file string, id Identity, value []byte) error {
 	tmp := file + ".tmp"
 	h, err := fs.Open(tmp)

@@ -156,9 +156,9 @@ func (r *Replica) applyMutation(n op.Number, c *command, route design.Route) err
 	return nil
 }
 
-// applyFiltered executes op n, a mutation that was in the journal but not yet applied when a purge
-// began. That happens only in the reset-record design, where each replica purges outside the log's
-// order. The mutation runs against the state from before the purge, and so has no visible effect.
+// applyFiltered applies op n, a write that a purge has overtaken: it was in the journal, but not yet
+// applied, when the purge began. The write counts as having happened just before the purge, so the purge
+// erases its effect. This occurs only in the reset-record design, where purges bypass the log.
 func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	reply, eff, ok := r.purger.ExecuteFiltered(&c.Request, c.Time)
 	if err := r.eng.Apply(n, eff); err != nil {
@@ -177,8 +177,8 @@ func (r *Replica) applyFiltered(n op.Number, c *command) error {
 	return nil
 }
 
-// skip applies op n, which changes neither messages nor bookmarks, by passing an empty effect to the
-// storage engine.
+// skip applies op n, which changes neither messages nor bookmarks. The storage engine still gets an
+// empty update, so that its applied op number advances.
 func (r *Replica) skip(n op.Number, route design.Route) error {
 	if route == design.Filter {
 		return r.materialize(n, engine.Effect{}, "Filtered")

@@ -40,10 +40,12 @@ type Past struct {
 	Dir         string
 }
 
-// BasePart is the request and the response with which a replica copies the log that its incarnation
-// inherits from the previous one. A request has no Segments, and asks for the entries from op From
-// on. In a response, First is the earliest op that the sender can supply. An uncompacted log starts
-// at op 2, so a higher First means that the earlier ops are available only as a snapshot.
+// BasePart is a message for copying the previous incarnation's log, from which a new incarnation
+// starts. It serves as both request and response.
+//
+// A request has no Segments, and its field From is the first op wanted. A response carries entries,
+// and its field First is the earliest op that the sender has. If that is above 2, the first op that
+// any log stores, the earlier ops were compacted and must be fetched as a snapshot.
 type BasePart struct {
 	From     op.Number
 	First    op.Number
@@ -145,8 +147,8 @@ func (r *Replica) openChosenLog() (*datadir.Source, error) {
 	return source, publicError(err)
 }
 
-// missing returns the next op to copy from the previous incarnation's log, and whether anything is
-// left to copy.
+// missing returns the next op to copy, and whether anything is left to copy. A new incarnation
+// starts from the previous incarnation's log, so each replica must copy that log before it runs.
 func (c *baseCopy) missing() (next op.Number, more bool) {
 	next = c.log.Last() + 1
 	if c.snapshotOnly {
@@ -160,8 +162,8 @@ func (c *baseCopy) hasWork() bool {
 	return !c.pending && (!more || c.source != nil || c.pull != nil && c.pull.Left() == 0)
 }
 
-// stepCopy processes an input while the replica is still copying the log inherited from the
-// previous incarnation.
+// stepCopy processes an input for a replica that is not running Raft yet. A replica of a new
+// incarnation must first copy the previous incarnation's log, which is its starting state.
 func (r *Replica) stepCopy(in *Input) error {
 	c, m := r.copy, in.Message
 	next, more := c.missing()
@@ -195,7 +197,8 @@ func (r *Replica) stepCopy(in *Input) error {
 	return nil
 }
 
-// tickCopy repeats an unanswered request for the inherited log, usually to another machine.
+// tickCopy runs on each tick while a new incarnation's replica copies the previous incarnation's
+// log. After a timeout it repeats the unanswered request, usually to another machine.
 func (r *Replica) tickCopy(next op.Number) {
 	c := r.copy
 	if c.delay--; c.delay > 0 {
@@ -222,8 +225,9 @@ func (r *Replica) requestBasePart(from op.Number) {
 	r.send(r.nextPeer(), Message{Base: &BasePart{From: from}})
 }
 
-// nextPeer returns the next machine to ask for the inherited log: first the one whose log the
-// metadata plane chose, and then the others in turn.
+// nextPeer returns the next machine to ask for the previous incarnation's log, which this replica
+// must copy before it starts. It begins with the machine that the metadata plane named as the
+// source, and then tries the others in turn.
 func (r *Replica) nextPeer() int {
 	c := r.copy
 	at := slices.Index(r.cfg.Members, r.cfg.Base.Machine)
@@ -238,8 +242,8 @@ func (r *Replica) nextPeer() int {
 	return to
 }
 
-// sendBasePart sends entries of the inherited log, starting at op from, to a machine that is
-// copying it.
+// sendBasePart sends a peer entries of the previous incarnation's log, beginning at the given op.
+// The peer must copy that log before it can start in the new incarnation.
 func (r *Replica) sendBasePart(to int, from op.Number) (err error) {
 	l, p := r.lineage, &BasePart{From: from}
 	for _, s := range l.spans {
@@ -284,7 +288,8 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 	return nil
 }
 
-// restartCopy discards a partial copy of the inherited log when no machine can supply the rest.
+// restartCopy discards a partial copy of the previous incarnation's log, so that copying starts
+// over. It is used when no machine can supply the rest.
 func (r *Replica) restartCopy() (err error) {
 	c := r.copy
 	c.abandonPull()
@@ -297,7 +302,8 @@ func (r *Replica) restartCopy() (err error) {
 	return nil
 }
 
-// finishCopy makes the copy of the inherited log durable and starts the replica.
+// finishCopy fsyncs the completed copy of the previous incarnation's log, which is the new
+// incarnation's starting state, and then starts the replica.
 func (r *Replica) finishCopy() error {
 	c := r.copy
 	if err := c.log.Sync(); err != nil {

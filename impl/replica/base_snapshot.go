@@ -18,9 +18,9 @@ import (
 // the ops up to the end of the base. That checkpoint may already include ops of the new
 // incarnation; the base log is then empty, and the journal starts after the checkpoint.
 
-// needsSnapshot reports whether a replica that is copying the previous incarnation's log can still
-// accept a snapshot in place of that log's compacted start. Normally it can only while it has copied
-// nothing.
+// needsSnapshot reports whether the copy of the previous incarnation's log can still begin with a
+// snapshot, as it must if the source has compacted that log. That is possible until the first op is
+// copied. If only the snapshot is being fetched, it is possible until one has arrived.
 func (c *baseCopy) needsSnapshot() bool {
 	if c.snapshotOnly {
 		return !c.haveSnapshot
@@ -63,9 +63,9 @@ func (r *Replica) adopt(m *transfer.Manifest) error {
 	return nil
 }
 
-// beginBasePull begins to download the snapshot that replaces the compacted start of the previous
-// incarnation's log. It writes straight into the replica's data directory, which is not in use yet,
-// instead of a temporary one.
+// beginBasePull begins to download snapshot m. A replica needs it to start a new incarnation if the
+// previous incarnation's log was compacted. The replica's data directory is not in use yet, so the
+// snapshot goes straight there instead of to a temporary one.
 func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 	if err := datadir.RemoveAll(r.dir.FS, r.dir.JournalPath()); err != nil {
 		return err
@@ -76,8 +76,8 @@ func (r *Replica) beginBasePull(m *transfer.Manifest) (err error) {
 }
 
 // baseSnapshotStep takes one step of copying the previous incarnation's snapshot: it copies a chunk
-// from the local disk, or writes bookmarks or the checkpoint. After the last step it creates the
-// logs for the ops that follow the snapshot.
+// from the local disk, or writes bookmarks or the checkpoint. After the last step, it creates empty
+// journals that begin where the snapshot ends.
 func (r *Replica) baseSnapshotStep() error {
 	c := r.copy
 	if c.source != nil {
@@ -128,15 +128,17 @@ func (r *Replica) requestBaseSnapshot() {
 	r.sendBaseRequest(q)
 }
 
-// sendBaseRequest sends the snapshot request q. An empty BasePart in the message tells the receiver
-// that this replica is copying the log inherited from the previous incarnation.
+// sendBaseRequest sends snapshot request q on behalf of a replica that is still copying the
+// previous incarnation's state. It sets the message's field Base to an empty value to mark that
+// case, in which even a follower may answer.
 func (r *Replica) sendBaseRequest(q *transfer.Request) {
 	r.copy.delay = baseRequestTicks
 	r.send(r.copy.pullFrom, Message{Member: r.dir.Member.ID, Transfer: &transfer.Message{Request: q}, Base: &BasePart{}})
 }
 
-// receiveBaseSnapshot handles a snapshot message that arrives while the replica is copying the log
-// inherited from the previous incarnation.
+// receiveBaseSnapshot handles a snapshot transfer message on a replica that has not started yet. A
+// replica of a new incarnation first copies the previous incarnation's log, and needs a snapshot if
+// that log was compacted.
 func (r *Replica) receiveBaseSnapshot(m *Message) error {
 	c, t := r.copy, m.Transfer
 	if t.Request != nil { // this replica has nothing to offer yet

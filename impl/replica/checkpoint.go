@@ -70,7 +70,7 @@ func (r *Replica) checkpointed(n op.Number) {
 
 // checkpointNeedsSync reports whether the journal must be fsynced before a checkpoint. It must if
 // compaction is on and ops are acknowledged before their fsync. Otherwise a power loss could leave
-// a journal that ends before the checkpoint, and a new incarnation could not continue from the two.
+// the checkpoint ahead of the journal, and such a disk is useless for starting a new incarnation.
 func (r *Replica) checkpointNeedsSync() bool {
 	return r.cfg.Compact.On() && r.cfg.Policy.acksBeforeSync()
 }
@@ -81,7 +81,8 @@ func (r *Replica) canSyncForCheckpoint() bool {
 	return r.raft.stage != syncing || !r.checkpointNeedsSync()
 }
 
-// syncBeforeCheckpoint makes the journal durable up to op n, if a checkpoint needs that.
+// syncBeforeCheckpoint fsyncs the journal up to op n, so that a power loss cannot leave a checkpoint
+// ahead of it. It does so only if compaction is on and ops are acknowledged before their fsync.
 func (r *Replica) syncBeforeCheckpoint(n op.Number) error {
 	if !r.checkpointNeedsSync() || r.jr.Synced() >= r.lineage.indexOf(n) {
 		return nil
@@ -125,10 +126,12 @@ func (r *Replica) verifyStep() error {
 	return nil
 }
 
-// extra is what the replica adds to the storage engine's checkpoint: sessions, membership and the
-// history of incarnations. While the membership is the initial one and no log was inherited from an
-// earlier incarnation, only Sessions is encoded, as a CBOR array or null. Otherwise the encoding is
-// the byte fullExtraMark followed by the whole struct.
+// extra is the replica's state that is saved in a checkpoint along with the storage engine's:
+// client sessions, Raft membership and the history of incarnations.
+//
+// It has two encodings. The short one is only Sessions, as a CBOR array or null. It is used while
+// the membership is unchanged and no earlier incarnation's log was taken over. The full one is the
+// byte fullExtraMark followed by the whole struct.
 type extra struct {
 	_        struct{} `cbor:",toarray"`
 	Sessions []*session.Entry
@@ -139,8 +142,9 @@ type extra struct {
 	full bool
 }
 
-// fullExtraMark is the first byte of the replica's own part of a checkpoint (type extra) if that
-// part holds all fields, not only the sessions. It is CBOR's "undefined" value.
+// fullExtraMark is a prefix byte in a checkpoint. It shows that Raft membership and the history of
+// incarnations are stored along with the client sessions. Without it, only sessions are stored. It
+// is CBOR's "undefined" value.
 const fullExtraMark = 0xf7
 
 // encodeExtra encodes the replica's own part of a checkpoint: the sessions, the membership and the
@@ -162,8 +166,8 @@ func (r *Replica) restoreExtra(b []byte) error {
 	return nil
 }
 
-// encode encodes x, the replica's own part of a checkpoint, taking the field Sessions from the given
-// session table.
+// encode serializes the client sessions, Raft membership and history of incarnations for a
+// checkpoint. The sessions come from the given table, not from x.Sessions.
 func (x *extra) encode(sessions *session.Table) []byte {
 	if !x.full {
 		return sessions.Append(nil)
@@ -174,8 +178,9 @@ func (x *extra) encode(sessions *session.Table) []byte {
 	return append(b, codec.Encode(x.Agreed)...)
 }
 
-// decodeExtra parses and validates the replica's own part of a checkpoint, in its short or its full
-// encoding. b is empty before the first checkpoint.
+// decodeExtra parses and validates the client sessions, Raft membership and history of incarnations
+// stored in a checkpoint. If b holds only sessions, the membership is the initial one. b is empty
+// before the first checkpoint.
 func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
 	x := &extra{}
 	var err error

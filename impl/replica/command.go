@@ -9,13 +9,13 @@ import (
 	"purgelab/model/op"
 )
 
-// command is the data of a log entry: a request and what the leader added to it. It is
-// encoded as deterministic CBOR, preceded by replicatedMark if the op needs no fsync.
+// command is the payload of a log entry: a client request and what the leader added to it. It is
+// encoded as deterministic CBOR, with the prefix byte replicatedMark if the op needs no fsync.
 //
-// Two kinds of command are encoded as format version 2. One is a session registration after the
-// first incarnation, which stores the incarnation because that is part of the session ID. The other
-// is a Kafka batch with Resume set: a replica that knows only version 1 would refuse that batch
-// while the others append it.
+// Most commands use format version 1. Two need version 2. One opens a client session in an
+// incarnation after the first, and must store the incarnation as part of the session ID. The other
+// is a Kafka batch with the flag Resume, which lets an unknown producer start at any sequence
+// number. A replica that knows only version 1 would refuse that batch while the others append it.
 type command struct {
 	_ struct{} `cbor:",toarray"`
 	// Origin and Number identify the proposal, so that its proposer finds the client.

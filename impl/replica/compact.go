@@ -16,8 +16,8 @@ func (r *Replica) scheduleCompaction() {
 	r.upkeep.compact, r.offers.heldAt = r.cfg.Compact.On(), 0
 }
 
-// compactStep compacts the journal or the log inherited from the previous incarnation, or removes
-// one file that compaction has made obsolete.
+// compactStep takes one step of log compaction. It compacts the journal, drops this replica's copy
+// of the previous incarnation's log, or removes one obsolete file.
 func (r *Replica) compactStep() error {
 	u := &r.upkeep
 	switch {
@@ -86,8 +86,8 @@ func (r *Replica) unlinkStep() error {
 	return nil
 }
 
-// baseCovered reports whether the log inherited from the previous incarnation can be removed: it is
-// not empty, and a checkpoint covers all its ops.
+// baseCovered reports whether the replica can drop its copy of the previous incarnation's log, from
+// which it started. It can if the copy is not empty and a checkpoint covers all its ops.
 func (r *Replica) baseCovered() bool {
 	l := r.lineage
 	return l.base != nil && r.dir.Member.Kept == "" && r.cfg.Compact.On() && r.upkeep.durable >= l.baseLast() && l.base.First() <= l.base.Last()

@@ -32,9 +32,10 @@ func (r *Replica) defectMishandleHeld() {
 	}
 }
 
-// defectDecideEarly supports two defects that use an offset computed when a command is proposed,
-// instead of when it is applied. It stores that offset in c.Hint: for an append, the current end
-// offset; for an auto-commit poll, the offset after the last message that the poll would return.
+// defectDecideEarly serves injected bugs that compute an offset when a command is proposed, instead
+// of when it is applied. It saves that premature offset in the command's field Hint. For an append,
+// it is the current end offset. For a poll that also commits the consumer's offset, it is the
+// offset to commit.
 func (r *Replica) defectDecideEarly(c *command) {
 	if r.cfg.Defects == 0 {
 		return
@@ -51,8 +52,8 @@ func (r *Replica) defectDecideEarly(c *command) {
 
 // Applying ops.
 
-// defectExecuteRetry makes the replica execute a retried mutation again, instead of returning the
-// saved reply.
+// defectExecuteRetry reports whether an injected bug executes a retried write again, instead of
+// returning the saved reply.
 func (r *Replica) defectExecuteRetry(s session.Status) bool {
 	return s == session.Retry && r.cfg.Defects.Has(defect.RepeatExecuted)
 }
@@ -83,15 +84,15 @@ func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, 
 	}
 }
 
-// belowInheritedBoundary reports whether an injected bug mistakes the new op n for one that a purge
-// of an earlier incarnation has removed. The bug compares n's raft index, which restarts in each
-// incarnation, with the purge's op number, which does not.
+// belowInheritedBoundary reports whether an injected bug would treat the new op n as already purged.
+// Raft indexes restart in each incarnation, but op numbers do not. The bug compares n's Raft index with
+// the op number of an earlier incarnation's purge, so n appears to precede that purge.
 func (r *Replica) belowInheritedBoundary(n op.Number) bool {
 	b, l := r.eng.Facts().Boundary, r.lineage
 	return n > l.baseLast() && b <= l.baseLast() && l.indexOf(n) <= b
 }
 
-// defectLoseSessions clears the session table when a purge starts.
+// defectLoseSessions is an injected bug that clears the client session table when a purge starts.
 func (r *Replica) defectLoseSessions() {
 	if r.cfg.Defects.Has(defect.SessionsLostAtPurge) && r.purger.Running() {
 		r.sessions = session.NewTable(r.cfg.Sessions)
@@ -114,8 +115,8 @@ func (r *Replica) defectCompactPastCheckpoint() {
 
 // Reads.
 
-// defectSkipReadIndex lets newly arrived reads proceed without confirming that this replica still
-// leads.
+// defectSkipReadIndex is an injected bug that lets new reads proceed without confirming that this
+// replica still leads. It reports whether the bug is on.
 func (r *Replica) defectSkipReadIndex() bool {
 	if !r.cfg.Defects.Has(defect.StaleRead) {
 		return false
@@ -128,7 +129,8 @@ func (r *Replica) defectSkipReadIndex() bool {
 	return true
 }
 
-// defectEndFromRecords reports 0 as the latest offset of an empty partition.
+// defectEndFromRecords is an injected bug that answers 0 when a client asks for the latest offset
+// of an empty partition.
 func (r *Replica) defectEndFromRecords(req *op.Request, reply *op.Reply) {
 	if !r.cfg.Defects.Has(defect.EndFromRecords) || req.Which != op.LatestOffset {
 		return
@@ -153,8 +155,8 @@ func (r *Replica) defectMoveRead(req *op.Request, refusal *op.Reply, from *op.Of
 // defectTrustSyncRetry makes the replica retry a failed fsync of a directory, instead of stopping.
 func (c *Config) defectTrustSyncRetry() bool { return c.Defects.Has(defect.SyncRetried) }
 
-// defectKeepFloor makes the replica remember the last op number that a purge covered, even when op
-// numbers restart after a power loss. New ops that reuse the lower numbers then count as purged.
+// defectKeepFloor reports whether an injected bug keeps the number of the last purged op after a
+// power loss has discarded the log. Op numbers then restart, so new ops wrongly count as purged.
 func (c *Config) defectKeepFloor() bool { return c.Defects.Has(defect.FloorKeptAcrossSequences) }
 
 // defectIgnoreShortJournal lets a replica start although its journal has lost ops that it had
@@ -202,7 +204,8 @@ func (r *Replica) defectCompareWithApplied(own *transfer.Own) {
 	}
 }
 
-// defectIgnoreJournal accepts a snapshot whose last op is already in the journal.
+// defectIgnoreJournal reports whether an injected bug accepts a snapshot whose last op is already
+// in the journal. Installing it discards later entries that this replica may have acknowledged.
 func (r *Replica) defectIgnoreJournal() bool {
 	return r.cfg.Defects.Has(defect.OlderOfferAccepted, defect.JournaledOpsDropped)
 }

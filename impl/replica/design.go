@@ -71,13 +71,13 @@ type Variants struct {
 	RetrySync bool
 }
 
-// VariantNames lists the variants of the reset-record design, in the order in which Variants.String
-// prints them.
+// VariantNames lists the names of the optional changes to the reset-record purge design, one for
+// each field of Variants, in the order in which Variants.String prints them.
 var VariantNames = []string{"tagged-bookmarks", "keep-floor", "retry-sync"}
 
 func (v *Variants) flags() []*bool { return []*bool{&v.TaggedBookmarks, &v.KeepFloor, &v.RetrySync} }
 
-// String returns the names of the enabled variants, separated by commas.
+// String returns the names of the enabled options of the reset-record purge design, separated by commas.
 func (v Variants) String() string {
 	var out []string
 	for i, on := range v.flags() {

@@ -142,9 +142,11 @@ func (e *RemovedError) Error() string {
 	return fmt.Sprintf("suspect: member %x was removed from the group while it was joining", e.Member)
 }
 
-// StatelessError means that a replica cannot rebuild its state: the log inherited from the previous
-// incarnation was compacted, and the snapshot of the dropped ops is missing from the data directory.
-// Used says whether the replica has written to its journal under its current Raft ID.
+// StatelessError means that a replica cannot rebuild its state, because a snapshot is missing from
+// its data directory. The replica started from the previous incarnation's log, whose first ops
+// exist only in that snapshot.
+//
+// The field Used is true if the replica has written to its journal under its current Raft ID.
 type StatelessError struct {
 	Used          bool
 	Applied, Base op.Number

@@ -72,10 +72,9 @@ func (r *Replica) traceStartup() {
 	}
 }
 
-// traceStartsAtSnapshot emits the NewIncarnation trace event that a replica would otherwise skip by
-// starting from a snapshot. The event is normally emitted when the last op of the preceding
-// incarnation is applied, but a snapshot that ends at that op already includes it. The event may be
-// a duplicate, because the replica cannot know whether another has emitted it.
+// traceStartsAtSnapshot emits the NewIncarnation trace event if the replica starts from a snapshot that
+// ends at an earlier incarnation's last op. Applying that op normally emits the event, but this replica
+// never applies it. Another replica may have emitted the event too, so it may be a duplicate.
 func (r *Replica) traceStartsAtSnapshot() {
 	l := r.lineage
 	for k := range l.starts {

@@ -12,9 +12,9 @@ import (
 // These functions examine the disk of a replica without starting it. They use only the
 // identity, the design, the base and the directory of the Config.
 
-// LastWord reads a replica's disk and returns the recovery status, including the log that it holds,
-// which the replica would report if the metadata plane ended its incarnation now. The simulator uses
-// it.
+// LastWord reads a replica's disk and returns where its most up-to-date log ends, and whether that
+// log is intact. The replica would report the same to the metadata plane if its incarnation ended
+// now. The simulator uses it.
 func LastWord(cfg Config) (Standing, error) {
 	dir := cfg.directory()
 	return cfg.survey(&dir, dir.Load())
@@ -31,9 +31,9 @@ func PurgedTo(c *Config) (op.Generation, error) {
 	return design.PurgedTo(inspectOptions(&dir))
 }
 
-// Proved lists the byte ranges on a replica's disk that are known to be durable, so that the
-// simulator can choose where to inject corruption. The replica must detect corruption in any of
-// them, unless it no longer needs the data. Raft terms and votes are not listed.
+// Proved lists the byte ranges on a replica's disk in which the simulator may inject corruption.
+// They are provably fsynced, so damage cannot pass for a torn write: the replica must detect it,
+// unless it no longer needs the data. Raft terms and votes are not listed.
 func Proved(cfg *Config) ([]corrupt.Span, error) {
 	dir := cfg.directory()
 	if err := dir.Load(); err != nil {
@@ -47,8 +47,8 @@ func Proved(cfg *Config) ([]corrupt.Span, error) {
 	return append(spans, more...), err
 }
 
-// inspectOptions returns the options with which to access the storage engine's files in dir's active
-// data directory while the engine is closed. They enable no injected bugs.
+// inspectOptions returns the options for accessing a replica's current message and bookmark files
+// while its storage engine is closed. They enable no injected bugs.
 func inspectOptions(dir *datadir.Dir) engine.Options {
 	return engine.Options{FS: dir.FS, Dir: dir.ActivePath(), Identity: dir.Identity}
 }

@@ -24,8 +24,9 @@ import (
 // be confused with new ones, because every replica copies the whole base from the one machine
 // that the metadata plane chose. In the first incarnation the two numberings are equal.
 
-// lineage tracks what the partition's current incarnation inherited from earlier ones, and maps its
-// raft indexes to op numbers.
+// lineage tracks the ops that the partition's current incarnation took over from earlier ones. It
+// also converts between Raft indexes, which restart in each incarnation, and op numbers, which
+// continue across incarnations.
 type lineage struct {
 	spans []datadir.Span   // of the base, one per earlier incarnation
 	base  *journal.Journal // ops of the base; nil if there are none
@@ -38,26 +39,30 @@ type lineage struct {
 	announced bool               // the start of this replica's own incarnation was traced
 }
 
-// incarnationStart records how an incarnation began. The messages before position Agreed were known
-// to be committed, so the incarnation inherited them unchanged.
+// incarnationStart records which messages an incarnation is sure to share with the previous one:
+// those before the position in the field Agreed. The replica that supplied the old log knew them to
+// be committed.
 type incarnationStart struct {
 	_           struct{} `cbor:",toarray"`
 	Incarnation op.Incarnation
 	Agreed      op.Position
 }
 
-// baseLast returns the last op inherited from earlier incarnations, or op 1 if nothing was inherited.
+// baseLast returns the number of the last op that earlier incarnations wrote. If there are none, it
+// returns 1, the placeholder op with which every log begins.
 func (l *lineage) baseLast() op.Number { return journal.Bootstrap + l.shift }
 
-// opOf converts a raft index to an op number.
+// opOf converts a Raft index to an op number. They differ because Raft indexes restart in each
+// incarnation, while op numbers continue.
 func (l *lineage) opOf(index op.Number) op.Number { return index + l.shift }
 
-// indexOf converts an op number to a raft index. Ops inherited from earlier incarnations map to
-// index 1.
+// indexOf converts an op number, which continues across incarnations, to a Raft index, which
+// restarts in each. Ops of earlier incarnations are not in the current Raft log, and all map to the
+// placeholder index 1.
 func (l *lineage) indexOf(n op.Number) op.Number { return max(n, l.baseLast()) - l.shift }
 
-// restore loads the history of incarnations from a checkpoint. starts lists those that had begun as
-// of the checkpoint's last op.
+// restore loads the history of incarnations from a checkpoint. The first argument has one element
+// for each change of incarnation up to the checkpoint's last op.
 func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 	l.starts, l.agreed = starts, agreed
 	if len(starts) > 0 {
@@ -66,8 +71,8 @@ func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 }
 
 // stillValid reports whether position p, possibly from an earlier incarnation, still names the same
-// message in the current incarnation, whose generation is g. It does if every incarnation after p's
-// started in generation g and inherited that message.
+// message. g is the current generation. The message must have survived every change of incarnation
+// since p, with no purge in between.
 func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	first := l.current
 	if len(l.spans) > 0 {
@@ -107,7 +112,8 @@ func (r *Replica) openBase() error {
 // lastOp returns the number of the last op in this replica's log.
 func (r *Replica) lastOp() op.Number { return r.lineage.opOf(r.jr.Last()) }
 
-// entries reads at least one committed entry of the ops in [from, to).
+// entries reads the committed log entries in the op range [from, to). It may return only a prefix
+// of the range, but at least one entry.
 func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
 	l := r.lineage
 	if last := l.baseLast(); from <= last && l.base != nil {
@@ -122,8 +128,9 @@ func (r *Replica) entries(from, to op.Number) ([]raftlog.Entry, error) {
 	return es, err
 }
 
-// advanceLineage tracks which incarnation wrote the ops that are being applied. When the replica
-// has applied the last op of an earlier incarnation, it records the start of the next.
+// advanceLineage tracks the current incarnation while the replica replays the logs of earlier ones.
+// When replay reaches the end of one incarnation's ops, it switches to the next, and records which
+// messages the two are sure to share.
 func (r *Replica) advanceLineage() {
 	l := r.lineage
 	for k := len(l.starts); k < len(l.spans); k++ {
@@ -146,10 +153,10 @@ func (r *Replica) advanceLineage() {
 	}
 }
 
-// announceIncarnation emits the NewIncarnation trace event when op n is the first that this
-// incarnation committed itself. It waits for that op because only a commit proves that a majority
-// has copied the previous incarnation's log. If the incarnations just before this one committed no
-// op, it emits their events too.
+// announceIncarnation emits the NewIncarnation trace event if op n is the first op committed in
+// this incarnation. The event must wait for a commit, because only that proves that a majority has
+// copied the previous incarnation's log. Directly preceding incarnations that never committed an op
+// get their events now too.
 func (r *Replica) announceIncarnation(n op.Number) {
 	l := r.lineage
 	if l.announced || n <= l.baseLast() {
@@ -171,9 +178,9 @@ func (r *Replica) traceStart(s *incarnationStart) {
 	r.emit(observe.Event{Action: "NewIncarnation", Kind: kind, Op: r.applied, Count: int(s.Incarnation), Key: s.Agreed.String()})
 }
 
-// inheritedEngine wraps the storage engine of a replica that replays ops of earlier incarnations.
-// The engine's files always carry the replica's own incarnation, owner. The wrapper reports instead
-// the incarnation that wrote the last applied op.
+// inheritedEngine wraps the storage engine so that replaying an earlier incarnation's ops gives the
+// same results as it did originally. The engine labels all its data with the replica's incarnation
+// (the field owner). The wrapper substitutes the incarnation whose ops are being applied.
 type inheritedEngine struct {
 	engine.Engine
 	lineage *lineage
@@ -188,8 +195,8 @@ func (e *inheritedEngine) Facts() engine.Facts {
 	return f
 }
 
-// Bookmark returns the bookmark of consumer k. The position names the incarnation that wrote the
-// last applied op, rather than the one under which the engine stores it.
+// Bookmark returns the bookmark of consumer k. It labels the position with the incarnation of the
+// last applied op, so that replaying an earlier incarnation's ops gives the original results.
 func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	p, ok := e.Engine.Bookmark(k)
 	if ok {
@@ -198,8 +205,8 @@ func (e *inheritedEngine) Bookmark(k op.Key) (op.Position, bool) {
 	return p, ok
 }
 
-// Bookmarks returns all bookmarks. Their positions name the incarnation that wrote the last applied
-// op, rather than the one under which the engine stores them.
+// Bookmarks returns all bookmarks. It labels their positions with the incarnation of the last
+// applied op, so that replaying an earlier incarnation's ops gives the original results.
 func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	all := e.Engine.Bookmarks()
 	for i := range all {
@@ -208,8 +215,9 @@ func (e *inheritedEngine) Bookmarks() []engine.BookmarkEntry {
 	return all
 }
 
-// Apply passes the effect of op n to the wrapped storage engine. If the op stores a bookmark, Apply
-// first sets its incarnation to the replica's current one, which all the engine's files carry.
+// Apply passes the effect of op n to the wrapped storage engine. The engine stores data under a
+// single incarnation, the replica's. A bookmark from an earlier incarnation's op is therefore
+// relabelled with that one first.
 func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 	if eff.Kind == engine.Store {
 		eff.Position.Incarnation = e.owner

@@ -44,8 +44,8 @@ type membership struct {
 	changeTicks int
 }
 
-// advanceTo applies the pending Raft membership changes up to op n to g.applied, the membership as
-// of the last applied op.
+// advanceTo updates g.applied, the Raft membership as of the last applied op. It applies the queued
+// membership changes whose op number is at most n.
 func (g *membership) advanceTo(n op.Number) {
 	for len(g.ahead) > 0 && g.ahead[0].Op <= n {
 		g.applied, g.ahead, g.changed = g.ahead[0].Members, g.ahead[1:], true

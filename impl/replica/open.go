@@ -42,10 +42,10 @@ func Format(cfg Config) error {
 
 // Open recovers a replica from its disk. It never repairs data by guessing.
 //
-// If the disk is corrupt, or the member may have lost acknowledged writes, Open gives up the
-// member's ID and returns a new member, which joins the group with an empty log. It fails on
-// another replica's disk, and on a corrupt disk if there is no other replica; the error is then
-// that of the journal, the engine, a record or consensus.
+// If the disk is corrupt, or acknowledged writes may be lost, the replica gives up its Raft ID and
+// rejoins the group under a new one, with an empty log. Open fails on another replica's disk, and
+// on a corrupt disk if there is no other replica. It then returns the error of the component that
+// found the problem.
 func Open(cfg Config) (*Replica, error) {
 	cfg.Incarnation = max(cfg.Incarnation, 1)
 	if cfg.Engine != nil && !cfg.Design.Agrees() {
@@ -78,8 +78,8 @@ type startupCause struct {
 	baseSnapshot bool  // a base that starts from a snapshot was just copied
 }
 
-// restart returns the startup state with which the running replica r can reopen itself from its own
-// directory, for example to rejoin its Raft group under a new ID.
+// restart returns the configuration and directory needed to reopen the running replica r, for
+// example to rejoin its Raft group under a new ID. It does not itself reopen anything.
 func (r *Replica) restart() startup {
 	return startup{cfg: r.cfg, dir: r.dir, cause: startupCause{suspect: r.cause.suspect}}
 }
@@ -92,8 +92,9 @@ func (s *startup) open() (*Replica, error) {
 	return r, nil
 }
 
-// recover opens the replica in the mode that its disk calls for: stopped because its incarnation
-// has ended, copying an inherited log, running as before, or rejoining as a new member.
+// recover opens the replica according to what it finds on disk. Normally the replica runs as before. If
+// its incarnation has ended, it stays stopped. If it has not finished copying the previous incarnation's
+// log, it resumes that. If it may have lost data, it rejoins under a new Raft ID.
 func (s *startup) recover() (r *Replica, err error) {
 	err = s.dir.Load()
 	if sealed, e := s.dir.Sealed(); e != nil {
@@ -131,11 +132,12 @@ func (s *startup) recover() (r *Replica, err error) {
 	return s.openNewMember(err)
 }
 
-// restartOpNumbers recovers from a power loss in the reset-record design, which keeps purges outside
-// the log, if writes are acknowledged before their fsync. It discards the journal, the messages and
-// the bookmarks, and keeps only the records of purges. Op numbers then restart within the same
-// incarnation. This imitates the broker that the design models, which keeps no journal under such a
-// policy. It is sound only if all replicas lose power together.
+// restartOpNumbers recovers from a power loss by discarding the journal, the messages and the bookmarks.
+// Only the files that record past purges are kept, and op numbers restart within the same incarnation.
+//
+// Only the reset-record design does this, and only if writes are acknowledged before their fsync.
+// It imitates a broker that keeps no journal in that mode. It is sound only if all replicas lose
+// power together.
 func (s *startup) restartOpNumbers() error {
 	return s.dir.Wipe(design.ResetFiles, func() error {
 		if s.cfg.Variants.KeepFloor || s.cfg.defectKeepFloor() {
@@ -145,8 +147,8 @@ func (s *startup) restartOpNumbers() error {
 	})
 }
 
-// openNewMember gives up the ID of a member that may have lost data, and starts a new member that
-// must rejoin.
+// openNewMember restarts a replica that may have lost data under a new Raft ID, with an empty log,
+// so that it must rejoin the group. Voting under the old ID would be unsafe.
 func (s *startup) openNewMember(suspect error) (_ *Replica, err error) {
 	// If every acknowledged write was fsynced, a suspect is corrupt and its log is unusable.
 	evidence, old := datadir.Evidence{}, s.dir.Member.DataDir
@@ -192,7 +194,8 @@ func (s *startup) newReplica() *Replica {
 	}
 }
 
-// openMember starts the replica under the ID in the file "member". On an error it leaves no file open.
+// openMember starts the replica under the Raft ID that is stored on its disk. On an error it leaves
+// no file open.
 func (s *startup) openMember() (*Replica, error) {
 	r := s.newReplica()
 	for _, stage := range []func() error{r.openStorage, r.validateStorage, r.startConsensus, r.resumeWork} {
@@ -244,8 +247,8 @@ func (r *Replica) openStorage() (err error) {
 	return nil
 }
 
-// validateStorage restores the state in the checkpoint, and checks it against the journal and the
-// log inherited from the previous incarnation.
+// validateStorage restores the state in the checkpoint, and checks that the checkpoint is
+// consistent with the log: both the journal and the ops copied from earlier incarnations.
 func (r *Replica) validateStorage() error {
 	f := r.eng.Facts()
 	if f.Front > r.lastOp() && !r.defectIgnoreShortJournal() {
@@ -306,9 +309,9 @@ func (r *Replica) resumeWork() error {
 	return nil
 }
 
-// bootLog wraps the journal that Raft reads at startup, to correct its commit index. The saved index
-// may lag, so bootLog raises it to the last op that left an effect in the storage engine. That is
-// safe because only committed ops reach the engine.
+// bootLog wraps the journal that Raft reads at startup, to correct the saved commit index, which
+// may be stale. It raises that index to the last op whose changes are in the storage engine. That
+// is safe because only committed ops are ever applied.
 type bootLog struct {
 	*journal.Journal
 	front op.Number

@@ -51,8 +51,8 @@ func (p Policy) acksBeforeSync() bool { return p != (Policy{}) }
 // which cannot be the first byte of an encoded command.
 const replicatedMark = 0xf6
 
-// persisted returns the function that tells consensus whether an entry must be fsynced before it is
-// acknowledged. The empty entry that begins a term need not be.
+// persisted returns a predicate that reports whether a log entry must be fsynced before it is
+// acknowledged, or nil if all must be. The predicate is false for the empty entry that begins a term.
 func (p Policy) persisted() func(*raftlog.Entry) bool {
 	if !p.acksBeforeSync() {
 		return nil

@@ -18,9 +18,9 @@ func (r *Replica) Vote() (term, member uint64) {
 	return s.Term, s.Vote
 }
 
-// Sessions calls the function each once per client session, as of the last applied op. It passes the
-// sequence number, reply and op number of the session's last write, and reports whether the session
-// table is full.
+// Sessions iterates over the client sessions as of the last applied op. For every session, the
+// callback gets its ID, and the sequence number, reply and op number of its last write. Sessions
+// reports whether the session table is full.
 func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.Reply, used op.Number)) (full bool) {
 	if !r.running() {
 		return false
@@ -32,12 +32,13 @@ func (r *Replica) Sessions(each func(id op.Session, last op.Sequence, reply *op.
 	return len(entries) >= r.cfg.Sessions
 }
 
-// ProducerBatch is one of the batches that the session table remembers of a Kafka producer.
+// ProducerBatch describes a recent batch of an idempotent Kafka producer. The replica keeps it to
+// recognize a retry of that batch.
 type ProducerBatch = session.Batch
 
-// Producers calls the function each once per idempotent Kafka producer, as of the last applied op.
-// It passes the producer's recent batches, oldest first, and the op of the last batch. The method
-// Sessions also lists these producers, with session ID 0.
+// Producers iterates over the idempotent Kafka producers as of the last applied op. For every
+// producer, the callback gets its ID, its epoch, its recent batches (oldest first) and the op of
+// the last batch. Replica.Sessions also lists these producers, with session ID 0.
 func (r *Replica) Producers(each func(id int64, epoch int16, batches []ProducerBatch, used op.Number)) {
 	if r.running() {
 		r.sessions.Producers(each)

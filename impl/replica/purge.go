@@ -38,9 +38,10 @@ func (r *Replica) learnIntents(intents []Intent) {
 }
 
 // awaitPurge makes a client wait for the outcome of its purge request q, which the metadata plane
-// has already committed. Normally it also queues the purge. A conditional purge is not queued if the
-// metadata plane delivers every request itself (Config.Plane), because q might overtake an earlier
-// purge that must finish first.
+// has already committed. Normally it also queues the purge.
+//
+// If Config.Plane is set, the metadata plane sends this replica all purge requests in order. A purge
+// with a precondition is then left to arrive that way, so that it cannot run before an earlier purge.
 func (r *Replica) awaitPurge(q Request) {
 	if !r.cfg.Plane || q.Op.Expected == nil {
 		r.purger.Learn(design.Intent{Generation: q.Op.Intent, Expected: q.Op.Expected})
@@ -92,8 +93,9 @@ func (e *UnmatchedError) Error() string {
 		e.Marker, e.Marker.Generation, e.Marker.Boundary, e.Got)
 }
 
-// checkMarker verifies at startup that an unfinished purge agrees with the log: the purge's marker
-// file names an op, and the log entry of that op must be the same purge.
+// checkMarker verifies at startup that an interrupted purge agrees with the log. The purge saved
+// its op number and generation on disk when it began. The log entry with that number must be a
+// purge to that generation.
 func (r *Replica) checkMarker(f *engine.Facts) error {
 	if f.Pending == nil || !r.design.LogsPurges {
 		return nil

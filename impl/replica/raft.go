@@ -117,7 +117,8 @@ func (r *Replica) commitEarlier() {
 	}
 }
 
-// synced continues the current raft batch after the caller has run the fsync in Output.Sync.
+// synced takes the result of the journal fsync that the replica asked its caller to run. It then
+// finishes processing the batch of Raft updates that was waiting for that fsync.
 func (r *Replica) synced(err error) error {
 	if r.raft.stage != syncing {
 		panic("replica: received Input.Sync, but no fsync was requested")

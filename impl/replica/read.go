@@ -102,7 +102,8 @@ func (r *Replica) readRoundDone(ctx uint64, index op.Number) {
 	}
 }
 
-// retryReads moves the reads whose ReadIndex request got no answer to the next such request.
+// retryReads handles ReadIndex requests that have timed out. It queues their reads again, so that
+// the next ReadIndex request covers them.
 func (r *Replica) retryReads() {
 	q := &r.reads
 	for i := 0; i < len(q.rounds); i++ {
@@ -241,7 +242,9 @@ func (r *Replica) lostRange(rd *read) bool {
 	return rd.generation != f.Generation || rd.reply.Position.Generation != f.Generation || rd.reply.Position.Offset < f.Start
 }
 
-// replan makes a read choose its offset range again, or answers Gone if the range cannot change.
+// replan restarts a read whose messages were deleted while it was in progress, so that it chooses a
+// new offset range. An auto-commit poll that has already committed its offset cannot choose again,
+// and gets the error Gone.
 func (r *Replica) replan(rd *read) (done bool) {
 	rd.reply.Records = nil
 	if !rd.fixed() {

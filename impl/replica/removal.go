@@ -47,10 +47,10 @@ func (r *Replica) dropsObsolete() bool { return r.cfg.PromptRemoval && r.cfg.Com
 
 func (r *Replica) journalFileBytes() int { return cmp.Or(r.cfg.JournalBytes, journal.DefaultFileBytes) }
 
-// noteApplied is called after each applied op, with the size of its log entry, to track which
-// journal files a later deletion makes obsolete. About once per journal file, it records the op with
-// the partition's end offset. Once the start offset reaches that end offset, the journal up to that
-// op holds only deleted messages.
+// noteApplied is called after each applied op, with the size of its log entry. About once per
+// journal file, it saves a sample: the op number and the partition's end offset. When deletions
+// later move the start offset up to a sample's offset, the journal up to that sample's op holds
+// only deleted messages and can be dropped.
 func (r *Replica) noteApplied(bytes int) {
 	m := &r.removal
 	r.upkeep.bytesSinceCheckpoint += int64(bytes)
@@ -116,8 +116,8 @@ func (r *Replica) tickRemoval() {
 	m.delay = max(0, m.delay-1)
 }
 
-// removalFailed records the result err, which may be nil, of removing a file. It schedules a retry
-// if the error permits one, and otherwise returns the error.
+// removalFailed records the outcome of an attempt to remove a file; despite the name, err is nil
+// after a success. A retryable error schedules another attempt. Any other error is returned.
 func (r *Replica) removalFailed(err error) error {
 	if r.removal.status.Err = err; err != nil {
 		r.removal.status.Failures++

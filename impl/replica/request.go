@@ -83,7 +83,8 @@ func (r *Replica) valid(req *op.Request) bool {
 	return false
 }
 
-// admit handles a well-formed client request in the way that the partition's purge design prescribes.
+// admit dispatches a valid client request: it proposes a write, queues a read, makes the request
+// wait for a purge, or refuses it. The partition's purge design decides which.
 func (r *Replica) admit(q Request) {
 	switch admission := r.purger.Admit(q.Op); {
 	case admission == design.Unsupported:
@@ -101,9 +102,9 @@ func (r *Replica) admit(q Request) {
 	}
 }
 
-// holdOption reports whether the option Config.Hold keeps req out of the log until the outstanding
-// purge is complete. Correctness does not need that, because req would be applied after the purge
-// anyway. The option prevents unapplied ops from piling up behind a slow purge.
+// holdOption reports whether the leader should delay proposing req because a purge is pending or
+// running. It does so only if Config.Hold is set. The delay keeps unapplied ops from piling up behind a
+// slow purge. Correctness does not need it, because req would be applied after the purge anyway.
 func (r *Replica) holdOption(req *op.Request) bool {
 	if !r.cfg.Hold || !r.purger.Outstanding() {
 		return false
@@ -121,8 +122,8 @@ func (r *Replica) hold(q Request) {
 	r.traceHeld("Hold", q)
 }
 
-// release proposes, in order, the mutations that were held back during a purge, once no purge is
-// outstanding. It runs before the next purge is proposed, so that no client waits for more than one.
+// release proposes, in order, the client writes that the leader queued during a purge, once that purge
+// is done. It runs before the next purge is proposed, so that no write waits through two purges.
 func (r *Replica) release() {
 	p := &r.proposer
 	if len(p.held) == 0 || r.purger.Outstanding() {

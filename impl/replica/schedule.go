@@ -94,8 +94,9 @@ func (r *Replica) work() error {
 	return r.readStep()
 }
 
-// localStep does the most urgent piece of local work. Work that has begun is finished
-// first: a checkpoint before a purge, and a purge before the ops that follow it.
+// localStep does one step of the most urgent work other than Raft's, such as applying ops, purging,
+// checkpointing or compacting. A checkpoint in progress finishes before a purge starts, and a purge
+// in progress finishes before later ops are applied.
 func (r *Replica) localStep() error {
 	u := &r.upkeep
 	switch {
@@ -135,15 +136,16 @@ func (r *Replica) localStep() error {
 
 func (r *Replica) applyStep(ops int) error { return r.retryApply(r.applyOps(ops)) }
 
-// exclusivePurgeStep takes the next step of a purge that blocks later ops. It abandons any
-// checkpoint that is waiting for a retry after a disk error.
+// exclusivePurgeStep takes the next step of a purge during which no ops may be applied. If a
+// checkpoint had failed on a disk error and was to be retried, it is cancelled.
 func (r *Replica) exclusivePurgeStep() error {
 	r.upkeep.checkpoint = nil
 	return r.retryApply(r.purgeStep())
 }
 
-// cleanOrApply alternates between applying ops and the steps in which a purge removes bookmarks. A
-// failed removal step does not delay the ops.
+// cleanOrApply runs during the last phase of a purge, which removes bookmarks in small steps. One
+// call applies a batch of ops, the next takes a removal step, and so on. A failed removal step does
+// not delay the ops.
 func (r *Replica) cleanOrApply() error {
 	s := &r.sched
 	s.opsTurn = !s.opsTurn

@@ -64,9 +64,9 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// seal stops the replica permanently, because its incarnation has ended. The replica must then
-// report its log to the metadata plane, so seal reads the log back from disk. That may reveal
-// corruption not noticed so far.
+// seal stops the replica permanently, because its incarnation has ended. The metadata plane starts
+// the next incarnation from the most up-to-date log, so the replica must report where its own log
+// ends. seal reads the log back from disk for that, which may reveal corruption.
 func (r *Replica) seal() error {
 	if r.jr != nil {
 		if err := r.jr.Sync(); err != nil {
@@ -85,8 +85,9 @@ func (r *Replica) seal() error {
 	return err
 }
 
-// openSealed returns a replica whose incarnation has ended, which does nothing but report its log
-// to the metadata plane. loadErr is the result of reading the file "member".
+// openSealed opens a replica whose incarnation has ended. Such a replica only reports where its log
+// ends, so that the metadata plane can choose a log for the next incarnation. loadErr is the error,
+// if any, from reading the replica's Raft ID from disk.
 func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	if err := datadir.IOError(loadErr); err != nil {
 		return nil, err // survey would report an I/O error as corruption, and that report is final
@@ -103,7 +104,8 @@ func (s *startup) openSealed(loadErr error) (*Replica, error) {
 	return r, nil
 }
 
-// survey finds the most up-to-date log on the disk, and returns the recovery status that describes it.
+// survey finds the most up-to-date log on the disk. It returns a report for the metadata plane that
+// says where that log ends and whether it is intact.
 func (c *Config) survey(dir *datadir.Dir, loadErr error) (_ Standing, err error) {
 	var h datadir.Holdings
 	if c.Base == nil {

@@ -206,8 +206,9 @@ func (r *Replica) checkFresh(m *transfer.Manifest) error {
 	return nil
 }
 
-// heldUpTo returns the op number that snapshot m must exceed for this replica to accept it. That is
-// the end of the local log if the log contains m's last op, and otherwise the last committed op.
+// heldUpTo returns the last op that this replica must not lose by installing snapshot m. A snapshot
+// that ends at or before that op is refused. Normally it is the last committed op. If the local log
+// already contains m's last op, it is the end of the log, so m is always refused.
 func (r *Replica) heldUpTo(m *transfer.Manifest) op.Number {
 	n := m.Point.Applied - r.lineage.shift
 	if term, err := r.jr.Term(n); err == nil && term == m.Term && n <= r.jr.Last() {
@@ -326,8 +327,9 @@ func (r *Replica) installStep() error {
 	return r.install(m)
 }
 
-// install switches to the staging directory and starts from it. Once the switch has begun,
-// any error stops the replica, and the next startup finds out which directory is active.
+// install installs the downloaded snapshot m: it makes the download directory the replica's data
+// directory, and reopens the replica from it. Once that switch has begun, any error stops the
+// replica, and the next startup finds out which directory is in use.
 func (r *Replica) install(m *transfer.Manifest) error {
 	f, held := r.fetch, r.heldUpTo(m)
 	state := r.jr.State()

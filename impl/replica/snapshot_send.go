@@ -41,7 +41,8 @@ type catchUp struct {
 
 func (o *offers) hasChunk() bool { return o.sender != nil && o.sender.Work() }
 
-// lowest returns the last op that the oldest snapshot on offer covers, or false if none is on offer.
+// lowest returns the op number of the oldest snapshot that this replica is currently serving to a
+// follower, or false if it is serving none.
 func (o *offers) lowest() (n op.Number, ok bool) {
 	if o.sender == nil {
 		return 0, false
@@ -62,12 +63,12 @@ func (r *Replica) sendTransfer(to int, m *transfer.Message) {
 	r.send(to, Message{Member: r.dir.Member.ID, Transfer: m})
 }
 
-// serveSnapshot answers a member's request for a manifest or for chunks.
+// serveSnapshot answers a peer's request for a snapshot's manifest or chunks.
 //
-// Normally only an up-to-date leader answers. The exception is a requester that is copying the
-// previous incarnation's log: any replica that already has that log may answer it. That is safe
-// because a snapshot holds only committed ops, and the requester acknowledges nothing beyond the
-// copied log.
+// Normally only an up-to-date leader answers. But a replica of a new incarnation must fetch the
+// previous incarnation's state before it can start, and any replica that has that state may serve
+// it. That is safe because a snapshot holds only committed ops, and the requester acknowledges
+// nothing beyond the previous incarnation's log.
 func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	o, member, committed := &r.offers, from.Member, op.Number(0)
 	state, standing := r.eng, r.senderStanding()
@@ -113,13 +114,13 @@ func (r *Replica) serveSnapshot(from *Message, q *transfer.Request) error {
 	return nil
 }
 
-// senderStanding returns the facts that decide whether this replica may offer a snapshot. They do
-// not include having committed an op of its own term, because a leader may need the receiver in its
-// quorum to do that. The snapshot is safe anyway, since it holds only committed ops.
+// senderStanding returns what decides whether this replica may send a snapshot: whether it may have
+// lost writes, whether it is serving, and how far it has applied its committed ops.
 //
-// A replica that is still rejoining may not offer one, unless it leads. It can be elected during
-// the joint consensus that makes it a voter. It then holds every committed op, and may need the
-// receiver in its quorum to finish the membership change.
+// A leader may need the snapshot's receiver to form a quorum, so two cases are allowed to avoid a
+// deadlock. First, the leader need not have committed an op in its own term. That is safe because a
+// snapshot holds only committed ops. Second, a rejoining replica, which otherwise may not send, may
+// do so if it was elected during joint consensus. As leader, it holds every committed op.
 func (r *Replica) senderStanding() transfer.Standing {
 	suspect := r.group.joining && !r.raft.leading
 	return transfer.Standing{Suspect: suspect, Serving: r.serving || r.onlyBehindStore(), Applied: r.applied, Must: r.committed}
@@ -172,9 +173,9 @@ func (r *Replica) offerInstalled(member uint64) {
 	r.node.Fetched(member, true)
 }
 
-// tickOffers runs on each tick, and drops the snapshot offers that no follower is fetching. Because
-// an offer holds back log compaction, it also resumes compaction after an offer has ended for
-// another reason, such as that its messages were deleted or cannot be read.
+// tickOffers runs on each tick, and drops the offered snapshots that no follower is fetching. An offered
+// snapshot holds back log compaction, so tickOffers schedules a compaction whenever one is gone. That
+// includes snapshots dropped elsewhere, because their messages were deleted or unreadable.
 func (r *Replica) tickOffers() {
 	if r.offers.sender == nil {
 		return

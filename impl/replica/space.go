@@ -72,9 +72,12 @@ func (s *space) follower(member uint64) *follower {
 	return nil
 }
 
-// noteSpace records whether the sender of raft response m has a full disk, and reports whether to
-// pass m to raft. Some heartbeat responses of a full follower are dropped, because each would make
-// raft read again the entries that the leader is withholding from it.
+// noteSpace records whether the follower that sent Raft response m has a full disk, and reports
+// whether to pass m to Raft.
+//
+// The leader pauses replication to a full follower. During the pause, its heartbeat responses are
+// dropped. Raft would react to each by reading the follower's missing entries from disk, which is
+// wasted work.
 func (r *Replica) noteSpace(m *raftpb.Message) (deliver bool) {
 	if !isResponse(m) {
 		return true
@@ -89,8 +92,8 @@ func (r *Replica) noteSpace(m *raftpb.Message) (deliver bool) {
 	return !f.full || f.paused == 0 || m.GetType() != raftpb.MsgHeartbeatResp || r.needsFullFollower()
 }
 
-// needsFullFollower reports whether a follower's disk is full, and the leader has no quorum
-// among the followers that respond and have room.
+// needsFullFollower reports whether the leader depends on a follower with a full disk to commit ops.
+// That is so if such a follower exists, and the responsive replicas with free space are not a quorum.
 func (r *Replica) needsFullFollower() bool {
 	s := &r.space
 	if !slices.ContainsFunc(s.followers, func(f follower) bool { return f.full }) {

@@ -10,10 +10,12 @@ import (
 	"purgelab/model/op"
 )
 
-// Input is the argument of Replica.Step. It holds exactly one of: a tick, a message, a request, the
-// purge requests that the metadata plane has committed, the order to stop because the incarnation
-// has ended (seal), permission to do one step of disk work, or the result of an fsync or of a call
-// to the message database.
+// Input is one event for Replica.Step to process. It carries the time and exactly one of:
+//   - a clock tick, a peer's message or a client request;
+//   - purge requests that the metadata plane has committed (Intents);
+//   - an order to stop because the incarnation has ended (Seal);
+//   - an order to do one step of pending disk I/O (Work);
+//   - the result of an fsync (Sync) or of a call to an external database (Call).
 type Input struct {
 	Now     int64 // milliseconds; never decreases
 	Tick    bool
@@ -192,9 +194,9 @@ func (r *Replica) send(to int, m Message) {
 	r.out.Messages = append(r.out.Messages, m)
 }
 
-// answer sends reply to the client request identified by token. If a database holds the messages,
-// the reply may first wait until that database has stored the ops applied so far. n is the op of the
-// write that is answered, or 0.
+// answer sends a reply to the client request identified by token. When messages are kept in an
+// external database instead of segment files, the reply may be delayed until the database has
+// stored all applied ops. For a write, n is its op number; otherwise n is 0.
 func (r *Replica) answer(token uint64, reply op.Reply, n op.Number) {
 	r.answerOnceStored(unsentAnswer{Answer: Answer{Token: token, Reply: reply, Op: n}, needs: r.applied})
 }

@@ -48,8 +48,8 @@ type unsentAnswer struct {
 	append bool // the answer may be sent earlier, if the store keeps up
 }
 
-// storeStatus returns the status of the database that holds the messages. With segment files, it
-// returns the status of a database that is never behind.
+// storeStatus returns the status of the external database that stores the messages, such as the
+// last op that it has stored. If segment files are used instead, all applied ops count as stored.
 func (r *Replica) storeStatus() engine.StoreStatus {
 	s := engine.StoreStatus{Fenced: true, Accepts: true, Stored: r.applied}
 	if r.store.remote != nil {
@@ -79,10 +79,10 @@ func (r *Replica) answerOnceStored(a unsentAnswer) {
 	}
 }
 
-// tryAnswer tries to send a, an answer that waits for the message database, and reports whether the
-// client was answered. It sends a once the database has committed the ops that a depends on. For an
-// append, it is enough that the database is keeping up. During a database outage, a read is refused
-// instead.
+// tryAnswer sends a delayed client reply if it can, and reports whether the client was answered. A
+// reply waits until the external message database has committed the ops that it depends on. The
+// reply to an append goes out earlier if the database is accepting commits and its backlog is
+// small. During a database outage, a read gets an error instead of waiting.
 func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bool) {
 	switch {
 	case a.needs <= status.Stored, a.append && status.KeepingUp:
@@ -95,7 +95,8 @@ func (r *Replica) tryAnswer(a *unsentAnswer, status engine.StoreStatus) (done bo
 	return true
 }
 
-// takeCalls returns the calls to the message database that the replica's driver should run now.
+// takeCalls returns the queued requests to the external database, such as Postgres, that stores the
+// messages. The replica does not run them itself; the caller of Replica.Step does.
 func (r *Replica) takeCalls() []*engine.Call {
 	r.dir.Calls.Linger = r.running() && len(r.store.unsent) == 0 && len(r.reads.active) == 0 &&
 		r.upkeep.checkpoint == nil && !r.purger.Running()
@@ -138,10 +139,9 @@ func (r *Replica) callFinished(c *engine.Call) error {
 	return nil
 }
 
-// onlyBehindStore reports whether all that keeps a restarted leader from serving is that its message
-// database is ahead of it, with ops that the leader has not reapplied yet. Such a leader may still
-// offer snapshots, because to commit those ops again it may need a follower that must first install
-// one.
+// onlyBehindStore reports whether a restarted leader is ready to serve, except that it has yet to
+// replay ops that its external message database already holds. Such a leader may still send
+// snapshots. To commit those ops again, it may need a follower that must first install one.
 func (r *Replica) onlyBehindStore() bool {
 	return r.store.remote != nil && r.raft.leading && r.storeStatus().Fenced &&
 		r.purger.CanServe() && r.applied >= r.lineage.baseLast()
@@ -166,8 +166,9 @@ func (r *Replica) tickStore() {
 	r.wakePending()
 }
 
-// sweepStore removes from the message database the logs that belong to data directories which are
-// no longer in use.
+// sweepStore deletes obsolete messages from the external database. Each of the replica's data
+// directories has its own set of messages there, which becomes obsolete when the directory is
+// replaced, as by a snapshot install.
 func (r *Replica) sweepStore() {
 	if r.store.remote != nil {
 		r.store.remote.Sweep()

@@ -38,7 +38,8 @@ func CheckVersions(fs vfs.FS, dir string) error {
 // and its checksum. The small files of package record are an exception, and are read whole.
 const headBytes = 128
 
-// logFormats are the files that begin with a header of package framed.
+// logFormats lists the kinds of log file whose header carries a format version. Each element gives
+// the pattern of the file's name, the name of its format, its magic number and its header size.
 var logFormats = []struct {
 	prefix, suffix string
 	name, magic    string

@@ -45,7 +45,8 @@ func (b *Batch) End() op.Offset { return b.b.end() }
 // Timestamp returns the timestamp that all messages of the batch share.
 func (b *Batch) Timestamp() op.Timestamp { return b.b.ts }
 
-// Transferred returns the messages from an offset on, encoded as in a chunk of a snapshot.
+// Transferred encodes the batch for a snapshot transfer, omitting the messages below the given
+// offset. The encoding is the one on disk, with the checksum field set to zero.
 func (b *Batch) Transferred(from op.Offset) []byte {
 	if from > b.b.base {
 		return b.b.from(from)
@@ -55,12 +56,12 @@ func (b *Batch) Transferred(from op.Offset) []byte {
 	return data
 }
 
-// EmptyPiece returns a Piece, the description of a run of message batches in a snapshot, that begins
-// at offset base and has no batch yet.
+// EmptyPiece returns an empty Piece that begins at the given offset. A Piece describes consecutive
+// message batches in a snapshot by their offset range, size and checksum.
 func EmptyPiece(base op.Offset) Piece { return Piece{Base: base, End: base, Size: FirstByte} }
 
-// Add updates the end offset, size and checksum of p, a run of message batches in a snapshot, for
-// one more batch. data is that batch, as Batch.Bytes or Batch.Transferred returns it.
+// Add extends p by one encoded message batch, given in its disk or its transfer format. A Piece
+// describes consecutive batches in a snapshot, so Add only updates its end offset, size and checksum.
 func (p *Piece) Add(data []byte) {
 	p.End += op.Offset(leUint32(data[12:]))
 	p.Size += int64(len(data))
@@ -78,13 +79,15 @@ type Page struct {
 	bytes int
 }
 
-// Next returns the offset of the next record that the page needs.
+// Next returns the offset at which the read continues: the one after the records that p has
+// collected so far.
 func (p *Page) Next() op.Offset { return p.From + op.Offset(len(p.Records)) }
 
-// Full reports whether the page takes no more records.
+// Full reports whether p, the result of a read, has reached its limit on records or bytes.
 func (p *Page) Full() bool { return len(p.Records) >= p.Max || p.MaxBytes > 0 && p.bytes >= p.MaxBytes }
 
-// Add appends the records of b that the page still needs. b must begin at or below p.Next().
+// Add appends records of batch b to p, the result of a read. It starts at offset p.Next() and stops
+// when p reaches its size limit. b must begin at or below p.Next().
 func (p *Page) Add(b *Batch) { p.add(&b.b) }
 
 func (p *Page) add(b *batch) {

@@ -78,9 +78,8 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 	return true, nil
 }
 
-// is verifies segment file f after it has been read in full. It returns a corruption error unless
-// the end offset and checksum that were computed, end and sum, match those that the next file's
-// header records for f.
+// is checks segment file f against the end offset and checksum that were computed by reading it in
+// full. The expected values come from the next file's header. A mismatch is a corruption error.
 func (f *file) is(end op.Offset, sum uint32) error {
 	if end != f.end {
 		return &corrupt.Error{File: f.name, Offset: f.size, What: "end offset", Want: f.end, Got: end}

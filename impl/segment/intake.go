@@ -32,9 +32,9 @@ type Intake struct {
 	buf  []byte
 }
 
-// NewIntake returns an Intake that writes the given snapshot pieces into the existing directory
-// o.Dir. It accepts only batches with op numbers greater than after. It keeps intact data of these
-// pieces that is already there, and removes other segment files.
+// NewIntake returns an Intake, which writes the segment files of a snapshot download into the existing
+// directory o.Dir. Each Piece describes one expected file. Every received batch must have an op number
+// above the given one. Intact data from an earlier attempt is kept, and other segment files are removed.
 func NewIntake(o Options, after op.Number, pieces []Piece) (*Intake, error) {
 	own := owner{o.Identity, o.Generation}
 	in := &Intake{o: o, owner: own, sum: own.sum(), pieces: pieces, last: batch{op: after}}
@@ -72,8 +72,8 @@ type Sink interface {
 	Full() bool
 }
 
-// ErrAbandoned means that a snapshot download cannot continue: some of its data proved invalid after
-// it had been passed to a Sink, which cannot discard data.
+// ErrAbandoned means that a snapshot download cannot continue. Some of its data proved invalid
+// after it had been written to an external database, where the write cannot be undone.
 var ErrAbandoned = errors.New("segment: a partly stored piece of the snapshot is wrong")
 
 // NewIntakeTo is like NewIntake, but passes the verified batches to sink, which must be empty,
@@ -84,8 +84,8 @@ func NewIntakeTo(sink Sink, o Options, after op.Number, pieces []Piece) *Intake 
 	return in
 }
 
-// Full reports whether the Sink is behind, so that the caller should wait before it fetches more
-// chunks of the snapshot.
+// Full reports whether the caller should pause the snapshot download, because the external database
+// that receives the messages has a backlog. It is always false for segment files.
 func (in *Intake) Full() bool { return in.sink != nil && in.sink.Full() }
 
 // Want returns the position from which the snapshot download must continue: the index of a piece,
@@ -101,10 +101,11 @@ func (in *Intake) begin(i int) {
 	in.reset()
 }
 
-// Restart discards what was received of the current snapshot piece (one segment file), so that it is
-// fetched again. That helps if a bad chunk was accepted and the correct chunks after it no longer
-// fit. A Sink cannot discard data, so if one has received any, Take returns ErrAbandoned from then
-// on.
+// Restart discards the segment file that is being downloaded, so that it is fetched again. That
+// helps if a bad chunk was accepted and the correct chunks after it no longer fit.
+//
+// Writes to an external database cannot be undone. If part of the file has gone to one, the
+// download fails with ErrAbandoned instead.
 func (in *Intake) Restart() {
 	if in.sink != nil && in.size > fileHeader {
 		in.failed = ErrAbandoned
@@ -120,8 +121,8 @@ func (in *Intake) reset() {
 	}
 }
 
-// before returns the summary of the snapshot's previous segment file, which the header of the
-// current one records.
+// before returns the size, checksum and other details of the previously downloaded segment file.
+// They are needed because each segment file's header describes its predecessor.
 func (in *Intake) before() summary {
 	if in.at == 0 {
 		return summary{}
@@ -171,9 +172,9 @@ func (in *Intake) resume() (whole bool, err error) {
 	return false, nil
 }
 
-// Take stores a chunk of a snapshot's batches, which must begin where Want says. It stores nothing
-// of a chunk that it rejects. If the chunk completes a piece (one segment file) with the wrong
-// checksum, that piece is discarded and requested again.
+// Take stores the next chunk of a snapshot download. A chunk is a run of whole message batches, and must
+// begin at the position that Intake.Want returns. Nothing of a rejected chunk is stored. If the chunk
+// completes a segment file whose checksum is wrong, that file is discarded and requested again.
 func (in *Intake) Take(data []byte) error {
 	if in.failed != nil {
 		return in.failed
@@ -225,9 +226,9 @@ func (in *Intake) Take(data []byte) error {
 	return nil
 }
 
-// write writes the received snapshot data in in.buf to the current segment file, at byte offset
-// from. It first creates the file with its header if necessary. If there is a Sink, the data goes
-// there instead.
+// write writes the buffered snapshot data to the current segment file, at the given byte offset. It
+// first creates the file with its header if necessary. If an external database stores the messages,
+// the data goes there instead.
 func (in *Intake) write(from int64) error {
 	if in.sink != nil {
 		return in.pass()
@@ -248,8 +249,8 @@ func (in *Intake) write(from int64) error {
 	return nil
 }
 
-// pass decodes the received snapshot batches in in.buf and appends them to the Sink, which stores
-// them in place of a segment file.
+// pass decodes the buffered batches of a snapshot download and appends them to the external
+// database. It is used when a database, rather than segment files, stores the messages.
 func (in *Intake) pass() error {
 	for rest := in.buf; len(rest) > 0; {
 		x, err := decodeBatch(in.name(), 0, rest, in.sum)
@@ -299,8 +300,8 @@ func (in *Intake) fits(x *batch) error {
 	return nil
 }
 
-// take adds batch x, whose encoding is b, to the received part of the snapshot's current segment
-// file.
+// take advances the download's progress past batch x, whose encoding is b. It updates the size,
+// checksum and end offset of the segment file that is being received.
 func (in *Intake) take(x *batch, b []byte) {
 	in.size += x.size
 	in.got = addSum(in.got, b)

@@ -27,8 +27,8 @@ type Piece struct {
 	Sum       uint32 // CRC-32C of the batches in transfer format
 }
 
-// FirstByte is the byte offset of the first batch in a segment file. Offsets within a segment file
-// that a snapshot transfers also start there.
+// FirstByte is the byte offset of the first batch in a segment file, just after the header. A
+// snapshot transfer omits the header, so the download of each file starts at this offset.
 const FirstByte = fileHeader
 
 // Mark records where the segment files ended when a checkpoint was taken, so that a snapshot of that
@@ -38,9 +38,9 @@ type Mark struct {
 	last  Piece // zero if there was no file
 }
 
-// Mark returns the current end of the segment files, to be kept with a checkpoint. After a restart,
-// the files can hold batches that journal replay has not reached yet. They then extend beyond the
-// applied ops, so the result is flagged as unknown.
+// Mark returns the current end of the segment files, to be saved with a checkpoint. During journal
+// replay after a restart, the files can hold messages of ops that are not applied yet. Their end
+// then does not match the checkpoint, so the returned Mark says that it is unknown.
 func (l *Log) Mark() Mark {
 	m := Mark{known: len(l.ahead) == 0}
 	if k := len(l.files); k > 0 {
@@ -49,7 +49,8 @@ func (l *Log) Mark() Mark {
 	return m
 }
 
-// Found returns where the segment files ended at the checkpoint from which Open recovered the log.
+// Found returns the end of the segment files as of the last checkpoint before startup. Open
+// determines it during recovery.
 func (l *Log) Found() Mark { return l.found }
 
 func (f *file) piece() Piece { return Piece{Base: f.base, End: f.end, Size: f.size, Sum: f.sum} }
@@ -73,7 +74,8 @@ type Reader struct {
 	h     vfs.File
 }
 
-// NewReader reads the files in o.Dir. It uses only the file system, directory and owner in o.
+// NewReader returns a Reader for sending the segment files in o.Dir as part of a snapshot. It uses
+// only the fields FS, Dir, Identity and Generation of o.
 func NewReader(o Options) *Reader {
 	own := owner{o.Identity, o.Generation}
 	return &Reader{o: o, owner: own, sum: own.sum()}
@@ -117,8 +119,8 @@ func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
 	return r.batches(s.rest+at-rest, s.rest+s.Size-rest, max)
 }
 
-// head returns the first batch to send from s when the log's start offset falls inside that batch.
-// It re-encodes the batch without the deleted messages below that offset.
+// head returns the first batch that a snapshot sends from segment file s, when the log's start offset
+// falls inside that batch. It re-encodes the batch without the deleted messages below that offset.
 func (r *Reader) head(s *Source) ([]byte, error) {
 	b, err := r.some(s.cut, s.rest, 0)
 	if err != nil {
@@ -210,8 +212,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// travelling parses the first batch in b, which is encoded as in a snapshot chunk. file and at (a
-// byte offset) are used only in errors.
+// travelling parses the first message batch in b, which was received in a snapshot transfer and so
+// has a zero checksum field. The file name and byte offset are used only in error messages.
 func travelling(file string, at int64, b []byte) (batch, error) {
 	bad := func(off int64, what string, want, got any) (batch, error) {
 		return batch{}, &corrupt.Error{File: file, Offset: at + off, What: what, Want: want, Got: got}

@@ -5,9 +5,9 @@ import (
 	"purgelab/impl/framed"
 )
 
-// Proved lists the byte ranges whose corruption Open or Check must detect, for tests that inject
-// corruption. They are the file headers and batches that the checkpoint described by o covers,
-// except in files that lie wholly below the start offset.
+// Proved lists the byte ranges of the segment files in which Open or Check must detect corruption,
+// so that tests know where to inject it. They are the file headers and the batches below the
+// checkpoint's end offset, o.End. Files that lie wholly below the start offset are left out.
 func Proved(o Options) ([]corrupt.Span, error) {
 	if o.Start == o.End {
 		return nil, nil

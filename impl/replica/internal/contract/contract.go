@@ -15,7 +15,8 @@ type State interface {
 	FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, error)
 }
 
-// Inherited is the State of a partition that has inherited messages from its earlier incarnations.
+// Inherited extends State for a partition that still holds messages from earlier incarnations. It
+// lets a request's position be checked even if the client obtained it in one of those.
 type Inherited interface {
 	State
 	// StillValid reports whether p, which may be of an earlier incarnation, still
@@ -50,7 +51,7 @@ func checkPosition(e State, req *op.Request, p op.Position) *op.Reply {
 	return &r
 }
 
-// Position is offset o in the current incarnation and generation.
+// Position returns the position of offset o in the partition's current incarnation and generation.
 func Position(f engine.Facts, o op.Offset) op.Position {
 	return op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: o}
 }

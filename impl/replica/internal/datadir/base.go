@@ -29,9 +29,9 @@ type Span struct {
 	Last, Agreed op.Number
 }
 
-// Shift returns the number to add to a raft index to get its op number. Raft indexes restart in each
-// incarnation, while op numbers continue from the log inherited from earlier incarnations. spans are
-// the op ranges of that log. Raft index 1, which has no entry, maps to its last op.
+// Shift returns the number to add to a Raft index to get its op number. Raft indexes restart in
+// each incarnation, but op numbers continue. The argument lists the op ranges of the earlier
+// incarnations. The first new entry, at index 2, gets the op number that follows those ranges.
 func Shift(spans []Span) op.Number {
 	if len(spans) == 0 {
 		return 0
@@ -42,8 +42,9 @@ func Shift(spans []Span) op.Number {
 func (d *Dir) baseFile() string    { return d.Path + "/base" }
 func (d *Dir) baseLogPath() string { return d.Path + "/base-log" }
 
-// ReadBase returns which earlier incarnation wrote which part of the inherited log. complete is
-// false if the file "base" is missing, which means that the log has not been fully copied.
+// ReadBase returns the op range that each earlier incarnation wrote in the log from which this
+// incarnation starts. The ranges are saved once that log has been fully copied to this replica.
+// Until then, the second result is false.
 func (d *Dir) ReadBase() (spans []Span, complete bool, err error) {
 	answer, err := d.readRecord(d.baseFile(), &spans)
 	return spans, answer == record.Value, err
@@ -55,8 +56,8 @@ func (d *Dir) CompleteBase(spans []Span) error {
 	return d.writeRecord("replica.base", d.baseFile(), spans)
 }
 
-// OpenBaseLog opens the copy of the log inherited from the previous incarnation, and creates it if
-// it does not exist.
+// OpenBaseLog opens the journal that holds the ops of earlier incarnations, from which this
+// incarnation starts. It creates the journal if it does not exist.
 func (d *Dir) OpenBaseLog() (*journal.Journal, error) { return d.openJournal(d.baseLogPath()) }
 
 // ResetBaseLog discards a partial copy of the log inherited from the previous incarnation, and
@@ -69,16 +70,16 @@ func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 	return d.OpenBaseLog()
 }
 
-// BeginBaseLog makes the copy of the inherited log start after op n of the given term. The copy
-// must be empty and closed.
+// BeginBaseLog prepares the journal into which the previous incarnation's ops are copied, so that
+// it starts after op n of the given term. That journal must be empty and closed.
 func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
 	return journal.Begin(d.FS, d.baseLogPath(), d.Identity, n, term, raftlog.State{Term: term, Commit: n})
 }
 
-// CheckBase reports whether a replica that rejoins with an empty data directory can rebuild its
-// state from the log inherited from the previous incarnation. It cannot if that log was compacted,
-// because the snapshot of the dropped ops was in the old data directory. CheckBase removes a
-// corrupt inherited log, so that it is copied again.
+// CheckBase reports whether the local copy of the previous incarnation's log is enough to rebuild
+// the state from which this incarnation started. A replica needs that when it discards its data and
+// rejoins. A compacted copy is not enough, because its snapshot was discarded with the data.
+// CheckBase removes a corrupt copy, so that it is fetched again.
 func (d *Dir) CheckBase() (sufficient bool, err error) {
 	_, complete, err := d.ReadBase()
 	if err == nil && complete {

@@ -58,7 +58,8 @@ type Options struct {
 	Rand  *rand.Rand
 }
 
-// Dir is a replica's directory. It holds no open files and may be copied.
+// Dir gives access to a replica's files on disk: its Raft ID, its journals and its storage engine's
+// data. A Dir value holds no open files, so it is safe to copy.
 type Dir struct {
 	Options
 	// Member is the member record as last loaded or written.
@@ -70,8 +71,8 @@ type Dir struct {
 	Forgot bool
 }
 
-// Root names the data directory that a replica starts with, before any rejoin or snapshot install:
-// the replica's top-level directory itself.
+// Root is the name of a replica's initial data directory, which is its top-level directory itself. The
+// data moves to a subdirectory when the replica installs a snapshot or rejoins under a new Raft ID.
 const Root = "."
 
 // ActivePath returns the path of the active data directory.
@@ -80,7 +81,8 @@ func (d *Dir) ActivePath() string { return d.path(d.Member.DataDir) }
 // JournalPath returns the path of the active journal.
 func (d *Dir) JournalPath() string { return d.journalPath(d.Member.DataDir) }
 
-// EngineOptions returns the options for an engine in the named data directory.
+// EngineOptions returns the options for opening the storage engine, which holds messages and
+// bookmarks, in the given subdirectory of the replica's directory.
 func (d *Dir) EngineOptions(name string) engine.Options {
 	return engine.Options{
 		FS: d.FS, Dir: d.path(name), Identity: d.Identity, SegmentBytes: d.SegmentBytes, BookmarkSlack: d.BookmarkSlack, Defects: d.Defects,
@@ -125,9 +127,9 @@ func Retryable(err error) bool {
 	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
-// IOError returns err if it means that the stored data could not be examined: the disk or the
-// message database is unreadable, or has an unsupported format. It returns nil for any other error,
-// such as a missing or corrupt file, which is a definite finding about the data.
+// IOError separates a failure to read data from a finding that the data is bad. It returns err if
+// the disk or the message database is unreadable, or has an unsupported format. For all other
+// errors, such as a missing or corrupt file, it returns nil.
 func IOError(err error) error {
 	if _, other := errors.AsType[*engine.StorageError](err); other || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) {
 		return err

@@ -10,17 +10,18 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// bootRecord detects a power loss. It exists only under a durability policy that
-// acknowledges writes before it fsyncs them. Boot is the ID of the machine boot in
-// which the member last ran; 0 means unknown and equals no other boot.
+// bootRecord is stored on disk so that the next startup can detect a power loss. It exists only if
+// writes are acknowledged before their fsync. The field Boot is the operating system's boot ID when
+// the replica last ran; 0 means unknown and matches no boot ID.
 type bootRecord struct {
 	_     struct{} `cbor:",toarray"`
 	Boot  uint64
 	Clean bool // the member fsynced everything and stopped
 }
 
-// UncleanError means that the machine may have lost power while the member was
-// running under a policy that acknowledges writes before it fsyncs them.
+// UncleanError is returned at startup if the machine has rebooted without a clean shutdown of the
+// replica, as after a power loss. It arises only if writes are acknowledged before their fsync, so
+// such writes may be lost.
 type UncleanError struct{ Boot, Was uint64 }
 
 func (e *UncleanError) Error() string {
@@ -29,8 +30,8 @@ func (e *UncleanError) Error() string {
 
 func (d *Dir) bootFile() string { return d.ActivePath() + "/boot" }
 
-// CheckShutdown returns an *UncleanError if the boot record shows that the member was
-// still running when an earlier boot ended. It writes nothing.
+// CheckShutdown returns an *UncleanError if the machine has rebooted without a clean shutdown of the
+// replica. It compares the given boot ID with the one that the replica saved on disk. It writes nothing.
 func (d *Dir) CheckShutdown(boot uint64) error {
 	var was bootRecord
 	answer, err := d.readRecord(d.bootFile(), &was)
@@ -40,8 +41,9 @@ func (d *Dir) CheckShutdown(boot uint64) error {
 	return d.checkClean(was, boot)
 }
 
-// RecordBoot does the check of CheckShutdown, and then records the current boot ID. used says whether
-// the member's journal was ever written; if so, a missing boot record counts as an unclean shutdown.
+// RecordBoot saves the machine's current boot ID, or returns an *UncleanError if the machine has
+// rebooted without a clean shutdown of the replica. The second argument is true if the journal was
+// ever written. In that case, the absence of a saved boot ID also counts as an unclean shutdown.
 func (d *Dir) RecordBoot(boot uint64, used bool) error {
 	now := bootRecord{Boot: boot}
 	var was bootRecord
@@ -70,15 +72,16 @@ func (d *Dir) checkClean(was bootRecord, boot uint64) error {
 	return &UncleanError{boot, was.Boot}
 }
 
-// RecordShutdown records that everything the member acknowledged is durable.
+// RecordShutdown records on disk that the replica shut down cleanly under the given boot ID, with
+// every acknowledged write fsynced. The next startup then does not suspect a power loss.
 func (d *Dir) RecordShutdown(boot uint64) error {
 	return d.writeRecord("replica.stop", d.bootFile(), &bootRecord{Boot: boot, Clean: true})
 }
 
-// Wipe empties the active data directory after an unclean shutdown, and then calls finish. It spares
-// the file "member", the log inherited from the previous incarnation, and the files named in keep.
-// The record of the unclean shutdown is removed last, so that the next startup repeats an
-// interrupted wipe.
+// Wipe deletes the replica's current data after an unclean shutdown, and then runs the given
+// callback. It spares the replica's Raft ID, its copy of the previous incarnation's log, and the
+// files that the caller lists. The evidence of the unclean shutdown is removed last, so that the
+// next startup repeats an interrupted wipe.
 func (d *Dir) Wipe(keep []string, finish func() error) error {
 	keep = slices.Concat(keep, []string{"boot", "member", "base", "base-log/"})
 	path := d.ActivePath()
@@ -114,8 +117,9 @@ func (d *Dir) FlagCorruption() error {
 	return record.Write(d.FS, "replica.doubt", d.corruptionFlag(d.Member.DataDir), d.Identity, nil)
 }
 
-// VerifyIfFlagged verifies every message in engine e if FlagCorruption was called earlier. If all
-// messages are intact, the earlier failure was a transient read error, and the flag is cleared.
+// VerifyIfFlagged verifies every message in storage engine e if the replica left a flag on disk
+// that it had met corruption. If all messages are intact, that was only a transient read error, and
+// the flag is removed.
 func (d *Dir) VerifyIfFlagged(e engine.Engine) error {
 	_, answer, err := record.Read(d.FS, d.corruptionFlag(d.Member.DataDir), d.Identity)
 	if answer != record.Value && answer != record.Damaged {
@@ -130,7 +134,8 @@ func (d *Dir) VerifyIfFlagged(e engine.Engine) error {
 	return nil
 }
 
-// verify reads all messages that the engine did not read when it was opened.
+// verify checks the stored messages for corruption. It reads all those that the storage engine did
+// not already check when it was opened.
 func verify(e engine.Engine) error {
 	for {
 		if more, err := e.Check(); !more || err != nil {

@@ -65,8 +65,9 @@ func (d *Dir) inspect(name string) (Evidence, error) {
 	return EvidenceOf(jr), nil
 }
 
-// hasSnapshot reports whether a data directory holds an intact checkpoint of the ops that were
-// compacted out of its journal or its inherited log.
+// hasSnapshot reports whether the given data directory has an intact checkpoint that covers every
+// op that log compaction has dropped, including ops of earlier incarnations. It is true if none was
+// dropped.
 func (d *Dir) hasSnapshot(name string, jr *journal.Journal) (bool, error) {
 	spans, complete, err := d.ReadBase()
 	if err != nil {
@@ -109,8 +110,8 @@ func (d *Dir) openVerified(name string, last op.Number) (engine.Engine, error) {
 	return e, nil
 }
 
-// FindCorruption returns the first corruption in a data directory or in the start of the log
-// inherited from the previous incarnation, or nil.
+// FindCorruption returns the first corruption that it finds in the given data directory, or nil. It
+// also checks the file that records where the copy of the previous incarnation's log begins.
 func (d *Dir) FindCorruption(name string) error {
 	jr, err := d.openJournal(d.journalPath(name))
 	if err == nil {
@@ -130,9 +131,11 @@ func (d *Dir) FindCorruption(name string) error {
 }
 
 // BestLog finds the log to keep when a replica that may have lost data gives up its Raft ID. It
-// returns where that log ends, and the name of its data directory. That is normally the active
-// directory. If the active one is Root, which is also the default when the file "member" is
-// unreadable, BestLog inspects every data directory and picks the most up-to-date log.
+// returns where that log ends, and the name of its data directory.
+//
+// That is normally the directory in use. But the replica falls back to its initial directory (Root)
+// if it cannot read which one is in use. For Root, BestLog therefore inspects all data directories
+// and picks the most up-to-date log.
 func (d *Dir) BestLog() (best Evidence, name string, err error) {
 	name = d.Member.DataDir
 	candidates := []string{name}
@@ -164,8 +167,9 @@ type Holdings struct {
 	Of op.Incarnation
 }
 
-// Survey finds the most up-to-date log of this incarnation on the disk. loadErr is the result of
-// Load. If the file "member" is corrupt, every data directory is inspected.
+// Survey finds the most up-to-date log of this incarnation on the disk. A replica can have several
+// data directories, and Dir.Load reads which one is in use. loadErr is the error from that call. If
+// it shows corruption, Survey inspects all of them.
 func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
 	var lost *LostError
 	if errors.As(loadErr, &lost) {
@@ -195,14 +199,13 @@ func (d *Dir) Survey(loadErr error) (h Holdings, err error) {
 	return h, nil
 }
 
-// SurveyWithPast finds the most up-to-date log on the disk, like Survey. If this incarnation has
-// not finished copying the log that it inherits, it searches the directories of the earlier
-// incarnations instead, which past lists, latest first.
+// SurveyWithPast finds the most up-to-date log on the disk. A new incarnation starts by copying the
+// previous one's log. If that copy is incomplete, SurveyWithPast searches the directories of the
+// given earlier incarnations instead, which must be ordered latest first.
 //
-// A machine keeps those directories until its copy is complete. They are needed if the log to be
-// inherited is lost before any machine has copied it: each machine then reports the latest log that
-// it did hold, and another incarnation starts. That one gets directories of its own, so it never
-// mixes parts of two logs.
+// A machine keeps those directories until its copy is complete, in case the source is lost before
+// anyone has copied it. Each machine then reports the latest log that it has, and yet another
+// incarnation starts. That one gets its own directories, so parts of two logs are never mixed.
 func (d *Dir) SurveyWithPast(loadErr error, past []Past) (Holdings, error) {
 	_, complete, err := d.ReadBase()
 	switch {

@@ -31,7 +31,8 @@ type Member struct {
 // MachineOf returns the number of the machine that a member runs on.
 func MachineOf(member uint64) int { return int(member & 0xff) }
 
-// LostError means that the file "member" is missing, so the disk was replaced or wiped.
+// LostError means that the file that stores the replica's Raft ID is missing, so the disk was
+// replaced or wiped.
 type LostError struct{ Machine int }
 
 func (e *LostError) Error() string {
@@ -56,8 +57,8 @@ func (d *Dir) Format() error {
 	return d.writeMember()
 }
 
-// Load reads the file "member" into d.Member. If that fails, d.Member describes the replica's first
-// member ID. A missing file gives a *LostError.
+// Load reads the replica's Raft ID and the name of its data directory from disk into d.Member. If that
+// fails, d.Member has the values of a newly created replica. A missing file gives a *LostError.
 func (d *Dir) Load() error {
 	d.Member = d.firstMember()
 	answer, err := d.readRecord(d.memberFile(), &d.Member)
@@ -91,9 +92,11 @@ func (d *Dir) CheckOwner() error {
 }
 
 // Renounce gives a replica that may have lost data a new Raft ID and an empty data directory, with
-// which it must rejoin the group. The previous data directory, named old, is kept in case a new
-// incarnation needs its log, whose end e describes. If an earlier Renounce kept a log that is at
-// least as up to date, that one is kept instead.
+// which it must rejoin the group.
+//
+// The last two arguments say where the replica's existing log ends and which directory holds it.
+// That directory is kept, in case a new incarnation needs the log. If an earlier call kept a log
+// that is at least as up to date, that one is kept instead.
 func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	was := d.Member
 	next := Member{Joining: true, Kept: old, Evidence: e}

@@ -5,12 +5,12 @@ import (
 	"purgelab/model/op"
 )
 
-// surveyKept describes the log that this replica kept when it gave up its previous member ID. If it
-// gave up the ID because of corruption, the kept directory is checked again, because the cause may
-// have passed (its message database may be back, for example). If the directory now passes the
-// startup checks, it holds everything that the member acknowledged. If only its log is readable,
-// the result is marked Copied: a new incarnation may continue from that log, but the log does not
-// count towards the majority of intact logs that a new incarnation requires.
+// surveyKept describes the old log that this replica set aside when it gave up its previous Raft ID.
+//
+// If the reason was corruption, the old data is checked again, because the fault may have been
+// temporary, such as a database outage. Data that passes the startup checks holds everything that
+// the replica acknowledged. If only the log is readable, the result has the flag Copied. A new
+// incarnation may start from such a log, but cannot count it towards its majority of intact logs.
 func (d *Dir) surveyKept() (Holdings, error) {
 	name := d.Member.Kept
 	found, err := d.inspect(name)
@@ -29,8 +29,9 @@ func (d *Dir) surveyKept() (Holdings, error) {
 	return Holdings{Evidence: found, Copied: !whole}, IOError(err)
 }
 
-// isWhole reports whether a data directory has lost nothing: its journal, which e describes,
-// reaches the saved commit index and every op that the engine holds, and every message is intact.
+// isWhole reports whether the given data directory has lost nothing. Every message must be intact,
+// and the journal must not end before the saved commit index or before the last op in the storage
+// engine. The argument e gives the journal's last index and term.
 func (d *Dir) isWhole(name string, e Evidence) (bool, error) {
 	spans, _, err := d.ReadBase()
 	if err != nil {

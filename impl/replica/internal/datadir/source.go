@@ -12,8 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Source is an earlier incarnation's log on this machine, opened so that a new incarnation can copy
-// it. It includes the ops that the earlier incarnation had itself inherited.
+// Source reads an earlier incarnation's log from this machine's disk, so that a new incarnation can
+// copy it as its starting state. The log includes the ops of all incarnations before that one.
 type Source struct {
 	// Spans describe the base that the copy will be.
 	Spans []Span
@@ -27,8 +27,9 @@ type Source struct {
 	eng      engine.Engine
 }
 
-// OpenSource opens the log that the metadata plane chose for the next incarnation to continue from.
-// d is the directory that holds the log, and want describes how the log must end.
+// OpenSource opens an ended incarnation's log in d, so that the next incarnation can copy it. The
+// argument gives the last op and term of the log that the metadata plane chose. OpenSource fails if
+// no log in d matches.
 func (d *Dir) OpenSource(want Evidence) (*Source, error) {
 	var candidates []string
 	switch err := d.Load(); {
@@ -87,9 +88,10 @@ func (s *Source) open(d *Dir, name string) error {
 	return nil
 }
 
-// OpenKept opens the checkpoint that this replica kept when it gave up its previous member ID, or
-// returns nil if there is none. The kept log may lack acknowledged ops, but the checkpoint is safe
-// to use because it holds only committed ones. spans describe the inherited log.
+// OpenKept opens the checkpoint in the data directory that this replica set aside when it rejoined
+// under a new Raft ID. It returns nil if there is none. That directory may lack acknowledged ops,
+// but its checkpoint is safe to use because it holds only committed ones. The argument lists the op
+// ranges of the earlier incarnations.
 func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	name := d.Member.Kept
 	if name == "" {
@@ -109,9 +111,9 @@ func (d *Dir) OpenKept(spans []Span) (*Source, error) {
 	return s, nil
 }
 
-// KeptCorruption returns the error to report when a replica cannot restore its state from the data
-// directory that it kept from its previous Raft ID (see OpenKept). The error names the corruption
-// found there, or else says that the snapshot is missing.
+// KeptCorruption returns the error to report when a replica cannot restore its state from its old
+// data directory. The replica set that directory aside when it rejoined under a new Raft ID. The
+// error names the corruption found there, or else says that the snapshot is missing.
 func (d *Dir) KeptCorruption() error {
 	if name := d.Member.Kept; name != "" {
 		if err := d.FindCorruption(name); err != nil {
@@ -121,7 +123,8 @@ func (d *Dir) KeptCorruption() error {
 	return &corrupt.Error{File: d.Path, What: "snapshot that the inherited log starts from", Want: "an intact copy", Got: "none"}
 }
 
-// first returns the earliest op from which s holds every later op without a gap.
+// first returns the first op that can be copied from this earlier incarnation's log. The log has no
+// gaps from that op to its end.
 func (s *Source) first() op.Number {
 	if s.base != nil && s.jr.First() == journal.Bootstrap+1 && s.base.Last() >= s.base.First() {
 		return s.base.First()

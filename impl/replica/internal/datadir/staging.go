@@ -34,8 +34,9 @@ func FromTransfer(name string) bool {
 	return ok
 }
 
-// dataDirName reports whether an entry of the replica's directory is a data directory,
-// and returns its name.
+// dataDirName reports whether an item in the listing of the replica's directory is a subdirectory
+// with a journal and messages, as a snapshot install or a rejoin creates. It also returns the name
+// without the trailing slash.
 func dataDirName(entry string) (name string, ok bool) {
 	name, isDir := strings.CutSuffix(entry, "/")
 	return name, isDir && (FromTransfer(name) || strings.HasPrefix(name, "m") && name != "marker")
@@ -108,9 +109,9 @@ func (d *Dir) cleanStaging() error {
 	return err
 }
 
-// BeginStagedJournal creates an empty journal in the directory of a downloaded snapshot. The
-// journal continues after the snapshot's last op, n, which has the given term, and it stores the
-// given raft state.
+// BeginStagedJournal creates the empty journal that the replica will use once it has installed a
+// downloaded snapshot. n and term identify the snapshot's last op, after which the journal begins.
+// The last argument is the Raft hard state to store.
 func (d *Dir) BeginStagedJournal(n op.Number, term uint64, state raftlog.State) error {
 	return journal.Begin(d.FS, d.journalPath(d.Staging), d.Identity, n, term, state)
 }

@@ -19,16 +19,16 @@ func Advance() Design {
 }
 
 // advance implements the purge design in which a purge only moves the start offset, like Kafka's
-// DeleteRecords. It embeds ordered, the design that purges at an op in the log, but applies a purge
-// like any other write, without Purger.Apply.
+// DeleteRecords. It reuses the methods of the ordered design. Unlike there, a purge is applied in
+// one step, as any other write is.
 type advance struct{ ordered }
 
 func (advance) admit(*Purger, *op.Request) Admission { return Accept }
 
 func (advance) route(*Purger, op.Number, *op.Request) Route { return Execute }
 
-// describeBoot adds the lowest stored offset to the Boot trace event e. That offset shows how much
-// of the deleted data has been removed from disk.
+// describeBoot adds the lowest offset still on disk to e, the trace event for a replica's startup.
+// Deleted messages are removed from disk lazily, so that offset shows how far the removal has got.
 func (advance) describeBoot(_ *Purger, e *observe.Event, found *engine.Report, _ op.Number) {
 	e.Offset = found.Segments.Lowest
 }

@@ -38,12 +38,12 @@ func (p *Purger) defectPostponePurge(h Host) error {
 	return h.Materialize(p.running.boundary, engine.Effect{}, "Materialize")
 }
 
-// DefectPostponed reports whether an injected bug lets later committed ops be applied before the
-// purge in progress.
+// DefectPostponed reports whether a committed purge is currently being delayed by an injected bug,
+// which lets later ops be applied before it.
 func (p *Purger) DefectPostponed() bool { return p.running.postponed && p.running.task == nil }
 
-// defectMoveBoundary makes a purge that an injected bug has postponed also remove the ops that were
-// applied meanwhile.
+// defectMoveBoundary is part of an injected bug that delays a purge while later ops are applied. It
+// moves the purge's boundary to the last applied op, so that the purge wrongly removes those ops too.
 func (p *Purger) defectMoveBoundary() {
 	if p.running.postponed {
 		p.running.boundary = p.eng.Facts().Applied

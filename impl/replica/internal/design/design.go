@@ -31,7 +31,8 @@ type Design struct {
 	rules   rules
 }
 
-// Traits are the properties of a purge design that the rest of the replica needs to know.
+// Traits are the flags in which the purge designs differ for the rest of the replica, such as
+// whether a purge is an op in the log and how a replica recovers from lost writes.
 type Traits struct {
 	// UsesIntents is true if purges are numbered by the metadata plane.
 	UsesIntents bool

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Ordered returns the design of spec/Ordered.tla. The leader proposes a purge op for each purge
-// request that the metadata plane has committed. A replica starts the purge when it has applied
+// Ordered returns the purge design in which a purge is an op in the partition's log;
+// spec/Ordered.tla specifies it. The metadata plane first commits a client's purge request, and the
+// partition's leader then proposes an op for it. A replica starts the purge when it has applied
 // every earlier op, and applies no later op until the purge is complete.
 func Ordered() Design {
 	return Design{
@@ -28,17 +29,16 @@ func (ordered) admit(_ *Purger, req *op.Request) Admission {
 	return Accept
 }
 
-// reconcile makes the leader propose the next intent (a purge request that the metadata plane has
-// committed), one proposal at a time. If the proposal is dropped or the leader changes, the intent
-// is proposed again.
+// reconcile makes the leader propose a purge op for the next pending purge request (intent). Only
+// one proposal is in flight at a time. It is repeated if it is dropped or the leader changes.
 //
-// Finishing an intent also marks all intents of lower generations as done. Of consecutive
-// unconditional intents, therefore, only the highest is proposed. A conditional intent is proposed
-// by itself, and only after its predecessor is done. Otherwise a failed condition would mark a
-// lower unconditional intent as done without any purge.
+// Finishing a request also finishes all requests of lower generations, so of several in a row only
+// the highest is proposed. The exception is a request with a precondition, which is proposed alone,
+// after its predecessor is done. Otherwise a failed precondition would finish the earlier requests
+// without any purge.
 //
-// A new leader does not wait until it has applied its log, so it may propose a purge
-// that is already there. Apply ignores the duplicate.
+// A new leader does not wait until it has applied its log, so it may propose a purge that is
+// already there. Apply ignores the duplicate.
 func (ordered) reconcile(p *Purger, h Host) {
 	if !h.Leading() || p.proposal != 0 && !p.defectProposeAgain() {
 		return
@@ -65,12 +65,12 @@ func (ordered) route(_ *Purger, _ op.Number, req *op.Request) Route {
 	return Execute
 }
 
-// Apply handles the committed purge op n. proposal is the proposal number if this replica has
-// proposed the op since startup, and 0 otherwise.
+// Apply applies the committed purge op n. The last argument is the ID under which this replica
+// proposed the op, or 0 if it has not proposed it since startup.
 //
-// A purge whose generation was already dealt with is a duplicate and changes nothing. A purge whose
-// condition fails only marks its request as done. Any other purge starts here, and op n counts as
-// applied when its last step is done.
+// If a purge request of this generation or a later one has already finished, the op is a duplicate
+// and changes nothing. If the request's precondition fails, the request finishes without a purge.
+// Otherwise the purge starts, and op n counts as applied after its last step.
 func (p *Purger) Apply(h Host, n op.Number, req *op.Request, proposal uint64) error {
 	f := p.eng.Facts()
 	if proposal == p.proposal {

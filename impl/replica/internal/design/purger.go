@@ -21,7 +21,8 @@ type Intent struct {
 	Expected *op.Position
 }
 
-// Host is the part of a replica that a Purger uses.
+// Host is the interface through which the code that runs purges (Purger) calls back into its
+// replica: to propose and apply ops, access the journal, answer clients and emit trace events.
 type Host interface {
 	// Leading reports whether the replica is the leader.
 	Leading() bool
@@ -60,7 +61,8 @@ type waiter struct {
 	intent op.Generation
 }
 
-// purge is a purge in progress.
+// purge is the state of a running purge: the generation that it starts, the op up to which it
+// removes data, and its remaining disk work.
 type purge struct {
 	generation op.Generation
 	boundary   op.Number
@@ -93,8 +95,8 @@ func (p *Purger) Learn(intents ...Intent) {
 // Intents returns the committed purge requests that are not done yet, by ascending generation.
 func (p *Purger) Intents() []Intent { return p.intents }
 
-// Reconcile forgets the committed purge requests that are done, and starts work on the next one.
-// The replica calls it after every input.
+// Reconcile drops finished purge requests from the queue and, if no purge is running, starts work on the
+// next one. The replica calls it after every event that it processes, such as a tick or a message.
 func (p *Purger) Reconcile(h Host) {
 	if len(p.intents) == 0 {
 		return
@@ -124,7 +126,8 @@ const (
 	Unsupported
 )
 
-// Admit decides what the leader does with a well-formed request.
+// Admit decides whether the leader accepts a valid client request now, makes it wait for a purge,
+// or refuses it. The choice depends on the purge design.
 func (p *Purger) Admit(req *op.Request) Admission { return p.rules.admit(p, req) }
 
 // Await answers a client once its purge request is done, which may be at once. intent is the
@@ -134,10 +137,12 @@ func (p *Purger) Await(h Host, token uint64, intent op.Generation) {
 	p.AnswerSettled(h, 0)
 }
 
-// AnswerSettled answers every client whose purge request is done as of op n. If the partition has
-// been purged to the request's generation or a later one, the reply is a success that names the
-// request's generation. Otherwise the reply is Mismatch: a conditional request, this one or a later
-// one, failed its condition and so ended this request without a purge.
+// AnswerSettled replies to the clients whose purge requests have finished. n is the op that caused
+// the replies.
+//
+// If the partition has reached the requested generation or a later one, the reply is a success with
+// the requested generation. Otherwise it is Mismatch, which means that no purge took place: the
+// precondition of this request, or of a later one that superseded it, has failed.
 func (p *Purger) AnswerSettled(h Host, n op.Number) {
 	f := p.eng.Facts()
 	kept := p.waiters[:0]
@@ -158,9 +163,9 @@ func (p *Purger) AnswerSettled(h Host, n op.Number) {
 // BecomeLeader is called when the replica wins an election.
 func (p *Purger) BecomeLeader() { p.defectForgetIntents() }
 
-// StepDown is called when the replica stops leading. Its proposal may be lost, so it may propose
-// again later. Waiting clients get no answer: their purge requests stay committed in the metadata
-// plane, so the outcome is unknown.
+// StepDown is called when the replica stops leading. A purge op that it has proposed may never
+// commit, so it forgets the proposal and may repeat it later. Waiting clients get no answer: their
+// purge requests stay committed in the metadata plane, so the outcome is unknown.
 func (p *Purger) StepDown() {
 	p.waiters = nil
 	if !p.defectKeepProposal() {
@@ -168,8 +173,8 @@ func (p *Purger) StepDown() {
 	}
 }
 
-// Route says how a committed op is applied: normally, as a purge, without visible effect because a
-// purge covers it, or only after the purge in progress.
+// Route says how a committed op is applied. The op may run normally, start a purge, or wait for the
+// running purge. If a purge has overtaken it, it runs without visible effect.
 type Route uint8
 
 const (
@@ -184,8 +189,9 @@ const (
 	Block
 )
 
-// Route decides how the committed op n is applied. An entry without a request, such
-// as a change of membership, passes the zero Request.
+// Route decides whether the committed op n runs normally, starts a purge, waits for the running
+// purge, or has no visible effect because a purge has overtaken it. For an op without a client
+// request, such as a membership change, req must be a zero Request.
 func (p *Purger) Route(n op.Number, req *op.Request) Route { return p.rules.route(p, n, req) }
 
 // Progress says whether a call of Purger.Step completed the purge, and at which op.
@@ -210,11 +216,11 @@ func (p *Purger) Started() bool { return p.running != nil && p.running.task != n
 // Outstanding reports whether a purge is in progress or proposed by this leader.
 func (p *Purger) Outstanding() bool { return p.proposal != 0 || p.running != nil }
 
-// Cleaning reports whether the purge in progress has only bookmarks left to remove.
-// Ops are applied between the steps of that phase.
+// Cleaning reports whether the running purge has only bookmarks left to remove. It removes them in
+// several steps, and the replica may apply ops in between.
 func (p *Purger) Cleaning() bool { return p.running != nil && p.rules.cleaning(p) }
 
-// Exclusive reports whether a purge is in progress that no op may overtake.
+// Exclusive reports whether a purge is running that blocks the replica from applying later ops.
 func (p *Purger) Exclusive() bool { return p.running != nil && !p.running.postponed && !p.Cleaning() }
 
 // CanServe reports whether a replica that has just started has no purge left to finish before it

@@ -37,8 +37,9 @@ func ResetRecord(taggedBookmarks, retrySync bool) Design {
 
 type resetRecord struct{}
 
-// admit keeps bookmark changes out of the log during a purge. A change that the client sent in a
-// session is held back, in order. Auto-commit polls and changes without a session are refused.
+// admit keeps bookmark changes out of the log during a purge, because the purge is still removing
+// bookmarks. A change sent in a client session is queued and proposed afterwards, in order.
+// Auto-commit polls and changes without a session get a retryable error.
 func (resetRecord) admit(p *Purger, req *op.Request) Admission {
 	changesBookmark := req.Kind == op.StoreBookmark || req.Kind == op.DeleteBookmark
 	switch {
@@ -58,8 +59,8 @@ func (resetRecord) admit(p *Purger, req *op.Request) Admission {
 	return Accept
 }
 
-// reconcile starts the purge for the committed request with the highest generation, on leaders and
-// followers alike.
+// reconcile starts a purge for the newest pending purge request, which supersedes the older ones.
+// In this design, leaders and followers each do that on their own.
 func (resetRecord) reconcile(p *Purger, _ Host) {
 	p.running = &purge{generation: p.intents[len(p.intents)-1].Generation}
 }
@@ -81,7 +82,8 @@ func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
 	return Execute
 }
 
-// step takes the purge's next durable step. Package flat lists the steps.
+// step performs the next disk update of the running purge, starting the purge if necessary. The
+// sequence of updates is documented in the storage engine's package, flat.
 func (resetRecord) step(p *Purger, h Host) (Progress, error) {
 	run := p.running
 	if run.task == nil {
@@ -135,10 +137,10 @@ func (resetRecord) canServe(p *Purger) bool {
 	return n == 0 || p.intents[n-1].Generation <= p.eng.Facts().Settled
 }
 
-// canCheckpoint reports whether a checkpoint may begin. It may not during a purge, even one that is
-// waiting for a retry. Nor may it while a restarted replica is still reapplying ops whose effects
-// are on disk: a later op may have overwritten a bookmark's file, so the checkpoint would refer to
-// a value that is no longer stored.
+// canCheckpoint reports whether a checkpoint may begin, which requires two things. No purge may be
+// in progress or waiting for a retry. And replay after a restart must have caught up with the files
+// on disk. Until then, a bookmark's file may hold a newer value than the one that the checkpoint
+// would refer to.
 func (resetRecord) canCheckpoint(p *Purger) bool {
 	if p.running != nil {
 		return false
@@ -151,19 +153,21 @@ func (resetRecord) describeBoot(p *Purger, e *observe.Event, _ *engine.Report, j
 	e.Last, e.Resetting = journalEnd, p.eng.Facts().Resetting
 }
 
-// ExecuteFiltered returns the reply and the effect of a mutation that was in the journal, but not
-// yet applied, when the last purge began. The mutation is executed as if it had come just before
-// the purge. ok is false if the reply depends on purged messages; the mutation then has no effect
-// and its client must retry.
+// ExecuteFiltered computes the reply and state change for a write that the last purge has overtaken.
+// Such a write was in the journal, but not yet applied, when the purge began. It counts as having
+// happened before the purge, so it runs against the old generation's offsets and bookmarks.
+//
+// ok is false if the reply would need purged messages. The write then has no effect, and its client
+// must retry.
 func (p *Purger) ExecuteFiltered(req *op.Request, stamp op.Timestamp) (reply op.Reply, eff engine.Effect, ok bool) {
 	reply, eff, err := contract.Mutate(purgedGeneration{p.eng.Facts()}, req, stamp)
 	return reply, eff, err == nil
 }
 
-// purgedGeneration is the state from before the last purge: offsets and bookmarks, but no messages.
-// Ops that were journaled before the purge but are applied after it run against this state.
-// Checkpoints keep it until all those ops are applied, so that they get the same replies after a
-// restart. Its methods fail only with errPurged.
+// purgedGeneration is a view of the partition just before the last purge, with offsets and
+// bookmarks but no messages. A purge can overtake ops that are already in the journal, and those
+// ops run against this view. Checkpoints keep it until they are all applied, so that they get the
+// same replies after a restart. Its methods fail only with errPurged.
 type purgedGeneration struct{ facts engine.Facts }
 
 var errPurged = errors.New("cannot look up a timestamp in a purged generation")
@@ -190,8 +194,8 @@ func (g purgedGeneration) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, 
 	return 0, 0, false, nil
 }
 
-// flatStorage selects the flat storage engine, which keeps one directory of segments and one file
-// per bookmark.
+// flatStorage is the factory for the flat storage engine, which keeps one directory of segments and
+// one file per bookmark.
 type flatStorage struct{ tagged, retrySync bool }
 
 func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
@@ -214,9 +218,9 @@ func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
 // when a power loss discards the log and op numbers restart.
 var ResetFiles = []string{"purge.reset", "purge.gen"}
 
-// DropFloor erases the stored number of the last op that a purge covered. The reset-record design
-// needs that when a power loss discards the log and op numbers restart: new ops that reuse the lower
-// numbers would otherwise count as purged. The storage engine must be closed.
+// DropFloor erases the stored op number up to which ops count as purged. The reset-record design
+// calls it when a power loss has discarded the log. Op numbers then restart, so new ops would
+// otherwise count as purged. The storage engine must be closed.
 func DropFloor(o engine.Options) error { return flat.DropFloor(flat.Options{Options: o}) }
 
 // PurgedTo returns the generation of the last purge that the reset-record design has recorded on

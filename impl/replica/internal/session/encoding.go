@@ -78,7 +78,7 @@ func (t *Table) Append(b []byte) []byte {
 	return append(codec.AppendArray(b, len(t.entries)), t.encoded...)
 }
 
-// touch records that op n changed entry e, and drops the cached encoding of e.
+// touch records that op n changed the client session e, and drops the cached encoding of that session.
 func (t *Table) touch(e *Entry, n op.Number) {
 	e.LastUsed = n
 	if e.encoded != nil {
@@ -87,7 +87,7 @@ func (t *Table) touch(e *Entry, n op.Number) {
 	}
 }
 
-// invalidate truncates t.encoded, the cached encoding of the table, to the entries before index i.
+// invalidate truncates the cached encoding of the client session table to the sessions before index i.
 func (t *Table) invalidate(i int) {
 	if i < len(t.ends) {
 		end := 0

@@ -38,9 +38,9 @@ func idempotent(req *op.Request) bool {
 	return req.Kind == op.Append && req.Batch != nil && req.Batch.Producer >= 0
 }
 
-// checkBatch checks a Kafka producer's batch by the rules documented at op.Batch. It allows no gap
-// in sequence numbers. Otherwise, after one batch was refused, the next could be appended ahead of
-// the first one's retry, out of order.
+// checkBatch checks the epoch and sequence number of a batch from an idempotent Kafka producer, and
+// classifies the batch as new, a retry or rejected. It allows no gap in sequence numbers, because a gap
+// would let a batch overtake the retry of an earlier, refused one. op.Batch documents the rules.
 func (t *Table) checkBatch(req *op.Request) (Status, op.Reply) {
 	b, e := req.Batch, t.byProducer[req.Batch.Producer]
 	var next int32

@@ -70,8 +70,8 @@ func Restore(entries []*Entry, limit int) (*Table, error) {
 // them.
 func (t *Table) Entries() []*Entry { return t.entries }
 
-// Register opens a session for the registration that was committed as op n of incarnation i, and
-// returns its ID.
+// Register opens a client session, which is used to deduplicate the client's retried writes, and
+// returns its ID. The ID is derived from the op that asked for the session: op n of incarnation i.
 func (t *Table) Register(i op.Incarnation, n op.Number) op.Session {
 	id := op.NewSession(i, n)
 	t.add(&Entry{ID: id, LastUsed: n})
@@ -120,8 +120,8 @@ const (
 	Rejected
 )
 
-// Check classifies a mutation. Unless it is Fresh, the mutation must not be executed
-// and its client gets the returned reply.
+// Check classifies a write as new (Fresh), a duplicate (Retry) or invalid (Rejected), by its session and
+// sequence number. Only a new write may be executed. For the others, the client gets the returned reply.
 func (t *Table) Check(req *op.Request) (Status, op.Reply) {
 	if idempotent(req) {
 		return t.checkBatch(req)
