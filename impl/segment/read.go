@@ -126,8 +126,9 @@ func (l *Log) decode(file string, at int64, b []byte) (batch, error) {
 	return decodeBatch(file, at, l.defectRepairChecksum(b), l.sum)
 }
 
-// scan reads and checks batches of a file from a point on, until yield is false
-// or the file ends. The batch, and the payloads in it, are valid during the call.
+// scan reads the batches of segment file f in order, starting at the given position, and verifies
+// each. It passes them to yield until yield returns false or the file ends. A batch and its
+// payloads are valid only during that call.
 func (l *Log) scan(f *file, from point, yield func(*batch) bool) error {
 	if err := l.hold(f); err != nil {
 		return err

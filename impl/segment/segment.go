@@ -121,8 +121,8 @@ type file struct {
 	dirty     bool    // has bytes that were not synced
 }
 
-// ahead is a batch that Open found on disk after the checkpoint, and that journal replay has yet to
-// reach.
+// ahead describes a batch that was written after the last checkpoint, and that Open found on disk.
+// Recovery re-applies the ops after the checkpoint, and has not yet re-applied this batch's op.
 type ahead struct {
 	op   op.Number
 	file string
@@ -264,8 +264,9 @@ func (l *Log) match(n op.Number) error {
 	return nil
 }
 
-// Passed must be called after op n is applied. It fails if the disk holds a batch of an op up to n
-// that journal replay did not append, because the segments and the journal then disagree.
+// Passed checks that the segment files agree with the journal during recovery. Call it after op n
+// is applied. Each batch found on disk at startup must be appended again when its op is replayed.
+// Passed returns a corruption error if an op up to n did not do so.
 func (l *Log) Passed(n op.Number) error {
 	if len(l.ahead) > 0 && l.ahead[0].op <= n {
 		a := l.ahead[0]

@@ -29,12 +29,12 @@ type Source struct {
 	rest int64     // file position of the first batch that is sent unchanged
 }
 
-// source returns the location on disk of the snapshot data that p describes, which must be a whole
+// source returns where the sender of a snapshot finds the bytes of p on its disk. p must be a whole
 // segment file or a prefix of one.
 func (p Piece) source() Source { return Source{Piece: p, file: p.Base, rest: fileHeader} }
 
-// Travelling returns the list of segment files that a snapshot announces to its receiver: sources,
-// without their locations on the sender's disk.
+// Travelling returns the part of each Source that is sent to a snapshot's receiver: the offset
+// range, size and checksum of a segment file. It leaves out where the sender stores the data.
 func Travelling(sources []Source) (out []Piece) {
 	for i := range sources {
 		out = append(out, sources[i].Piece)
@@ -42,9 +42,9 @@ func Travelling(sources []Source) (out []Piece) {
 	return out
 }
 
-// Pieces returns the segment files, or parts of them, that a snapshot needs for the messages from
-// offset start up to m, the end of the log at a checkpoint. It returns false if that end is unknown
-// (see Log.Mark).
+// Pieces returns the segment files, or parts of them, that make up the snapshot of a checkpoint.
+// The snapshot begins at the given start offset. It ends at m, which records where the log ended at
+// that checkpoint. Pieces returns false if m was taken during recovery, before that end was known.
 func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	if !m.known || start >= m.last.End {
 		return nil, m.known, nil
@@ -74,8 +74,9 @@ func (l *Log) Pieces(start op.Offset, m Mark) ([]Source, bool, error) {
 	panic(fmt.Sprintf("segment: the last file of the checkpoint, with base offset %d, is missing", m.last.Base))
 }
 
-// above trims the deleted messages below offset start from p, which describes segment file f, or a
-// prefix of it, for a snapshot. It returns what remains to be sent.
+// above cuts the deleted messages off the front of segment file f, so that a snapshot does not send
+// them. p is the part of f that the snapshot covers. The result is the part of p that begins at the
+// given start offset.
 func (l *Log) above(f *file, p Piece, start op.Offset) (Source, error) {
 	if err := l.indexed(f); err != nil {
 		return Source{}, err

@@ -8,10 +8,10 @@ import (
 	"purgelab/model/op"
 )
 
-// trust speeds up Open: it adds the segment files that end before the last checkpoint's end offset
-// to the log without reading them, and only checks that their sequence numbers have no gap. It
-// returns the base offsets of the files that Open must still read, beginning with the one in which
-// the checkpoint ends.
+// trust speeds up Open by adding old segment files to the log without reading their messages. A
+// file is old if it ends before the last checkpoint's end offset. Files are numbered consecutively,
+// and trust checks only that none is missing. It returns the base offsets of the remaining files,
+// which Open must read.
 func (l *Log) trust(bases []op.Offset, r *Report) (left []op.Offset, err error) {
 	k := 0
 	for k+1 < len(bases) && bases[k+1] < l.needed {
@@ -96,7 +96,8 @@ func (l *Log) hold(f *file) (err error) {
 	return nil
 }
 
-// indexed builds the index of a file that Open skipped, by reading it in full once.
+// indexed builds the offset index of segment file f if it has none yet, by reading the whole file.
+// To start quickly, Open does not read or index old files.
 func (l *Log) indexed(f *file) error {
 	err := l.learn(f)
 	if err != nil || len(f.index) > 0 {
@@ -109,8 +110,8 @@ func (l *Log) indexed(f *file) error {
 	return err
 }
 
-// whole reads a complete segment file and verifies it against the summary in the next file's
-// header.
+// whole reads all of segment file f and verifies its end offset and checksum. The expected values
+// come from the header of the next segment file.
 func (l *Log) whole(f *file) (*file, error) {
 	if err := l.hold(f); err != nil {
 		return nil, err

@@ -30,8 +30,8 @@ const maxCommandPause = 30 * Millisecond
 
 var spareNames = []string{"a", "b"}
 
-// scheduleCommand schedules the administrator's next random command, at once or after a pause. The
-// commands concern spare topics, which exist only in the metadata plane.
+// scheduleCommand schedules the next random metadata command of a simulated admin client, at once
+// or after a pause. The commands act on extra test topics, which have metadata but no replicas.
 func (c *Cluster) scheduleCommand() {
 	a := &c.admin
 	if len(a.sent) == c.o.PlaneCommands || c.patient {
@@ -107,9 +107,9 @@ func (c *Cluster) adminAnswered(reply *meta.Reply) {
 	}
 }
 
-// numbered returns r with the ID and the next sequence number of one of the administrator's
-// sessions, usually the newest session. If there is none, it returns a request to register a session
-// instead.
+// numbered prepares request r for sending by the simulated admin client. It adds the ID and the
+// next sequence number of one of that client's sessions, usually the newest. If the client has no
+// session yet, it returns a request to register one instead.
 func (a *admin) numbered(r meta.Request) *meta.Request {
 	if len(a.sessions) == 0 {
 		return &meta.Request{Kind: meta.Register}
@@ -175,9 +175,10 @@ func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 	return a.numbered(r)
 }
 
-// target chooses the partition for the simulated administrator's next command, from the test topics
-// that exist only as metadata and have no replicas. It usually picks the oldest, so that one partition
-// receives enough made-up replica reports to exercise the choice of a log after data loss.
+// target chooses the partition for the simulated admin client's next command, among the test topics
+// that have metadata but no replicas. It usually picks the oldest, so that many commands reach the
+// same partition. That is needed to test recovery from data loss, in which the commands imitate
+// replicas that report their logs, and the metadata plane picks one log to continue from.
 func (a *admin) target(s *meta.State) (p meta.Partition, found bool) {
 	for _, t := range s.Topics() {
 		if !slices.Contains(spareNames, t.Name) || found && a.rand.IntN(8) > 0 {

@@ -62,8 +62,8 @@ func (c *Cluster) initAudit() {
 	c.scheduleRepair()
 }
 
-// executedBy returns the callback for replica.Config.Executed, which passes each op that the
-// replica executes to the auditor. It returns nil if the run has no auditor.
+// executedBy returns a callback that passes each op that a replica executes, with its reply, to the
+// run's invariant checker (Options.Audit). It returns nil if the run has no such checker.
 func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Request, op.Reply) {
 	if c.o.Audit == nil {
 		return nil
@@ -96,9 +96,9 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 	}
 }
 
-// auditTick runs after each tick of machine m's replica of partition h. It reports the tick to the
-// checker in Options.Audit, and fails the run if the replica's background work, such as cleanup or
-// a purge in progress, has broken an invariant.
+// auditTick checks invariants after each clock tick of machine m's replica of partition h. It shows
+// the replica to the run's invariant checker. It also checks the replica's background work, such as
+// cleanup or a purge in progress, and fails the run on a violation.
 func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	s := &m.members[h]
 	if s.Replica == nil {
@@ -120,8 +120,8 @@ func (c *Cluster) auditStartup(m *machine, p op.Partition, suspect error) {
 }
 
 // suspicion returns the reason why a replica concluded at startup that it may have lost
-// acknowledged writes, or nil if it did not. With mayForget set, it also returns nil if the reason
-// is an unclean shutdown.
+// acknowledged writes, or nil if there is none. Set mayForget if the durability policy permits such
+// a loss in a crash: an unclean shutdown then does not count as a reason.
 func suspicion(m Member, mayForget bool) error {
 	reporter, ok := m.(interface{ Report() replica.Report })
 	if !ok {

@@ -22,9 +22,9 @@ import (
 // other bytes is indistinguishable from a torn write. A replica may keep running until it
 // reads the damage, and must then stop.
 
-// proved returns the byte ranges that machine m's replica of partition h knows to be durable, from
-// its own files. Faults corrupt only these ranges, where the replica must detect the damage and
-// cannot mistake it for a write that a crash cut short.
+// proved returns the byte ranges in which corruption may be injected on machine m's replica of
+// partition h. They are the ranges that the replica's files record as fsynced. The replica must
+// detect damage there, because it cannot mistake it for a torn write.
 func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
 	cfg, d := c.config(m, c.runningShard(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)
@@ -132,9 +132,10 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	return fmt.Sprintf("the write to %s byte %d landed at %s byte %d", from.file, from.at, to.file, to.at)
 }
 
-// FlipRead makes the next read of a provably durable byte return a flipped bit, and calls
-// hit when it does. It returns a function that disarms the fault, and the location, which
-// is empty if the fault is not allowed.
+// FlipRead injects a read fault on machine id's replica of partition h. It picks a byte that the
+// replica's files record as fsynced. The next read of that byte returns a flipped bit and calls the
+// hit callback. FlipRead returns a function that cancels the fault, and the byte's location. The
+// location is empty if nothing was injected, as when too many machines are already corrupt.
 func (c *Cluster) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), what string) {
 	m := &c.machines[id]
 	if !c.mayCorrupt(m, h) {

@@ -26,12 +26,12 @@ const (
 	OfReplica   Whose = "replica"
 )
 
-// Whoses lists all values of Whose.
+// Whoses lists the possible owners of a disk that a fault attaches to the wrong machine.
 var Whoses = []Whose{OfCluster, OfPartition, OfReplica}
 
 // ForeignDisk powers a machine off and swaps its data disk for one of another cluster, partition or
-// replica. mend restores the machine's own disk. mend is nil if the machine is down, runs no
-// replica, or has a silent disk fault armed.
+// replica. It returns a function that puts the original disk back. It does nothing and returns nil
+// if the machine is down, runs no replica, or already has a fault that silently damages its data.
 func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 	m := &c.machines[id]
 	if !m.up || m.foreign != nil || m.doubts > 0 {
@@ -65,7 +65,8 @@ func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 	return func() { c.ownDisk(m, down) }
 }
 
-// ownDisk powers a machine off, if it is running, and restores its own disk.
+// ownDisk undoes a fault that attached the wrong disk to machine m. It powers the machine off, if
+// it is running, and puts the original disk back.
 func (c *Cluster) ownDisk(m *machine, down int64) {
 	if m.up {
 		c.down(m, true)
@@ -87,8 +88,8 @@ func (c *Cluster) ownDisk(m *machine, down int64) {
 }
 
 // usedBy builds the disk for a fault that attaches the wrong disk to machine m. The disk holds the
-// files of a replica of another cluster, partition or replica ID, as whose selects. To write those
-// files, usedBy runs that replica alone until it is leader.
+// files of a replica that differs from m's in its cluster, partition or replica ID; the Whose
+// argument selects which. To write those files, usedBy runs that replica alone until it is leader.
 func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.Disk, error) {
 	cfg := c.config(m, c.runningShard(m, h))
 	cfg.Variants, cfg.BootID, cfg.HeartbeatTicks, cfg.ElectionTicks, cfg.Rand = replica.Variants{}, 1, 1, 2, Split(c.o.Seed, "foreign")
@@ -174,7 +175,8 @@ func copyFile(from, to vfs.FS, path string) error {
 	return g.Sync("sim.copy.sync")
 }
 
-// refusedForeign reports whether err is a replica's correct refusal of a disk that belongs to another.
+// refusedForeign reports whether err means that a replica correctly refused to start on the disk of
+// another cluster, partition or replica.
 func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 	var foreign *record.ForeignError
 	if m.foreign == nil || h == metaSlotNumber || !errors.As(err, &foreign) {
@@ -185,7 +187,8 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 	return true
 }
 
-// tookForeign fails the run because a replica accepted a disk that belongs to another.
+// tookForeign fails the run because a replica started on the disk of another cluster, partition or
+// replica.
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].Stop()
 	c.fail(m.ID, op.Partition(h), errors.New("the replica started on another replica's disk instead of rejecting it"))

@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/vfs/gatherfs"
 )
 
-// syncBeside runs a replica's asynchronous fsync (Options.SyncBeside). The replica keeps taking
-// steps, and nothing becomes durable until the fsync's time has passed.
+// syncBeside simulates an fsync that runs in the background while the replica keeps working
+// (Options.SyncBeside). The data becomes durable only after the simulated disk latency.
 func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	s := &m.members[h]
 	member := s.Replica

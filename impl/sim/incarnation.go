@@ -16,7 +16,8 @@ import (
 // replies. A machine removes the old directory once it holds the new incarnation's base, the log
 // from which that incarnation starts.
 
-// Incarnations is a Script that is notified of new incarnations.
+// Incarnations is an optional interface of a Script, the workload that drives the simulated
+// clients. It tells the workload when one incarnation of a partition ends and the next begins.
 type Incarnations interface {
 	// Ending is called when an incarnation is sealed. lose is the data that may be lost.
 	Ending(at int64, p op.Partition, lose op.Losses)
@@ -50,8 +51,8 @@ func (c *Cluster) runningShard(m *machine, h int) shard {
 	return at
 }
 
-// notifyEnded tells the workload script which incarnations of partition h have ended, according to
-// the partition's metadata p.
+// notifyEnded tells the client workload about each incarnation of a partition that has ended since
+// the last call. h is the simulator's index of the partition, and p is its current metadata.
 func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 	for ended := range c.lines[h].NewlyEnded(p) {
 		lose := host.MayLose(c.o.Policy)
@@ -82,9 +83,9 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 }
 
-// opened finishes a replica's startup, once the replica has copied any log that it inherits from the
-// previous incarnation. It then passes the replica to the checker in Options.Watch and removes the
-// files of earlier incarnations. It is called after a boot, and after each step during the copy.
+// opened finishes a replica's startup: it shows the replica to the run's checker, and removes the
+// files of earlier incarnations. It does neither while the replica is still copying the previous
+// incarnation's log. It is therefore called after a boot, and again whenever that copy advances.
 func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	hasBase := s.Inspect()
@@ -135,10 +136,10 @@ func (c *Cluster) learnIncarnation(cl *client, p op.Partition, i op.Incarnation)
 	return true
 }
 
-// Repeats is an optional interface of a workload Script. Again is called when a request that names
-// an incarnation is resent by its client or duplicated by the network. The history must record
-// this, because such a request can take effect twice: if a new incarnation loses the first copy, a
-// later copy may take effect at a different position.
+// Repeats is an optional interface of a workload, for recording duplicate requests in the history.
+// Its method is called when a client resends, or the network duplicates, a request that carries an
+// incarnation number. Such a request can take effect twice: a new incarnation may lose the first
+// copy, and then apply a later copy at a different position.
 type Repeats interface{ Again(call *Call) }
 
 // reopen restarts a replica that stopped on corruption, so that it rejoins its Raft group as a new
@@ -159,9 +160,9 @@ func (c *Cluster) reopen(m *machine, h int, err error) {
 	})
 }
 
-// settling reports whether partition h is changing to a new incarnation, or has recovering replicas
-// that may force such a change. A single machine may then hold the only log from which the
-// partition can continue.
+// settling reports whether partition h is recovering from possible data loss. That is so while it
+// changes to a new incarnation, or while a replica that may have lost writes has yet to rejoin.
+// Only one machine may then have a usable log, so faults must not damage another disk.
 func (c *Cluster) settling(h int) bool {
 	if !c.mayIncarnate() {
 		return false

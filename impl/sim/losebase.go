@@ -7,17 +7,19 @@ import (
 	"purgelab/model/op"
 )
 
-// baseLoss is a pending fault that destroys the log chosen for a new incarnation; see LoseBase.
+// baseLoss is a pending fault that strikes while a partition recovers from data loss. It wipes the
+// machine whose log the other replicas are about to copy; see LoseBase.
 type baseLoss struct {
 	down int64
 	hit  func()
 }
 
-// LoseBase arms a fault that strikes while a partition recovers from data loss. A new incarnation
-// continues from the log of one chosen machine, and the fault wipes that machine's data disk before
-// another replica has copied the log. It fires at most once, when all machines know of the
-// incarnation, and only if the others can continue without an operator. It then calls hit. The
-// returned function disarms the fault.
+// LoseBase injects a second data loss while a partition recovers from a first. In that recovery, a
+// new incarnation continues from one machine's log, which the other replicas copy. The fault wipes
+// that machine's data disk before any copy is complete, and then calls the hit callback.
+//
+// The fault fires at most once. It waits until all machines know of the new incarnation, and the
+// others could continue without an operator. The returned function cancels it.
 func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
 	l := &baseLoss{down, hit}
 	c.baseLoss = l
@@ -28,7 +30,8 @@ func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
 	}
 }
 
-// loseBase fires the fault that LoseBase armed, if its conditions hold. It is called after each boot.
+// loseBase wipes the disk of the machine whose log a recovering partition is about to copy, if that
+// fault is pending (see LoseBase) and can strike now. It is called after each boot.
 func (c *Cluster) loseBase() {
 	if c.baseLoss == nil || c.baseHolder() == nil {
 		return
@@ -44,8 +47,9 @@ func (c *Cluster) loseBase() {
 	})
 }
 
-// baseHolder returns a machine that holds the only copy of the log chosen for a new incarnation and
-// may lose its disk now, or nil.
+// baseHolder returns a machine whose disk the LoseBase fault can wipe now, or nil. That machine
+// must hold the only copy of the log from which a partition is recovering after data loss. The
+// other machines must be able to continue without it.
 func (c *Cluster) baseHolder() *machine {
 	plane := c.Plane()
 	if plane == nil || c.o.Replicas == 1 {
@@ -64,8 +68,9 @@ func (c *Cluster) baseHolder() *machine {
 	return nil
 }
 
-// onlyHolder reports whether all machines run the current incarnation of partition h, and all
-// except m are still copying the log that this incarnation inherits.
+// onlyHolder reports whether only machine m has the log from which a partition continues after data
+// loss: all machines run the new incarnation, and all others are still copying that log. h is the
+// simulator's index of the partition, and p is its metadata.
 func (c *Cluster) onlyHolder(m *machine, h int, p *meta.Partition) bool {
 	for id := 1; id <= c.o.Replicas; id++ {
 		s := &c.machines[id].members[h]
@@ -101,8 +106,9 @@ func (c *Cluster) othersIntact(m *machine, plane *meta.State) bool {
 	return true
 }
 
-// hasOldLog reports whether machine m, which is copying the log chosen for a new incarnation, still
-// has an intact log of its own from an earlier one.
+// hasOldLog reports whether machine m still has its own intact log from an earlier incarnation of
+// the partition. It is called during recovery from data loss, while m is copying another machine's
+// log to replace its own.
 func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
 	cfg := c.config(m, c.runningShard(m, h))
 	cfg.FS, cfg.Base = m.Disk.Clone().FS(), host.Base(p)
@@ -110,7 +116,8 @@ func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
 	return err == nil && s.Evidence.Intact && !s.Copied
 }
 
-// mayLoseDisk reports whether the damaged machines would remain a minority if m lost its disk.
+// mayLoseDisk reports whether a fault may wipe machine m's disk. The machines with corrupt or lost
+// data must remain a minority.
 func (c *Cluster) mayLoseDisk(m *machine) bool {
 	others := 0
 	for i := range c.machines {

@@ -339,8 +339,9 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	}
 }
 
-// stepError returns the error with which a step has ended. An injected crash ends the process even
-// if it struck a disk call whose error the replica may ignore, such as closing an abandoned file.
+// stepError returns the error to report for one call of a replica's Step method, which returned
+// err. If a crash was injected during the call, a nil err becomes vfs.ErrCrashed. The replica may
+// have missed the crash, because it ignores some disk errors, such as on closing an abandoned file.
 func (m *machine) stepError(err error) error {
 	if err == nil && m.Disk.Crashed() {
 		return vfs.ErrCrashed

@@ -308,8 +308,9 @@ func (c *Cluster) deliverMetaReply(id int, slot int32) {
 	}
 }
 
-// invokeSiblings runs when a client purges a whole topic. It starts an extra call for each of the
-// topic's other partitions, which the history records as an operation of a separate process.
+// invokeSiblings records that a client's purge of a whole topic also purges the topic's other
+// partitions. The history needs one operation per partition. These operations are concurrent, and a
+// process has only one operation in progress, so each gets a new process ID.
 func (c *Cluster) invokeSiblings(cl *client) {
 	cl.siblings = []*Call{}
 	for _, p := range c.known() {
@@ -327,9 +328,9 @@ func (c *Cluster) invokeSiblings(cl *client) {
 	}
 }
 
-// accept ends a client's purge call for one partition of a topic, without waiting for the partition
-// to apply the purge. It records the call as accepted if the metadata plane's results show that the
-// purge request is committed, and otherwise as having no effect.
+// accept completes a client's purge of one partition as soon as the metadata plane replies, without
+// waiting for the partition to apply the purge. If the reply says that the purge request is
+// committed, the history records it as accepted. Otherwise it records that it had no effect.
 func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	r := c.resultOf(results, call.Request.Partition)
 	if r.Code != op.OK {
@@ -341,14 +342,14 @@ func (c *Cluster) accept(cl *client, call *Call, results []meta.Result) {
 	c.script.Returned(c.now, call, Accepted, promise(r))
 }
 
-// promise predicts the reply of a purge that the metadata plane has committed, with result r, but that
-// the partition may not have applied yet. The reply names the generation that the purge starts.
+// promise predicts a partition's reply to a purge that is committed but may not be applied yet. r is the
+// metadata plane's result for that purge. The reply names the generation that the purge starts.
 func promise(r meta.Result) op.Reply {
 	return op.Reply{Position: op.Position{Incarnation: r.Incarnation, Generation: r.Generation}}
 }
 
-// resultOf returns the result for one partition from a metadata command's results, or
-// UnknownPartition if the partition was recreated in the meantime.
+// resultOf picks one partition's entry from the reply to a metadata command, which has an entry for each
+// affected partition. It returns UnknownPartition if the partition was recreated in the meantime.
 func (c *Cluster) resultOf(list []meta.Result, shard op.Partition) meta.Result {
 	at := c.shards[shard]
 	for _, r := range list {
@@ -387,8 +388,9 @@ func (c *Cluster) MetaLeader() int {
 	return leader
 }
 
-// Granted returns the generation that the metadata plane assigned to a purge whose client gave up
-// before the reply, or 0 if it assigned none. Call it when the cluster has converged (AtRest).
+// Granted finds out what became of a purge request whose client stopped waiting for the reply. It
+// returns the generation that the metadata plane assigned to the purge, or 0 if it assigned none.
+// Call it at the end of a run, once the replicas have converged.
 func (c *Cluster) Granted(call *Call) op.Generation {
 	if c.o.Audit != nil { // the plane may have evicted the session
 		return c.resultOf(c.outcomes[command{call.MetaSession, call.MetaSequence}], call.Request.Partition).Generation

@@ -68,9 +68,9 @@ func (c *Cluster) repair(h int) bool {
 	return true
 }
 
-// force simulates an operator who forces the stopped partition h to restart as a new incarnation.
-// It polls, at most attempts times, until one replica has told the metadata plane what log it
-// holds, and then orders the restart without waiting for the other replicas.
+// force simulates an operator who forces the unavailable partition h to restart as a new incarnation.
+// Normally the metadata plane waits for enough replicas to report what logs they hold. force polls, up to
+// the given number of attempts, for just one report, and then orders the restart.
 func (c *Cluster) force(h, attempts int) {
 	c.After(forcePause, func() {
 		s, ending := c.Plane(), c.lines[h].forced
@@ -87,9 +87,9 @@ func (c *Cluster) force(h, attempts int) {
 	})
 }
 
-// rebuild discards machine m's replica of partition h, so that it is rebuilt from the other
-// replicas, and reports whether it did. The simulator counts this as corruption of m, which it
-// allows only on a minority of the machines.
+// rebuild discards machine m's replica of partition h, so that it is restored from the other
+// replicas, and reports whether it did. It refuses if the machines with lost or corrupt data would
+// no longer be a minority.
 func (c *Cluster) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
 	if c.o.Replicas == 1 || s.Replica == nil || !c.healthy() || !c.mayCorrupt(m, h) {

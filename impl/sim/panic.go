@@ -7,7 +7,8 @@ type PanicError host.PanicError
 
 func (e *PanicError) Error() string { return (*host.PanicError)(e).Error() }
 
-// exportPanic converts a panic to the type that callers of this package match.
+// exportPanic converts a *host.PanicError, which holds a recovered panic, to this package's
+// *PanicError. It returns other errors unchanged.
 func exportPanic(err error) error {
 	if p, ok := err.(*host.PanicError); ok {
 		return (*PanicError)(p)

@@ -29,9 +29,9 @@ import (
 // After a reboot the plane's replica may lag, so a machine can briefly run a deleted partition
 // for which it has no tombstone yet.
 
-// shard identifies one partition, from its creation to its deletion, by its ID and its latest known
-// incarnation. A recreated partition is a new shard. The zero value stands for a partition that has
-// not been created yet.
+// shard is the simulator's record of one partition, from its creation to its deletion. It holds the
+// partition's ID and the latest incarnation seen so far. A recreated partition gets a new record.
+// The zero value stands for a partition that has not been created yet.
 type shard struct {
 	partition   op.Partition
 	incarnation op.Incarnation
@@ -44,8 +44,8 @@ const (
 	removeLabel = "sim.retire.remove"
 )
 
-// Shards returns how many partition numbers the simulator may need in a run. A partition gets a new
-// number each time that it is recreated, or that a power loss restarts its op numbers.
+// Shards returns an upper bound on the partitions that the simulator tracks in a run. A partition
+// counts as a new one each time that it is recreated, or that a power loss erases its Raft log.
 func (o *Options) Shards() int { return o.creatable() + o.Partitions*o.Losses }
 
 // creatable returns the number of partitions that the metadata plane can create in a run, counting
@@ -67,9 +67,9 @@ func (c *Cluster) initShards() {
 	}
 }
 
-// shardOf returns the number under which the simulator tracks the partition with metadata p, and
-// records that partition's incarnation. Each recreation of a partition gets a new number. The
-// result is false if the run has more recreations than its options allow.
+// shardOf returns the index in c.shards of the partition that p describes, and updates that entry
+// with p's incarnation. A partition gets a new entry each time that it is deleted and recreated.
+// The result is false if the run's options do not allow for that many entries.
 func (c *Cluster) shardOf(p *meta.Partition) (int, bool) {
 	h := int(p.Serial)
 	if h >= c.o.creatable() {
@@ -145,8 +145,8 @@ func (c *Cluster) loadTombstones(m *machine) error {
 	return nil
 }
 
-// incarnationOf returns the incarnation of partition h that keeps its files in the directory dir,
-// or false if there is none.
+// incarnationOf finds out which incarnation of partition h a data directory belongs to. It returns
+// the partition's ID and that incarnation, or false if the directory belongs to none.
 func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 	at := c.shards[h]
 	for first := max(1, min(c.lines[h].First, at.incarnation)); at.incarnation >= first; at.incarnation-- {
@@ -159,8 +159,9 @@ func (c *Cluster) incarnationOf(h int, dir string) (shard, bool) {
 
 const noShard = -1
 
-// followPlane makes a machine act on the state of its metadata replica. The machine removes and opens
-// partition replicas, stops those whose incarnation has ended, and passes on committed purge requests.
+// followPlane brings machine m's partition replicas in line with its local copy of the cluster
+// metadata. It removes and opens replicas, stops those whose incarnation has ended, and hands each
+// replica the committed purge requests for its partition.
 func (c *Cluster) followPlane(m *machine) {
 	if c.placeReplicas(m); !m.up || !m.meta.trusted() {
 		return
@@ -183,8 +184,8 @@ func (c *Cluster) followPlane(m *machine) {
 	}
 }
 
-// placeReplicas removes and opens a machine's partition replicas until they match its metadata
-// replica's state.
+// placeReplicas opens and removes partition replicas on machine m, so that it runs exactly the
+// partitions that its local copy of the cluster metadata lists.
 func (c *Cluster) placeReplicas(m *machine) {
 	if !m.meta.trusted() {
 		return
@@ -316,7 +317,8 @@ func (c *Cluster) bootConfig(m *machine, h int) replica.Config {
 	return cfg
 }
 
-// crashed records the crash of a machine's replicas in the trace.
+// crashed records a crash event for each replica of machine m in the trace, the list of steps that
+// is later validated against the TLA+ specification.
 func (c *Cluster) crashed(m *machine, action observe.Action) {
 	for h := range m.members {
 		s := &m.members[h]
@@ -327,8 +329,9 @@ func (c *Cluster) crashed(m *machine, action observe.Action) {
 	}
 }
 
-// serve gives a client's request to machine m's replica of the partition, even if that replica runs
-// another incarnation. If m has no such replica, serve replies UnknownPartition or NotReady.
+// serve delivers a client's request to machine m's replica of the partition. It leaves it to the
+// replica to reject a request for the wrong incarnation. If m has no replica of the partition,
+// serve replies UnknownPartition or NotReady.
 func (c *Cluster) serve(m *machine, q requestPacket) {
 	if c.superseded(int(q.req.Partition)) {
 		return // the connection did not survive the power loss

@@ -84,14 +84,15 @@ func (c *Cluster) reopenMeta(m *machine, err error) {
 	})
 }
 
-// mayLosePlane reports whether a majority of the metadata replicas stays intact without m.
+// mayLosePlane reports whether a fault may corrupt or erase machine m's replica of the metadata
+// plane. A majority of the metadata replicas must keep their data.
 func (c *Cluster) mayLosePlane(m *machine) bool {
 	return c.o.Replicas > 1 && c.mayCorrupt(m, int(meta.OwnPartition))
 }
 
-// ReplacePlaneDisk powers a machine off and erases its system disk, which holds the metadata replica
-// and the markers of deleted partitions. The metadata replica is not notified, and must detect the loss
-// itself. The result reports whether the fault was allowed.
+// ReplacePlaneDisk powers a machine off and erases its metadata replica and its tombstone files for
+// deleted partitions. The metadata replica must detect the loss by itself. The result is false, and
+// nothing happens, if the machine is down or the loss could leave no majority of intact replicas.
 func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	m := &c.machines[id]
 	if !m.up || !c.mayLosePlane(m) {
@@ -109,8 +110,9 @@ func (c *Cluster) ReplacePlaneDisk(id int, down int64) bool {
 	return true
 }
 
-// RotPlane flips a bit in the journal of a machine's metadata replica, where the damage is
-// detectable. It returns the location, or "" if the fault is not allowed.
+// RotPlane flips a bit in the journal of a machine's metadata replica. It picks data that is
+// recorded as fsynced, so that the damage cannot pass for a torn write. It returns the location, or
+// "" if it changed nothing, as when too many machines are already corrupt.
 func (c *Cluster) RotPlane(id int, r *rand.Rand) string {
 	m := &c.machines[id]
 	if !c.mayLosePlane(m) {

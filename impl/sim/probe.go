@@ -55,16 +55,15 @@ const (
 )
 
 // mayProbe reports whether the simulator may test recovery from a power loss on a copy of m's disk.
-// It must not if even a correct replica could fail that test (on a corrupt disk, for example), or if
-// the recovery would write to the machine's message store.
+// It returns false where a failure would not show a bug, such as on an already corrupt disk. It
+// also returns false if the recovery would write to the machine's message store.
 func (c *Cluster) mayProbe(m *machine) bool {
 	return c.listener != nil && !c.volatile() && !m.mayBeCorrupt() && m.foreign == nil && m.store == nil
 }
 
-// watchCalls runs before a replica's step, and picks disk calls at which the simulator copies the
-// disk to test recovery from a power loss. The chance for a call is about 1/n if it is the nth with
-// its label (the name of its place in the code), so that rare calls are tested nearly as often as
-// common ones.
+// watchCalls samples the disk calls of a replica's next step. At a sampled call, the simulator
+// copies the disk to test recovery from a power loss. The nth call from a given place in the code
+// has a chance of about 1/n. Rare call sites are thus tested nearly as often as common ones.
 func (c *Cluster) watchCalls(m *machine) {
 	p := &c.prober
 	m.Disk.Watch(func(label vfs.Label) {
@@ -78,9 +77,11 @@ func (c *Cluster) watchCalls(m *machine) {
 	})
 }
 
-// probeCall tests recovery from a power loss in the middle of a replica's step, if watchCalls copied
-// the disk during that step. It must run before the step's messages are sent: they may acknowledge
-// writes made after the copy, and the test would then wrongly expect the copy to hold those writes.
+// probeCall tests recovery from a power loss that strikes while a replica is handling an input. It
+// uses the disk copy, if any, that was taken during that call of Step.
+//
+// It must run before the replica's outgoing messages are sent. They may acknowledge writes made
+// after the copy, and the test would then wrongly expect those writes in the copy.
 func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	image := c.prober.image
 	c.prober.image = nil
@@ -90,9 +91,10 @@ func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 	}
 }
 
-// probeStep runs after a step's messages are sent, and may test recovery from a power loss on a
-// copy of the disk. It does so after every vote, and after a decreasing share of checkpoints and
-// purges. With Options.TransferCrashes it also does so after every snapshot install.
+// probeStep may test recovery from a power loss, on a copy of the disk, after a replica has handled
+// an input and sent its messages. It tests after every vote. It tests after a random sample of
+// checkpoints and purges, less often as the run goes on. With Options.TransferCrashes it also tests
+// after every snapshot install.
 func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	p := &c.prober
 	due := p.due
@@ -143,9 +145,9 @@ func (c *Cluster) probe(m *machine, h int, disk *crashfs.Disk) {
 	report()
 }
 
-// recoverFrom opens a replica on the given disk. It returns an error if the replica concludes that
-// it may have lost acknowledged writes. If mayForget is set, that conclusion is allowed when its
-// only reason is the unclean shutdown.
+// recoverFrom opens a replica on the given disk. It returns an error if the replica reports that it
+// may have lost acknowledged writes. Set mayForget if the durability policy permits such a loss in
+// a crash: a mere unclean shutdown is then not an error.
 func (c *Cluster) recoverFrom(disk *crashfs.Disk, cfg replica.Config, mayForget bool) (Member, error) {
 	cfg.FS = disk.FS()
 	m, err := c.hosts.Open(cfg)
@@ -160,8 +162,9 @@ func stepSafely(m Member, in replica.Input) (out replica.Output, err error) {
 	return m.Step(in)
 }
 
-// workAlone lets a restarted replica replay its journal and clean up, without messages or ticks. It
-// makes the replica write checkpoints at random points of that work, and once at the end.
+// workAlone tests the local recovery of a replica that was opened on a copy of a disk. The replica
+// replays its journal and cleans up in isolation, with no network messages or clock ticks. It is
+// made to write checkpoints at random points of that work, and once at the end.
 func (c *Cluster) workAlone(m Member) error {
 	jobs := []replica.Job{replica.ApplyOne, replica.Save, replica.NextJob, replica.NextJob, replica.NextJob, replica.NextJob}
 	job, saved := replica.NextJob, false
@@ -181,10 +184,12 @@ func (c *Cluster) workAlone(m Member) error {
 	return nil
 }
 
-// probeSeal runs after a replica was sealed: stopped for good because its incarnation is ending.
-// Once per seal, it simulates a power loss on a copy of the disk. The replica that recovers from the
-// copy must still be sealed and hold the same log, because the metadata plane uses the reported logs
-// to start the next incarnation.
+// probeSeal checks that sealing a replica is durable. A replica is sealed when its incarnation
+// ends: it stops for good and reports its log, and the metadata plane starts the next incarnation
+// from those reports.
+//
+// Once per seal, probeSeal simulates a power loss on a copy of the disk. The replica that recovers
+// from the copy must still be sealed and hold the same log.
 func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
 	live, ok := s.Replica.(*replica.Replica)
@@ -205,9 +210,10 @@ func (c *Cluster) probeSeal(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// probePlane checks that a metadata replica has made its state durable before it sends the votes,
-// acknowledgements and replies in out. It drops all unsynced writes from a copy of the disk, and
-// looks for that state there. It checks every vote, and a decreasing share of the other messages.
+// probePlane checks that a metadata replica has fsynced its term, vote and log entries before it
+// sends messages that depend on them. It looks for them on a copy of the disk without the unsynced
+// writes. It checks every vote, but only a random sample of acknowledgements and replies, which
+// gets sparser as the run goes on.
 func (c *Cluster) probePlane(m *machine, out *meta.Output) {
 	if !c.o.PowerProbes || m.mayBeCorrupt() {
 		return

@@ -2,9 +2,9 @@ package sim
 
 import "fmt"
 
-// AtRest reports whether the cluster has converged: all machines are up, except after LeaveDown,
-// and all replicas serve the same committed state with every committed purge request completed. If
-// not, it returns the first reason.
+// AtRest reports whether the cluster has converged. All machines must be up, except those that were
+// crashed permanently. All replicas must serve the same committed state, with every committed purge
+// request completed. If not, AtRest also returns the first reason.
 func (c *Cluster) AtRest() (bool, string) {
 	if len(c.Refusals) > 0 {
 		return false, c.Refusals[0].String()

@@ -35,8 +35,8 @@ func (cl *client) renewal() meta.Kind {
 	return meta.DeletePartition
 }
 
-// renewed handles the result of a command that deletes or recreates a partition. The command
-// fails if another client was faster.
+// renewed handles the reply to a client's command to delete or recreate a partition. The command
+// fails if another client has deleted or recreated the partition first.
 func (c *Cluster) renewed(cl *client, r meta.Result) {
 	if r.Code == op.OK && cl.order.Renew == DeleteAndMake && !cl.deleted {
 		cl.deleted = true
@@ -54,9 +54,9 @@ func (c *Cluster) renewed(cl *client, r meta.Result) {
 	c.next(cl)
 }
 
-// moved tells the workload script that a partition was deleted and recreated, and gives it the
-// simulator's old and new numbers for that partition. The new number is that of the partition with
-// the given incarnation; if there is none, moved does nothing.
+// moved tells the workload that a partition was deleted and recreated. The simulator tracks the new
+// partition under a new index, which moved looks up by the given incarnation. It passes the old and
+// the new index to the workload, or does nothing if it finds no new one.
 func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	s, ok := c.script.(Mover)
 	if !ok || incarnation == 0 {
@@ -69,9 +69,9 @@ func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
 	}
 }
 
-// movedAway reports whether the reply to r says that the partition was deleted or now runs another
-// incarnation than r expected. It is false if r went to the right incarnation and merely carried an
-// offset from an earlier one.
+// movedAway reports whether request r was refused because its target is gone: the partition was
+// deleted, or runs a different incarnation. A refusal that only concerns an offset from an earlier
+// incarnation does not count.
 func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 	means := r.Incarnation
 	if means == 0 {
@@ -81,9 +81,10 @@ func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 }
 
 // abandon ends a call that was refused because its partition was deleted or runs another
-// incarnation. If another copy of the request, or a committed purge, may still take effect, the
-// outcome is unknown. Otherwise, after a change of incarnation the history records the refusal as
-// the reply, and after a deletion it records that the call had no effect.
+// incarnation. The history records the first outcome that applies:
+//   - unknown, if another copy of the request, or a committed purge, may still take effect;
+//   - the refusal itself, if the incarnation changed;
+//   - no effect, if the partition was deleted.
 func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.Effects.Stale++
 	o, answer := NoEffect, op.Reply{}
@@ -100,8 +101,8 @@ func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.finish(cl, call, o, answer)
 }
 
-// known returns the simulator's latest number for each partition of the topic. The simulator gives
-// a partition a new number whenever it is recreated.
+// known returns, for each partition of the topic, the index of its newest entry in c.shards. A
+// partition gets a new entry whenever it is recreated.
 func (c *Cluster) known() []int {
 	latest := make([]int, c.o.Partitions)
 	for h, s := range c.shards {

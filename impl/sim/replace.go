@@ -43,8 +43,8 @@ func (c *Cluster) healthy() bool {
 // the partitions, and not to the system disk.
 func ofPartitions(name string) bool { return strings.HasSuffix(name, "/") && name != metaDir+"/" }
 
-// emptyDisk removes the chosen top-level entries of a stopped machine. Call syncRoot
-// afterwards.
+// emptyDisk deletes files and directories from the root of a stopped machine's disk. The choose
+// function selects them by name. Call syncRoot afterwards to make the deletions durable.
 func (c *Cluster) emptyDisk(m *machine, choose func(name string) bool) {
 	fs := m.Disk.FS()
 	names, err := fs.List(".")

@@ -32,7 +32,8 @@ type Order struct {
 	NoAck bool
 }
 
-// Renewal says whether a client recreates a partition, and whether with one metadata command or two.
+// Renewal says how a client recreates a partition: not at all, with a single metadata command, or
+// with a delete followed by a create.
 type Renewal uint8
 
 const (
@@ -41,8 +42,9 @@ const (
 	DeleteAndMake         // in two consecutive commands
 )
 
-// Mover is a Script that is notified when a partition is recreated. Histories give the new
-// partition a new number.
+// Mover is an optional interface of a Script, the workload that drives the simulated clients. It
+// tells the workload when a partition is deleted and recreated. The recorded history treats the new
+// partition as a separate one, with its own ID.
 type Mover interface {
 	// Moved is called whenever a client learns of the new shard, so possibly more than once.
 	Moved(from, to op.Partition, incarnation op.Incarnation)

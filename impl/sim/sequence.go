@@ -15,10 +15,10 @@ import (
 //
 // Such a run must not power off only some machines, because the design does not handle that.
 
-// Sequences is an optional interface of a workload Script or a Watch, for runs in which the Raft
-// log does not survive a power loss of all machines. SequenceLost is called when a partition's op
-// numbers restart for that reason, and the simulator renumbers the partition. g is the generation
-// of the last purge, which survives.
+// Sequences is an optional interface of a workload or a checker. SequenceLost tells it that a power
+// loss of all machines has erased a partition's Raft log, so that log indexes start over. The
+// simulator then tracks the partition under a new ID, and passes both the old and the new one. g is
+// the generation of the last purge, which survives.
 type Sequences interface {
 	SequenceLost(at int64, from, to op.Partition, g op.Generation)
 }
@@ -37,8 +37,8 @@ func (c *Cluster) powerOff(m *machine) bool {
 	return true
 }
 
-// checkAllOff simulates the loss of every partition's Raft log, so that op numbers restart, if all
-// machines are without power and the run's design does not keep that log across a power loss.
+// checkAllOff erases every partition's Raft log if all machines are without power. Log indexes then
+// start over. It does nothing if the simulated design keeps that log across a power loss.
 func (c *Cluster) checkAllOff() {
 	if !c.volatile() {
 		return
@@ -84,12 +84,12 @@ func (c *Cluster) beginSequence(h int) {
 	c.GiveUp(h)
 }
 
-// superseded reports whether the simulator has retired partition number h. It does so when a power
-// loss erases the partition's Raft log, and then tracks the partition under a new number.
+// superseded reports whether h is an outdated index of a partition. The simulator tracks a
+// partition under a new index each time that a power loss erases its Raft log.
 func (c *Cluster) superseded(h int) bool { return c.after[h] != 0 }
 
-// latestOf returns the simulator's current number for the partition that once had number h. The
-// simulator renumbers a partition each time that a power loss erases its Raft log.
+// latestOf maps h, a possibly outdated index of a partition, to the current one. The simulator
+// tracks a partition under a new index each time that a power loss erases its Raft log.
 func (c *Cluster) latestOf(h int) int {
 	for c.after[h] != 0 {
 		h = c.after[h]

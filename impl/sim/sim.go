@@ -177,8 +177,9 @@ type Watch interface {
 	Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number)
 }
 
-// Listener is a Watch that also sees the messages between replicas, and each replica that a
-// power-loss test recovers from a copy of a disk.
+// Listener is an optional interface of a run's checker (Options.Watch). It receives the messages
+// between replicas. It also receives the result of each recovery test, in which the simulator
+// copies a disk, applies a power loss to the copy, and starts a replica on it.
 type Listener interface {
 	// Sent is called for each message. Adding shift to its Raft indexes gives op numbers.
 	Sent(p op.Partition, m *replica.Message, shift op.Number)

@@ -34,9 +34,9 @@ func (c *Cluster) initStalls() {
 	}
 }
 
-// noteStallPoint is called for each trace event. If the event is of the kind that this run has
-// chosen, it may schedule a long pause in the replica's disk work, so that a leader change can fall
-// between two steps. After a commit event, only a leader pauses.
+// noteStallPoint decides whether a replica's disk work should hang after trace event e. The hang outlasts
+// an election, so the leader can change between two actions that are normally microseconds apart. Each
+// run picks one event type that may trigger a hang. If that type is a commit, only the leader hangs.
 func (c *Cluster) noteStallPoint(e *observe.Event) {
 	s := &c.stalls
 	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == c.trace.leader[e.Partition]) {

@@ -92,10 +92,9 @@ const diskRestart = 200 * Millisecond
 // restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The reboot
 // is simulated as a power loss, to discard cached data that never reached the disk.
 //
-// err can report both corruption and an I/O error, if a disk call failed while a corrupt replica
-// was rejoining its group. A real server would try again, so the machine reboots then too, but only
-// if Options.Audit is set. Other runs leave the replica down, so that their seeds still reproduce
-// the runs that were recorded.
+// An I/O error while a corrupt replica rejoins its group is a special case. A real server would try
+// again, but the simulator reboots only in runs with an invariant checker in Options.Audit. Other
+// runs leave the replica down, because a reboot would change the results of saved seeds.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false
@@ -106,7 +105,8 @@ func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	return true
 }
 
-// Missing reports whether a replica has stopped on injected corruption.
+// Missing reports whether machine id's replica of partition p is out of service, because it shut
+// down on detecting injected corruption.
 func (c *Cluster) Missing(id, p int) bool {
 	m := &c.machines[id]
 	return m.gone && m.of == op.Partition(p)

@@ -100,8 +100,9 @@ func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
 	return fault
 }
 
-// delayed returns the fault memstore.Delayed, which makes the store hold a request back. It also
-// schedules that request to take effect after a random time.
+// delayed injects a delay into a request to a machine's simulated external message store. It
+// returns the fault that makes the store hold the request back, and schedules the request to take
+// effect after a random time.
 func (c *Cluster) delayed(s *machineStore) memstore.Fault {
 	c.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
 	return memstore.Delayed

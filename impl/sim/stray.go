@@ -28,8 +28,9 @@ type strays struct {
 // are too old to be recognized.
 const remembered = 12
 
-// sequenceGap returns how many sequence numbers a client skips on purpose before its next request:
-// usually 0, and sometimes 1 if the run sends stray requests (Options.Strays).
+// sequenceGap returns how many sequence numbers a client skips before its next request, to test how
+// replicas handle gaps. It is usually 0. It is sometimes 1 in runs whose clients send irregular
+// requests on purpose (Options.Strays).
 func (c *Cluster) sequenceGap() op.Sequence {
 	if c.o.Strays == 0 {
 		return 0
@@ -98,8 +99,9 @@ func (c *Cluster) malformed(like *op.Request) op.Request {
 	return r
 }
 
-// misnumber alters the numbering of r, a Kafka batch that was already appended, so that a replica
-// can never accept r as the next batch of its producer.
+// misnumber builds an invalid produce request, to test that replicas reject it. It takes r, a Kafka
+// batch that was already appended, and changes its producer ID, epoch, sequence number or length so
+// that it can never be the producer's next batch.
 func (c *Cluster) misnumber(r *op.Request) {
 	b, next := *r.Batch, max(1, sequenceAfter(r))
 	r.Batch, r.Payloads = &b, slices.Repeat([]op.Payload{c.strayPayload()}, len(r.Payloads))

@@ -23,8 +23,9 @@ func (c *Cluster) amidTopic(m *machine) bool {
 	return false
 }
 
-// CrashAmidTopic crashes a machine as soon as it has applied a topic purge to some of its
-// partitions but not to all, if that happens within the given time. It then calls hit.
+// CrashAmidTopic crashes a machine in the middle of a purge of a whole topic, when it has purged
+// some partitions but not all. It calls the hit callback at the crash. The argument down is the
+// downtime, and within is the time after which the fault expires unused.
 func (c *Cluster) CrashAmidTopic(id int, power bool, down, within int64, hit func()) {
 	m := &c.machines[id]
 	if !m.up {

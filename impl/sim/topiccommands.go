@@ -14,14 +14,15 @@ import (
 
 const topicName = "run"
 
-// creation records one creation of the run's topic: the numbers that the metadata plane gave to the
-// topic and to its first partition.
+// creation holds the IDs that the metadata plane assigned to the simulated topic and to its first
+// partition. The topic gets new IDs each time that it is recreated.
 type creation struct {
 	topic meta.Topic
 	first op.Partition
 }
 
-// topicOf returns the metadata plane's number for the topic of the simulator's partition h.
+// topicOf returns the ID, in the cluster metadata, of the topic that partition h belongs to. h is
+// an index in c.shards.
 func (c *Cluster) topicOf(h int) meta.Topic {
 	if !c.o.Topics {
 		return topic
@@ -51,9 +52,9 @@ func (c *Cluster) shardWithID(id op.Partition, serial meta.Serial) (int, bool) {
 	return 0, false
 }
 
-// planned returns the metadata, in state s, of the partition with the given index in the run's
-// topic. The result uses the simulator's numbering: ID is that index, and Serial is the number
-// under which the simulator tracks the partition.
+// planned looks up a partition of the simulated topic in the metadata state s, by its index in the
+// topic. Two fields of the result are translated for the simulator: ID is the index in the topic,
+// and Serial is the index in c.shards.
 func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
 	if !c.o.Topics {
 		return s.Partition(index)
@@ -71,8 +72,8 @@ func (c *Cluster) planned(s *meta.State, index op.Partition) *meta.Partition {
 	return &p
 }
 
-// byIndex returns the results of a metadata command with each partition's cluster-wide number
-// replaced by its index in the topic.
+// byIndex translates the partition IDs in the results of a metadata command. The metadata plane
+// uses IDs that are unique across all topics. The returned results use indexes within the topic.
 func (c *Cluster) byIndex(results []meta.Result) []meta.Result {
 	if !c.o.Topics {
 		return results

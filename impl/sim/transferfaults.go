@@ -29,16 +29,17 @@ type transferFaults struct {
 }
 
 // A latePacket is a duplicate of a snapshot transfer message that the simulator saves and delivers
-// later, to test the handling of stale messages. A saved chunk request or snapshot offer arrives
-// twice after each restart of its receiver. A saved offer or chunk also arrives just before an
-// offer or chunk, respectively, of another snapshot.
+// later, to test the handling of stale messages. It is delivered at these times:
+//   - a chunk request or snapshot offer: twice after each restart of its receiver;
+//   - an offer: also just before the offer of another snapshot;
+//   - a chunk: just before a chunk of another snapshot.
 type latePacket struct {
 	packet
 	offer uint64 // the ID of its offer; 0 for a request
 }
 
-// SpoilTransfers sets the probabilities of faults in snapshot transfer messages. Duplicates that
-// are already kept for late delivery still arrive.
+// SpoilTransfers sets the probabilities that snapshot transfer messages are corrupted, or
+// duplicated and delivered late. Duplicates that were made before the call are still delivered.
 func (c *Cluster) SpoilTransfers(s Spoil) { c.transfers.Spoil = s }
 
 // injectTransferFaults returns the packet to send in place of p, which it does not modify.
@@ -74,8 +75,8 @@ func (c *Cluster) injectTransferFaults(p packet) packet {
 	return p
 }
 
-// flips limits the attempts to corrupt one bit of a snapshot manifest in such a way that it still
-// decodes, but as a different manifest.
+// flips is the maximum number of random bit flips to try when corrupting a snapshot manifest. The
+// simulator looks for a flip that changes the manifest's content without causing a decoding error.
 const flips = 200
 
 // flipped returns a corrupted copy of snapshot manifest m, with one bit of its encoding flipped. It
@@ -93,8 +94,8 @@ func flipped(m *transfer.Manifest, r *rand.Rand) *transfer.Manifest {
 	return nil
 }
 
-// lateOf wraps a snapshot offer, chunk or request so that a duplicate can be delivered late. It
-// returns false for other messages.
+// lateOf makes a duplicate of a snapshot transfer message, which the simulator can save and deliver
+// later as a stale message. It returns false unless p is a snapshot offer, chunk or chunk request.
 func lateOf(p packet) (l latePacket, ok bool) {
 	l.packet = p
 	switch t := p.m.Transfer; {
@@ -127,8 +128,8 @@ func (s *transferFaults) keep(p packet) {
 	s.late = append(s.late, l)
 }
 
-// deliverStaleFirst delivers a kept duplicate that belongs to another snapshot, just before the
-// transfer message p.
+// deliverStaleFirst injects a stale message just before p, a snapshot offer or chunk. The stale
+// message is a saved duplicate of the same type from a different snapshot, if there is one.
 func (c *Cluster) deliverStaleFirst(p packet) {
 	s := &c.transfers
 	l, ok := lateOf(p)
@@ -144,8 +145,8 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 	}
 }
 
-// deliverLateAfterBoot delivers the kept duplicates of snapshot requests and offers to a replica
-// that has just booted.
+// deliverLateAfterBoot injects stale snapshot transfer messages into a replica that has just booted. They
+// are duplicates, saved earlier, of chunk requests and of messages that announce a snapshot.
 func (c *Cluster) deliverLateAfterBoot(id, h int) {
 	for i := range c.transfers.late {
 		if x := &c.transfers.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
@@ -155,16 +156,17 @@ func (c *Cluster) deliverLateAfterBoot(id, h int) {
 	}
 }
 
-// deliverLate delivers p, a kept duplicate of a snapshot transfer message, after d microseconds.
+// deliverLate injects a stale snapshot transfer message: it delivers p, a duplicate of an earlier
+// message, after d microseconds.
 func (c *Cluster) deliverLate(p packet, d int64) {
 	c.Effects.Moves.Late++
 	c.schedule(d+1, event{kind: evMessage, slot: c.messages.put(p)})
 }
 
-// followTransfer watches trace events to test the resumption of snapshot transfers. It crashes some
-// receivers just before they fsync a file, and restarts them while the snapshot is still on offer.
-// After each install it requests a power-loss test on a copy of the disk, which fails if the resumed
-// transfer left the files from before the crash unsynced.
+// followTransfer tests that interrupted snapshot transfers resume safely. It is called for each
+// trace event. It crashes some receivers just before they fsync a downloaded file, and restarts
+// them in time to resume. After each install it requests a power-loss test on a copy of the disk.
+// That test fails if the receiver reused the downloaded file without ever fsyncing it.
 func (c *Cluster) followTransfer(e *observe.Event) {
 	s, m := &c.transfers, &c.machines[e.Replica]
 	switch {

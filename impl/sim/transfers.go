@@ -9,7 +9,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Moves counts the events of snapshot transfers.
+// Moves holds a run's snapshot transfer statistics, such as how many transfers were started,
+// resumed, completed or refused, and how many faults were injected into them.
 type Moves struct {
 	Compacted   int `json:"compacted,omitempty"`   // journals that dropped ops
 	Offered     int `json:"offered,omitempty"`     // checkpoints that were offered
@@ -34,9 +35,9 @@ type transfers struct {
 	purged op.Number // the last purge that was counted
 }
 
-// note updates the snapshot transfer counters for a trace event. A purge during a transfer is counted
-// when the first replica applies it. Under the design replica.Advance, which purges by moving the start
-// offset as Kafka's DeleteRecords does, every deletion of records counts as a purge.
+// note updates the snapshot transfer statistics from one trace event. The statistics include the
+// purges that overlap a transfer, each counted once, when the first replica applies it. In the
+// advance design, every DeleteRecords is such a purge.
 func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 	pulling := p.on
 	end := func() {
@@ -90,8 +91,8 @@ func (m *Moves) note(e *observe.Event, p *transfers, d replica.Design) {
 	}
 }
 
-// purge counts the purge with number n if it happens during a snapshot transfer. Every replica
-// reports the purge, but only the first report counts.
+// purge increments m.Purged, the count of purges that overlap a snapshot transfer, if a transfer is in
+// progress. n identifies the purge, so that it counts only once although every replica reports it.
 func (m *Moves) purge(n op.Number, p *transfers) {
 	if n > p.purged && slices.Contains(p.on, true) {
 		m.Purged++

@@ -93,8 +93,8 @@ func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
 	return nil
 }
 
-// checkVerified returns an error if a replica has finished the work of its startup without
-// finding the corrupt messages that it started with.
+// checkVerified checks that a replica's startup scan detects corruption. It returns an error if messages
+// were corrupted before the replica booted, and the replica has become idle without noticing.
 func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
 	if s.verified || !v.Idle {

@@ -2,9 +2,9 @@ package transfer
 
 import "purgelab/impl/engine"
 
-// Move copies the snapshot's next chunk, of about max bytes, from a snapshot on the same machine
-// instead of downloading it. That local snapshot must match the download's manifest. Move returns
-// false when no chunk is missing.
+// Move fetches the snapshot's next chunk, of about max bytes, from the local disk instead of the
+// network. It is used when a new incarnation inherits a snapshot that this machine already has.
+// That snapshot must match the download's manifest. Move returns false when no chunk is missing.
 func (p *Pull) Move(from engine.Export, max int) (more bool, err error) {
 	piece, at, more := p.in.Want()
 	if !more {

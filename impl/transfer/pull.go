@@ -38,12 +38,14 @@ type Pull struct {
 	failed   error // the disk error that stopped the download
 }
 
-// offerFile returns the path of the staged manifest in a data directory.
+// offerFile returns the path of the file in which a receiver saves the manifest of the snapshot
+// that it is downloading.
 func offerFile(dataDir string) string { return dataDir + "/offer" }
 
-// Begin starts a snapshot download. It saves the manifest in a data directory, which it creates if
-// necessary, and resumes from the messages that are already there. A manifest that is inconsistent,
-// or not newer than the receiver's state, gives a *Refusal and changes nothing.
+// Begin starts or resumes a snapshot download. It saves the manifest m, which lists the snapshot's
+// contents, in the data directory, and creates that directory if necessary. Messages that an
+// interrupted download left there are not fetched again. If m is inconsistent, or not newer than
+// the receiver's state, Begin returns a *Refusal and changes nothing.
 func Begin(o PullOptions, m *Manifest, own Own) (*Pull, error) {
 	if o.Window == 0 {
 		o.Window = DefaultWindow
@@ -95,10 +97,9 @@ func (p *Pull) Left() int64 {
 	return left
 }
 
-// Ask returns the next request for chunks of the snapshot. It returns nil while the receiver's
-// storage has a backlog of chunks to write. It also returns nil while requested chunks are
-// outstanding, unless the caller sets the argument again to resend the request. Any replica that
-// offers the same snapshot can serve the request.
+// Ask returns the next request for chunks of the snapshot. Any replica that offers the same
+// snapshot can serve it. Ask returns nil while the receiver's storage has a backlog of chunks to
+// write, or while an earlier request is outstanding. Pass true to resend an outstanding request.
 func (p *Pull) Ask(again bool) *Request {
 	piece, at, more := p.in.Want()
 	if !more || p.inflight > 0 && !again || p.in.Full() {
@@ -137,7 +138,8 @@ func (p *Pull) Take(c *Chunk) (stored bool, err error) {
 	return true, nil
 }
 
-// ErrMissing means that Step was called before all messages had arrived.
+// ErrMissing means that the receiver tried to finish a snapshot download, with Pull.Step, before
+// all chunks had arrived.
 var ErrMissing = errors.New("transfer: the snapshot is incomplete")
 
 // Step writes the part of a downloaded snapshot that is not messages, such as the bookmarks, one

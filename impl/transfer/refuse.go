@@ -14,9 +14,9 @@ import (
 // Reason says why a snapshot transfer was refused. Reports count refusals by reason.
 type Reason string
 
-// The reasons for refusing a snapshot transfer. Suspect (the replica may have lost acknowledged
-// writes), Recovering and Behind come from the sender, TooLarge from either side, and the rest from
-// the receiver.
+// These are the reasons for refusing a snapshot transfer. The sender refuses with Suspect,
+// Recovering or Behind; Suspect means that it may have lost acknowledged writes. Either side can
+// refuse with TooLarge. The receiver refuses with all the others.
 const (
 	Suspect    Reason = "suspect"
 	Recovering Reason = "recovering"
@@ -150,7 +150,7 @@ const (
 	bookmarkBytes = 64
 )
 
-// bytes returns the size of the manifest that counts against MaxManifest.
+// bytes estimates the size of the snapshot manifest, for comparison with the limit MaxManifest.
 func (m *Manifest) bytes() int {
 	p := &m.Point
 	return pieceBytes*len(p.Pieces) + bookmarkBytes*(len(p.Bookmarks)+len(p.Previous.Bookmarks)) + len(p.Extra)
@@ -182,8 +182,8 @@ func (c *Chunk) check(offer uint64) error {
 	return nil
 }
 
-// refusedChunk converts an error about a chunk's contents into a refusal, and returns a disk
-// error unchanged.
+// refusedChunk classifies an error from storing a snapshot chunk. If the chunk's contents are invalid, it
+// returns a *Refusal, which tells why the receiver rejects the chunk. It returns a disk error unchanged.
 func refusedChunk(err error) error {
 	if errors.Is(err, segment.ErrAbandoned) {
 		return &Refusal{Reason: Contradiction, What: err.Error()}

@@ -38,8 +38,8 @@ type Sender struct {
 	left   int // bytes left in this tick's budget
 }
 
-// offer is a snapshot on offer to one receiver: a checkpoint whose data is kept for the transfer,
-// and the position of the next chunk to send.
+// offer is the sender's state for one snapshot transfer to one receiver. It keeps the snapshot's
+// data available for reading, and holds the position of the next chunk to send.
 type offer struct {
 	to      uint64
 	id      uint64
@@ -136,16 +136,17 @@ func (s *Sender) Work() bool {
 	return (s.o.Budget == 0 || s.left > 0) && slices.ContainsFunc(s.offers, (*offer).ready)
 }
 
-// Wake makes Next retry the offers that were waiting for a read from the engine's message store.
+// Wake resumes the snapshot transfers that were waiting for a read from the message store. The next
+// call of Sender.Next tries those reads again.
 func (s *Sender) Wake() {
 	for _, x := range s.offers {
 		x.waiting = false
 	}
 }
 
-// Next returns the next message to send within this tick's byte budget: a chunk, or a notice that
-// the offered messages were purged. A read failure ends the offer, which the receiver learns at its
-// next request. The returned error is a disk error or corruption.
+// Next returns the next snapshot transfer message to send, within this tick's byte budget. That is
+// a chunk, or a notice that the snapshot's data has been purged. If a read fails, Next cancels that
+// transfer and returns the disk error or corruption. The receiver finds out at its next request.
 func (s *Sender) Next() (to uint64, m *Message, err error) {
 	for i, x := range s.offers {
 		if !x.ready() || !s.Work() {
@@ -179,8 +180,8 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 	return 0, nil, nil
 }
 
-// Tick renews the budget of bytes to send, drops the offers that have been idle for too long, and
-// returns their receivers.
+// Tick renews the budget of bytes to send, and cancels the snapshot transfers that have been idle
+// for too long. It returns the IDs of the replicas whose transfers it cancelled.
 func (s *Sender) Tick() (dropped []uint64) {
 	s.left = s.o.Budget
 	for _, x := range slices.Clone(s.offers) {
@@ -203,7 +204,7 @@ func (s *Sender) Drop(to uint64) {
 	})
 }
 
-// Close ends all snapshot offers.
+// Close cancels all outgoing snapshot transfers.
 func (s *Sender) Close() {
 	for _, x := range slices.Clone(s.offers) {
 		s.Drop(x.to)

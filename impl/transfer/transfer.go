@@ -55,9 +55,9 @@ type Manifest struct {
 	Point engine.Point
 }
 
-// Request asks the sender for consecutive chunks of a snapshot. Piece indexes the snapshot's list
-// of segment files (or parts of them), and At is the byte offset there at which the chunks start.
-// They may continue into later files.
+// Request asks the sender for consecutive chunks of a snapshot. A snapshot is a list of segment
+// files, or parts of them. The first chunk starts in the file at index Piece of that list, at byte
+// offset At. The chunks may continue into later files.
 type Request struct {
 	Offer  uint64
 	Piece  int

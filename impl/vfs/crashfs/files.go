@@ -246,8 +246,8 @@ func (f *file) check(op string) error {
 	return nil
 }
 
-// mutate checks that the file is still usable, and lets the disk log the mutating call c or crash at
-// it. See Disk.before.
+// mutate runs before each call that modifies the file. It checks that the file is still usable,
+// records call c in the disk's call log, and injects a crash if one is due. See Disk.before.
 func (f *file) mutate(c Call) (func() error, error) {
 	if err := f.check(c.Op); err != nil {
 		return nil, err

@@ -23,8 +23,8 @@ const (
 	kept                  // stable, but kept in the list because an earlier one is lost
 )
 
-// or returns a function that decides whether an unsynced change survives a power loss. If f has
-// already fixed the outcome, the function returns that; otherwise it calls draw.
+// or returns a function that decides whether an unsynced change survives a power loss. If f is lost
+// or kept, the function always gives that answer. If f is undecided, it is the given function.
 func (f fate) or(draw func(i int) bool) func(i int) bool {
 	switch f {
 	case lost:
@@ -58,7 +58,8 @@ type Forgetter interface {
 	Evict() error
 }
 
-// Forget implements Forgetter.
+// Forget simulates a failed fsync that discards the file's unsynced changes. They stay readable,
+// but never become durable, so the next power loss drops them. It implements Forgetter.
 func (f *file) Forget() error {
 	if err := f.check("forget"); err != nil {
 		return err
@@ -72,7 +73,8 @@ func (f *file) Forget() error {
 	return nil
 }
 
-// Evict implements Forgetter.
+// Evict drops the file's unsynced changes at once, as if its dirty pages were evicted from the page
+// cache after a failed fsync. It implements Forgetter.
 func (f *file) Evict() error {
 	if err := f.check("evict"); err != nil {
 		return err

@@ -35,7 +35,8 @@ func (d *Disk) Decisions() int {
 	return total
 }
 
-// pieces returns the number of parts of a change that can survive a power loss independently.
+// pieces returns how many parts of u, an unsynced write or truncation, can survive a power loss
+// independently. Each sector is one part, and a change of the file's length is another.
 func (u *undo) pieces() int {
 	if u.trunc {
 		return 1
@@ -47,7 +48,8 @@ func (u *undo) pieces() int {
 	return k
 }
 
-// PowerLossAs is PowerLoss with a given outcome. Changes beyond the end of m are lost.
+// PowerLossAs simulates a power loss whose outcome the caller chooses. m says, for each unsynced
+// change in order, whether it survives. Changes without an entry in m are lost, so nil loses all.
 func (d *Disk) PowerLossAs(m Image) {
 	d.boot++
 	d.crashed = false

@@ -74,8 +74,9 @@ func (n *node) loseBytes(r *rand.Rand) {
 	}
 }
 
-// keepBytes applies a power loss to a file, keeping the unsynced changes for which draw returns
-// true. It calls draw(i) for each part of change i that can survive alone: a sector or the length.
+// keepBytes applies a power loss to a file's unsynced writes and truncations. The callback decides
+// what survives. It is called with a change's index, once for each sector that the change wrote and
+// once if it changed the file's length.
 func (n *node) keepBytes(draw func(i int) bool) {
 	written := n.rewind()
 	length := int64(len(n.data))
@@ -118,14 +119,16 @@ func (n *node) rewind() [][]byte {
 	return written
 }
 
-// loseNames drops a random subset of a directory's unsynced changes.
+// loseNames applies a power loss to a directory. It undoes a random subset of the creations,
+// renames and removals of entries that have not been fsynced.
 func (n *node) loseNames(r *rand.Rand) {
 	if len(n.pending) > 0 {
 		n.keepNames(newDraw(r, len(n.pending)).keep)
 	}
 }
 
-// keepNames keeps the unsynced changes of a directory for which draw returns true.
+// keepNames applies a power loss to a directory. The callback is given the index of each unsynced
+// creation, rename or removal, and returns whether it survives.
 func (n *node) keepNames(draw func(i int) bool) {
 	names := slices.Clone(n.stable)
 	for i, op := range n.pending {
@@ -147,8 +150,8 @@ func (n *node) keepNames(draw func(i int) bool) {
 	n.syncNames()
 }
 
-// reachable returns every node that a name leads to, in the cache or possibly
-// after a power loss, in the order of creation.
+// reachable returns, in order of creation, the files and directories (inodes) that can be reached
+// from the root. It includes those that are unlinked now but could reappear after a power loss.
 func (d *Disk) reachable() []*node {
 	d.visit++
 	var out []*node

@@ -20,8 +20,8 @@ func (d *Disk) Rot(path string, off int64, mask byte) error {
 	return nil
 }
 
-// Tear truncates a fully synced file directly on the medium, bypassing the crash hook and the
-// call log.
+// Tear simulates damage to stored data by truncating a fully synced file. It is not a file system
+// call, so it is not logged and cannot trigger an injected crash.
 func (d *Disk) Tear(path string, size int64) error {
 	n := d.find(path)
 	if n == nil || n.dir || len(n.undo) > 0 || size < 0 || size > int64(len(n.data)) {

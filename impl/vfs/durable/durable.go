@@ -10,8 +10,8 @@ import (
 )
 
 // Mkdir creates dir and its parents, and fsyncs the parent of each. It does so even if they exist,
-// because they may not be durable yet. Fault injection sees its disk calls under the names
-// label+".mkdir" and label+".mkdir-sync".
+// because they may not be durable yet. The label lets tests inject faults here: the mkdir calls are
+// tagged label+".mkdir", and the fsyncs label+".mkdir-sync".
 func Mkdir(fs vfs.FS, label vfs.Label, dir string) error {
 	if dir == "." {
 		return nil

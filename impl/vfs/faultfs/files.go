@@ -13,7 +13,8 @@ type files struct {
 	under vfs.FS
 }
 
-// broken runs a call other than a read or write, and makes it fail if a rule says so.
+// broken performs a file system operation other than a read or write. If a fault injection rule
+// matches the operation, it returns the injected error, before or after performing it.
 func (s *Set) broken(op string, label vfs.Label, path string, call func() error) error {
 	e := s.due(op, label, path)
 	if e == nil {
@@ -141,8 +142,8 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return f.stale(p, off, n, err)
 }
 
-// stale edits the result of a read so that it does not show the last write. Bytes that the write
-// appended read as zeros.
+// stale injects a stale read. It changes the bytes just read into p to what the file held before
+// its last write. Bytes that this write appended read as zeros.
 func (f *file) stale(p []byte, off int64, n int, err error) (int, error) {
 	c, ok := f.s.last[f.path]
 	if !ok {
@@ -246,7 +247,8 @@ type forgetter interface {
 	Evict() error
 }
 
-// Forget forwards the call to the wrapped file, so that wrappers can be stacked.
+// Forget makes the next power loss drop the file's unsynced changes, as after a failed fsync. It
+// delegates to the wrapped file, and returns ErrCannotForget if that file does not support this.
 func (f *file) Forget() error {
 	if u, ok := f.under.(forgetter); ok {
 		return u.Forget()

@@ -103,7 +103,8 @@ type Rule struct {
 	Arg, Bit int
 }
 
-// argument returns the name and the default value of Rule.Arg for this action.
+// argument returns the name and the default value of the numeric parameter that this type of fault
+// takes, such as the length of a short write. A rule stores the value in Rule.Arg.
 func (a Action) argument() (name string, value int) {
 	switch a {
 	case ShortWrite:

@@ -113,8 +113,8 @@ func (s *Set) due(op string, label vfs.Label, path string) *Error {
 	return hit
 }
 
-// remembers reports whether overwritten data must be saved, because a rule may later inject a stale
-// read.
+// remembers reports whether writes must save the data that they overwrite. That is needed if any
+// configured fault is a stale read, which returns the old data.
 func (s *Set) remembers() bool {
 	for i := range s.rules {
 		if s.rules[i].Action == StaleRead {

@@ -47,7 +47,7 @@ func (f *osFS) open(path string, flag int) (vfs.File, error) {
 	return file{h}, nil
 }
 
-// Rename implements vfs.FS. Directories are not renamed.
+// Rename implements vfs.FS. It returns an error if the source is a directory.
 func (f *osFS) Rename(_ vfs.Label, from, to string) error {
 	st, err := os.Stat(f.at(from))
 	if err == nil && st.IsDir() {
