@@ -77,7 +77,7 @@ func Run[T, R any](ctx context.Context, jobs int, tasks iter.Seq[T], work func(c
 	return ctx.Err()
 }
 
-// Range returns the tasks 0 to n-1.
+// Range yields the integers 0 to n-1, for use as task numbers in a worker pool.
 func Range(n int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := 0; i < n && yield(i); i++ {

@@ -122,9 +122,8 @@ func (s *Store[V]) Put(key string, result V) error {
 	return s.writeLine(os.O_APPEND, entry[V]{&key, &result})
 }
 
-// Revision returns the commit that the program was built from, or "unknown". Callers include it in
-// the owner string of a Store, so that a program built from another commit does not reuse the
-// results.
+// Revision returns the commit that the program was built from, or "unknown". Callers make it part of the
+// key under which a Store caches finished runs, so that a different build repeats those runs.
 func Revision() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {

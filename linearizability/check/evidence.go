@@ -35,7 +35,8 @@ func newEvidence(e broker.Evidence, allowances []broker.Allowance) *Evidence {
 	return out
 }
 
-// TotalEvidence adds up the evidence of the partitions. It is nil if none has any.
+// TotalEvidence sums, over all partitions, the counts of what a passing history exercised, such as
+// messages read and purges observed. It returns nil if no partition has such counts.
 func TotalEvidence(partitions []Result) *Evidence {
 	var total *Evidence
 	for _, r := range partitions {
@@ -55,7 +56,7 @@ func TotalEvidence(partitions []Result) *Evidence {
 	return total
 }
 
-// String prints the evidence in one line.
+// String summarizes in one line what the history exercised, such as messages read and purges observed.
 func (e *Evidence) String() string {
 	parts := []string{
 		count(e.Messages, "message", "messages") + " read back",

@@ -16,9 +16,11 @@ import (
 // second copy of the operations in memory. The function Check has no such limit.
 const ReplayLimit = 250_000
 
-// Partition checks that the history of one partition of any broker is linearizable; package contract
-// builds p. The verdict is undecided if the history records too little to show any violation. The
-// returned linearization is nil unless purgelab's own checker, rather than Porcupine, found one.
+// Partition checks that p, the history of one partition of any broker, is linearizable. A history
+// that records too little to reveal any violation gets the verdict undecided.
+//
+// The second result is the linearization, if purgelab's own checker found one; it is nil if
+// Porcupine decided. Use the package foreign/contract to build p from a history file.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()

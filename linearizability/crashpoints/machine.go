@@ -81,7 +81,8 @@ func (m *machine) arm(skip int) {
 	host.Trigger{Nth: p.Call + 1 + skip, After: p.Kind.after()}.Arm(m.Disk)
 }
 
-// strike records that the armed fault fired, and arms the next.
+// strike records that the first of the test case's pending faults has fired, and sets up the
+// following one, if any.
 func (m *machine) strike() {
 	p := m.points[0]
 	m.points = m.points[1:]
@@ -94,7 +95,8 @@ func (m *machine) strike() {
 	m.arm(skip)
 }
 
-// keepCalls saves the disk calls that preceded a fault, and starts a new log of calls.
+// keepCalls saves the disk calls that preceded a fault in m.calls, and starts a new log of calls.
+// Later test cases use the saved calls as places to inject faults.
 func (m *machine) keepCalls() {
 	m.calls[m.struck] = m.Disk.Calls()
 	m.calls = append(m.calls, nil)
@@ -107,8 +109,9 @@ func (m *machine) Observe(e observe.Event) {
 	m.watch.Observe(e)
 }
 
-// down handles an error that stopped the replica. An injected crash proceeds as its Point
-// specifies, and a disk error causes a power loss. Any other error fails the test case.
+// down handles an error that stopped the replica. For an injected crash, it simulates the process
+// crash or power loss that the test case asks for. For a disk error, it simulates a power loss. Any
+// other error fails the test case.
 func (m *machine) down(err error) {
 	m.Stop()
 	failure := host.ProcessCrash()
@@ -241,8 +244,8 @@ func (m *machine) do(req *op.Request) op.Reply {
 	return op.Reply{}
 }
 
-// rest runs the replica until it is idle. The first time that it does so after the first fault, it
-// also saves the disk calls that the replica made to recover. Later test cases inject a second
+// rest runs the replica until it is idle. If the replica has just recovered from the test case's
+// first fault, rest also saves the disk calls of that recovery. Later test cases inject a second
 // fault at each of those calls.
 func (m *machine) rest() {
 	for m.broken == nil {

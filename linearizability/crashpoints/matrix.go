@@ -27,7 +27,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// Options configure Run.
+// Options configure crash-point testing, which injects faults at each disk call of a replica and
+// checks its recovery.
 type Options struct {
 	Design   replica.Design
 	Variants replica.Variants
@@ -129,9 +130,9 @@ func (r *Report) tryFirst(o *Options, first *Point) {
 	}
 }
 
-// recovery returns the disk calls that the replica made to recover from the first fault, so that a
-// second fault can be injected at each. If the first fault failed a call after it took effect
-// (FailAfter), the disk logged that call too, and recovery leaves it out.
+// recovery returns the disk calls that the replica made while recovering from a test case's first
+// fault. Later cases inject a second fault at each of them. A fault of kind FailAfter lets the
+// failing call reach the disk. That call is then first in the log, and is skipped.
 func (m *machine) recovery(first Kind) []crashfs.Call {
 	if m.struck == 0 || len(m.calls[1]) == 0 {
 		return nil
@@ -142,8 +143,8 @@ func (m *machine) recovery(first Kind) []crashfs.Call {
 	return m.calls[1]
 }
 
-// trySecond runs the test cases for a pair of faults: one for each disk state that the second fault
-// can leave.
+// trySecond tests a replica with two faults in a row, the second during recovery from the first. It
+// runs one test case for each disk state that the second fault can leave.
 func (r *Report) trySecond(o *Options, first, second *Point) {
 	images := []crashfs.Image{nil}
 	for i := 0; i < len(images); i++ {

@@ -34,7 +34,8 @@ func (k Kind) power() bool { return k >= PowerBefore }
 
 func (k Kind) after() bool { return k == FailAfter || k == ProcessAfter || k == PowerAfter }
 
-// fits reports whether a kind of fault applies to a call.
+// fits reports whether a fault of kind k can be injected at disk call c. Some kinds apply only to
+// the fsync of a file or of a directory.
 func fits(k Kind, c crashfs.Call) bool {
 	switch k {
 	case SyncForget, SyncEvict:
@@ -87,7 +88,8 @@ func (p *Point) rule() (faultfs.Rule, bool) {
 	return r, true
 }
 
-// String describes the fault and, for a power loss, the disk image.
+// String describes the fault. For a power loss, it adds one bit for each unsynced change, which is
+// 1 if the change survives.
 func (p *Point) String() string {
 	s := fmt.Sprintf("%s at call %d: %s", p.Kind, p.Call+1, p.At)
 	if p.Kind.power() {

@@ -4,8 +4,8 @@ import "purgelab/impl/sim"
 
 // These are the fault classes under which docs/guarantees.md tabulates each design's guarantees.
 // Each generates only the faults that it names, one at a time, and often enough to affect a run of
-// a hundred operations. A crash that targets a step of a purge waits for that step, and strikes at
-// any disk call after a timeout.
+// a hundred operations. Some crashes are set to happen at a given step of a purge. If that step is
+// not reached before a timeout, the crash happens at the next disk call instead.
 const (
 	// Retry loses replies, duplicates requests and drops proposals, so that purges are
 	// retried.
@@ -43,7 +43,8 @@ var Matrix = []Class{
 	DirSync, SyncError, Damaged, Second, Topic, Transfer,
 }
 
-// Met reports whether the fault that class c is meant to test actually took effect in a run.
+// Met reports whether a run really experienced the defining event of fault class c, such as a
+// change of leader for LeaderChange. Injecting a fault does not guarantee that.
 func (c Class) Met(took map[Kind]int, e *sim.Effects) bool {
 	switch c {
 	case Retry:

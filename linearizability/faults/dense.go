@@ -13,7 +13,8 @@ import (
 // that need the same rare event twice, such as a second state transfer or leader change.
 const Dense Class = "dense"
 
-// repeated is one kind of fault that a Dense plan repeats, with the mean pause between repeats.
+// repeated is a fault that recurs throughout a run under the fault class Dense. It holds the mean
+// pause between occurrences, and the function that generates each.
 type repeated struct {
 	pause int64
 	draw  generator
@@ -59,7 +60,8 @@ func drawReadErrors(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{{At: at, For: 10, Kind: ProcessCrash, Replicas: f.Replicas}, f}
 }
 
-// retriedSteps are labels of disk calls whose failure a replica survives.
+// retriedSteps names the disk operations that a replica retries after an I/O error. Each name
+// matches the label with which the replica's code tags those disk calls for fault injection.
 var retriedSteps = []string{
 	"segment", "segment.roll", "bookmark", "bookmark.rewrite", "checkpoint", "checkpoint.record", "checkpoint.names",
 	"purge", "purge.switch", "purge.complete", "purge.reclaim", "transfer", "journal.compact", "replica",
@@ -73,10 +75,10 @@ func drawWriteErrors(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{{At: at, For: 200, Kind: DiskFault, Replicas: pickReplicas(n, crashCount(n, r), r), Rule: rule.String()}}
 }
 
-// FailSteps adds recurring disk errors to a plan, to test a replica's retries. It picks as many
-// kinds of retried disk call as steps says, and fails calls of those kinds throughout the plan. A
-// plan without disk errors stays unchanged. Pass a separate random generator, so that the rest of
-// the plan does not change.
+// FailSteps adds recurring disk errors to a fault schedule, to test a replica's retries. It picks
+// some of the disk operations that replicas retry, and fails them throughout the run. The first
+// argument is how many to pick. A schedule without disk errors stays unchanged. Pass a separate
+// random generator, so that the other faults do not change.
 func (p *Plan) FailSteps(steps, n int, span int64, r *rand.Rand) {
 	if !slices.Contains(p.Kinds(), DiskFault) {
 		return

@@ -6,9 +6,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// ForgetNames changes half of the plan's failed directory fsyncs so that the unsynced
-// entries stay visible but never become durable. Pass a separate generator, so that the
-// rest of the plan does not change.
+// ForgetNames makes about half of the directory fsync failures in a fault schedule more severe.
+// After such a failure, the unsynced directory entries stay visible but never become durable. Pass
+// a separate random generator, so that the other faults do not change.
 func (p *Plan) ForgetNames(r *rand.Rand) {
 	for i := range p.Faults {
 		f := &p.Faults[i]

@@ -21,18 +21,21 @@ const (
 	Elections Class = "elections"
 )
 
-// Classes lists the classes that Draw accepts.
+// Classes lists the fault classes: the named sets of faults from which Draw can generate a random
+// fault schedule.
 var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed, Dense}, Matrix[1:]...)
 
-// crashSteps are the labels of the disk calls that a crash may target. The steps of a purge are
-// listed more than once, so that they are drawn more often.
+// crashSteps lists the places at which a random crash may be injected. Each is a prefix of the
+// labels with which the replica's code tags its disk calls. The disk calls of a purge match several
+// entries, so that they are picked more often.
 var crashSteps = []string{
 	"", "", "purge", "purge", "purge.begin", "purge.switch", "purge.complete", "purge.reclaim", "checkpoint",
 	"bookmark", "bookmark.rewrite", "segment", "segment.roll", "journal", "journal.sync", "journal.roll",
 }
 
-// electionFaults is a placeholder in Draw's lists of fault kinds, and never appears in a plan. When
-// Draw picks it, drawElectionFaults generates several faults that disturb a leader election.
+// electionFaults is a pseudo-kind that stands for several faults which together disturb a leader
+// election. Random fault generation can pick it like any kind, and then expands it into real
+// faults. It never appears in a fault schedule.
 const electionFaults Kind = "ambush"
 
 // Draw generates a random fault plan of the given class, which covers span milliseconds for a

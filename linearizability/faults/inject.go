@@ -147,8 +147,8 @@ func (in *Injection) begin(f *Fault) {
 	in.changed()
 }
 
-// crashAtCall crashes the first machine in ids at a disk call, and the other machines in ids at the
-// same moment.
+// crashAtCall crashes the first machine in ids when it makes the disk call that f selects by label
+// and count. The other machines in ids crash at the same moment.
 func (in *Injection) crashAtCall(f *Fault, ids []int) {
 	down := f.For * sim.Millisecond
 	hit := false
@@ -198,8 +198,8 @@ func (in *Injection) linksAcross(ids []int, oneWay string) [][2]int {
 	return links
 }
 
-// cut disconnects the given network links for the duration of fault f. The fault counts as having
-// taken effect only if a message was dropped.
+// cut disconnects the given network links for the duration of fault f. The run's fault statistics
+// include the fault only if it caused a message to be dropped.
 func (in *Injection) cut(f *Fault, links [][2]int) {
 	count := func() (n uint64) {
 		for _, l := range links {

@@ -24,6 +24,6 @@ func drawLaggingReplica(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{behind, amid}
 }
 
-// installSteps are the labels of the disk calls at which the receiver of a transfer may
-// crash.
+// installSteps lists the places at which a crash may be injected into the receiver of a snapshot.
+// Each is a prefix of the labels with which the replica's code tags its disk calls.
 var installSteps = []string{"transfer", "transfer", "transfer.offer", "transfer.home", "member", "journal.begin", "segment", "checkpoint"}

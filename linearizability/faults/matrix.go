@@ -12,7 +12,8 @@ import (
 // two at once. Usually the machines have time to recover, but sometimes the leader fails
 // just as another machine returns.
 
-// generator returns the next one or two faults of a class for a cluster of n replicas.
+// A generator creates one or two random faults for a cluster of n replicas, starting at the given
+// time. Fault schedules are built by calling generators repeatedly.
 type generator func(n int, at int64, r *rand.Rand) []Fault
 
 var matrixGenerators = map[Class]generator{
@@ -29,7 +30,7 @@ const (
 	minPause = 100
 )
 
-// single adapts a function that returns one fault to a generator.
+// single wraps a function that creates one random fault, so that it returns a slice of that one fault.
 func single(draw func(n int, at int64, r *rand.Rand) Fault) generator {
 	return func(n int, at int64, r *rand.Rand) []Fault { return []Fault{draw(n, at, r)} }
 }
@@ -54,8 +55,9 @@ var purgeSteps = []string{
 	"purge.frontier", "purge.segment", "purge.reset", "purge.bookmark", "purge.gen", "checkpoint", "segment", "",
 }
 
-// crash returns a generator of crashes, most of them at a step of a purge. One crash in four is
-// followed, as soon as its machines are up again, by a second crash that includes the leader.
+// crash returns a function that creates random crashes. Most are set to happen at a disk call
+// during a purge. One crash in four is followed, as soon as its machines are up again, by a second
+// crash that includes the leader.
 func crash(count func(n int) int, power bool) generator {
 	return func(n int, at int64, r *rand.Rand) []Fault {
 		k := count(n)
@@ -82,9 +84,9 @@ func atPurgeStep(f Fault, power bool, r *rand.Rand) Fault {
 	return f
 }
 
-// withLeader chooses k of the n replicas, including the leader. Unless it chooses all, it names the
-// leader by the placeholder 0, which is resolved only when the fault begins. The leader may
-// therefore turn out to be one of the other choices too.
+// withLeader chooses k of the n replicas as the targets of a fault, including the leader. The leader is
+// not known until the fault begins, so the result uses the ID 0 for it, unless k equals n. If a replica
+// that is also listed by ID is the leader by then, the fault hits only k-1 replicas.
 func withLeader(n, k int, r *rand.Rand) []int {
 	if k == n {
 		return pickReplicas(n, n, r)
@@ -112,8 +114,8 @@ func drawRetry(n int, at int64, r *rand.Rand) Fault {
 	return Fault{At: at, For: 150 + r.Int64N(200), Kind: Isolate, OneWay: "out", Replicas: pickReplicas(n, n, r)}
 }
 
-// drawLeaderChange partitions the leader. Half of the time it does so just as another
-// partitioned replica returns.
+// drawLeaderChange creates a network partition that isolates the leader. Half of the time it first
+// isolates a random replica, and reconnects that replica just as the leader is cut off.
 func drawLeaderChange(n int, at int64, r *rand.Rand) []Fault {
 	var out []Fault
 	if r.IntN(2) == 0 && n > 1 {

@@ -87,7 +87,8 @@ const (
 // Kinds lists all kinds of fault, in the order in which reports print them.
 var Kinds = []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot, Misdirect, FlipRead, Lie, ReplaceDisk, LoseBase, ForeignDisk, ReplacePlane, RotPlane, DropProposals, SpoilTransfer}
 
-// Fault is one entry of a plan.
+// Fault is one entry of a Plan, the fault schedule of a simulation: what goes wrong, when, for how
+// long and on which replicas.
 type Fault struct {
 	At   int64 `json:"at"`
 	For  int64 `json:"for"` // duration
@@ -135,8 +136,9 @@ type Plan struct {
 	Faults  []Fault     `json:"faults"`
 }
 
-// Shows describes the failure that a saved fault plan reproduces: a simulation with that plan and
-// the given Settings violates the listed Properties. Class is the fault class of the plan's faults.
+// Shows is the expected result that is stored with a saved fault schedule. A simulation with that
+// schedule and the given Settings violates the listed Properties. Class says which set of faults,
+// such as network or power faults, the schedule belongs to.
 type Shows struct {
 	Says       string   `json:"says"`
 	Class      Class    `json:"class"`

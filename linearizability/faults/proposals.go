@@ -2,9 +2,9 @@ package faults
 
 import "math/rand/v2"
 
-// LoseProposals adds DropProposals faults to half of the plans of the classes Retry and Swarm.
-// These faults drop Raft proposals, so that the same leader must propose a purge again. Pass a
-// separate random generator, so that the rest of the plan does not change.
+// LoseProposals adds faults that drop Raft proposals to a fault schedule, so that the same leader
+// must propose a purge again. It does so with probability 1/2, and only if the class argument is
+// Retry or Swarm. Pass a separate random generator, so that the other faults do not change.
 func (p *Plan) LoseProposals(class Class, n int, span int64, r *rand.Rand) {
 	if class != Retry && class != Swarm || r.IntN(2) == 0 {
 		return

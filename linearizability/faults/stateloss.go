@@ -12,8 +12,9 @@ import (
 // the designs in which a replica that lost its state can rejoin.
 const Memory Class = "memory"
 
-// stateLoss is a placeholder in Draw's lists of fault kinds, and never appears in a plan. When Draw
-// picks it, drawLoss chooses a fault that destroys or replaces a machine's stored state.
+// stateLoss is a pseudo-kind that stands for any fault that destroys or replaces a machine's stored
+// state. Random fault generation can pick it like any kind, and then substitutes one such fault. It
+// never appears in a fault schedule.
 const stateLoss Kind = "loss"
 
 // stateLosses are the kinds of fault that destroy or replace a machine's stored state. A kind that
@@ -36,9 +37,10 @@ func drawLoss(n int, at int64, r *rand.Rand) Fault {
 	return f
 }
 
-// LoseMemory adds one to three faults that destroy or replace a machine's stored state. It does so
-// for half of the plans, and only if class is All, Storage or Swarm. Pass a separate random
-// generator, so that the rest of the plan does not change.
+// LoseMemory adds one to three faults to a fault schedule that make a machine forget its data, by
+// destroying or replacing what is on its disk. It does so with probability 1/2, and only if the
+// class argument is All, Storage or Swarm. Pass a separate random generator, so that the other
+// faults do not change.
 func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 	if class != All && class != Storage && class != Swarm || r.IntN(2) == 0 {
 		return
@@ -48,10 +50,10 @@ func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 	}
 }
 
-// LoseBases adds a LoseBase fault to the plan with a chance of one in three, if class is All,
-// Storage, Memory or Mixed. When a partition recovers from data loss by copying one machine's log,
-// that fault wipes that machine's disk. Pass a separate random generator, so that the rest of the
-// plan does not change.
+// LoseBases adds a fault that strikes while a partition recovers from data loss: it wipes the
+// machine whose log the other replicas are about to copy. The fault stays pending until the time
+// given by span. It is added with probability 1/3, and only if the class argument is All, Storage,
+// Memory or Mixed. Pass a separate random generator, so that the other faults do not change.
 func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 	if class != All && class != Storage && class != Memory && class != Mixed || r.IntN(3) > 0 {
 		return
@@ -59,14 +61,15 @@ func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 	p.Faults = append(p.Faults, Fault{At: warmUp, For: max(1, span-warmUp), Kind: LoseBase})
 }
 
-// loseBase executes a LoseBase fault: it wipes the disk whose log was chosen for recovery after
-// data loss, before another machine has copied that log.
+// loseBase injects a second data loss while a partition recovers from a first. In that recovery, all
+// replicas copy the log of one machine. The fault wipes that machine's disk before any copy is complete.
 func (in *Injection) loseBase(f *Fault) {
 	stop := in.c.LoseBase(lostBaseDown, in.once(LoseBase))
 	in.scheduleRepair(f, stop)
 }
 
-// lostBaseDown is how long a machine stays down after a LoseBase fault has wiped its disk.
+// lostBaseDown is how long a machine stays down after a fault has wiped its disk while the other
+// replicas were copying its log (see LoseBase).
 const lostBaseDown = 60 * sim.Millisecond
 
 // Losing returns the plan's kinds of fault that leave a replica with an empty disk. They require a

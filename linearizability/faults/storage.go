@@ -21,8 +21,8 @@ func (k Kind) corrupts() bool { return k == Rot || k == Misdirect || k == FlipRe
 // silent lists the disk faults that do damage without returning an error.
 var silent = []faultfs.Action{faultfs.DropWrite, faultfs.Misdirect, faultfs.BitFlip, faultfs.StaleRead}
 
-// partitionDir is the directory of partition 0. Disk faults that do damage without returning an
-// error (kind Lie) may affect only this partition.
+// partitionDir is the directory of partition 0. Silent disk faults, which damage data without returning
+// an error, are confined to it, because the simulator corrupts at most one partition on each machine.
 const partitionDir = "p0/"
 
 func (f *Fault) checkRule() error {
@@ -59,7 +59,8 @@ func mustParse(rule string) faultfs.Rule {
 	return r
 }
 
-// once returns a function that counts the fault as effective on its first call.
+// once returns a callback to run whenever a fault of kind k takes effect. The callback adds the
+// fault to the run's statistics only once, however often it runs.
 func (in *Injection) once(k Kind) func() {
 	hit := false
 	return func() {
@@ -144,9 +145,9 @@ func drawStorage(n int, at int64, r *rand.Rand) Fault {
 	return f
 }
 
-// dataFiles matches the segment and bookmark files, which disk faults may damage without returning
-// an error. A replica can always detect such damage: their data is either still in the journal, or
-// a checkpoint has declared it durable.
+// dataFiles matches the files in which silent corruption may be injected: the segment and bookmark
+// files. A replica can always detect damage there. Recent data can be compared with the journal.
+// Older data is covered by a checkpoint, so damage to it cannot pass for a torn write.
 var dataFiles = []string{partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/seg-*.log", partitionDir + "gen-*/bookmarks-*.log", partitionDir + "segments/seg-*.log"}
 
 // drawCorruption generates damage to durable data.

@@ -11,8 +11,8 @@ import (
 // few others are enabled (Groce et al., Swarm Testing, 2012).
 const Swarm Class = "swarm"
 
-// swarmGenerators are the fault generators of the class Swarm. Each plan enables or disables each
-// of them independently.
+// swarmGenerators create the faults for swarm testing, in which each run uses a random subset of
+// the fault types. Each generator is enabled or disabled independently.
 var swarmGenerators = []generator{
 	single(func(n int, at int64, r *rand.Rand) Fault { return draw(Partition, Swarm, n, at, r) }),
 	single(func(n int, at int64, r *rand.Rand) Fault { return draw(Isolate, Swarm, n, at, r) }),

@@ -1,8 +1,8 @@
 package faults
 
-// Together returns a copy of the plan in which all n machines lose power together or not at all. It
-// removes the other power losses, and the disk faults, which could stop or reboot a single machine.
-// losses is an upper bound on the power losses that remain.
+// Together returns a copy of the fault schedule in which every power loss hits all n machines at
+// once. It removes the other power losses, and the disk faults, which could stop or reboot a single
+// machine. The second result is an upper bound on the number of power losses in the copy.
 func (p *Plan) Together(n int) (kept *Plan, losses int) {
 	kept = &Plan{Network: p.Network}
 	for _, f := range p.Faults {

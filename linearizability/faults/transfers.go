@@ -19,8 +19,8 @@ func (p *Plan) SpoilTransfers(class Class, span int64, r *rand.Rand) {
 	})
 }
 
-// corruptTransfers executes a SpoilTransfer fault. It took effect if a message was
-// corrupted or delayed.
+// corruptTransfers corrupts and delays snapshot transfer messages for the duration of fault f. The
+// run's fault statistics include the fault only if some message was affected.
 func (in *Injection) corruptTransfers(f *Fault) {
 	before := in.c.Effects.Moves
 	in.c.SpoilTransfers(*f.Transfers)

@@ -9,7 +9,8 @@ type blocks[T any] struct {
 	len int
 }
 
-// add appends a zero element.
+// add appends a zero value to the list, and returns a pointer to it. The pointer stays valid,
+// because the list grows by fixed-size arrays and never moves its elements.
 func (b *blocks[T]) add() *T {
 	if b.len%blockLen == 0 {
 		b.all = append(b.all, new([blockLen]T))

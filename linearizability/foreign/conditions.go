@@ -9,11 +9,14 @@ import (
 	"purgelab/model/op"
 )
 
-// Conditions holds the times of the fault injector's events that matter for checking one operation.
-// The events are faults, "settled" (all faults are healed) and "fence" (earlier requests can no
-// longer take effect). Each time is a position in the history's order of calls and returns, or
-// history.Never if there is no such event. An event at time t comes after all calls and returns at
-// times up to and including t.
+// Conditions tells the checker when faults began and ended around one operation. A history records
+// three types of event for this:
+//   - a fault begins;
+//   - "settled": all faults are healed;
+//   - "fence": earlier requests can no longer take effect.
+//
+// Each field is the logical time of such an event, or history.Never if there is none. Logical time
+// numbers the calls and returns in order. An event at time t follows the call or return at t.
 type Conditions struct {
 	// Settled is the settled event whose period contains the whole operation.
 	Settled int64
@@ -30,8 +33,8 @@ type Conditions struct {
 
 var noConditions = Conditions{history.Never, history.Never, history.Never, history.Never}
 
-// Under returns the operation's Conditions: the times of the fault injector's events that matter for
-// checking it.
+// Under returns when the nearest faults began and were healed, relative to the operation. The
+// checker needs these times, because a broker may be allowed to lag until all faults are healed.
 func (o *Op) Under() Conditions {
 	if o.Conditions == nil {
 		return noConditions
@@ -64,7 +67,8 @@ type settledPeriod struct {
 // effect. Every request that was sent by time f.calledBy has taken effect by time f.at, or never will.
 type fence struct{ calledBy, at int64 }
 
-// annotate sets the Conditions of each operation from the fault injector's events.
+// annotate stores in each operation when the nearest faults began and were healed. The checker uses
+// these times to decide whether the broker was allowed to lag.
 func (t *timeline) annotate(ops []Op) {
 	writes := map[op.Partition][]*Op{}
 	for i := range ops {
@@ -90,10 +94,10 @@ func (t *timeline) annotate(ops []Op) {
 	}
 }
 
-// untilWrites returns the periods in which the broker is quiescent: all faults are healed, it has
-// caught up, and none of the given writes is in progress. Each begins at a "settled" event. It ends
-// at the next fault, or just before the call of the first write that was called or answered after
-// that event.
+// untilWrites returns the periods in which the broker is quiescent: it has no fault, has caught up,
+// and none of the given writes is in progress. A period begins where the history records that all
+// faults are healed (a "settled" event). It ends at the next fault or the next call of a write. It
+// is empty if a write was already in progress at its start.
 func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	last := func(o *Op) int64 {
 		if o.Return == history.Never {

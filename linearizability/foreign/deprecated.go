@@ -27,10 +27,12 @@ func FromNative(file string, ops []history.Op) ([]Op, error) {
 	return out, nil
 }
 
-// withoutProtocol serves callers that leave Reader.Protocol false, and so do not expect the
-// operations that only purgelab's replicas have. It drops session registrations from out, and
-// returns an error for an operation that starts a new incarnation. If the callback Reader.Native
-// accepts the history, it instead moves the whole history to out.Native.
+// withoutProtocol keeps older callers working, which do not expect the operations that only
+// purgelab's replicas have. It runs unless Reader.Protocol is set.
+//
+// If the caller's Reader.Native callback asks for it, the whole history moves to out.Native, in the
+// replicas' own format. Otherwise session registrations are dropped, and the start of a new
+// incarnation is an error.
 func (r *Reader) withoutProtocol(out *Recording) error {
 	if r.Native != nil && out.Format == Purgelab && !slices.ContainsFunc(out.Ops, func(o Op) bool { return !o.IsNative() }) {
 		if ops := ToNative(out.Ops); r.Native(ops) {

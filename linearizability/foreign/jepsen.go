@@ -77,9 +77,9 @@ func (s span) outcome() history.Type {
 	return s.end.kind
 }
 
-// order sorts the events and assigns their logical times. Jepsen logs events in real-time order, so
-// order normally sorts them by :index, or keeps the order of the lines. It sorts by the recorded
-// times only if several files are merged, or if there is no usable :index and the times go
+// order sorts the events of a Jepsen history and assigns their logical times. Jepsen logs events in
+// real-time order, so they are normally sorted by :index, or left in file order. They are sorted by
+// timestamp only if several files are merged, or if there is no usable :index and the timestamps go
 // backwards.
 func (w *workload) order(marks []*mark) error {
 	untimed := slices.IndexFunc(marks, func(m *mark) bool { return !w.event(m).timed })
@@ -213,10 +213,11 @@ func (w *workload) send(s span, b batch, follows bool) {
 	}
 }
 
-// poll adds to the history the records that a Jepsen poll returned for one partition. The argument
-// moved holds the consumer's positions after the earlier polls of the same transaction. The poll is
-// added even if that transaction did not commit, unless it then read the record of a failed send,
-// which an uncommitted transaction may do.
+// poll adds to the history the records that a Jepsen poll returned for one partition. The last
+// argument tracks the consumer's positions within the current transaction, and is updated.
+//
+// Polls of uncommitted transactions are added too. Such a poll is skipped if it read the record of
+// a failed send, because an uncommitted transaction is allowed to do that.
 func (w *workload) poll(s span, b batch, moved consumer) {
 	from, ok := moved[b.key]
 	if !ok {

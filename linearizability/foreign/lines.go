@@ -48,7 +48,7 @@ func (r *Reader) jsonLine(v *form.Value) error {
 	return nil
 }
 
-// noItem is an operation index that stands for "no operation".
+// noItem stands for "no operation" where an index into the list of parsed operations is expected.
 const noItem = -1
 
 // addOp appends an operation and returns its index. It grows the list itself, in fewer steps than
@@ -62,8 +62,9 @@ func (r *Reader) addOp() int {
 	return len(r.ops) - 1
 }
 
-// addMark records what is needed to order and pair an event of a JSON-lines or Jepsen history. time
-// may be nil.
+// addMark records the process, type, timestamp and file position of a call or return event in a
+// JSON-lines or Jepsen history. These records are later used to sort the events and to match each
+// call with its return. The time argument may be nil.
 func (r *Reader) addMark(event, process *form.Value, kind history.Type, time *form.Value) (m *mark, err error) {
 	m = r.marks.add()
 	m.line, m.column, m.kind = r.line(event.Line), event.Column, kind

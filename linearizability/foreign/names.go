@@ -9,9 +9,9 @@ import (
 	"purgelab/linearizability/internal/fields"
 )
 
-// names assigns numbers to the names of processes or partitions. A name that is itself a number
-// should keep that number, so the free numbers are known only after all files are read. Until then,
-// each name has a provisional index.
+// names maps the process or partition names in history files to integer IDs. A name such as "7"
+// should get the ID 7, so other names cannot get IDs until all files are read. Until then, each
+// name is known by its index in a list.
 type names struct {
 	all     []numberedName
 	scope   string
@@ -28,8 +28,9 @@ type numberedName struct {
 // registered earlier.
 func (n *names) newScope(scope string) { n.scope, n.indexes = scope, nil }
 
-// index registers a name and returns its provisional index. If the name is itself a number between
-// lowest and highest, it will keep that number unless another name has taken it.
+// index adds a process or partition name to the list, if it is new, and returns its index there.
+// Final IDs are assigned later. A numeric name in the range lowest to highest then gets its own
+// value as its ID, unless that ID is taken.
 func (n *names) index(text string, lowest, highest int64) int {
 	if i, ok := n.indexes[text]; ok {
 		return i
@@ -49,8 +50,9 @@ func (n *names) index(text string, lowest, highest int64) int {
 	return i
 }
 
-// assign gives every name its final number: the name itself if that is a free number, and otherwise
-// the lowest free one. It returns the names by number, with their scopes if qualified is set.
+// assign gives each process or partition name its final integer ID. A numeric name gets its own
+// value, unless that is taken. Every other name gets the lowest unused ID. assign returns the names
+// by ID. If qualified is set, each name is followed by the file that it came from.
 func (n *names) assign(qualified bool) map[int]string {
 	byNumber := map[int]string{}
 	take := func(x *numberedName) bool {
@@ -82,7 +84,8 @@ func (n *names) assign(qualified bool) map[int]string {
 
 func (n *names) number(index int) int { return n.all[index].number }
 
-// process returns the index of the process that v names.
+// process parses v, the field of a history event that identifies the client, as a number or a name.
+// It returns that client's index in the reader's list of processes.
 func (r *Reader) process(v *form.Value) (int, error) {
 	if _, named := v.Name(); !named && v.Kind != form.Number || v.Text == "" {
 		return 0, v.Errorf("process: expected a number or a name, got %s", v)

@@ -46,9 +46,11 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 	return r.addNemesis(f, time, time)
 }
 
-// addNemesis records an event of the fault injector, named f. A fault needs a valid time only if
-// the history also has "settled" events, which say that all faults are healed: the fault then ends
-// that fault-free period. In other histories, a fault's time may be missing or malformed.
+// addNemesis records an event of the fault injector (the nemesis); f is the event's name.
+//
+// A fault may have a missing or malformed time, because that time is often not needed. It is
+// needed, and the error is reported later, if the history marks fault-free periods with "settled"
+// events: the next fault ends each such period.
 func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	fault := f != settledEvent && f != fenceEvent && f != omittedEvent
 	c := &r.clock
@@ -73,9 +75,9 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	return nil
 }
 
-// applyNemesis notes in each operation's Conditions the faults and other events of the fault
-// injector that matter for checking it. If such an event has the same time as a call or return,
-// applyNemesis assumes the order that constrains the broker less.
+// applyNemesis stores in each operation when the nearest faults began and were healed, and when its
+// request could no longer take effect. These times come from the fault injector's events. If such an
+// event has the same timestamp as a call or return, the order that constrains the broker less is assumed.
 func (r *Reader) applyNemesis(ops []Op) error {
 	if len(r.nemesis) == 0 {
 		return nil

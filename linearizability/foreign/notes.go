@@ -8,11 +8,11 @@ import (
 	"purgelab/linearizability/internal/excerpt"
 )
 
-// Note names a part of the input that did not become an operation, and says why.
+// Note tells the user that a part of a history file was skipped or ignored, and why.
 type Note struct{ What, Why string }
 
-// Notes that report how often something occurred in the input. Their Why is a format string for
-// that count.
+// These notes tell the user how often the reader skipped or specially treated something in a history
+// file. The first string of each names the subject, and the second is a format for the count.
 var (
 	emptyFiles      = Note{"empty files", "%d skipped"}
 	titleRows       = Note{"title rows", "%d skipped above the header"}

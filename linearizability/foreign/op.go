@@ -49,7 +49,8 @@ const (
 	RecreateTopic = "recreate-topic"
 )
 
-// The operations that occur only in histories of purgelab's own replicas.
+// These operation names occur only in histories recorded from purgelab's replicas, not from other
+// brokers. They register a client session and start a new incarnation of a partition.
 const (
 	Register       = "register"
 	NewIncarnation = "new-incarnation"
@@ -155,10 +156,11 @@ type Position struct {
 
 const noLedger = fields.NoLedger
 
-// At returns the position with a plain offset.
+// At returns a Position that consists only of the given offset, as in Kafka.
 func At(offset int64) *Position { return &Position{Ledger: noLedger, Offset: offset} }
 
-// Bare reports whether the position is a plain offset, without a generation or a ledger.
+// Bare reports whether the position is only an offset, as in Kafka. It is false for a position with
+// a generation or a Pulsar ledger ID, and for one that is arbitrary text.
 func (p Position) Bare() bool { return p.Ledger == noLedger && p.Incarnation == 0 && !p.Opaque() }
 
 // Entry reports whether the position has the form ledger:entry.
@@ -191,7 +193,8 @@ func (p Position) String() string {
 	return strconv.FormatInt(p.Offset, 10)
 }
 
-// ParsePosition reads what String prints for a position that is not opaque.
+// ParsePosition parses a position in one of the numeric forms that Position.String prints, such as 5,
+// i1:g0:5 or 12:5. It does not accept positions that are arbitrary text, such as Redis stream IDs.
 func ParsePosition(s string) (Position, error) {
 	p, err := fields.ParsePlace(s)
 	return placed(p), err

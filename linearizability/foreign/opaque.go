@@ -10,16 +10,17 @@ import (
 	"purgelab/model/op"
 )
 
-// OpaqueContract names the contract whose positions may be opaque: arbitrary text, not offsets.
-// Once a history has declared it, a quoted position is text even if it looks like a number, so 007
-// keeps its zeros.
+// OpaqueContract is the name of the checking rules for Redis streams, whose message positions are
+// arbitrary text rather than offsets. If a history's header selects these rules, a quoted position
+// stays text even if it looks like a number, so "007" keeps its zeros.
 const OpaqueContract = "redis"
 
 // OpaqueAt returns a position that only its text identifies, such as Redis's 1798262467174-0. Such
 // positions can be compared, but not added or subtracted.
 func OpaqueAt(text string) *Position { return &Position{Ledger: noLedger, text: unique.Make(text)} }
 
-// Opaque reports whether only the text identifies the position.
+// Opaque reports whether the position is an uninterpreted string, such as a Redis stream ID, rather
+// than a numeric offset.
 func (p Position) Opaque() bool { return p.text != unique.Handle[string]{} }
 
 // compareOpaque orders positions field by field, where punctuation separates the fields. A
@@ -45,9 +46,9 @@ func cutField(s string) (field, rest string) {
 	return strings.TrimLeft(s, "0"), rest
 }
 
-// splitOpaqueRecords reinterprets each record of a CSV history as position=payload if any position
-// in that history is opaque (text, not an offset). Otherwise a record such as a=b remains a
-// payload.
+// splitOpaqueRecords resolves an ambiguity in the polled records of a CSV history. The text a=b may
+// be a whole payload, or the payload b at position a. If the history uses non-numeric positions
+// anywhere, such as Redis stream IDs, splitOpaqueRecords splits such records into those two parts.
 func splitOpaqueRecords(ops []Op) {
 	opaque := func(p *Position) bool { return p != nil && p.Opaque() }
 	if !slices.ContainsFunc(ops, func(o Op) bool { return opaque(o.Answer.Position) || opaque(o.Ask.At) }) {

@@ -43,12 +43,13 @@ const noProcess = -1
 
 // rank assigns the logical times 1, 2, ... to events that are already sorted with byTime.
 //
-// Among events of equal time, calls come before returns, so that their operations count as
-// concurrent. If processOrder is set, a process that returns and then calls again at the same time
-// keeps its events in file order. They go after the other processes' calls and before their
-// returns, so they stay concurrent with those operations. This works for only one process per time:
-// with two, any order of the events would put one's return before the other's call, which the file
-// does not imply.
+// Among events with equal timestamps, calls come before returns, so that their operations count as
+// concurrent.
+//
+// Setting processOrder makes an exception for a process that returns and calls again at one
+// timestamp. Its events stay in file order, between the other processes' calls and their returns.
+// Only one process per timestamp gets this exception. With two, one's return would have to precede
+// the other's call, an order that the file does not imply.
 func (r *Reader) rank(marks []*mark, processOrder bool) {
 	times := make([]stamp, 0, len(marks))
 	for len(marks) > 0 {
@@ -76,9 +77,9 @@ func (r *Reader) rank(marks []*mark, processOrder bool) {
 	r.source.times, r.source.clock = times, r.clock
 }
 
-// firstToCallAgain returns the first process that returns from one operation and then calls another
-// within tied, a list of events of equal time. If other processes do so too, their order cannot be
-// kept, and it counts their calls for a note to the user.
+// firstToCallAgain takes events with equal timestamps, and returns the first process that both finishes
+// an operation and starts its next one among them. Only one such process can keep its two operations in
+// order. For any others they count as concurrent, and a note tells the user how often.
 func (r *Reader) firstToCallAgain(tied []*mark) int {
 	first, returned := noProcess, map[int]bool{}
 	for _, m := range tied {
@@ -97,9 +98,9 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 	return first
 }
 
-// useTimesAsInstants sets each event's logical time to the time written in the file, and reports
-// whether it could: those times must be distinct positive integers. The operations then have the
-// same times as when package history reads the file.
+// useTimesAsInstants tries to use the file's timestamps unchanged as the logical times that order the
+// events, instead of numbering the events 1, 2, .... It reports whether it could, which requires distinct
+// positive integers. The times then match those from the parser of purgelab's own format.
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {

@@ -72,7 +72,8 @@ func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
 	return recording.Ops, nil
 }
 
-// Add reads one file. All files of a history share a format and a clock, but no process.
+// Add reads one file of a history. All files must have the same format, and timestamps from the
+// same clock. Equal process IDs in different files stand for different clients.
 func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	detected, b := Detect(in)
 	r.lineBase, r.decoder.Ignore, r.decoder.Opaque = r.lastLine, r.notes.ignore, true
@@ -143,7 +144,8 @@ func (r *Reader) Finish() (*Recording, error) {
 	return out, nil
 }
 
-// line converts a line number of the current file into a number that is unique across all files.
+// line converts a line number of the current file into a line number in the concatenation of all of
+// the history's files. One integer then identifies both the file and the line in error messages.
 func (r *Reader) line(inFile int) int {
 	r.lastLine = r.lineBase + inFile
 	return r.lastLine

@@ -74,7 +74,8 @@ func rowOutcome(e *Op, outcome, end *form.Value) (history.Type, error) {
 	return history.Info, nil
 }
 
-// addMarks records the call and the return event of the row that was just read, for later sorting.
+// addMarks records the call event and the return event of the operation in the current CSV row. The
+// events of all rows are later sorted by timestamp, to find the operations' real-time order.
 func (t *table) addMarks(e *Op, cells []form.Value, kind history.Type) (err error) {
 	call := mark{item: len(t.ops) - 1, line: e.Line, kind: history.Invoke}
 	if call.process, err = t.Reader.process(&cells[t.process]); err != nil {
@@ -122,8 +123,9 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 	return t.clock.parse(cell)
 }
 
-// set decodes a non-empty CSV cell: the partition into operation e, and a request or reply field
-// into v. It skips unknown columns, and those that the caller reads (process, call, return and f).
+// set decodes one non-empty cell of a CSV row. It stores the partition column in e, and a request
+// or reply column in v. It ignores unknown columns. It also ignores the columns "process", "call",
+// "return" and "f", which are decoded elsewhere.
 func (t *table) set(e *Op, v *fields.Values, column string, cell *form.Value) (err error) {
 	switch column {
 	case "process", "call", "return", "f":
@@ -164,10 +166,11 @@ func parseRecord(part string) fields.Record {
 	return fields.Record{Payload: op.Payload(part)}
 }
 
-// nemesisRow reads a CSV row that records an event of the fault injector, whose time is in the call
-// column. A "fence" event, which declares that pending requests can no longer take effect, may also
-// have a return time. It then means that no request sent before the call time takes effect after
-// the return time.
+// nemesisRow reads a CSV row that records an event of the fault injector. The event's time is in
+// the "call" column.
+//
+// A "fence" row declares that earlier requests can no longer take effect. It may give two times:
+// requests sent before its "call" time cannot take effect after its "return" time.
 func (t *table) nemesisRow(cells []form.Value) error {
 	f, time := strings.ToLower(cells[t.f].Text), &cells[t.call]
 	if f == fenceEvent && cells[t.end].Text != "" {

@@ -65,9 +65,10 @@ func (s *Source) TimeText(instant int64) string {
 
 func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <= int64(len(s.times)) }
 
-// Delayed returns a function that maps the logical time of an event to that of the last event
-// which, by the file's clock, is at most a given delay later. The delay, by, is a number in the
-// file's time unit, or a Go duration if the file has ISO-8601 times.
+// Delayed returns a function that adds a delay to a logical time, an event's rank in the history.
+// The delay is measured by the file's timestamps, and the result is the rank of the last event
+// within it. The argument is the delay: a number in the file's time unit, or a Go duration if the
+// file has ISO-8601 times.
 func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 	delay, err := s.parseDelay(by)
 	if err != nil {
@@ -81,7 +82,8 @@ func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 	}, nil
 }
 
-// instantAt returns the logical time of the last event whose time in the file is not after t.
+// instantAt converts timestamp t to a logical time, a rank in the order of events. It returns the
+// rank of the last event whose timestamp is at most t.
 func (s *Source) instantAt(t stamp) int64 {
 	if s.times == nil {
 		return min(t.whole, history.Never-1)
@@ -89,7 +91,8 @@ func (s *Source) instantAt(t stamp) int64 {
 	return int64(sort.Search(len(s.times), func(i int) bool { return s.times[i].compare(t) > 0 }))
 }
 
-// instantBefore returns the logical time of the last event whose time in the file is before t.
+// instantBefore converts timestamp t to a logical time, a rank in the order of events. It returns
+// the rank of the last event whose timestamp is less than t.
 func (s *Source) instantBefore(t stamp) int64 {
 	if s.times == nil && t.fraction == 0 {
 		return t.whole - 1

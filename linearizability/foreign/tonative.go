@@ -28,8 +28,10 @@ func (o *Op) IsNative() bool {
 	return false
 }
 
-// Partial reports whether the reply omits a field: its position, the log's start and end in an
-// error reply, or the session ID of a registration.
+// Partial reports whether the operation's reply lacks a field that purgelab's replicas would return:
+//   - the position;
+//   - the log's start or end offset, in an error reply;
+//   - the session ID, in the reply to a registration.
 func (o *Op) Partial() bool {
 	switch a := &o.Answer; {
 	case o.Outcome != history.Answered:
@@ -53,9 +55,9 @@ func (o *Op) kind() op.Kind {
 // group-N.
 const firstNamedKey = 1 << 31
 
-// ToNative converts parsed operations, one for one, into history.Op, the form used for purgelab's
-// own replicas. It assigns IDs to consumers with free-form names, and drops the fields that
-// replicas do not use.
+// ToNative converts the operations of any broker's history, one for one, into history.Op, the form
+// used for purgelab's own replicas. Those replicas identify consumers by number, so each named
+// consumer is given one. Fields that the replicas do not use are dropped.
 func ToNative(ops []Op) []history.Op {
 	out, named := make([]history.Op, len(ops)), map[string]op.Key{"": {}}
 	for i := range ops {

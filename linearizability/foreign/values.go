@@ -20,7 +20,8 @@ type pools struct {
 	records    fields.Pool[Record]
 }
 
-// ifWritten returns a pointer to a copy of value if the input gave the field, and nil otherwise.
+// ifWritten turns an optional field of a history event into a pointer. It returns a pointer to a copy of
+// value if the field is in written, the set of fields present in the event, and nil otherwise.
 func ifWritten[T any](pool *fields.Pool[T], written, field fields.Set, value T) *T {
 	if written&field == 0 {
 		return nil
@@ -66,7 +67,9 @@ func (p *pools) answer(v *fields.Values) Answer {
 	return a
 }
 
-// complete sets the outcome of an operation whose answer has been read.
+// complete classifies an operation as answered, accepted, unknown or without effect, and sets
+// o.Outcome. It goes by the type of the return event (ok, fail or info) and by the reply's error
+// code, which must already be parsed into o.Answer.
 func (r *Reader) complete(o *Op, kind history.Type, accepted bool) error {
 	a := &o.Answer
 	switch {

@@ -35,7 +35,8 @@ const (
 	nemesisRank
 )
 
-// moments lists the events that Write writes for ops, in order.
+// moments expands ops into the events of a history file, in time order: calls, returns, and events
+// of the fault injector.
 func moments(ops []Op) []moment {
 	var all []moment
 	listed := map[moment]int{} // events of the nemesis → index in all
@@ -59,10 +60,10 @@ func moments(ops []Op) []moment {
 	return endSettledPeriods(all, ops)
 }
 
-// endSettledPeriods adds "omitted" events to a history that is written only in part. After a
-// "settled" event the checker assumes that the broker has caught up, until the next fault or write.
-// If that fault or write was left out, an "omitted" event takes its place, so that the assumption
-// is not wrongly applied to later replies.
+// endSettledPeriods keeps an excerpt of a history from showing false violations. A "settled" event
+// tells the checker that the broker has caught up, until the next fault or write. If the excerpt
+// lacks that fault or write, the checker would assume this for too long. endSettledPeriods inserts
+// a marker, the "omitted" event, that ends the period in its place.
 func endSettledPeriods(all []moment, ops []Op) []moment {
 	out, since := make([]moment, 0, len(all)), int64(history.Never)
 	for _, m := range all {
@@ -84,7 +85,8 @@ func endSettledPeriods(all []moment, ops []Op) []moment {
 // same process, as in a transaction, is moved to a new process.
 func Write(w io.Writer, ops []Op) error { return write(w, ops, nil) }
 
-// Write writes operations as the package-level Write does, but keeps the times of the original files.
+// Write writes operations as a JSON-lines history. Their call and return times are the timestamps
+// that the input history recorded, not the logical times that the checker uses.
 func (s *Source) Write(w io.Writer, ops []Op) error { return write(w, ops, s) }
 
 func write(w io.Writer, ops []Op, times *Source) error {

@@ -22,11 +22,12 @@ type Claim struct {
 	Cells []Ref
 }
 
-// Ref is the evidence for a documented claim: it selects results of one configuration in the
-// guarantee matrix, and states the outcome that they must have. Nil Classes or Properties select
-// all that were checked. If Somewhere is set, it is enough that each property has that outcome
-// under one of the fault classes. Lost states whether the simulated runs lost acknowledged
-// operations.
+// Ref ties a claim in the documentation to results in the guarantee matrix, so that the claim can
+// be checked. It says that, for the configuration Subject, the given Properties have the given
+// Outcome under the given fault Classes. A nil list stands for all that were checked.
+//
+// If the Somewhere field is true, one of the fault classes is enough for each property. The Lost
+// field says whether the simulated runs must have lost acknowledged operations.
 type Ref struct {
 	Subject    Subject
 	Classes    []faults.Class
@@ -36,7 +37,8 @@ type Ref struct {
 	Lost       Loss
 }
 
-// Loss is a claim about the loss of acknowledged operations.
+// Loss is what the documentation claims about acknowledged operations in simulated runs: that some
+// were lost, that none were, or neither.
 type Loss string
 
 const (
@@ -45,8 +47,8 @@ const (
 	Nothing Loss = "nothing"
 )
 
-// checkLost returns an error if the simulated runs contradict r.Lost, a claim about the loss of
-// acknowledged operations.
+// checkLost verifies a claim from the documentation that some, or no, acknowledged operations are lost.
+// It returns an error if the simulated runs of r's configuration and fault classes contradict it.
 func (m *Matrix) checkLost(r Ref) error {
 	if n := m.lostIn(r.Subject, r.Classes); r.Lost != Any && (n > 0) != (r.Lost == Some) {
 		return fmt.Errorf("%s, %v: %d acknowledged operations were lost, but the answer claims %s", r.Subject.Name(), r.Classes, n, r.Lost)
@@ -54,7 +56,8 @@ func (m *Matrix) checkLost(r Ref) error {
 	return nil
 }
 
-// check returns an error if the cells that r selects do not have the outcome that r states.
+// check verifies r, a claim from the documentation, against the guarantee matrix. It returns an
+// error if a property's result under a fault class differs from the claimed one.
 func (m *Matrix) check(r Ref) error {
 	properties := r.Properties
 	if properties == nil {

@@ -18,9 +18,9 @@ func (p *Problem) String() string {
 	return fmt.Sprintf("%s, %s, %s: %s", p.Cell.Name(), p.Cell.Class, p.Cell.Property, p.Text)
 }
 
-// Problems returns the cells in which TLC and the simulator disagree: both checked the cell, and
-// only one found a violation. It also reports undecided cells, and operations that were lost under
-// a durability policy that allows no loss.
+// Problems lists where TLC and the simulator disagree: both checked a property for the same
+// configuration and fault class, and only one found a violation. It also lists undecided results,
+// and operations that were lost under a durability policy that allows no loss.
 func (m *Matrix) Problems() []Problem {
 	var out []Problem
 	for _, c := range m.Cells() {
@@ -48,7 +48,8 @@ func (m *Matrix) Problems() []Problem {
 	return out
 }
 
-// Verdict fails if TLC and the simulator disagree, and is undecided if any cell is undecided.
+// Verdict returns the overall result of the guarantee matrix. It is fail if TLC and the simulator
+// disagree on any property, and otherwise undecided if any check reached no verdict.
 func (m *Matrix) Verdict() verdict.Verdict {
 	v := verdict.Pass
 	for _, p := range m.Problems() {

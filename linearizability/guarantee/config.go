@@ -17,10 +17,9 @@ type config struct {
 	invariants, properties []string
 }
 
-// config builds the TLC configuration of model l: it reads the base .cfg file, overrides its
-// constants, and removes the properties listed in known, which are already known to be violated. It
-// also removes the refinement properties, unless the guarantee matrix lists them under another name
-// (see modelNames).
+// config builds the TLC configuration of model l from its base .cfg file, with some constants overridden.
+// It removes the properties in the known argument, which are already known to be violated. It also
+// removes the refinement properties, except the one that the guarantee matrix reports as Linearizable.
 func (l *level) config(dir string, known []string) (*config, error) {
 	raw, err := os.ReadFile(tlc.Locate(dir, l.cfg))
 	if err != nil {

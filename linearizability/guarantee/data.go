@@ -30,7 +30,8 @@ type dataBlock struct {
 	Models []int `json:"models,omitempty"`
 }
 
-// Encode returns the matrix as the contents of guarantees.json, with one model or block per line.
+// Encode returns the matrix as the contents of guarantees.json. Each line holds either the result
+// of one TLC model, or the results of one configuration under one fault class.
 func (m *Matrix) Encode() ([]byte, error) {
 	place := map[string]int{}
 	var models, blocks [][]byte

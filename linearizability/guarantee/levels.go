@@ -11,8 +11,8 @@ import (
 	"purgelab/linearizability/invariant"
 )
 
-// A level is one TLC model of a configuration under a fault class: a module and a base .cfg file,
-// with some constants overridden.
+// A level describes one TLC model to check: a TLA+ module, a base .cfg file, and overrides of its
+// constants. The overrides select the design's settings and the faults that may occur.
 type level struct {
 	name   string // shown in the matrix
 	dir    string // the module's directory, relative to the specification
@@ -74,11 +74,12 @@ func levels(s Subject, class faults.Class) []*level {
 	return nil
 }
 
-// replicatedLevels returns the TLC models of a configuration that acknowledges some writes before
-// fsync. Without a power loss it behaves like the configuration that fsyncs first, so it shares
-// that configuration's models. Under fault classes with a power loss or a reboot after a disk
-// error, it gets models in which replicas rejoin, or the partition restarts from a surviving log.
-// No model covers a single replica whose journal has lost entries that it had applied.
+// replicatedLevels returns the TLC models for a configuration that acknowledges some writes before fsync.
+//
+// If the fault class cannot lose unsynced writes, these are the models of the configuration that
+// always fsyncs. Otherwise they are models of recovery from data loss: replicas rejoin, or the
+// partition continues from one replica's log. No model covers a single replica whose journal has
+// lost entries that it had applied.
 func replicatedLevels(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.None, faults.Retry, faults.LeaderChange, faults.OneProcess:
@@ -92,9 +93,9 @@ func replicatedLevels(s Subject, class faults.Class) []*level {
 	return list
 }
 
-// transfers returns the TLC models of snapshot transfer: one for the durable steps of a replica,
-// and one for the group. If writes are acknowledged before fsync, the group model also lets the
-// partition restart from a surviving log during a transfer.
+// transfers returns the TLC models of snapshot transfer: one of a single replica's disk writes, and
+// one of the replica group. If writes are acknowledged before fsync, the group model also lets the
+// partition lose data during a transfer, and recover from one replica's remaining log.
 func transfers(s Subject) []*level {
 	local := &level{name: "MCTransfer", module: "MCTransfer", cfg: "MCTransfer.cfg", set: map[string]string{}}
 	group := &level{name: "MCTransferGroup", module: "MCTransferGroup", cfg: "MCTransferGroup.cfg", set: map[string]string{}}
@@ -110,8 +111,9 @@ func transfers(s Subject) []*level {
 	return []*level{local, group}
 }
 
-// succession returns the TLC model in which a partition restarts from a surviving log after data
-// loss (a new incarnation), under the durability policy of s.
+// succession returns the TLC model of recovery from data loss, in which a new incarnation of the
+// partition continues from one replica's remaining log. The configuration s determines whether
+// messages and bookmarks are fsynced before acknowledgement.
 func succession(s Subject) *level {
 	l := &level{name: "MCOrderedGroupSuccession", module: "MCOrderedGroup", cfg: "MCOrderedGroupSuccession.cfg", set: map[string]string{}}
 	policy := "<- VolatileAll"
@@ -145,7 +147,8 @@ func crashes(class faults.Class) (names []string, most int, inRecovery bool) {
 	return nil, 0, false
 }
 
-// local returns a TLC model of a single replica under a fault class.
+// local returns a TLC model of a single replica, from the given TLA+ module and .cfg file. It sets
+// the model's constants to allow the crashes of the given fault class, and any extra faults listed.
 func local(module, cfg string, class faults.Class, more ...string) *level {
 	names, most, inRecovery := crashes(class)
 	return &level{
@@ -163,9 +166,11 @@ func advanceLocal(class faults.Class) *level {
 }
 
 // orderedGroup returns the TLC model of the ordered design with three replicas and a consumer. The
-// model does not distinguish process crashes from power losses. Without faults its log holds four
-// entries, the fewest with which the property NoLateProgress can be violated; with faults it holds
-// three.
+// model does not distinguish process crashes from power losses.
+//
+// Without faults, the Raft log is bounded to four entries. That is the minimum to show a consumer
+// commit from before a purge taking effect after it (NoLateProgress). With faults, the bound is
+// three, to limit the state space.
 func orderedGroup(s Subject, class faults.Class) *level {
 	l := &level{
 		name: "MatrixOrderedGroup", dir: "matrix", module: "MatrixOrderedGroup", cfg: "matrix/OrderedGroup.cfg",
@@ -200,8 +205,9 @@ func orderedGroup(s Subject, class faults.Class) *level {
 	return l
 }
 
-// advanceGroup returns the TLC model of a replica group in the "advance" design, where a purge only
-// moves the start offset. It is the model of orderedGroup with delete-records in place of purges.
+// advanceGroup returns the TLC model of a replica group and a consumer in the advance design, where
+// a purge only moves the start offset. It reuses the ordered design's model, with DeleteRecords
+// operations in place of purges.
 func advanceGroup(s Subject, class faults.Class) *level {
 	l := orderedGroup(s, class)
 	l.set["Untagged"] = boolean(false) // there is one generation: see MatrixAdvance
@@ -211,16 +217,16 @@ func advanceGroup(s Subject, class faults.Class) *level {
 	return l
 }
 
-// deletionProperties are the properties that a TLC model of a replica group can check if it has
-// delete-records in place of purges.
+// deletionProperties are the properties that the TLC models of a replica group check for the
+// advance design, in which a purge is a DeleteRecords.
 var deletionProperties = []string{
 	"HistoryAgreement", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "OffsetUnique", "BookmarkBound", "NextContract", "NoLateProgress",
 	"SessionOnce", "EarliestIsStart", "StartMonotone", "LatestMonotone", "CommittedPrefixSafe", "NoPhantomEmpty", "Linearizable",
 }
 
-// consensusLevels returns the TLC models of consensus. They allow more faults than any fault class,
-// so their results apply to every class. The model that checks liveness is omitted for a single
-// replica, and for the reset-record design, whose purge does not go through the Raft log.
+// consensusLevels returns the TLC models of log replication: one for safety and one for liveness. They
+// allow more faults than any fault class, so their results apply to every class. A single replica gets
+// only the safety model. So does the reset-record design, whose purge bypasses the Raft log.
 func consensusLevels(s Subject) []*level {
 	list := []*level{agreedLog(s)}
 	if s.Design == "reset-record" || s.Replicas == 1 {
@@ -249,8 +255,9 @@ func (s Subject) sized(l *level) *level {
 	return l
 }
 
-// purges returns the TLC model that checks that purges eventually complete, for the fault classes
-// that leave a replica running.
+// purges returns the TLC liveness model, which checks that every purge eventually completes. It
+// returns nil unless the fault class is limited to retries, leader changes, or crashes that leave a
+// majority running.
 func purges(s Subject, class faults.Class) []*level {
 	switch class {
 	case faults.OneProcess, faults.PowerOne, faults.PowerMinority:
@@ -264,12 +271,13 @@ func purges(s Subject, class faults.Class) []*level {
 	return []*level{s.sized(&level{name: "MCLiveness", module: "MCLiveness", cfg: "MCLiveness.cfg", set: map[string]string{}})}
 }
 
-// inconclusive returns the properties that TLC's models can show to be violated for configuration
-// s, but cannot show to hold.
+// inconclusive returns the properties for which a TLC pass proves nothing under configuration s. A
+// violation that TLC finds still counts.
 //
-// The only one is GenerationMonotone, in the reset-record design's variant keep-floor. There an
-// earlier purge can wrongly hide a new append, whose reply then carries the previous generation.
-// That is a violation only if the append was sent after the purge, which the models do not record.
+// There is one such case: GenerationMonotone in the keep-floor variant of reset-record. That
+// variant remembers the log index of the last purge even when log indexes start over. A new append
+// can then be mistaken for one from before the purge, and be answered with the old generation. The
+// models do not record that the append was sent after the purge, so they cannot see this violation.
 func (s Subject) inconclusive() []string {
 	if s.has("keep-floor") {
 		return []string{"GenerationMonotone"}
@@ -278,10 +286,12 @@ func (s Subject) inconclusive() []string {
 }
 
 // resetLocal returns the TLC model of one replica of the reset-record design, in which each replica
-// purges on its own. A variant of the design is enabled only under the fault that exposes it. The
-// variant retry-sync, which retries a failed fsync, needs a failed directory fsync; a failed file
-// fsync is harmless, because the retry writes a new file. The variant keep-floor, which keeps the
-// last purge's cutoff index, needs a power loss that restarts the log indexes.
+// purges on its own. Two flawed variants of the design are modelled only under the fault that
+// exposes them:
+//   - retry-sync retries a failed fsync. It needs a failed directory fsync. A failed file fsync is
+//     harmless, because the retry writes a new file.
+//   - keep-floor remembers the log index of the last purge. It needs a power loss after which log
+//     indexes start over.
 func resetLocal(s Subject, class faults.Class) *level {
 	var more []string
 	restartsOps := s.Messages == replicated && class == faults.PowerAll
@@ -304,9 +314,9 @@ func resetLocal(s Subject, class faults.Class) *level {
 	return l
 }
 
-// resetGroup returns the TLC models of the reset-record design with two replicas (or one) and a
-// consumer. If journals are fsynced, a replica restarts with the state that it had, so the models
-// represent a crash as a mere change of leader.
+// resetGroup returns the TLC models of a consumer and a replica group in the reset-record design.
+// The group has two replicas, or one if s has only one. If journals are fsynced, the models have no
+// crash action: a replica loses nothing in a crash, so the only effect to model is a leader change.
 func resetGroup(s Subject, class faults.Class) []*level {
 	l := &level{
 		name: "MCResetRecordGroup", module: "MCResetRecordGroup", cfg: "matrix/ResetRecordGroup.cfg",

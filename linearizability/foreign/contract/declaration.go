@@ -15,7 +15,8 @@ const (
 	NextOffset = "next-offset"
 )
 
-// Declared returns the contract that d, the declaration in a history file, selects.
+// Declared returns the contract, the set of rules for checking a broker, that a history file asks
+// for. d is the file's header line, which names the contract and its options.
 func Declared(d *history.Declaration) (Contract, error) {
 	c, err := Find(d.Semantics)
 	if err != nil {
@@ -31,8 +32,8 @@ func Declared(d *history.Declaration) (Contract, error) {
 	return c.Weaken(d.Allow)
 }
 
-// Declaration returns the contract in the form in which a history file declares it. It is the
-// inverse of Declared.
+// Declaration returns the header line with which a history file asks to be checked against contract
+// c. It holds the contract's name and options. Declared converts it back.
 func (c *Contract) Declaration() *history.Declaration {
 	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits}
 	for _, a := range c.allowances() {

@@ -18,8 +18,9 @@ func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
 	return c.ReadMerged([]string{path}, format)
 }
 
-// ReadMerged reads a history as Load does, but stores a history of purgelab's own replicas in
-// History.Ours. New programs should call Load.
+// ReadMerged reads one history from the given files, and is kept for compatibility. New programs
+// should call Load, which always returns the operations in the field History.Foreign. ReadMerged
+// returns them in the field History.Ours instead if purgelab's own replicas produced them.
 func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
 	h, err := Load(format, paths...)
 	if err != nil || c.Name != "restart" && c.Name != "continue" || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o foreign.Op) bool { return !o.IsNative() }) {
@@ -31,10 +32,12 @@ func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, 
 	return h, nil
 }
 
-// readsAsOurs reports whether ReadMerged should treat a history as recorded from purgelab's own
-// replicas rather than from another broker. That is so if the history uses sessions or incarnations,
-// which only those replicas have, or if its replies omit no field. Under the contract named "restart",
-// a purge's reply may omit its position, provided that some other reply has an offset.
+// readsAsOurs guesses whether a history was recorded from purgelab's own replicas rather than from
+// another broker. It says yes if the history uses sessions or incarnations, which only those
+// replicas have, or if all replies are complete.
+//
+// If c is the contract in which offsets restart after a purge, a purge's reply also counts as
+// complete without its position, provided that some other reply has an offset.
 func (c *Contract) readsAsOurs(ops []history.Op) bool {
 	var incomplete, unplacedPurge, offsets bool
 	for i := range ops {
@@ -65,9 +68,9 @@ type Claims struct {
 	Wrongs []check.Result
 }
 
-// Claims translates each operation of a broker's history into one operation of purgelab's own
-// client contract (docs/contract.md). ok is false if c models the broker as a stream or a queue
-// rather than as a log.
+// Claims converts a broker's history, operation by operation, into the requests and replies of
+// purgelab's own replicas (docs/contract.md). That works only for brokers with a Kafka-like log. ok
+// is false if c describes a stream or queue broker, such as NATS or RabbitMQ.
 //
 // Deprecated: Use WriteCertificate and VerifyCertificate.
 func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
@@ -127,9 +130,9 @@ func (c *Contract) dense(ops []history.Op) []history.Op {
 	return ops
 }
 
-// weakened rewrites operations so that they state only what the contract promises and the history
-// records. Package model always checks every guarantee, so the data that a waived guarantee
-// concerns must be removed before that package sees it.
+// weakened prepares operations for the reference model, which always checks every guarantee. The
+// user may have switched some guarantees off, such as that reads are never stale, and the history
+// may lack some fields. weakened removes the data that the model would wrongly reject as a result.
 func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 	if len(c.allowed) == 0 && !untimed && !slices.ContainsFunc(ops, func(o history.Op) bool { return o.Partial }) {
 		return ops

@@ -37,7 +37,8 @@ type Report struct {
 	Findings
 }
 
-// Findings counts events that the contract allows, but that a user may still want to know about.
+// Findings counts anomalies in a history, such as appends erased by a late purge or never read.
+// They do not violate the rules being checked, but a user may still want to know about them.
 type Findings struct {
 	// LateErasures counts the acknowledged appends that only a late purge explains. It is
 	// nil unless purges may be late and the fast search found an order.
@@ -100,7 +101,8 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 	return rep, err
 }
 
-// acceptorTimeout limits the time of each check that Acceptors makes.
+// acceptorTimeout limits each linearizability check that is run to find out which other broker
+// contracts a history would satisfy (see Contract.Acceptors).
 const acceptorTimeout = 2 * time.Second
 
 // Acceptors lists the other contracts under which the history passes with no guarantee waived.

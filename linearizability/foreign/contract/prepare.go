@@ -22,8 +22,9 @@ func (c *Contract) Semantics() model.Semantics {
 	return model.Semantics{}
 }
 
-// withProtocol adds to r the rules that only purgelab's replicas follow (on sessions, purge requests
-// and incarnations), if the history records the data to check them. No allowance waives these rules.
+// withProtocol extends r with the checks that apply only to purgelab's own replicas: those of
+// client sessions, purge requests and incarnations. It adds them only if the history records the
+// data that they need. The user cannot switch these checks off.
 func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) broker.Rules {
 	if !c.strict {
 		return r
@@ -43,8 +44,8 @@ func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) br
 	return r
 }
 
-// timesIncomplete reports whether some message lacks a timestamp although other messages have one,
-// or although a query by time needs it.
+// timesIncomplete reports whether a history uses timestamps but lacks one for some message. A
+// history uses timestamps if any message has one, or if any request queries by time.
 func timesIncomplete(ops []foreign.Op) bool {
 	var timed, untimed bool
 	note := func(t *op.Timestamp) { timed, untimed = timed || t != nil && *t != 0, untimed || t == nil || *t == 0 }

@@ -82,15 +82,17 @@ func (h *History) PartitionName(p op.Partition) string { return h.source.Partiti
 // TimeText returns the time of a call or return as the history file writes it.
 func (h *History) TimeText(instant int64) string { return h.source.TimeText(instant) }
 
-// WriteWithTimes writes operations as JSON lines, keeping the times of the original files.
+// WriteWithTimes writes operations as JSON lines. Their call and return times are the timestamps
+// that the input history recorded, not the logical times that the checker uses.
 func (h *History) WriteWithTimes(w io.Writer, ops []foreign.Op) error { return h.source.Write(w, ops) }
 
-// delayed returns a function that computes deadlines, such as that of a purge which a broker may
-// apply late. Given an event's position in the history, the function returns the position of the
-// last event that is at most the given delay later by the file's timestamps.
+// delayed returns a function that adds a delay to a logical time, an event's rank in the history.
+// The delay is measured by the history's recorded timestamps, and the result is the rank of the
+// last event within it. It gives deadlines, such as that of a purge which a broker may apply late.
 func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
 
-// Operations returns the history's operations: h.Foreign, or h.Ours converted to that type.
+// Operations returns the history's operations in the broker-independent form. If a deprecated
+// reader stored them in the form of purgelab's own replicas (h.Ours), it converts them.
 func (h *History) Operations() []foreign.Op {
 	if h.Ours == nil {
 		return h.Foreign

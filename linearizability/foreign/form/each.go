@@ -2,7 +2,8 @@ package form
 
 import "io"
 
-// batch holds several parsed values, and the memory of their nested items.
+// batch holds several parsed JSON or EDN values, and the memory of their nested items. A read-ahead
+// goroutine hands values over in batches, to reduce channel operations.
 type batch struct {
 	forms  []Value
 	levels *[maxDepth + 1][]Value
