@@ -20,7 +20,8 @@ var Known = sync.OnceValue(func() *Matrix {
 // property under any class of faults.
 func Listed(s Subject, property string) bool { return Known().Listed(s, property) }
 
-// Listed reports whether configuration s violates a property under any class of faults.
+// Listed reports whether the matrix lists property as an expected violation of s, a purge design
+// with its settings. One violation under any class of faults is enough.
 func (m *Matrix) Listed(s Subject, property string) bool {
 	for _, b := range m.Blocks {
 		if b.Subject != s && !standsFor(b, s) || !slices.Contains(s.Properties(), property) {
@@ -33,10 +34,10 @@ func (m *Matrix) Listed(s Subject, property string) bool {
 	return false
 }
 
-// standsFor reports whether the results in b also apply to configuration s, which is not simulated
-// under b's fault class. They do if the faults are only process crashes or leader changes, and b's
-// configuration differs from s only in that it fsyncs every write before acknowledging it. Without
-// a power loss, that makes no difference.
+// standsFor reports whether the results in b can be reused for s, a purge design with settings that
+// are not simulated under b's faults. Two conditions must hold. The faults are only process crashes
+// or leader changes. And b tested the same settings as s, but with an fsync before every
+// acknowledgement, which matters only in a power loss.
 func standsFor(b *Block, s Subject) bool {
 	ofProcesses := b.Class == faults.LeaderChange || b.Class == faults.OneProcess
 	return ofProcesses && b.Subject == s.family() && Unasked(s, b.Class) != "" && Unasked(b.Subject, b.Class) == ""

@@ -109,8 +109,9 @@ func Make(ctx context.Context, o Options) (*Matrix, error) {
 	return out, nil
 }
 
-// plan returns the block of results for a configuration and a fault class, reusing saved results if
-// possible, and queues the work that remains. It returns nil if the options exclude the block.
+// plan schedules the simulations and TLC checks of the purge design s under fault class c, and
+// returns the Block that will hold their results. Simulations with saved results are not repeated.
+// It returns nil if the options exclude this combination.
 func (j *builder) plan(s Subject, c faults.Class) (b *Block) {
 	if !slices.Contains(j.o.Subjects, s) || !slices.Contains(j.o.Classes, c) {
 		if j.o.Base == nil {
@@ -136,8 +137,9 @@ func (j *builder) plan(s Subject, c faults.Class) (b *Block) {
 	return b
 }
 
-// tasks yields the queued tasks. While simulations remain, it lets only one TLC task run at a time.
-// TLC tasks share models, so a second one would occupy a worker only to wait for the first.
+// tasks yields the queued simulations and TLC checks to the workers. While simulations remain, only
+// one TLC check runs at a time. Checks often need the same TLC result, so a second one would occupy
+// a worker only to wait for the first.
 func (j *builder) tasks(yield func(task) bool) {
 	for len(j.models)+len(j.runs) > 0 {
 		var t task
@@ -164,8 +166,9 @@ func (j *builder) work(ctx context.Context, t task) (_ struct{}, err error) {
 	return struct{}{}, err
 }
 
-// run simulates one configuration under one fault class, first with random faults and then with the
-// stored fault plans that apply, and saves the result.
+// run simulates the purge design and fault class that b names, stores the results in b, and saves
+// it. It first injects random faults. It then replays the saved fault schedules that are known to
+// break that design.
 func (j *builder) run(ctx context.Context, b *Block) (err error) {
 	if b.Simulated, err = Simulate(ctx, b.Subject, b.Class, j.o.Runs, 1, nil); err != nil {
 		return err

@@ -30,9 +30,9 @@ func (m *Matrix) UpdateManual(text string) (string, error) {
 	return before + summaryBegin + m.expectedViolations() + summaryEnd + after, nil
 }
 
-// expectedViolations renders the table of each configuration's expected violations. Each design has
-// two basic rows: one for a replica group and one for a single replica. Any other configuration
-// gets a row only if its violations differ from those of its basic row.
+// expectedViolations renders a table of the properties that each purge design is known to violate.
+// Each design has two rows for its default settings: one for a replica group and one for a single
+// replica. Other settings get a row only if they change which properties are violated.
 func (m *Matrix) expectedViolations() string {
 	p := &page{m: m}
 	table := batch.Table{Header: []string{"Configuration", "Expected violations"}}
@@ -57,7 +57,8 @@ func (m *Matrix) expectedViolations() string {
 	return p.b.String()
 }
 
-// violatedBy returns the expected violations of s, sorted.
+// violatedBy returns the sorted names of the properties that the matrix shows to be violated by s,
+// a purge design with its settings.
 func (m *Matrix) violatedBy(s Subject) []string {
 	out := slices.DeleteFunc(s.Properties(), func(p string) bool { return !m.Listed(s, p) })
 	slices.Sort(out)

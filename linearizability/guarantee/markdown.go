@@ -9,9 +9,9 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Markdown renders the full matrix: the answers to the design questions, a table for each
-// configuration with the evidence of its violations, and the tables by durability policy. It
-// returns an error if the cells contradict an answer. The page says that command generated it.
+// Markdown renders the guarantee matrix as a page. The page has the conclusions about purge designs, the
+// results by durability policy, and each design's results with evidence of its violations. It cites the
+// given command line as its generator. Markdown returns an error if a result contradicts a conclusion.
 func (m *Matrix) Markdown(command string) (string, error) {
 	p := &page{m: m}
 	p.line("# The guarantee matrix\n")
@@ -85,8 +85,8 @@ type page struct {
 
 func (p *page) line(format string, args ...any) { fmt.Fprintf(&p.b, format+"\n", args...) }
 
-// subject writes the table of one configuration's results by property and fault class, and the
-// evidence for its violations.
+// subject writes the page's section for s, a purge design with its settings. The section is a table with
+// a row per property and a column per fault class, followed by the evidence for each violation.
 func (p *page) subject(s Subject) {
 	p.line("\n## %s\n", s.Name())
 	p.line("Messages %s, bookmarks %s, positions %s.\n", s.Messages, s.Bookmarks, s.Positions)
@@ -184,7 +184,8 @@ func (p *page) evidence(property string, cells []Cell) []string {
 	return append(out, "")
 }
 
-// unasked explains why configuration s was not simulated under some fault classes.
+// unasked returns a note for the page that lists the fault classes under which the purge design s
+// was not simulated, with the reasons.
 func (p *page) unasked(s Subject, classes []faults.Class) string {
 	var out []string
 	for _, c := range classes {

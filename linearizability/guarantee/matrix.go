@@ -44,8 +44,9 @@ func (m *Matrix) Block(s Subject, c faults.Class) *Block {
 	return nil
 }
 
-// Cell returns the result for one property of a configuration under a fault class. A violation that
-// needs no fault counts under every class, because a class allows its faults but does not require them.
+// Cell returns the result for one property under the purge design and fault class that b covers. A
+// violation found without any fault counts under every fault class, because a fault-free run is a
+// valid run of every class.
 func (m *Matrix) Cell(b *Block, property string) Cell {
 	c := Cell{Subject: b.Subject, Class: b.Class, Property: property}
 	if c.Why = Unasked(b.Subject, b.Class); c.Why != "" {
@@ -88,8 +89,9 @@ func (b *Block) simulation(property string) Finding {
 	return f
 }
 
-// prune drops redundant evidence: violations that also occur without faults, and stored
-// plans whose violation random faults also found.
+// prune removes redundant counterexamples from the matrix. It drops a counterexample that uses
+// faults if the property also fails without faults. It drops one from a saved fault schedule if
+// random faults also violated the property.
 func (m *Matrix) prune() {
 	for _, b := range m.Blocks {
 		plain := m.Block(b.Subject, faults.None)

@@ -38,8 +38,8 @@ func (m *Model) finding(property string) (f Finding, ok bool) {
 	return Finding{Outcome: Holds, Runs: m.States, Evidence: m.Name}, true
 }
 
-// model combines the results of the block's TLC models for one property. Violated takes precedence
-// over undecided, and undecided over holds.
+// model returns TLC's overall result for a property, across all models checked for b's purge design
+// and fault class. Violated takes precedence over undecided, and undecided over holds.
 func (b *Block) model(property string) Finding {
 	out := Finding{Outcome: NotAsked}
 	for _, m := range b.Models {

@@ -38,8 +38,8 @@ func (p policy) mayLose() string {
 	return "any recent operation, including a purge"
 }
 
-// family returns s with messages and consumer offsets both fsynced before acknowledgement.
-// Configurations that differ only in durability policy have the same family.
+// family returns a key for grouping design configurations that differ only in durability policy. The key
+// is a copy of s in which messages and consumer offsets are both fsynced before acknowledgement.
 func (s Subject) family() Subject {
 	s.Messages, s.Bookmarks = persisted, persisted
 	return s

@@ -2,7 +2,8 @@ package guarantee
 
 import "purgelab/linearizability/faults"
 
-// The configurations that the answers to the design questions refer to.
+// These are the purge designs, each with its settings, whose test results support the conclusions
+// in docs/findings.md.
 var (
 	theOrdered        = Subject{"ordered", "", "tagged", persisted, persisted, 0}
 	theOrderedBare    = Subject{"ordered", "", "bare", persisted, persisted, 0}
@@ -30,12 +31,13 @@ var (
 // purgeProperties state that a purge removes all old data and nothing else.
 var purgeProperties = []string{"GenerationMonotone", "NoResurrectedMessage", "NoResurrectedBookmark", "NoFreshLoss", "NoHiddenFresh", "AckDurable"}
 
-// progress lists the properties about a consumer's progress that can be violated when a request
-// carries an offset from before a purge.
+// progress names the properties that fail when a consumer commits an offset from before a purge and
+// then skips new messages. The conclusions about offsets that lack a generation cite them.
 var progress = []string{"NoLateProgress", "NextContract"}
 
-// Answers are the conclusions about purge designs that docs/findings.md explains. Whenever the
-// guarantee matrix is rendered, each sentence is checked against the results that it cites.
+// Answers lists the questions about purge design that docs/findings.md discusses, each with its
+// answer. Every claim in an answer names the test results that support it. Rendering the guarantee
+// matrix fails if those results contradict the claim.
 var Answers = []Question{
 	{"Must offsets restart at zero after a purge, or may numbering continue and only the start advance?", []Claim{
 		{"Offsets may continue. When a purge only advances the start, every property holds under every class of faults.",

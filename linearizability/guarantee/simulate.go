@@ -132,7 +132,8 @@ func answered(r *run.Result) bool {
 	return slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
 }
 
-// unchecked lists the properties that simulated runs never report by name, each with the reason.
+// unchecked lists the properties for which the simulator has no check of their own. Each maps to a
+// note on how other checks cover it.
 var unchecked = map[string]string{
 	"EarliestIsStart": "runs check it as part of Linearizable",
 	"InstallAtomic":   "runs check the state after an interrupted install through the other properties",

@@ -75,8 +75,8 @@ func (s Subject) Properties() []string {
 	return append(out, "EarliestIsStart")
 }
 
-// transfers reports whether the configuration is simulated under the fault class that forces
-// snapshot transfers.
+// transfers reports whether this purge design, with its settings, is tested with the faults that
+// force a snapshot transfer between replicas.
 func (s Subject) transfers() bool { return Unasked(s, faults.Transfer) == "" }
 
 // checkedByRuns returns the properties that simulated runs check under a fault class: the invariants

@@ -91,8 +91,8 @@ func (m *Models) levels(ctx context.Context, list []*level, known []string) ([]*
 	return out, nil
 }
 
-// conclusive returns a copy of TLC's result x without the passes that prove nothing. Those are the
-// passes of the properties in l.refutes, which model l can show to be violated but not to hold.
+// conclusive returns a copy of the TLC result x without its inconclusive passes. For the properties
+// in l.refutes, the model can find a counterexample, but finding none does not show that they hold.
 func (l *level) conclusive(x *Model) *Model {
 	out := *x
 	if out.Open == "" {
@@ -101,7 +101,8 @@ func (l *level) conclusive(x *Model) *Model {
 	return &out
 }
 
-// level returns the cached result of a model, or checks the model.
+// level returns TLC's results for l, a TLA+ module with its constants. It runs TLC only if they are
+// not cached.
 func (m *Models) level(ctx context.Context, l *level, known []string) (*Model, error) {
 	c, err := l.config(m.o.Dir, known)
 	if err != nil {
@@ -146,7 +147,9 @@ func (m *Models) level(ctx context.Context, l *level, known []string) (*Model, e
 	}
 }
 
-// check runs TLC repeatedly, until the remaining properties hold or are undecided.
+// check model-checks the properties in the TLC configuration c. TLC stops at the first violation,
+// so check records it, removes that property and runs TLC again. It ends when a run passes or is
+// undecided, or no property is left.
 func (m *Models) check(ctx context.Context, l *level, c *config) (*Model, error) {
 	out := &Model{Name: l.name, Violated: map[string]Shortest{}}
 	for {
@@ -180,8 +183,8 @@ func (m *Models) check(ctx context.Context, l *level, c *config) (*Model, error)
 	}
 }
 
-// findViolated runs TLC on each property of c alone, and returns the first result that is not a
-// pass.
+// findViolated finds out which property failed when TLC does not name it. It runs TLC once for each
+// property in the TLC configuration c, and returns the first result that is not a pass.
 func (m *Models) findViolated(ctx context.Context, l *level, c *config) (*tlc.Result, error) {
 	for _, p := range c.all() {
 		res, err := m.run(ctx, l, c.only(func(q string) bool { return p == q }))

@@ -22,7 +22,8 @@ const Folder = "linearizability/guarantee/weaknesses"
 //go:embed weaknesses/*.json
 var plans embed.FS
 
-// Weakness is a stored fault plan under which a configuration violates some properties.
+// Weakness is a known counterexample to a purge design: a saved schedule of faults under which the
+// design, with the given settings, violates some properties.
 type Weakness struct {
 	File       string // relative to the root of a checkout
 	Says       string
@@ -32,7 +33,8 @@ type Weakness struct {
 	Settings   run.Settings // includes the plan
 }
 
-// Weaknesses returns the embedded fault plans.
+// Weaknesses returns the known counterexamples to the purge designs. Each is a schedule of faults
+// for the simulator, embedded in the binary.
 func Weaknesses() ([]Weakness, error) { return readWeaknesses(plans, "weaknesses", Folder) }
 
 // WritePlans copies the embedded fault plans into dir, so that a user can reproduce the violations
@@ -123,17 +125,18 @@ func (w *Weakness) command(s Subject) string {
 	return out
 }
 
-// fits reports whether the stored plan applies to configuration s under a fault class. The class
-// must be the plan's own, and s must be the configuration that the plan was written for, or differ
-// from it only in design variant or position format.
+// fits reports whether the saved counterexample w should be replayed when the purge design s is tested
+// under the given fault class. The class, design, durability policies and replica count must equal w's.
+// The variant of the design may differ, and so may whether clients send a generation with each offset.
 func (w *Weakness) fits(s Subject, class faults.Class) bool {
 	like := w.Subject
 	like.Variant, like.Positions = s.Variant, s.Positions
 	return w.Class == class && like == s
 }
 
-// Show runs the fault plan on configuration s and returns the violated properties with their reasons.
-// If the plan was written for s, Show returns an error unless all of w.Properties are violated.
+// Show replays the saved counterexample w against the purge design s in the simulator. It returns
+// the violated properties, each with the reason. If w was written for exactly s, every violation
+// that w predicts must occur, or Show returns an error.
 func (w *Weakness) Show(ctx context.Context, s Subject) (map[string]string, error) {
 	settings := w.Settings
 	settings.Variant, settings.Positions = s.Variant, s.Positions

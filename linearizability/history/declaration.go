@@ -19,7 +19,8 @@ type Declaration struct {
 	Excerpt string `json:"excerpt,omitempty"`
 }
 
-// Write writes the declaration as a "contract" event, which may appear on any line of a history file.
+// Write writes one line of a history file, stating the broker semantics and guarantees to check the
+// history against. The line is an event named "contract", and may appear anywhere in the file.
 func (d *Declaration) Write(w io.Writer) error {
 	value, err := marshal(d)
 	if err == nil {

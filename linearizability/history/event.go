@@ -105,8 +105,9 @@ type Op struct {
 	Line    int   // line of the invocation, or its event number; counted from 1
 }
 
-// Judged reports whether a reply with this code depends on the partition's state, so that the
-// checker must verify it. The other codes only guarantee that the request had no effect.
+// Judged reports whether the checker must verify a reply with code c against the partition's state.
+// It is false for errors such as NotLeader, which say nothing about that state and mean only that
+// the request had no effect.
 func Judged(c op.Code) bool {
 	switch c {
 	case op.Transient, op.NotLeader, op.NotReady, op.UnknownPartition, op.PolicyViolation, op.StorageError:

@@ -47,9 +47,9 @@ func (r *Recorder) Again(process int) {
 	}
 }
 
-// Answer records a reply as an ok event. If the reply's code says only that the request had no
-// effect (see Judged), it records a fail event instead. Pass such a reply only if no earlier
-// attempt of the same request can have taken effect either.
+// Answer records the reply that completes a request, normally as an "ok" event. An error such as
+// NotLeader, which means only that the request had no effect, is recorded as a "fail" event. Do not
+// pass such an error if an earlier attempt of the request may have taken effect.
 func (r *Recorder) Answer(process int, now int64, reply *op.Reply) {
 	e := Event{Process: process, Type: OK, Reply: reply}
 	if !Judged(reply.Code) {
@@ -58,9 +58,9 @@ func (r *Recorder) Answer(process int, now int64, reply *op.Reply) {
 	r.complete(now, e)
 }
 
-// Accept records that a purge was acknowledged early: the metadata plane had committed the request,
-// but the partition had not applied it. The purge may take effect at any later time, and reply is
-// the result that it will then have.
+// Accept records the reply to an asynchronous purge: one that the metadata plane has committed, but
+// the partition has not yet applied. The purge may take effect at any later time, and its result
+// must then match the reply.
 func (r *Recorder) Accept(process int, now int64, reply *op.Reply) {
 	r.complete(now, Event{Process: process, Type: OK, Reply: reply, Accepted: true, Intent: reply.Position.Generation})
 }
@@ -79,9 +79,9 @@ func (r *Recorder) Unknown(process int, now int64, intent op.Generation, note st
 // Last returns the index of the most recent event in Events.
 func (r *Recorder) Last() int { return len(r.events) - 1 }
 
-// Settle resolves a purge of unknown outcome, whose info event is at index place in Events. intent
-// is the generation that was eventually assigned to the request. If it is 0, the request was never
-// committed and had no effect, so the event becomes a fail.
+// Settle records the eventual outcome of a purge that got no reply. The purge's "info" event is
+// r.Events()[place]. The intent argument is the generation that the purge was assigned. If it is 0,
+// the purge never committed, and its event becomes a "fail".
 func (r *Recorder) Settle(place int, intent op.Generation) {
 	e := &r.events[place]
 	if e.Type != Info || e.Kind != op.Purge {

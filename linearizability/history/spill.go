@@ -23,8 +23,9 @@ type spill struct {
 	err     error
 }
 
-// Spill makes an empty recorder write events to f as they happen. Only the events of purges stay in
-// memory, because Settle may update them later. The method Events then returns only those.
+// Spill makes an empty recorder write events to f as they happen, to save memory. Purge events stay
+// in memory, because a purge's unknown outcome may be filled in later. From then on, r.Events
+// returns only the purge events.
 func (r *Recorder) Spill(f SpillFile) { r.spill = &spill{file: f, out: bufio.NewWriterSize(f, 64<<10)} }
 
 // SpillError returns the first error in writing events to the file that was passed to Spill.
@@ -35,8 +36,9 @@ func (r *Recorder) SpillError() error {
 	return fmt.Errorf("history: write: %w", r.spill.err)
 }
 
-// take writes event e to the recorder's file and returns true. For the event of a purge, which may
-// be updated later and so stays in memory, it only notes its place in the file and returns false.
+// take writes event e to the file, unless it is a purge event, and reports whether the caller can
+// discard e. A purge event may still change, so the caller keeps it in memory. For such an event,
+// take notes the file offset where it belongs.
 func (s *spill) take(e Event) bool {
 	if e.Kind == op.Purge {
 		s.offsets = append(s.offsets, s.size)
@@ -52,8 +54,9 @@ func (s *spill) take(e Event) bool {
 	return true
 }
 
-// Spilled returns a function that writes the events recorded so far, in the format of Write.
-// The function reads the spill file on each call. Spill must have been called.
+// Spilled returns a function that writes the history recorded so far as JSON lines. It requires an
+// earlier call of Spill, which makes the recorder keep its events in a file. The returned function
+// rereads that file on each call.
 func (r *Recorder) Spilled() (func(io.Writer) error, error) {
 	s := r.spill
 	if s.err == nil {

@@ -8,7 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// brokerOnly is the set of fields that appear only in the histories of other brokers.
+// brokerOnly is the set of fields that appear in histories of third-party brokers, such as NATS,
+// but never in those of purgelab's own replica.
 const brokerOnly = fields.Subject | fields.Keep | fields.Before | fields.FromStart | fields.Follows
 
 // requestOf converts the decoded fields of an invoke event into a request.

@@ -37,15 +37,17 @@ type mutation struct {
 	batch    op.Batch
 }
 
-// copies counts how many copies (retries or duplicates) of a request were delivered and not
-// refused, and lists the log entries that hold one.
+// copies tracks the retries and duplicates of one request, to detect a refused request that is
+// executed anyway. It holds the number of deliveries that replicas did not refuse, and the indexes
+// of the log entries that contain the request.
 type copies struct {
 	accepted int
 	ops      []op.Number
 }
 
-// executedAs records that log entry n holds a copy (a retry or duplicate) of the request. It
-// returns false if the log now holds more copies than the replicas accepted.
+// executedAs records that log entry n contains the request. Each delivery that a replica did not
+// refuse, including retries, may add one such entry. executedAs returns false if there are more
+// entries than that, which is a violation.
 func (x *copies) executedAs(n op.Number) bool {
 	if !slices.Contains(x.ops, n) {
 		x.ops = append(x.ops, n)
@@ -53,8 +55,9 @@ func (x *copies) executedAs(n op.Number) bool {
 	return len(x.ops) <= x.accepted
 }
 
-// refused records that a replica refused one copy (a retry or duplicate) of the request. It returns
-// false if the log now holds more copies than the replicas accepted.
+// refused records that a replica refused one delivery of a request that may have been sent several
+// times. A refused delivery must not reach the log. So refused returns false if the request now has
+// more log entries than deliveries that were not refused.
 func (x *copies) refused() bool {
 	x.accepted--
 	return len(x.ops) <= x.accepted
@@ -91,8 +94,8 @@ func (c *Checker) Audit(d replica.Design, sessions int) *Audit {
 	return a
 }
 
-// copiesOf returns the record of a request's delivered copies, or nil if the request has no
-// sequence number by which copies could be recognized.
+// copiesOf returns the tracker that counts how often request r was delivered and logged, including
+// its retries. It returns nil if r has no sequence number by which a retry could be recognized.
 func (a *Audit) copiesOf(part op.Partition, r *op.Request) *copies {
 	key := mutation{part: part, session: r.Session, sequence: r.Sequence}
 	if r.Batch != nil {
@@ -106,8 +109,8 @@ func (a *Audit) copiesOf(part op.Partition, r *op.Request) *copies {
 	return a.copies[key]
 }
 
-// follow returns the record of what a leader still owes, such as replies. It clears the record when
-// the replica's term as leader ends.
+// follow returns the outstanding work of a leader replica, such as the requests that it has not yet
+// answered. It resets that record when the replica's term as leader ends.
 func (a *Audit) follow(id int, part op.Partition, m Subject, v *replica.View) *obligations {
 	o := &a.owed[part][id]
 	if v.Role != consensus.Leader {
@@ -185,8 +188,8 @@ func (a *Audit) wellFormed(r *op.Request) bool {
 	return (r.Session == 0) == (r.Sequence == 0)
 }
 
-// Ticked implements sim.Auditor. It checks that an idle leader leaves no purge request unproposed
-// and no write unanswered.
+// Ticked is called by the simulator on each tick of a replica's clock. It checks liveness: an idle leader
+// must have proposed every pending purge and answered every write. It implements sim.Auditor.
 func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents []meta.Intent, hindered bool) {
 	c, p, v := a.c, a.c.parts[part], m.View()
 	c.now = at
@@ -210,8 +213,9 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 	}
 }
 
-// checkIntents checks that a replica still knows every pending purge request that it was given,
-// even after a snapshot install or a rejoin. It returns the highest pending generation, or 0.
+// checkIntents checks that a replica has not forgotten any pending purge that the metadata plane
+// sent it, even after a snapshot install or a rejoin. It returns the generation of the newest
+// pending purge, or 0 if there is none.
 func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, given []meta.Intent) (pending op.Generation) {
 	x, ok := m.(interface{ Intents() []replica.Intent })
 	settled := v.Facts.Settled
@@ -235,8 +239,9 @@ func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, g
 
 func sameCondition(a, b *op.Position) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Unanswered describes a request that a leader has accepted in its current term and not answered,
-// or returns "". live returns the running replica of a machine, or nil.
+// Unanswered looks for a request that a leader accepted in its current term and has not answered.
+// It returns a description of one, or "" if there is none. The callback must return the replica of
+// a partition that is running on a machine, or nil.
 func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 	for part, list := range a.owed {
 		for id, o := range list {
@@ -259,15 +264,16 @@ func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
 	}
 }
 
-// Forced implements sim.Auditor. It permits data loss after an operator forces a partition to
-// restart. If the partition's current incarnation never started, the data is still that of the
-// previous incarnation, so Forced permits loss there too.
+// Forced tells the checker that an operator has forced a partition to restart, so that losing data
+// is not a violation. If no replica has started the current incarnation yet, the data at risk
+// belongs to the previous one, so loss is permitted for both. It implements sim.Auditor.
 func (a *Audit) Forced(part op.Partition) {
 	if a.c.Forced(part); a.c.parts[part].before != nil {
 		a.c.parts[part].before.forced = true
 	}
 }
 
-// Rebuilt implements sim.Auditor. It is called before an operator replaces a replica with a new
-// Raft member. From then on, the checker no longer assumes that disks keep all fsynced data.
+// Rebuilt is called before an operator replaces a replica with a new Raft member. That discards
+// data which the replica had fsynced, so the checker stops treating the loss of such data from a
+// disk as a violation. It implements sim.Auditor.
 func (a *Audit) Rebuilt() { a.c.sound = false }

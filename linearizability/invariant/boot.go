@@ -11,7 +11,7 @@ import (
 	"purgelab/model/op"
 )
 
-// Subject is the checker's view of a replica.
+// Subject is the interface through which the invariant checker inspects a simulated replica's state.
 type Subject = sim.Member
 
 // Acknowledged records that a replica acknowledged its log up to the index upTo.

@@ -63,8 +63,8 @@ func boundsIn(r *op.Request, reply *op.Reply) (b bounds, ok bool) {
 	return b, true
 }
 
-// checkBounds checks the start and end offsets in a reply against those in the replies that
-// returned before this request was sent.
+// checkBounds checks that the log's generation, and its start and end offsets within a generation, never
+// move backwards. It compares a reply with the replies that returned before its request was sent.
 func (c *Checker) checkBounds(p *reference, client int, b bounds) {
 	a := &p.clients
 	if a.repeats[client] {

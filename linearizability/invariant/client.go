@@ -88,8 +88,9 @@ func (c *Checker) Invoked(client int, r *op.Request) {
 	}
 }
 
-// Answered checks a reply as the replica sends it. asked is the last log index that was committed
-// when the request was sent; to serve a read, the replica must have applied it.
+// Answered checks a reply as a replica sends it, for stale reads and for errors in consumer offsets
+// and sessions. The last argument is the commit index at the time the request was sent. A read is
+// stale if the replica's applied index is below it.
 func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	c.now = at
 	c.checkProgress(c.parts[r.Partition], id, r, reply, applied, asked)

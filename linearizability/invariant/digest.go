@@ -18,8 +18,9 @@ type digest struct {
 	timestamp op.Timestamp
 }
 
-// sameDigest compares a replica's members, last handled purge and timestamp with those of the first
-// replica that was seen at the same applied log index.
+// sameDigest checks that replicas with the same applied log index agree on the Raft membership, the
+// last purge processed and the last message timestamp. The first replica to reach an index sets the
+// expected values.
 func (c *Checker) sameDigest(p *reference, id int, m Subject, v *replica.View) {
 	x, ok := m.(interface{ Members() consensus.Membership })
 	f := &v.Facts

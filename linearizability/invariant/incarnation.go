@@ -42,9 +42,9 @@ func (c *Checker) referenceFor(e *observe.Event) *reference {
 	return p
 }
 
-// concerns reports whether a replica, whose state is v, should be checked against the expected log
-// p. The replica must belong to the same incarnation of the partition, must not have stopped for
-// good, and must have finished copying its initial state.
+// concerns reports whether a replica in state v should be compared with p, the checker's record of
+// the partition's log. The replica must be in the same incarnation as p, and must not have stopped
+// for good. It must not still be copying the data that survived the previous incarnation.
 func (p *reference) concerns(v *replica.View) bool {
 	return !v.Sealed && !v.Copying && (p.incarnation == 0 || v.Incarnation == p.incarnation)
 }
@@ -111,8 +111,9 @@ func (c *Checker) mayLose(f *opRecord) bool {
 	return true // not a client request
 }
 
-// keep copies from old what clients saw before the partition restarted with data loss. It copies
-// only the messages below the position agreed, because only those are known to have survived.
+// keep carries the messages that clients have seen over to a partition's new incarnation, after a
+// restart with data loss. It copies them from the previous incarnation's view. Only messages below
+// the given position are copied, because only those are known to have survived.
 func (a *clientView) keep(old *clientView, agreed op.Position) {
 	for i := range old.at {
 		k := old.at[i]

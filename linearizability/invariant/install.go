@@ -30,8 +30,9 @@ func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 	r.dataDir = e.Key
 }
 
-// copied checks the state that a replica copied when its partition restarted after data loss. Some
-// replica must have produced that state, before or since the restart.
+// copied checks the state with which a replica starts a new incarnation after data loss. The
+// replica copied that state from a surviving replica. It must equal the state that applying the log
+// produced at the same index, in the old incarnation or the new one.
 func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	if p.before != nil && len(p.ops) <= 2 {
 		from := p.before
@@ -44,9 +45,9 @@ func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	c.adoptState(p, r, e)
 }
 
-// booting handles a replica's restart. After a partition recovers from data loss, a replica may
-// copy the surviving state and crash before it reports the copy. booting recognizes that case, in
-// which the replica boots with state but has reported nothing, and checks the copied state.
+// booting checks the state of a restarting replica in one special case. After a partition loses
+// data, each replica copies its state from a surviving replica. It may then crash before it emits
+// the event that makes the checker verify the copy. booting detects this and verifies the copy now.
 func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 	if p.incarnation > 1 && r.member == 0 && !r.copied && e.Applied > 1 {
 		x := *e
@@ -55,8 +56,9 @@ func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 	}
 }
 
-// adoptState records that a replica now has the state at a log index, and compares that state with
-// the expected one.
+// adoptState is called when a replica loads its state, for example from a snapshot, instead of
+// applying log entries. It checks that state against the result of applying the log up to the same
+// index, and advances the checker's record of the replica to that index.
 func (c *Checker) adoptState(p *reference, r *replicaState, e *observe.Event) {
 	if f := p.opRecord(e.Op); f.did.kind != "" {
 		c.compare(p, e, f.after, state{e.Generation, e.Start, e.End}, "the replica that applied it has")
@@ -65,8 +67,9 @@ func (c *Checker) adoptState(p *reference, r *replicaState, e *observe.Event) {
 	r.gen, r.switched = max(r.gen, e.Generation), max(r.switched, e.Generation)
 }
 
-// inherit copies the entries up to n from the expected log of the partition's previous incarnation,
-// because replicas will not apply them again.
+// inherit initializes the checker's record of a partition's log for a new incarnation. It copies
+// the entries up to index n from the previous incarnation's record, because replicas will not apply
+// them again.
 func (p *reference) inherit(old *reference, n op.Number) {
 	p.ops = slices.Clone(old.ops[:min(len(old.ops), int(n)+1)])
 	p.committed = min(old.committed, n)

@@ -206,8 +206,9 @@ func (c *Checker) duplicate(p *reference, r *replicaState, e *observe.Event) {
 	}
 }
 
-// completed checks that a purge takes effect once, at its own log index, after all earlier entries
-// and after the replica has switched to the new generation.
+// completed checks a replica's report that it has finished a purge. The purge must finish only
+// once, and at the log index of its purge entry. The replica must already have applied all earlier
+// entries, and have switched to the generation that the purge starts.
 func (c *Checker) completed(p *reference, r *replicaState, e *observe.Event) {
 	if e.Generation <= r.gen {
 		c.report(p, e.Replica, "RetryIdempotent", "the purge to generation %d completed a second time, at op %d", e.Generation, e.Op)

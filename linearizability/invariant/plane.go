@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Planned checks a reply of the metadata plane; s is the plane's state after the command. A retried
-// command must get the original reply. If a topic purge finds one partition missing, it must still
-// succeed for the other partitions.
+// Planned checks the metadata plane's reply to a command, given the plane's state s after the
+// command. A retry must get the original reply. A purge of a whole topic must succeed for the
+// partitions that exist, even if another partition has been deleted.
 func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.State) {
 	if reply.Code != op.OK || len(reply.Results) == 0 {
 		return

@@ -48,15 +48,15 @@ type loggedCommand struct {
 	changed bool
 }
 
-// deliveredCommand tracks the copies (retries or duplicates) of a metadata command that replicas
-// received. known is the lowest log index that a replica had applied when it received one.
+// deliveredCommand tracks the deliveries of one metadata command to replicas, including retries and
+// duplicates. Each receiving replica had applied the log at least up to the index in the field known.
 type deliveredCommand struct {
 	copies
 	known op.Number
 }
 
-// planeCall is a metadata command, with the highest log index that any reply had reported when the
-// command was delivered.
+// planeCall is a metadata command that a replica has received. The field answered is the highest
+// log index in any reply before then. A read barrier that is answered at a lower index is stale.
 type planeCall struct {
 	req      *meta.Request
 	answered op.Number
@@ -121,9 +121,9 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 	}
 }
 
-// checkSeal checks that a command to seal a partition, which stops it for recovery from data loss,
-// is justified. Either a client asked for it, or the partition lacked a quorum, or the partition
-// had lost the log from which it was to recover.
+// checkSeal checks that a partition is sealed (stopped for recovery from data loss) only with
+// cause. The valid causes are a client's request, a lost quorum, and the loss of the replica log
+// that an earlier recovery chose as its source.
 func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	s := &a.plane
 	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {
@@ -145,9 +145,9 @@ func sameCommandReply(a, b *meta.Reply) bool {
 	return a.Code == b.Code && a.Session == b.Session && slices.Equal(a.Results, b.Results)
 }
 
-// PlaneOutput implements sim.Auditor. It checks the replies of a replica of the metadata plane. It
-// also checks that the replica notifies the node that hosts it, by setting changed, whenever it has
-// changed a topic.
+// PlaneOutput checks the output of a replica of the metadata plane: its replies, and the flag that
+// tells its node about topic changes. The flag must be true whenever the replica has changed a
+// topic. PlaneOutput implements sim.Auditor.
 func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed bool) {
 	s := &a.plane
 	a.c.now = at
@@ -179,7 +179,8 @@ func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed boo
 	}
 }
 
-// Rest checks that the metadata group, once idle, has every command that any of its replicas applied.
+// Rest checks that the metadata plane has lost no committed command. It is called once the plane is idle,
+// and compares the plane's state with a model that has executed every command that any replica applied.
 func (a *Audit) Rest(at int64, state *meta.State) {
 	a.c.now = at
 	if diff := a.plane.model.difference(state); diff != "" {

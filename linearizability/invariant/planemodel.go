@@ -29,8 +29,8 @@ type planeSession struct {
 	reply meta.Reply
 }
 
-// deletion records that a topic was deleted, with the highest incarnation number that any topic of
-// that name has had.
+// deletion records the log index at which a topic was deleted, and the highest incarnation number
+// used under the topic's name. A topic re-created with that name must not reuse those numbers.
 type deletion struct {
 	op          op.Number
 	incarnation op.Incarnation
@@ -63,9 +63,9 @@ func wellFormedCommand(r *meta.Request) bool {
 	return numbered
 }
 
-// execute applies the metadata command at log index n to the model and returns its reply. version2
-// says that the command was logged in version 2 of the command format. That version has different
-// rules for the limit on partitions, and lets a node correct its report about its replica's log.
+// execute applies the metadata command at log index n to the reference model, and returns the expected
+// reply. The version2 flag selects the rules of version 2 of the command format. They differ in the limit
+// on partitions, and in letting a node update its status during recovery from data loss.
 func (m *planeModel) execute(n op.Number, r *meta.Request, version2 bool) meta.Reply {
 	switch r.Kind {
 	case meta.Register:
@@ -143,7 +143,8 @@ func find[T any](list []T, is func(*T) bool) *T {
 	return nil
 }
 
-// add creates a partition, or replaces the one with that number.
+// add creates a partition in the reference model of the metadata plane. It replaces any partition
+// of the topic that has the same ID.
 func (m *planeModel) add(topic meta.Topic, id op.Partition, i op.Incarnation) meta.Result {
 	if m.numbered(topic) == nil {
 		m.topics = append(m.topics, meta.TopicState{Topic: topic})
@@ -241,7 +242,8 @@ func (m *planeModel) createPartition(n op.Number, r *meta.Request) meta.Result {
 	return m.add(r.Topic, r.Partition, first)
 }
 
-// onPartition executes a command about an existing partition.
+// onPartition applies a command that targets one existing partition, such as a purge, a deletion or
+// a seal, to the reference model of the metadata plane. It returns the expected result.
 func (m *planeModel) onPartition(n op.Number, r *meta.Request, version2 bool) meta.Result {
 	p := m.partition(r.Partition)
 	switch {
@@ -283,10 +285,12 @@ func (m *planeModel) onPartition(n op.Number, r *meta.Request, version2 bool) me
 	return result
 }
 
-// report records x, a node's report about its replica's log, from which the metadata plane chooses
-// the log to recover from after data loss. Once the replica has stopped for that recovery, its
-// report is final. The exception is a command in format version 2: a node that had no log of its
-// own may then report that it now has one, or has a better copy of another node's.
+// report stores x, a node's description of its replica's log. The metadata plane uses these
+// descriptions to choose the log to recover from after data loss.
+//
+// A description is final once the replica has stopped for the recovery. Version 2 of the command
+// format allows one update, for a node that had no intact log of its own. It may report that it now
+// has one, or that it has copied a more up-to-date log from another node.
 func (m *planeModel) report(p *meta.Partition, x meta.Standing, version2 bool) {
 	if p.Sealed && !x.Sealed {
 		return
@@ -321,9 +325,10 @@ func compareLogs(a, b *meta.Standing) int {
 	return slices.Compare(key(a), key(b))
 }
 
-// choose returns the log from which a partition should recover after data loss: the best of those
-// that the nodes have reported, with ties going to the lowest node ID. The choice is safe if all
-// nodes have reported, and a majority have an intact log that is not a copy of another node's.
+// choose returns the log from which a partition should recover after data loss: the most up-to-date
+// intact log that any node has reported. Ties go to the lowest node ID. The choice is safe if all
+// nodes have reported, and a majority still have their own log intact. Logs copied from another
+// node during a recovery do not count towards that majority.
 func (m *planeModel) choose(p *meta.Partition) (source meta.Source, safe bool) {
 	best, own := &meta.Standing{}, 0
 	for i := range p.Standings {
@@ -339,8 +344,8 @@ func (m *planeModel) choose(p *meta.Partition) (source meta.Source, safe bool) {
 	return source, len(p.Standings) == m.machines && own > m.machines/2
 }
 
-// lacksQuorum reports whether the machines that may have lost acknowledged writes (suspects) are so
-// many that the others are not a majority.
+// lacksQuorum reports whether partition p lacks a majority of reliable replicas. A replica is
+// unreliable if it may have lost acknowledged writes.
 func (m *planeModel) lacksQuorum(p *meta.Partition) bool {
 	sound := m.machines
 	for _, x := range p.Standings {

@@ -23,8 +23,9 @@ func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
 	}
 }
 
-// probedMember checks a replica that was booted from a copy of a running replica's disk. It returns
-// an error if that replica cannot read its messages.
+// probedMember checks that a running replica would recover correctly from a failure, such as a power
+// loss, at this moment. It inspects a second replica, booted from a copy of the first one's disk, for
+// lost votes, log entries and state. It returns an error if the second replica cannot read its messages.
 func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	v := r.Member.View()
 	x, ok := r.Member.(inspectable)
@@ -52,9 +53,9 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	return err
 }
 
-// logKept checks a voter that must rejoin as a new Raft member after a power loss. Its log must
-// still be usable for recovering the partition, and hold every acknowledged entry whose durability
-// policy requires an fsync.
+// logKept checks the disk of a voter that, after a power loss, cannot resume its old Raft identity and
+// must rejoin as a new member. The log on that disk must remain readable, because the partition may have
+// to be rebuilt from it. It must hold every acknowledged entry whose durability policy requires an fsync.
 func (c *Checker) logKept(p *reference, id int, live, v *replica.View) {
 	if live.Joining {
 		return

@@ -24,9 +24,9 @@ type stored struct {
 	late     bool // computed in another generation
 }
 
-// storeLog holds the history of writes to each consumer offset. Normally one map, at index 0,
-// serves all replicas. In the reset-record design, where each replica purges on its own and may
-// diverge, there is one map per replica.
+// storeLog holds the history of writes to each consumer offset, in maps keyed by consumer. Replicas
+// normally agree, so only element 0 is used. In the reset-record design they may diverge, so the
+// slice is indexed by replica ID.
 type storeLog []map[op.Key][]stored
 
 func (a storeLog) add(who int, key string, x stored) {
@@ -52,8 +52,9 @@ func (c *Checker) executedStore(p *reference, e *observe.Event, gen op.Generatio
 	p.stores.add(who, e.Key, stored{op: e.Op, gen: gen, offset: e.Offset, filtered: filtered})
 }
 
-// checkProgress checks what a reply implies about a consumer's progress. applied is the replica's
-// applied log index, and asked is the index that was committed when the request was sent.
+// checkProgress checks the replies to offset commits, and to polls that resume from a committed
+// offset, so that no consumer skips messages. The last two arguments are the replica's applied
+// index, and the commit index at the time the request was sent.
 func (c *Checker) checkProgress(p *reference, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	if reply.Code != op.OK {
 		return
@@ -100,8 +101,8 @@ func (c *Checker) storeAnswered(p *reference, who, id int, r *op.Request, applie
 	c.report(p, id, "NoLateProgress", "the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)
 }
 
-// nextAnswered checks a poll that resumes from a consumer's stored offset. If the poll skips
-// messages, an offset stored since the last purge must cover them.
+// nextAnswered checks a poll that resumes from a consumer's stored offset. The poll may skip messages
+// only if, since the last purge, the consumer has stored an offset that marks them as consumed.
 func (c *Checker) nextAnswered(p *reference, who, id int, r *op.Request, reply *op.Reply, applied op.Number) {
 	at := reply.Position
 	start, ok := c.startAt(p, id, applied, at.Generation)
@@ -121,8 +122,8 @@ func (c *Checker) nextAnswered(p *reference, who, id int, r *op.Request, reply *
 	c.report(p, id, "NextContract", "%s resumed at %s and skipped the messages from offset %d, which no bookmark stored in this generation covers", r.Key, at, start)
 }
 
-// startAt returns a replica's start offset after it has applied the given log index. It returns
-// false if that offset is unknown or the replica was not in generation g.
+// startAt returns the log start offset of partition p on replica id, as of the given applied index. It
+// returns false if that offset is unknown, or if the replica's purge generation at that point was not g.
 func (c *Checker) startAt(p *reference, id int, applied op.Number, g op.Generation) (op.Offset, bool) {
 	s := state{}
 	switch {
@@ -136,8 +137,9 @@ func (c *Checker) startAt(p *reference, id int, applied op.Number, g op.Generati
 	return s.start, s.gen == g
 }
 
-// Quiet records that the workload has ended. Later reads do not count as consumer
-// progress.
+// Quiet tells the checker that the workload has ended, and only the final verification reads
+// remain. A message that only those reads return does not count as consumed, so it cannot excuse a
+// consumer for skipping it.
 func (c *Checker) Quiet() { c.quiet = true }
 
 // checkSkipped checks the messages that a consumer skips by resuming at its stored offset. It

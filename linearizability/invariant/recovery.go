@@ -47,8 +47,9 @@ type sessionUse struct {
 // usesKept limits how many requests the checker remembers per session. Older ones go unchecked.
 const usesKept = 32
 
-// Sent records the vote or acknowledgement in an outgoing Raft message, which the sender must
-// remember after a restart. Adding shift to the message's Raft indexes gives op numbers.
+// Sent records the vote or log acknowledgement in an outgoing Raft message, so that the checker can
+// verify that the sender remembers it after a restart. The shift argument converts Raft indexes to
+// op numbers: op = index + shift.
 func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	x := m.Raft
 	kind := x.GetType()
@@ -86,10 +87,10 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	}
 }
 
-// wonUnheard reports whether a replica campaigned in a term but has sent nothing as that term's
-// leader, in which case winning the term a second time is not a violation. A candidate can be
-// elected before it has fsynced the new term, and it sends nothing as leader until it has. If it
-// loses power in between, it forgets the term, and no other replica has seen it lead.
+// wonUnheard reports whether a replica was a candidate in the given term, but never sent a message
+// as that term's leader. Such a replica may legally win the term twice. It can be elected before it
+// has fsynced the term, lose power, forget the term and be elected again. That is safe, because a
+// leader sends nothing until it has fsynced its term.
 func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
 // recovered checks a replica that has restarted or installed a snapshot, and has not served
@@ -105,8 +106,9 @@ func (c *Checker) recovered(p *reference, id int, m Subject, v *replica.View) {
 	c.stateKept(p, id, x, v)
 }
 
-// stateKept checks that a recovered replica has the offsets and sessions that are expected at its
-// applied log index.
+// stateKept checks that a restarted replica has recovered the right generation, start and end
+// offsets, and deduplication sessions. They must equal the result of applying the log up to the
+// replica's applied index.
 func (c *Checker) stateKept(p *reference, id int, x inspectable, v *replica.View) {
 	if c.resets != nil {
 		return // its replicas differ by design, and reset.go compares them
@@ -185,8 +187,9 @@ func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.N
 	}
 }
 
-// noteSession records the use of a session that a reply acknowledges. If the reply says that the
-// session expired, it checks that the session was the least recently used.
+// noteSession checks that deduplication sessions are evicted in least-recently-used order. On a
+// successful reply, it records that the request's session was used. On a SessionExpired reply, it
+// checks that the session was due for eviction.
 func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
 	if r.Incarnation != 0 && r.Incarnation < p.incarnation {
 		return
@@ -218,7 +221,8 @@ func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Rep
 	}
 }
 
-// session names a session among those of all partitions.
+// session is a map key for a client's deduplication session. It includes the partition, because
+// session IDs are unique only within one.
 type session struct {
 	part op.Partition
 	id   op.Session

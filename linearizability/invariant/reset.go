@@ -32,17 +32,17 @@ type resetPart struct {
 	replicas []resetReplica
 }
 
-// floorChoice records the floor that a replica chose for a purge: the log index up to which it
-// discards everything. The replica had all entries up to that index.
+// floorChoice records where one replica placed a purge in its log. The purge discards all entries up to
+// the index in the field floor. The replica's log reached at least that far when it chose the index.
 type floorChoice struct {
 	replica int
 	gen     op.Generation
 	floor   op.Number
 }
 
-// inheritedFloor returns floor if replica id may have received that value in a snapshot, because
-// another replica chose it for the purge to generation g. Otherwise it returns 0. A floor is the
-// log index up to which a purge discards entries.
+// inheritedFloor checks where a replica's purge floor, the log index up to which the purge discards
+// entries, came from. If another replica chose the same floor for generation g, this replica may
+// have received it in a snapshot, and the result is that floor. Otherwise the result is 0.
 func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.Number {
 	if slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor }) {
 		return floor
@@ -137,8 +137,9 @@ func (c change) String() string {
 	return c.kind + " of " + c.key
 }
 
-// resetFloor checks that, under the reset-record design, all replicas discard the same log entries
-// in a purge.
+// resetFloor checks that all replicas place the purge to generation g at the same log index. The
+// floor argument is the index up to which this replica discards entries. The check is for the
+// reset-record design, where each replica chooses that index on its own.
 func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Number) {
 	if g == 0 {
 		return
@@ -240,8 +241,9 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	}
 }
 
-// resetInstalled handles a snapshot install under the reset-record design, which replaces the
-// replica's state and purge boundary. It must not take the replica back to an earlier generation.
+// resetInstalled checks a snapshot install under the reset-record design: the snapshot must not
+// take the replica back to an earlier generation or log index. It then updates the checker's record
+// of the replica's state, and of the log index up to which the replica has purged.
 func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event) {
 	if e.Generation < r.reset {
 		c.report(p, e.Replica, "GenerationMonotone", "installed a snapshot of generation %d at op %d after resetting to generation %d", e.Generation, e.Op, r.reset)
@@ -260,8 +262,9 @@ func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event
 	}
 }
 
-// resetExecuted compares how a replica of the reset-record design applied the append at log index n
-// with how the other replicas applied it.
+// resetExecuted checks that replicas of the reset-record design agree on whether the append at log
+// index n survives a purge. It is a violation if one keeps the message and another discards it in
+// the same generation.
 func (c *Checker) resetExecuted(p *reference, n op.Number, x execution) {
 	a := c.resets[p.id]
 	for int(n) >= len(a.executed) {
@@ -285,8 +288,9 @@ func (c *Checker) resetExecuted(p *reference, n op.Number, x execution) {
 	a.executed[n] = append(a.executed[n], x)
 }
 
-// checkRemoved checks that one replica's purge removes no message that another replica applied
-// after the same purge.
+// checkRemoved checks that replicas agree on which messages precede the purge to generation g. It
+// reports a violation if this replica purges a message that another replica appended after that
+// purge, and so keeps.
 func (c *Checker) checkRemoved(p *reference, id int, g op.Generation, floor op.Number) {
 	a := c.resets[p.id]
 	for n := op.Number(0); n <= floor && int(n) < len(a.executed); n++ {

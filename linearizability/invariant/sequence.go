@@ -2,17 +2,19 @@ package invariant
 
 import "purgelab/model/op"
 
-// Promises sets whether messages and bookmarks must survive a power loss on all machines.
+// Promises tells the checker which durability to enforce: whether messages, and whether consumer
+// offsets, must survive when all machines lose power at once.
 func (c *Checker) Promises(messages, bookmarks bool) { c.promises = [2]bool{messages, bookmarks} }
 
 // Sound declares that the disks of this run never lose synced data.
 func (c *Checker) Sound() { c.sound = true }
 
-// SequenceLost implements sim.Sequences. It is called when a power loss on all machines has made a
-// partition's log indexes start over. Because the indexes now repeat, the checker tracks partition
-// number "from" afresh as partition number "to", and carries over only each replica's purge
-// progress. The loss of messages and consumer offsets is a violation only if the durability policy
-// promised to keep them.
+// SequenceLost is called when all machines have lost power and a partition's log indexes start
+// over. It reports lost messages and consumer offsets if the durability policy promised to keep
+// them. It implements sim.Sequences.
+//
+// The new indexes would collide with those already recorded. So the checker tracks the partition
+// under a new ID, the second of the two given, and carries over only each replica's purge progress.
 func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	c.now = at
 	p, next := c.parts[from], c.parts[to]

@@ -36,8 +36,8 @@ func (o owner) String() string {
 	return fmt.Sprintf("session %d", o.session)
 }
 
-// entry is one version of the state of a session or producer. Its field "used" is the log index
-// from which this version is valid.
+// entry is one version of the deduplication state of a client session or a Kafka producer. It is
+// valid from the log index of the request that produced it, which is in the field "used".
 type entry struct {
 	used     op.Number
 	evicted  bool
@@ -140,8 +140,9 @@ func predictBatch(b *op.Batch, count int, e *entry, known bool) *op.Reply {
 	return &op.Reply{Code: op.Mismatch}
 }
 
-// Executed implements sim.Auditor. It checks the request in log entry n, and that all replicas
-// compute the same reply to it.
+// Executed is called when a replica applies log entry n. It checks that the entry's request is well
+// formed, was not refused and is deduplicated correctly, and that all replicas compute the same
+// reply. It implements sim.Auditor.
 func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Number, r *op.Request, reply op.Reply) {
 	c, p := a.c, a.c.parts[part]
 	if p.incarnation != 0 && p.incarnation != i {
@@ -167,9 +168,9 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	a.advance(p, id)
 }
 
-// advance feeds the model of the session table with the log entries that some replica has applied,
-// in order. If an entry was applied only in an earlier incarnation, its result is unknown here, so
-// the model never advances past it.
+// advance brings the checker's model of the deduplication sessions up to date, by replaying in order the
+// log entries that replicas have applied. It stops at the first entry whose result it does not know. If
+// that entry was applied only in an earlier incarnation, the model stays there for good.
 func (a *Audit) advance(p *reference, id int) {
 	t := &p.table
 	if t.versions == nil {
@@ -186,8 +187,9 @@ func (a *Audit) advance(p *reference, id int) {
 	}
 }
 
-// execute compares the result of log entry n with the model of the session table, and updates the
-// model.
+// execute checks that log entry n was deduplicated correctly: a new request must take effect, and a
+// retry must not. It predicts the result with the checker's own model of the client sessions, and
+// then updates that model.
 func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	c, t, r, reply := a.c, &p.table, f.executed.req, f.executed.reply
 	if r.Kind == op.Register {

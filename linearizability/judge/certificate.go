@@ -11,8 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A certificate is a text file. Each partition has a header line, followed by one line per
-// entry of its order:
+// partitionWord starts a partition's header line in a certificate. A certificate is a text file
+// that saves a linearization of a history. After each header come the partition's operations, one
+// entry per line, in linearization order:
 //
 //	partition 0
 //	1
@@ -22,21 +23,22 @@ import (
 //	3 again t=19
 //	9
 //
-// An entry starts with the history line that invokes the operation. If a line invokes
-// several operations, as a Jepsen transaction does, 8:2 is the partition's second operation
-// on line 8. These attributes may follow:
+// An entry starts with the number of the history line that invokes the operation. If a line invokes
+// several operations, as a Jepsen transaction does, 8:2 is the partition's second operation on line
+// 8. These attributes may follow:
 //
 //	t=N     the timestamp of an append, if no reply shows it
 //	g=N     the generation of a purge, if no reply shows it
 //	again   an additional execution of the request (model.Again)
 //	keep=N  a rollback to the state after N entries (model.Cut)
 //
-// A new incarnation that loses operations appears twice. Its first entry, with keep=, rolls the
-// state back. The operations that the surviving replica's log held uncommitted come next, and then
-// a second entry without attributes.
+// A restart that loses data (a new incarnation) takes two entries, like operation 9 above. The
+// first, with keep=, rolls the state back. The second, without attributes, ends the restart.
+// Between them come the operations that were uncommitted in the surviving replica's log.
 const partitionWord = "partition"
 
-// WriteCertificate writes the linearization of one partition's history, in the certificate format.
+// WriteCertificate writes a linearization of one partition's history as text, so that it can be verified
+// later. The text is a header line, followed by one line per operation in linearization order.
 func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation, order []model.Placed) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprintf(b, "%s %d\n", partitionWord, partition)
@@ -63,7 +65,8 @@ func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation
 	return b.Flush()
 }
 
-// opName identifies an operation in a certificate.
+// opName identifies an operation by its line in the history file. Saved linearizations
+// (certificates) refer to operations in this way.
 type opName struct{ line, nth int } // nth counts the operations of the line from 1
 
 func (n opName) String() string {
@@ -73,7 +76,8 @@ func (n opName) String() string {
 	return fmt.Sprintf("%d:%d", n.line, n.nth)
 }
 
-// namesOf returns the name of each operation of a partition.
+// namesOf returns the identifier of each operation in a saved linearization: its line in the
+// history file, and its rank among the partition's operations on that line.
 func namesOf(ops []model.Operation) []opName {
 	out, count := make([]opName, len(ops)), map[int]int{}
 	for i := range ops {

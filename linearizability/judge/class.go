@@ -10,7 +10,8 @@ import "purgelab/model/broker"
 // Class names a kind of violation.
 type Class string
 
-// The classes of violation that apply to every log. Package broker has the full list.
+// These are the kinds of violation that the checker can report for any log broker, whatever its
+// semantics. Package broker has the full list.
 const (
 	LostAppend      = Class(broker.LostAppend)
 	Duplicate       = Class(broker.Duplicate)

@@ -60,8 +60,8 @@ func reasons(d decide.Decision) (out []Reason) {
 	return out
 }
 
-// Explain returns the earliest linearizability violation in ops that is of a known kind (a Class),
-// or nil.
+// Explain returns the earliest linearizability violation in ops that it can classify, for example
+// as a lost append or a stale read. It returns nil if there is none.
 //
 // Deprecated: Use check.Check.
 func Explain(sem model.Semantics, ops []model.Operation) *Reason {
@@ -79,7 +79,7 @@ func ExplainAll(sem model.Semantics, ops []model.Operation) []Reason {
 	return reasons(d)
 }
 
-// Reason is a violation, with the operations that cannot be linearized.
+// Reason describes a linearizability violation: its kind, the operations involved and an explanation.
 //
 // Deprecated: Use check.Violation.
 type Reason struct {

@@ -90,7 +90,8 @@ func keyText(k op.Key) string {
 	return fmt.Sprintf("c%d", k.ID)
 }
 
-// positionText renders the position of a request.
+// positionText formats the log position that request r refers to, such as the offset to poll from.
+// It prints only the offset if the client sent no generation.
 func positionText(r *op.Request) (string, bool) {
 	if r.Bare {
 		return fmt.Sprint(r.At.Offset), true

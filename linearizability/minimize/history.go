@@ -25,10 +25,13 @@ type Recorded struct {
 	source shrink.Recorded // carries the unexported fields
 }
 
-// Call describes one operation of a Recorded history.
+// Call is what the minimizer knows about one client operation of a history: its line, its start and
+// end times, and the messages that it appended or read.
 type Call shrink.Call
 
-// HistoryOptions configure History. Their fields have the meaning of those of Options.
+// HistoryOptions controls the minimization of a recorded history. Jobs is the number of parallel
+// checks, or 0 for one per core. State optionally names a file from which an interrupted
+// minimization resumes. Progress, if not nil, is called after each reduction step.
 type HistoryOptions struct {
 	Jobs     int
 	State    string
@@ -43,8 +46,8 @@ type NotWrongError shrink.NotWrongError
 
 func (e *NotWrongError) Error() string { return (*shrink.NotWrongError)(e).Error() }
 
-// Record reads a history file to be checked against a contract. It also returns a function
-// that writes a minimized subset as JSON lines.
+// Record loads a failing history from a file, as input for the minimizer, which checks it against the
+// broker guarantees in c. Record also returns a function that writes the minimized history as JSON lines.
 func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded, func(io.Writer, *HistoryResult) error, error) {
 	r, write, err := shrink.Record(c, name, format)
 	if err != nil {
@@ -53,13 +56,15 @@ func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded
 	return exportRecorded(r), exportWriter(write), nil
 }
 
-// RecordOf is Record for a history that has been read.
+// RecordOf converts the loaded history h into input for the minimizer, which checks it against the broker
+// guarantees in c. It also returns a function that writes the minimized history as JSON lines.
 func RecordOf(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
 	r, write := shrink.Of(c, h)
 	return exportRecorded(r), exportWriter(write)
 }
 
-// Events prepares the client history of a simulated run to be checked against a contract.
+// Events converts the client events of a simulated run into input for the minimizer, which checks
+// them against the broker guarantees in c.
 func Events(c *contract.Contract, name string, events []history.Event) (*Recorded, error) {
 	r, err := shrink.Events(c, name, events)
 	if err != nil {

@@ -82,8 +82,9 @@ func (e *NotRedError) Error() string {
 	return fmt.Sprintf("cannot minimize a violation of %s: %s", e.Property, e.Got)
 }
 
-// extraSeeds holds, for each round of minimization, how many additional seeds a candidate run is
-// tried with. The last round is skipped if the run is already small enough (GoalOps, GoalFaults).
+// extraSeeds has one element per pass of the minimizer. If a shrunk run no longer fails, the pass
+// retries it with this many other seeds. The last pass is skipped if the run is already down to the
+// target number of operations and faults.
 var extraSeeds = []int{0, 6, 30, 100}
 
 // The minimizer aims for at most this many operations and faults, few enough to read at a glance.

@@ -52,9 +52,9 @@ func withoutNetwork(c *runCase) *runCase {
 	return c.withPlan(plan)
 }
 
-// withoutAndLower returns a copy of the run without step i, a purge or an append, and with the
-// generations or offsets in later requests lowered to match. Otherwise they would name a missing
-// generation or an offset beyond the end. It returns nil if the change does not apply.
+// withoutAndLower returns a copy of the run with the purge or append at step i removed. It lowers the
+// generations or offsets in later requests to match, so that they do not name a missing generation or an
+// offset beyond the end. It returns nil if step i is another request, or nothing needs lowering.
 func withoutAndLower(c *runCase, i int) *runCase {
 	gone := c.steps[i]
 	if k := gone.Request.Kind; gone.Recreate || k != op.Purge && k != op.Append {
@@ -116,8 +116,8 @@ func withoutPurges(c *runCase) *runCase {
 	return c.withSteps(steps)
 }
 
-// maxPairedFaults is the largest number of faults for which the minimizer tries, for every pair of
-// faults, to remove the first and move the second to the time of the first.
+// maxPairedFaults limits a reduction that is tried for every pair of faults: replacing one fault
+// with the other. The minimizer skips it for runs with more faults than this.
 const maxPairedFaults = 6
 
 func pairs(c *runCase) int {

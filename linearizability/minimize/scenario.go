@@ -14,8 +14,9 @@ import (
 // unless it is marked at-once. A run therefore has no single translation. Scenario plays
 // several and returns the first that shows the same violation.
 
-// translation is one way to convert a simulated run into a scenario script: a combination of the
-// choices that the conversion leaves open.
+// translation holds the options for converting a simulated run into a scenario, a readable test
+// script. A script cannot reproduce the run's exact timing, so the converter tries combinations of
+// these options until one shows the same violation.
 type translation struct {
 	leader  int  // the replica that stands for the leader in faults
 	atOnce  bool // steps follow each other without a pause
@@ -26,7 +27,8 @@ type translation struct {
 	again   bool // each request is sent twice, as on a lossy or duplicating network
 }
 
-// translations returns every way to convert a run into a scenario script, the simplest first.
+// translations returns every combination of the options for converting a simulated run into a test
+// script, such as which replica leads and whether requests overlap. The simplest come first.
 func translations(replicas int) []translation {
 	var out []translation
 	for bits := range 64 {
@@ -92,9 +94,9 @@ func (t *converter) header(name string) string {
 	return b.String()
 }
 
-// write renders the text of a scenario script. After each request it gives the reply of a correct
-// replica, from the list right, and also the reply with the defect enabled, from the list wrong, if
-// that differs.
+// write returns the text of the test script, with the expected reply after each request. For step
+// i, right[i] is a correct replica's reply, and wrong[i] is the reply with the defect enabled. The
+// latter is written only if it differs.
 func (t *converter) write(name string, right, wrong []string) string {
 	var b strings.Builder
 	b.WriteString(t.header(name) + "\n")
@@ -111,8 +113,9 @@ func (t *converter) write(name string, right, wrong []string) string {
 	return b.String()
 }
 
-// record plays the scenario's steps to learn their replies, and returns the scenario's complete text
-// if it reproduces the run's violation.
+// record completes a test script that was converted from a failing simulated run. It executes the
+// script to fill in the expected replies. It returns the script's text if the script violates the
+// same property as the run.
 func (t *converter) record(ctx context.Context, name string) (string, error) {
 	right, wrong := make([]string, len(t.steps)), make([]string, len(t.steps))
 	for i := range t.steps {

@@ -12,7 +12,8 @@ import (
 	"purgelab/model/op"
 )
 
-// A converter builds the steps of a scenario script from a run, for one set of conversion choices.
+// A converter turns a failing simulated run into a scenario: a readable test script of requests and
+// faults. It uses one fixed set of options, such as whether requests overlap.
 type converter struct {
 	translation
 	r           *run.Result
@@ -94,12 +95,12 @@ func (t *converter) convert() {
 	t.steps = append(t.steps, scenarioStep{text: "poll first", hasReply: true}, scenarioStep{text: "earliest", hasReply: true}, scenarioStep{text: "latest", hasReply: true})
 }
 
-// asyncKinds are the requests that a scenario script can send in one step ("begin") and await in a
-// later one ("end"), so that other steps can overlap them.
+// asyncKinds lists the requests that a test script can run in the background while other steps proceed.
+// The script sends such a request with the keyword "begin", and waits for its reply with "end".
 var asyncKinds = []op.Kind{op.Append, op.Poll, op.DeleteRecords, op.Purge}
 
-// clientPrefix returns the prefix of a client's steps, which is empty if there is only one
-// client.
+// clientPrefix returns the label, such as "A: ", that marks a line of a test script as belonging to
+// a client. It is empty if the run has only one client.
 func (t *converter) clientPrefix(client int) string {
 	if t.r.Settings.Clients == 1 {
 		return ""
@@ -107,8 +108,8 @@ func (t *converter) clientPrefix(client int) string {
 	return fmt.Sprintf("%c: ", 'A'+rune(client))
 }
 
-// next returns the time just before the client of step i takes its next step, or the end of the
-// workload if it takes none.
+// next returns the latest time at which a test script can wait for, or retry, request i of the workload.
+// That is just before the same client's next request, or the end of the workload if there is none.
 func (t *converter) next(i int) int64 {
 	steps := t.r.Workload.Steps
 	for k := i + 1; k < len(steps); k++ {
@@ -184,8 +185,9 @@ func (t *converter) restartSteps(id int) []scenarioStep {
 	return []scenarioStep{{text: fmt.Sprintf("restart r%d%s", id, pause)}, {text: fmt.Sprintf("look r%d%s", id, pause), hasReply: true}}
 }
 
-// restartArmed adds steps that restart each machine for which an "arm" step has scheduled a crash
-// at a disk call. It adds them after each later request or, if t.late is set, only at the end.
+// restartArmed adds restart steps to a test script for machines that may have crashed. The script's "arm"
+// step makes a machine crash at some future disk call, so the time of the crash is unknown. The machine
+// is therefore restarted after every request that follows, or only at the end if t.late is set.
 func (t *converter) restartArmed() {
 	var out []scenarioStep
 	armed := map[string]bool{}

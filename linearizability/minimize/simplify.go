@@ -74,8 +74,9 @@ var stepChanges = []func(s *workload.Step, r *op.Request) bool{
 	func(_ *workload.Step, r *op.Request) bool { return simplifyRead(r, op.ListOffsets, false) },
 }
 
-// simplifyRead replaces a request of the given kind by its simplest form: a poll from the
-// start, an auto-commit poll of the next messages, or a query for the latest offset.
+// simplifyRead rewrites r to its simplest form if it is of the given kind, and reports whether that
+// simplified it. A ListOffsets becomes a query for the latest offset. A poll becomes a poll from
+// the start of the log or, if the last argument is true, an auto-commit poll of the next messages.
 func simplifyRead(r *op.Request, kind op.Kind, commits bool) bool {
 	was := *r
 	switch {
@@ -131,8 +132,9 @@ var faultChanges = []func(f *faults.Fault) bool{
 	zeroProbability(func(n *sim.Network) *float64 { return &n.Slow }),
 }
 
-// changeRule returns a simplification for disk faults: a function that applies change to the
-// fault's rule, which says what disk calls fail, and reports whether the rule changed.
+// changeRule returns a function with which the minimizer simplifies a disk fault. That function
+// calls change on the fault's rule, which selects the disk calls that fail. It reports whether the
+// rule is now different.
 func changeRule(change func(*faultfs.Rule)) func(*faults.Fault) bool {
 	return func(f *faults.Fault) bool {
 		r, err := faultfs.Parse(f.Rule)

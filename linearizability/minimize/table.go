@@ -38,9 +38,9 @@ func (r *Row) Small() bool {
 	return r.Trouble == "" && r.Ops <= GoalOps && r.Faults <= GoalFaults
 }
 
-// Defect finds the first simulated run that exposes the known bug t, minimizes that run, and
-// returns the result as a table row. It saves the minimized inputs in a subdirectory of dir that is
-// named after the bug. It resumes from, and updates, the saved progress in the argument made.
+// Defect finds the first simulated run that exposes the known bug t, minimizes that run, and returns the
+// result as a table row. It saves the minimized inputs in a subdirectory of dir that is named after the
+// bug. It saves its progress in the given Rows, so that an interrupted call can resume.
 func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows) Row {
 	if row, ok := made.finished.Get(t.Name); ok {
 		return row
@@ -84,7 +84,8 @@ func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows
 	return row
 }
 
-// Verdict passes if at least 90% of the defects were minimized to the target size (see Row.Small).
+// Verdict judges the minimizer by its results on the known bugs, one per row. It passes if at least
+// 90% of the failing runs shrank to at most 10 operations (GoalOps) and 2 faults (GoalFaults).
 func Verdict(rows []Row) verdict.Verdict {
 	small := 0
 	for i := range rows {
@@ -134,7 +135,8 @@ func rowOf(cells []string) Row {
 // String returns the row as a line of Markdown.
 func (r *Row) String() string { return batch.MarkdownRow(r.cells()) }
 
-// Read parses the rows of a page that the function Markdown wrote. It skips unknown defects.
+// Read parses a Markdown report of the minimizer's results, as written by this package, and returns
+// one Row per known bug. It skips rows whose bug is not in the list of defects.
 func Read(text string) []Row {
 	replays := map[string]string{}
 	for _, m := range replayPattern.FindAllStringSubmatch(text, -1) {

@@ -9,8 +9,8 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// Rows is the saved progress of minimizing one run per defect: a directory with the finished rows
-// of the table, and the candidates tested for each defect.
+// Rows saves the progress of minimizing a failing run for every known bug, so that the job can resume. It
+// is a directory with each finished bug's result, and the outcomes of the smaller runs tried so far.
 type Rows struct {
 	dir      string
 	finished *batch.Store[Row]
@@ -38,5 +38,5 @@ func (r *Rows) Has(defect string) bool {
 // stateFile returns the file in which the minimization of a defect saves its progress.
 func (r *Rows) stateFile(defect string) string { return filepath.Join(r.dir, defect+".tried") }
 
-// Done removes the directory with the saved progress.
+// Done deletes the directory from which an interrupted minimization of the known bugs would resume.
 func (r *Rows) Done() error { return os.RemoveAll(r.dir) }

@@ -90,8 +90,9 @@ func (p *probe) explain(o *foreign.Op) string {
 	return code(o.DescribeRequest())
 }
 
-// describeStep returns a script step's text for a bug report. For a request it returns only a
-// prefix about timing, if any, to which the caller adds the request.
+// describeStep returns the English description of a script step, for a bug report. If the step
+// overlaps the previous one, the text starts by saying when it begins. Requests get no other text,
+// because the caller describes them.
 func describeStep(s *script.Step, nodes int) (text string) {
 	if s.Races {
 		text = fmt.Sprintf("%s after the previous step began, without waiting for its reply: ", s.Delay)

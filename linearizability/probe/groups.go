@@ -56,7 +56,8 @@ const maxUnreproduced = 3
 // grouping decides which failed probes to shrink, and groups them.
 type grouping struct{ failures []*failure }
 
-// failure is a probe of a sweep that found a violation, with the progress of its shrinking.
+// failure is one probe run that found a violation, in a sweep over many seeds. It also tracks the
+// attempt to shrink that run to a short script that reproduces the violation.
 type failure struct {
 	seed   uint64
 	reason string
@@ -99,11 +100,14 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 	return f
 }
 
-// deservesScript reports whether a failed probe is worth shrinking to a script, given the earlier
-// probes with the same symptom, that is, with a similar violation. Until one of those has been
-// reproduced, up to maxUnreproduced are shrunk. After that, more are shrunk while their total time
-// is below budget. A probe is skipped while a similar one is still being shrunk, unless none has
-// been reproduced yet and it has only one client, which makes it the easiest to reproduce.
+// deservesScript reports whether a failed probe run is worth shrinking to a script. That depends on
+// the earlier runs with the same symptom, that is, with a similar violation.
+//
+// If one of them has been reproduced, the run is shrunk only if none of them is still being shrunk,
+// and their total time is below the budget.
+//
+// Otherwise, up to maxUnreproduced runs are shrunk, one at a time. A run with a single client is
+// the easiest to reproduce, so it may start while another is being shrunk.
 func (g *grouping) deservesScript(symptom string, clients int, budget time.Duration) bool {
 	tried, pending, reproduced := 0, false, false
 	for _, f := range g.failures {
@@ -118,7 +122,8 @@ func (g *grouping) deservesScript(symptom string, clients int, budget time.Durat
 	return tried < maxUnreproduced && (!pending || clients == 1)
 }
 
-// lastWrites returns the kinds of the last two writes that a violation cites, other than appends.
+// lastWrites returns the request types of the last two writes in the evidence for violation v,
+// ignoring appends. A sweep uses them to recognize failures that probably have the same cause.
 func (p *probe) lastWrites(v check.Violation) []string {
 	if len(v.Shown) == 0 {
 		return nil
@@ -134,7 +139,8 @@ func (f *failure) finish(r *Result) {
 
 func (f *failure) reproduced() bool { return f.script != nil && f.script.Reproduced > 0 }
 
-// list returns the groups of the finished probes, in the order of their first failures.
+// list groups the failed probe runs by cause: the class of violation, and the settings and steps that
+// lead to it. It omits runs that are still being shrunk. Groups are in the order of their first failure.
 func (g *grouping) list() []*Group {
 	groups := []*Group{}
 	for _, f := range g.failures {
@@ -170,8 +176,9 @@ func (g *grouping) list() []*Group {
 	return groups
 }
 
-// bestScripts sorts scripts by how often they reproduce and then by length. Of the scripts that use
-// the same kinds of purge, it keeps only the first.
+// bestScripts ranks the scripts that reproduce a violation: the most reliable first, and then the
+// shortest. It keeps only the best script for each combination of purge variants, such as purging
+// by subject.
 func bestScripts(scripts []*Reproduction) []*Reproduction {
 	slices.SortStableFunc(scripts, func(a, b *Reproduction) int {
 		return cmp.Or(cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays), cmp.Compare(a.Steps, b.Steps))

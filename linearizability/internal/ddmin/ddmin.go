@@ -29,8 +29,9 @@ type Progress struct {
 	FromOps, FromFaults int // size of the original input
 }
 
-// Search holds the smallest failing candidate found so far. Set the first group of fields,
-// call Start, and then apply reductions.
+// Search shrinks a failing test input by delta debugging, and holds the smallest failing input
+// found so far. To use it, set the fields Jobs through Reseed, call Start, and then call the
+// methods that try smaller inputs.
 type Search[C Candidate] struct {
 	Jobs     int            // parallel tests; 0 means one per core
 	Progress func(Progress) // may be nil
@@ -73,9 +74,9 @@ func (s *Search[C]) Try(ctx context.Context, change func(C) C) bool {
 	return s.takeFirst(ctx, 1, func(int) C { return change(best) }) == 0
 }
 
-// First tests the inputs candidate(0) to candidate(n-1), which need not derive from s.Best, the
-// smallest failing input so far. The first that fails replaces s.Best. First returns its index, or
-// -1 if none fails.
+// First tests the inputs candidate(0) to candidate(n-1), and returns the index of the first that
+// fails, or -1. The failing input becomes the search's current result, s.Best. The inputs may be
+// unrelated to the previous result.
 func (s *Search[C]) First(ctx context.Context, n int, candidate func(i int) C) int {
 	return s.takeFirst(ctx, n, candidate)
 }
@@ -119,8 +120,8 @@ func (s *Search[C]) RemoveChunks(ctx context.Context, length func(C) int, withou
 	}
 }
 
-// takeFirst tests n changed inputs, makes the first that fails the new s.Best, and returns its
-// index, or -1 if none fails.
+// takeFirst tests the inputs changed(0) to changed(n-1), and returns the index of the first that
+// fails, or -1. The failing input becomes s.Best, the smallest failing input found so far.
 func (s *Search[C]) takeFirst(ctx context.Context, n int, changed func(i int) C) int {
 	var none C
 	seeds := 1 + s.ExtraSeeds
@@ -153,8 +154,9 @@ func (s *Search[C]) takeFirst(ctx context.Context, n int, changed func(i int) C)
 	return (len(keys) - 1) / seeds
 }
 
-// firstFailing tests n candidates and returns their keys, up to and including the first
-// that fails. The key of a nil candidate is empty.
+// firstFailing tests the inputs candidate(0) to candidate(n-1) until one fails. It returns the keys
+// under which their test results are cached, up to and including the failing input's. A nil input
+// is skipped, and has an empty key.
 func (s *Search[C]) firstFailing(ctx context.Context, n int, candidate func(i int) C) (keys []string, found bool) {
 	if s.Err != nil {
 		return nil, false

@@ -11,13 +11,12 @@ import (
 )
 
 // Replay verifies a certificate, which is a saved linearization: it checks that a log's history is
-// linearizable in the given order. It searches only for what an order does not state: the log's
-// initial end offset, the later steps of operations that take effect in several, and unknown
-// outcomes.
+// linearizable in the given order. It searches only for what the order leaves open: the log's
+// initial end offset, unknown outcomes, and when a non-atomic operation takes its remaining steps.
 //
-// In two cases Replay also runs a full check that ignores the order: if the order omits answered
-// operations, as the certificates of earlier releases do, and if the pass may prove nothing, for
-// example because guarantees are waived.
+// In two cases Replay also runs a full check that ignores the order. One is an order that omits
+// answered operations, as the certificates of earlier releases do. The other is a history that
+// might pass trivially, for example because the user waived guarantees.
 func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allowances []broker.Allowance) error {
 	switch {
 	case len(p.Violations) > 0:

@@ -20,8 +20,9 @@ const (
 	Fast      = "fast"
 )
 
-// Further values of Outcome.Checker, which says what reached the verdict: both checkers, or the
-// rules that find a violation without a search.
+// Outcome.Checker names the checker that reached a verdict, or has one of these values. Both means
+// that both linearizability checkers ran. Rules means that direct checks of the replies found a
+// violation, with no search for a linearization.
 const (
 	Both  = "porcupine and fast"
 	Rules = "rules"

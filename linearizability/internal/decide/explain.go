@@ -16,17 +16,16 @@ import (
 // maxRounds limits how many times one failing history is searched for another violation to report.
 const maxRounds = 6
 
-// furtherLimits returns the step and memory budget for finding more violations after the first. The
-// searches for whether another violation exists share one such budget, and each search for its
-// location gets its own. The budget is small, because the first violation already explains the
-// verdict.
+// furtherLimits returns the step and memory budget for finding more violations after the first. It
+// is small, because the first violation already explains the verdict. Detecting all further
+// violations uses one such budget in total. Locating each of them uses another.
 func furtherLimits(p *search.Problem) search.Limits {
 	return search.Limits{Steps: 100_000 + 2*int64(len(p.Steps)), Bytes: DefaultBytes}
 }
 
-// violations lists one violation of each class, the earliest first. After finding one, it erases
-// the replies of that kind and searches again. Erasing only removes constraints, so a violation of
-// the remaining history is also one of the whole.
+// violations returns one violation of each class, such as lost append or stale read, the earliest first.
+// After finding one, it erases the wrong reply and similar replies from the history, and searches again.
+// Erasing only removes constraints, so each violation found is also one of the full history.
 func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Violation, error) {
 	ops := p.Ops
 	var list []Violation
@@ -107,8 +106,9 @@ func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Vio
 	return unexplained(last, true)
 }
 
-// shortestFailingPrefix finds the shortest prefix of a history that is not linearizable, among
-// those that include the reply of operation from. certain is false if the search reached a limit.
+// shortestFailingPrefix returns the shortest prefix of a history that is not linearizable, and the
+// index of the operation whose reply ends it. It considers only prefixes that include the reply to
+// p.Ops[from]. The boolean result is false if the search reached a limit.
 func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32, budget search.Limits) (prefix *broker.Partition, last int32, certain bool) {
 	var replies []int32
 	for i := range int32(len(p.Ops)) {
@@ -135,7 +135,8 @@ func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32,
 	return prefix, last, certain
 }
 
-// until returns a history as it was at an instant. Operations keep their indexes.
+// until returns a copy of the history truncated at the given time. Operations in flight at that
+// time get an unknown outcome. Later ones become no-ops, so that all operations keep their indexes.
 func until(ops []foreign.Op, instant int64) []foreign.Op {
 	ops = slices.Clone(ops)
 	for i := range ops {
@@ -149,7 +150,8 @@ func until(ops []foreign.Op, instant int64) []foreign.Op {
 	return ops
 }
 
-// merge adds violation v to a list, unless the list has one of the same class or cause.
+// merge adds violation v to a list, unless it duplicates an entry. Two violations are duplicates if
+// they are of the same class, such as lost append, or involve the same append or wrong reply.
 func merge(ops []foreign.Op, list []Violation, v Violation) []Violation {
 	last := decisive(&v.Violation)
 	if purge := &ops[last]; v.Class == broker.WrongCount {
@@ -175,9 +177,10 @@ func isKnown(ops []foreign.Op, list []Violation, v *broker.Violation) bool {
 	})
 }
 
-// withoutRepliesLike returns the operations with the wrong reply, and all replies like it, erased,
-// so that the search can look for other violations. It returns false if the wrong operation changes
-// the state that all consumers share, because that state would be unknown afterwards.
+// withoutRepliesLike returns a copy of the history in which the search can look for other
+// violations. It erases the reply of the given incorrect operation, and the replies to similar
+// requests. It returns false if that operation changes state that all consumers share, because the
+// state would then be unknown.
 func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, bool) {
 	keyed := p.Kind != broker.Queue && wrong.Ask.Key != ""
 	counted := wrong.F == foreign.Purge && wrong.Answer.Count != nil

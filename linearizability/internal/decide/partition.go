@@ -19,8 +19,8 @@ type Decision struct {
 	Evidence broker.Evidence
 }
 
-// Partition decides whether the history of a partition is linearizable. For each allowance (a
-// waived guarantee), it counts the replies that would be wrong without it.
+// Partition decides whether the history of a partition is linearizable. The allowances are the guarantees
+// that the user has waived. For each, a passing result counts the replies that break that guarantee.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) Decision {
 	d := Decision{Outcome: solve(ctx, p, o)}
 	switch d.Verdict {
@@ -51,8 +51,8 @@ func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 	return Run(ctx, &p.Problem, o)
 }
 
-// Accepts reports whether a history passes: purgelab's own checker (Fast) finds a linearization,
-// and the pass is not vacuous (see Vacuous).
+// Accepts reports whether purgelab's own checker (Fast) finds the history linearizable. A pass that
+// proves nothing, for example because no poll recorded its result, does not count.
 func Accepts(ctx context.Context, p *broker.Partition) bool {
 	d := Decision{Outcome: solve(ctx, p, Options{Checker: Fast})}
 	if d.Verdict != verdict.Pass {
@@ -63,8 +63,9 @@ func Accepts(ctx context.Context, p *broker.Partition) bool {
 }
 
 // Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.
-// For example, no poll may have returned a message, with a guarantee that the user waived excusing
-// them all. Such a pass counts only if the history also passes without that waiver.
+// For example, if the user allows stale reads, a broker whose polls are all empty passes trivially.
+// A pass that relies on a waived guarantee in this way counts only if the history also passes with
+// the guarantee enforced.
 func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
 	if reason := p.Blank(); reason != "" {
 		return reason

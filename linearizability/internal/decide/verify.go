@@ -40,8 +40,9 @@ const (
 	verifierSteps = 400_000
 )
 
-// verifier checks the explanation of one violation. Its work is bounded by a count of steps,
-// so that a history always gets the same explanation.
+// verifier confirms that the few operations reported as evidence of a violation are not
+// linearizable by themselves. Its work is bounded by a count of steps, not by time, so that a
+// history always gets the same report.
 type verifier struct {
 	*broker.Partition
 	found broker.Violation
@@ -58,9 +59,9 @@ func newVerifier(p *broker.Partition, found broker.Violation) *verifier {
 	return v
 }
 
-// asCited verifies a violation by checking that the operations it cites are not linearizable by
-// themselves. If strict is set, they must remain so when the requests that ran between them are
-// added.
+// asCited checks the evidence for a violation as it stands: the operations listed in the violation
+// must not be linearizable by themselves. With strict set, it also rejects the evidence if adding
+// the requests that ran between those operations makes them linearizable.
 func (v *verifier) asCited(strict bool) (Violation, bool) {
 	if v.found.Class == broker.MalformedReply { // the reply is wrong by itself
 		return Violation{Violation: v.found}, true
@@ -74,10 +75,12 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 	return Violation{}, false
 }
 
-// withMore tries to confirm the explanation of a violation by citing more operations, from those
-// called no later than horizon. If that fails, it settles for the operations first cited, provided
-// that they are not linearizable by themselves, even if another request between them could explain
-// them. Only the explanation is at stake: the whole history has already failed.
+// withMore extends the evidence for a violation with more operations, until the evidence is not
+// linearizable by itself. It adds only operations invoked by the time horizon.
+//
+// If that fails, it accepts the original evidence, provided that it is not linearizable by itself.
+// It then ignores the requests that ran in between. This affects only the report, because the whole
+// history has already failed.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
 		v.steps = 0
@@ -88,7 +91,8 @@ func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	return v.asCited(false)
 }
 
-// unexplained returns an unclassified violation that cites only the given reply.
+// unexplained returns a violation whose cause was not identified. Its only evidence is the
+// operation with the wrong reply, given by its index.
 func unexplained(reply int32, certain bool) Violation {
 	note := "no order of the operations explains this reply"
 	if !certain {
@@ -97,14 +101,14 @@ func unexplained(reply int32, certain bool) Violation {
 	return Violation{Violation: broker.Violation{Note: note, Ops: []int32{reply}}}
 }
 
-// edit is a function that alters an excerpt of a history, or the rules for checking it, to test
-// whether the violation then remains. find maps the index of an operation in the partition to its
-// copy in the excerpt, or to nil.
+// edit is a what-if change to a subset of a history's operations, or to the rules for checking them. It
+// is used to test whether a violation survives the change. The callback find takes an operation's index
+// in the full history, and returns the copy to modify, or nil if it is not in the subset.
 type edit func(rules *broker.Rules, find func(int32) *foreign.Op)
 
-// check decides whether the excerpt of the history that has only the cited operations is
-// linearizable. cited holds their indexes, sorted. kind tells the checker which operations may be
-// missing, so that it does not blame their absence.
+// check decides whether a subset of the history's operations is linearizable. The slice cited holds
+// their indexes, sorted. The kind argument says what sort of operations the subset may omit, so
+// that the checker does not report an omission as a violation.
 func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdict.Verdict, []broker.Violation) {
 	if v.steps > verifierSteps {
 		return verdict.Undecided, nil
@@ -144,9 +148,10 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	return verdict.Fail, found
 }
 
-// shows reports whether the cited operations alone reproduce the violation being verified: they are
-// not linearizable, and fail at the same reply. Unless kind is broker.Sparse, the class of
-// violation must match too, because the failure could otherwise be due to the omitted operations.
+// shows reports whether the operations with the given indexes reproduce the violation by
+// themselves: they are not linearizable, and fail at the same reply. They must also fail in the
+// same way, such as by a lost append, or the omitted operations could be the cause. That last test
+// is skipped if kind is broker.Sparse, which makes the checker allow for omitted operations.
 func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, bool) {
 	_, found := v.check(v.Support(cited, kind), kind, nil)
 	for _, f := range found {
@@ -157,8 +162,9 @@ func (v *verifier) shows(cited []int32, kind broker.Excerpt) (broker.Violation, 
 	return broker.Violation{}, false
 }
 
-// effect says whether a violation remains when the operations that it cites are checked together
-// with the other requests that ran between them, such as purges.
+// effect is the result of rechecking the evidence for a violation together with the requests that
+// ran in between. The recheck guards against misleading evidence: an omitted purge, for example,
+// may explain a message that seems lost.
 type effect uint8
 
 const (
@@ -190,9 +196,9 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 	return obscured
 }
 
-// grow looks for a set of operations that reproduces a violation when checked alone. It starts with
-// those that the violation cites, and adds ever more of those called no later than horizon, latest
-// first. Once the violation shows, it drops the additions that are not needed.
+// grow looks for a set of operations that reproduces a violation when checked alone. It starts with the
+// operations listed in the violation. It then adds others in growing batches, working backwards from the
+// time horizon. Once the violation is reproduced, it drops the additions that are not needed.
 func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {
@@ -233,7 +239,8 @@ func shrink(list []int32, holds func([]int32) bool) []int32 {
 	return list
 }
 
-// finish completes a verified violation with the operations and notes that a reader needs.
+// finish prepares a violation for the report, once its evidence has been confirmed. It adds the
+// related operations and the notes that a reader needs to understand it.
 func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
 	v.steps = 0
 	if !slices.ContainsFunc(v.Violations, func(rule broker.Violation) bool { return decisive(&rule) == decisive(&f) }) {
@@ -246,7 +253,9 @@ func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
 	return Violation{v.refusedRemoval(f, kind), support, kind}
 }
 
-// citing adds operations to those that a violation cites, and keeps the one with the wrong reply last.
+// citing merges two lists of operation indexes that are evidence of a violation. The result is
+// sorted, except that the last element of the first list stays last: it is the operation that got
+// the wrong reply.
 func citing(cited []int32, more ...int32) []int32 {
 	last := cited[len(cited)-1]
 	out := slices.DeleteFunc(slices.Concat(cited, more), func(i int32) bool { return i == last })
@@ -254,7 +263,8 @@ func citing(cited []int32, more ...int32) []int32 {
 	return append(slices.Compact(out), last)
 }
 
-// maxCandidates limits how many purges bothOrders and refusedRemoval try as an explanation.
+// maxCandidates limits how many purges or deletions are examined as the possible cause of one
+// violation, when its report is written.
 const maxCandidates = 3
 
 // bothOrders explains a read that overlaps a purge and is wrong whether it came before or after the
@@ -288,8 +298,8 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 	return f
 }
 
-// refusedRemoval adds to a violation about lost messages a purge or deletion that the broker
-// refused, if executing that request would explain the loss.
+// refusedRemoval annotates a violation about lost messages with a likely cause. It looks for a
+// purge or deletion that the broker refused, but that would explain the loss had it been executed.
 func (v *verifier) refusedRemoval(f broker.Violation, kind broker.Excerpt) broker.Violation {
 	if f.Class != broker.LostAppend && f.Class != broker.FreshSkipped {
 		return f

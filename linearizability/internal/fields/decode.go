@@ -76,7 +76,8 @@ func Signed[T ~int64](v *form.Value, to *T) error {
 	return nil
 }
 
-// named parses a word, ignoring case, into *to. An empty word leaves *to unset.
+// named decodes v as the name of an enum value, such as a poll strategy, and stores the value in
+// *to. It ignores case. An empty name leaves *to unchanged.
 func named[T any](v *form.Value, parse func(string) (T, error), to *T) (err error) {
 	word, ok := v.Name()
 	if !ok {

@@ -13,7 +13,8 @@ import (
 // Set is a bit set of the request and reply fields that an event of a history can have.
 type Set uint64
 
-// The fields of a request, and then those of a reply.
+// Each constant is the bit for one field of an event in a history file. The first group are request
+// fields, and the second are reply fields.
 const (
 	Payloads Set = 1 << iota
 	Key
@@ -53,8 +54,8 @@ const (
 // OfRequest is the set of all request fields. They are the bits below Code, the first reply field.
 const OfRequest = Code - 1
 
-// Names lists the fields in the order of their bits. A JSON value and the columns of a
-// table use the same names.
+// Names holds the names of the request and reply fields in a history file. Names[i] is the field
+// with bit i in a Set. JSON keys and table columns use the same names.
 var Names = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
@@ -72,10 +73,12 @@ var byName = func() map[string]Set {
 // Named returns the field that has the given name, spelled as in Names, or 0 if there is none.
 func Named(name string) Set { return byName[name] }
 
-// String returns the name of the first field in the set.
+// String returns the name that a history file uses for the field in s, such as "key". If s holds
+// several fields, it names the one with the lowest bit.
 func (s Set) String() string { return Names[bits.TrailingZeros64(uint64(s))] }
 
-// Values are the fields of one event or row. A field that was not written is zero.
+// Values holds the request and reply fields decoded from one JSON event or table row of a history
+// file. A field that the input omits is zero.
 type Values struct {
 	Written Set
 
@@ -107,8 +110,8 @@ type Values struct {
 // Has reports whether the input gave any of the fields in s.
 func (v *Values) Has(s Set) bool { return v.Written&s != 0 }
 
-// Record is a message in the reply to a poll. Its Written set says whether the input gave a
-// position (At) and a Timestamp.
+// Record is a message in the reply to a poll. At, its position, and Timestamp are optional in a
+// history file. The field Written tells which of the two were present.
 type Record struct {
 	Written   Set
 	Payload   op.Payload
@@ -229,7 +232,8 @@ func (d *Decoder) decodeRecords(x *form.Value, v *Values) error {
 
 var recordFields = [...]string{"p", "t", "at"}
 
-// record reads a payload, or a map of p (payload), t (timestamp) and at.
+// record decodes one message of a poll's reply. The input is either a bare payload, or a map with
+// the keys "p" (payload), "t" (timestamp) and "at" (position in the log).
 func (d *Decoder) record(x *form.Value, to *Record) error {
 	if x.Kind != form.Map {
 		return shared(d, x, &to.Payload)

@@ -47,14 +47,15 @@ func OfNemesis(v *form.Value) bool {
 	return Where(v, "process").Text == Nemesis && IsNemesisEvent(Where(v, "f").Text)
 }
 
-// IsNemesisEvent reports whether f is a valid name for an event of the fault injector (the
-// nemesis): any name but that of a client operation, except that the names in Lifecycle serve for
-// both.
+// IsNemesisEvent reports whether f may name an event of the fault injector (the nemesis). The names
+// of client operations, such as "append", are reserved. Only those that manage consumers and
+// topics, such as "recreate-topic", may also name a fault.
 func IsNemesisEvent(f string) bool {
 	return !slices.Contains(Functions, f) || slices.Contains(Lifecycle, f)
 }
 
-// Line decodes the event of an operation. The result is valid until the next call.
+// Line decodes one line of a JSON-lines history, which records the invocation or the completion of
+// a client operation. The result is valid until the next call.
 func (d *Decoder) Line(v *form.Value) (*Line, error) {
 	if v.Kind != form.Map {
 		return nil, v.Errorf("expected an object, got %s", v.Kind)
@@ -109,8 +110,9 @@ func outsideValue(event, value *form.Value) error {
 	return nil
 }
 
-// Value decodes the "value" object of an invocation or a completion. For a completion, echoed is
-// the set of request fields that it repeats.
+// Value decodes the "value" object of a history event. The object holds the request's arguments in
+// an invocation, and the reply in a completion. If a completion also repeats request fields, Value
+// skips them and returns them as a set.
 func (d *Decoder) Value(v *form.Value, invoke bool, to *Values) (echoed Set, err error) {
 	if v.Kind != form.Map {
 		return 0, v.Errorf("value: expected an object, got %s", v.Kind)

@@ -12,7 +12,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Place is a message's position as a history file writes it. It has the fields of foreign.Position.
+// Place is a message's position in the log, as parsed from a history file. Depending on the broker,
+// it is an offset, possibly qualified by a generation or a Pulsar ledger, or an opaque text ID. Its
+// fields match those of foreign.Position.
 type Place struct {
 	Incarnation op.Incarnation
 	Generation  op.Generation
@@ -68,7 +70,9 @@ const maxOpaque = 256
 // parse, it is a typing error and not a free-form (opaque) position.
 var tagPattern = regexp.MustCompile(`^i\d+:`)
 
-// IsOpaque reports whether s consists of letters, digits and single Separators between them.
+// IsOpaque reports whether s is valid as an opaque message ID, which is a position given as text,
+// such as Redis's 1798262467174-0. It must consist of groups of letters and digits, each joined to
+// the next by one of the characters "-_./:+".
 func IsOpaque(s string) bool {
 	inField := false
 	for _, c := range []byte(s) {
@@ -112,7 +116,8 @@ func (d *Decoder) place(v *form.Value, to *Place) error {
 	return nil
 }
 
-// Native converts p to an op.Position, which has no ledger.
+// Native converts a position from a history file to the type that purgelab's own replica uses. It
+// drops the ledger ID, which only brokers such as Pulsar have.
 func (p Place) Native() op.Position {
 	return op.Position{Incarnation: p.Incarnation, Generation: p.Generation, Offset: op.Offset(p.Offset)}
 }

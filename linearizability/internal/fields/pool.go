@@ -15,7 +15,8 @@ type Pool[T any] struct {
 	size int // of the latest block
 }
 
-// The number of values in the first and in the largest block.
+// A Pool allocates memory in blocks that double in size. These are the initial and the maximum
+// block size, in elements.
 const (
 	firstBlock = 8
 	maxBlock   = 1024
@@ -69,7 +70,7 @@ func (t *texts) of(s string) string {
 	return *known
 }
 
-// shared reads a string like Text, but reuses the memory of strings that recur.
+// shared decodes the string v into *to. It interns the string, so that recurring strings share memory.
 func shared[T ~string](d *Decoder, v *form.Value, to *T) error {
 	if v.Kind != form.String && v.Kind != form.Number {
 		return Text(v, to)

@@ -84,8 +84,9 @@ func hasField(v *form.Value) func(string) bool {
 	}
 }
 
-// Pick sets values[i] to the field known[i] of map v, unless that field is null. It passes all
-// other fields to IgnoreField, and reports whether there were any.
+// Pick extracts the expected keys from the object v. It stores the value of the key known[i] in
+// values[i], unless that value is null. It passes unexpected keys to IgnoreField, and reports
+// whether there were any.
 func (d *Decoder) Pick(v *form.Value, known []string, values []*form.Value) (extra bool, err error) {
 	for i := 0; i < len(v.Items); i += 2 {
 		name, value := &v.Items[i], &v.Items[i+1]

@@ -91,7 +91,8 @@ func (l *left) Key() string {
 
 func (l *left) Size() (ops, faults int) { return len(l.ops), 0 }
 
-// wrong is the failing history of one partition.
+// wrong holds one partition's history while it is being shrunk, with the violation that the shrunk
+// history must still show.
 type wrong struct {
 	*Recorded
 	partition op.Partition
@@ -155,8 +156,8 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	return out, err
 }
 
-// support builds the shrunk history from the operations that the checker cited as proof of a
-// violation, which needs no search. It uses the first violation that has such a proof, and returns
+// support shrinks a failing history in one step, by keeping only the operations that the checker
+// reported as proof of a violation. It uses the first violation that has such a proof, and returns
 // nil if none has.
 func (w *wrong) support(ctx context.Context, whole check.Result) (*HistoryResult, error) {
 	first := slices.IndexFunc(whole.Violations, func(v check.Violation) bool { return v.Support != nil })
@@ -230,7 +231,8 @@ func (w *wrong) beginning(ctx context.Context) *left {
 	return &left{ops}
 }
 
-// alone returns a candidate with only the operations that the violation cites, or nil.
+// alone returns a smaller history for the shrinker to try. It has only the operations that the
+// checker listed in its report of the violation. alone returns nil if there are none.
 func (w *wrong) alone() *left {
 	l := &left{}
 	for _, s := range w.shown {
@@ -246,7 +248,9 @@ func (w *wrong) alone() *left {
 	return l
 }
 
-// judged checks the given subset of the partition's operations, cut off at time until.
+// judged runs the linearizability checker on a subset of the partition's history, so that the
+// shrinker can tell whether it still fails. The subset is the operations with the given indexes,
+// truncated at the given time.
 func (w *wrong) judged(ctx context.Context, ops []int, until int64) (check.Result, error) {
 	all, err := w.Judge(ctx, ops, until)
 	if err != nil || len(all) == 0 {

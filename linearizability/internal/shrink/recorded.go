@@ -12,7 +12,8 @@ import (
 	"purgelab/model/broker"
 )
 
-// Record reads a history file and prepares it for shrinking, as Of does.
+// Record loads a history file for shrinking, to be checked against the broker guarantees in c. It
+// also returns a function that writes the shrunk history as JSON lines.
 func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded, func(io.Writer, *HistoryResult) error, error) {
 	h, err := contract.Load(format, name)
 	if err != nil {
@@ -32,8 +33,9 @@ func Events(c *contract.Contract, name string, events []history.Event) (*Recorde
 	return r, nil
 }
 
-// Of prepares history h for shrinking under contract c. It also returns a function that writes a
-// shrunk history as JSON lines, with a declaration of the contract.
+// Of converts history h into the shrinker's input, to be checked against the broker guarantees in
+// c. It also returns a function that writes the shrunk history as JSON lines, including a line that
+// states those guarantees.
 func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
 	ops := h.Operations()
 	r := &Recorded{Name: h.Path}
@@ -70,7 +72,8 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	}
 }
 
-// cut returns the operations whose indexes are in left, as they were at the time until.
+// cut returns the operations with the given indexes, truncated at the given time. It drops the
+// operations invoked later, and gives those still in flight an unknown outcome.
 func cut(ops []foreign.Op, left []int, until int64) []foreign.Op {
 	var out []foreign.Op
 	for _, i := range left {

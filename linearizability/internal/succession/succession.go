@@ -7,14 +7,16 @@ import (
 	"purgelab/model/op"
 )
 
-// Process returns the pseudo-process ID under which a history records the events of partition p
-// that no client requested.
+// Process returns the process ID under which a history records what happens to partition p without a
+// client request, such as a restart after data loss. The ID is negative, so that it is not any client's.
 func Process(p op.Partition) int { return -1 - int(p) }
 
 // Recorder records each new incarnation of a partition (a restart after possible data loss) as an
 // operation of the history. The operation is invoked when the previous incarnation ends, and
-// returns when the first replica starts the new one. If several incarnations end before then, their
-// operations follow each other, except that an incarnation that never begins has none of its own.
+// returns when the first replica starts the new one.
+//
+// If another incarnation ends in the meantime, its operation waits for the pending one. If no
+// replica ever starts an incarnation, its operation is merged with the next.
 type Recorder struct {
 	pending map[op.Partition][]*op.Request  // only the first of each list has been invoked
 	begun   map[op.Partition]op.Incarnation // the latest of each partition that Begin has recorded
@@ -36,10 +38,11 @@ func (r *Recorder) End(h *history.Recorder, at int64, p op.Partition, mayLose op
 // writes may be lost.
 func (r *Recorder) Force(p op.Partition) { r.pending[p][len(r.pending[p])-1].MayLose |= op.LosesSynced }
 
-// Begin records that partition p has restarted in a new incarnation: it completes the partition's
-// pending new-incarnation operation in history h with reply. If incarnations in between never
-// started, as when the log chosen for one was lost first, their operations are merged into that
-// one.
+// Begin records in history h that partition p has restarted in a new incarnation. The history
+// models such a restart as an operation, and Begin completes that operation with the given reply.
+//
+// Earlier attempts to restart may have failed, for example because the log to recover from was
+// lost. The one operation then covers those attempts too, with any data loss that they permit.
 func (r *Recorder) Begin(h *history.Recorder, at int64, p op.Partition, reply op.Reply) {
 	pending, previous := r.pending[p], max(r.begun[p], reply.Agreed.Incarnation)
 	ended := min(max(int(reply.Position.Incarnation)-int(previous), 1), len(pending))

@@ -26,8 +26,9 @@ const (
 	exitPatience = time.Second
 )
 
-// exits counts an adapter program's exits by kind of request, to distinguish one that cannot
-// handle a request from one that exits while its broker is down.
+// exits counts how often an adapter program terminated instead of responding, for each kind of
+// request. The counts show whether the program cannot handle that request at all, or only
+// terminates while its broker is down.
 type exits struct {
 	mu    sync.Mutex
 	kinds map[string]*exitCount
@@ -39,8 +40,9 @@ type exitCount struct {
 	first     time.Time
 }
 
-// note records whether the adapter program responded to a request or exited. It returns true if the
-// program has kept exiting on this kind of request, and has never responded to one.
+// note records whether the adapter program responded to a request or terminated. It returns true if
+// the program seems unable to handle this kind of request. That is so if it has never responded to
+// one, and has terminated at least maxExits times over at least exitPatience.
 func (e *exits) note(kind string, responded bool) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -54,10 +54,9 @@ type declaration struct {
 	Fences bool `json:"fences"`
 }
 
-// Resolver implements target.Fencing. It returns a test for whether a write that was acknowledged
-// after a restart proves that an earlier request of unknown outcome has taken effect or never will.
-// Any append passes the test if the adapter program declares that this is true of its broker;
-// otherwise no write does.
+// Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a restart.
+// A true result means that earlier requests of unknown outcome can no longer take effect. It is true for
+// any append if the adapter program declares that guarantee for its broker. Otherwise it is never true.
 func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return b.fences && o.F == foreign.Append }
 }

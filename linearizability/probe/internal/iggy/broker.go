@@ -16,9 +16,9 @@ import (
 var Target = target.Target{Name: "iggy", Nodes: []int{1}, Launch: launch, Open: open}
 
 // broker is the probe's handle on an Iggy server, where it owns a stream with one topic of the same
-// name. It does not implement target.Fencing, because it can never tell that a request of unknown
-// outcome has taken effect or never will: Iggy applies a committed purge later, even after a
-// restart, and no reply shows that it has.
+// name. It does not implement target.Fencing, so a request that timed out stays pending for the
+// rest of the history. The reason is that Iggy may apply a committed purge at any later time, even
+// after a restart, and no reply shows when.
 type broker struct {
 	target.Config
 

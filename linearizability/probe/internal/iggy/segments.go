@@ -42,9 +42,10 @@ type segments struct {
 	newest atomic.Int64
 }
 
-// segmentProfile restricts p to the requests that work when DeleteSegments replaces the purge. It
-// omits consumer offsets, because the lowest one would hold a deletion back, and polls by offset,
-// because the contract does not say what a poll below the log start returns.
+// segmentProfile limits the workload profile p for Iggy servers that have no purge request, where
+// the probe calls DeleteSegments instead. Consumer offsets are left out, because the lowest one
+// would block a deletion. Polls by offset are left out, because the result of a poll below the log
+// start is unspecified.
 func segmentProfile(p *target.Profile) {
 	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.RecreateTopic}
 	p.MaxAppend, p.MaxRead, p.KeepsNewest = 1, maxSegmentRead, true

@@ -90,17 +90,20 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
-// Resolver implements target.Fencing. It returns a test for whether the writes acknowledged after a
-// restart resolve a request of unknown outcome: prove that it has taken effect or never will. On a
-// single server any append does, because the server recovers its logs, start offset and committed
-// offsets before it serves them.
+// Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a
+// restart. The predicate becomes true once the given request, whose outcome is unknown, is
+// resolved: it has taken effect or never will.
 //
-// In a cluster, an append with acks=all resolves earlier appends, because it moves the high
-// watermark past everything that the leader had. An offset commit likewise resolves its group's
-// earlier commits. A DeleteRecords is not in any log, so a former leader may keep a higher start
-// offset and show it when it leads again. That start cannot exceed the offset of the first new
-// append, so the request is resolved once a later DeleteRecords reports a low watermark at or above
-// that offset.
+// On a single server, any append resolves it. The server recovers its logs, start offset and
+// committed offsets before it serves them.
+//
+// In a cluster, the rule depends on the request:
+//   - An append is resolved by a later append with acks=all, which moves the high watermark past
+//     everything that the leader had.
+//   - An offset commit is likewise resolved by a later commit of the same group.
+//   - A DeleteRecords is not in any log, so a former leader may keep a higher start offset and show
+//     it when it leads again. That start cannot exceed the offset of the first new append. So the
+//     request is resolved once a later DeleteRecords reports a low watermark at or above that offset.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	switch key := unknown.Ask.Key; {
 	case b.Replicas == 1 || unknown.F == foreign.Append:

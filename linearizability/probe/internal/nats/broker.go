@@ -107,12 +107,15 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, err
 }
 
-// Resolver implements target.Fencing. It returns a test for whether a write acknowledged after a
-// restart proves that a request of unknown outcome has taken effect or never will. On a single
-// server any append does, because the server recovers the stream and its consumers before it
-// answers. In a cluster the write must go through the same Raft log as the request, because that
-// log's earlier entries are by then applied or overwritten. So an append or a purge needs a later
-// append, and a delivery or an ack needs a later ack by the same consumer.
+// Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a restart.
+// A true result means that the given request, whose outcome is unknown, can no longer take effect.
+//
+// On a single server, any append is enough. The server recovers the stream and its consumers before
+// it answers.
+//
+// In a cluster, the write must go through the same Raft log as the request, because that log's
+// earlier entries are by then applied or overwritten. So an append or a purge needs a later append.
+// A delivery or an ack needs a later ack by the same consumer.
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation, key := foreign.Append, unknown.Ask.Key
 	if b.Replicas > 1 && key != "" {

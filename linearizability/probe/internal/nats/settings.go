@@ -22,8 +22,8 @@ var settings = []target.Setting{
 	target.RecreateSetting,
 }
 
-// The bytes that the stores count for a message, besides its subject and its payload
-// (fileStoreMsgSize, memStoreMsgSize).
+// These are the bytes that JetStream's file store and memory store count for each message, on top
+// of its subject and payload. See fileStoreMsgSize and memStoreMsgSize in the NATS server.
 const fileOverhead, memoryOverhead = 30, 16
 
 // maxOverhead bounds the bytes that NATS stores for a message of the probe, apart from the padding

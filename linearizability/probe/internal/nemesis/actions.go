@@ -78,9 +78,10 @@ func (n *Nemesis) leader(ctx context.Context) (node int, ok bool) {
 	return node, err == nil && node >= 0 && node < len(n.Cluster.Nodes)
 }
 
-// Begin applies action, one of Actions, to the given nodes until Heal is called. e gives the fault's
-// name and role, and is recorded when the fault is healed. No other fault may be active. When ctx is
-// done, Begin does not wait for a node to shut down.
+// Begin injects a fault into the given nodes until Heal is called. The action must be one of
+// Actions, and no other fault may be active. The event e names the fault and its target, such as
+// the leader or a follower, and is recorded when the fault is healed. When ctx is done, Begin does
+// not wait for a node to shut down.
 func (n *Nemesis) Begin(ctx context.Context, action string, nodes []int, e Event) error {
 	a := &active{Event: e, nodes: nodes}
 	for _, i := range nodes {

@@ -29,8 +29,8 @@ const (
 	Command      = "command"
 )
 
-// Elect is the name of the event that moves leadership to a node which a fault has just made fall
-// behind (Lag) or lose its data (Wipe).
+// Elect names the event that transfers leadership to a node that has just recovered from a fault.
+// That node is lagging (after Lag) or has lost its data (after Wipe).
 const Elect = "elect"
 
 // Names lists the faults of a local cluster.
@@ -45,7 +45,8 @@ func NeedsDisk(fault string) bool { return fault == Power || fault == PowerOne |
 // NeedsCluster reports whether a fault needs more than one node.
 func NeedsCluster(fault string) bool { return fault == Partition || fault == Lag || fault == Wipe }
 
-// ActionOf returns the basic fault, an element of Actions, that the named fault applies.
+// ActionOf maps a fault's name to what the fault does to a node, which is one of Actions. For
+// example, KillLeader and KillAll both map to Kill.
 func ActionOf(fault string) string {
 	switch fault {
 	case KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Lag:

@@ -54,10 +54,11 @@ type Nemesis struct {
 	calm time.Duration
 }
 
-// Run injects faults one after another. Its three contexts end it with increasing urgency. When the
-// context due is done, a fault in progress runs its course. When stop is done, that fault is healed
-// at once. When ctx is done, Run does not even wait for a node to shut down. The next call
-// continues the sequence of faults.
+// Run injects faults one after another. The next call continues the same sequence. Cancelling one
+// of its three contexts ends it, with increasing urgency:
+//   - due: a fault in progress runs its course.
+//   - stop: that fault is healed at once.
+//   - ctx: Run does not even wait for a node to shut down.
 func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 	for ; n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
 		if len(n.Faults) == 0 {
@@ -70,8 +71,8 @@ func (n *Nemesis) Run(ctx, stop, due context.Context) error {
 	return n.restartExited()
 }
 
-// awaitPurge delays the next fault until another purge has been recorded, if AfterPurge is set. It
-// returns false if the context due is done first.
+// awaitPurge delays the next fault until another purge has been recorded, if n.AfterPurge is set.
+// It returns false if the context is cancelled first.
 func (n *Nemesis) awaitPurge(due context.Context) bool {
 	for n.AfterPurge && len(n.Faults) > 0 && n.Recorder.Counts().Purges <= n.purges {
 		if !traffic.Sleep(due, 5*time.Millisecond) {

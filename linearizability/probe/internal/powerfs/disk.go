@@ -17,8 +17,8 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// label is the tag that every vfs call requires, here for the disk operations that the broker makes
-// through the FUSE mount.
+// label identifies the caller in each call to the simulated disk (package vfs). All operations that
+// the broker makes through the FUSE mount use this one label.
 const label vfs.Label = "fuse"
 
 // ErrUnavailable marks the error of a machine that cannot mount the disk.
@@ -42,7 +42,8 @@ type Disk struct {
 // would prevent the unmount.
 var mounting sync.RWMutex
 
-// BetweenMounts calls f, which starts a process, while no disk is being mounted.
+// BetweenMounts calls f, which starts a child process, at a time when no disk is being mounted. A child
+// started during a mount could inherit an open file on that disk, which would prevent the unmount.
 func BetweenMounts(f func() error) error {
 	mounting.RLock()
 	defer mounting.RUnlock()

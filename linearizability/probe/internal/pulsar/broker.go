@@ -155,9 +155,10 @@ func (b *broker) Connect(ctx context.Context, _ int) (_ target.Client, err error
 	return c, nil
 }
 
-// Resolver implements target.Fencing. An append that is acknowledged after a restart proves that every
-// request from before the restart has taken effect or never will. Pulsar has no log of requests to
-// replay, and it closes the topic's last ledger and recovers every cursor before it accepts a message.
+// Resolver implements target.Fencing. It returns a predicate that is true for any append. An append
+// acknowledged after a restart proves that no request from before the restart can still take
+// effect. Pulsar has no log of requests to replay, and it closes the topic's last ledger and
+// recovers every cursor before it accepts a message.
 func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
 	return func(o *foreign.Op) bool { return o.F == foreign.Append }
 }

@@ -134,11 +134,12 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	return p, nil
 }
 
-// Resolver implements target.Fencing. It returns a test for the later requests whose
-// acknowledgement proves that the request unknown, whose outcome is not known, has taken effect or
-// never will. An append proves that, because it is applied after every earlier entry of the
-// partition's Raft log that will ever commit. A purge may still be waiting in the metadata log, so
-// for a purge only a later purge is proof (docs/contract.md).
+// Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a restart.
+// A true result means that the given request, whose outcome is unknown, can no longer take effect.
+//
+// Normally any append is enough, because it is applied after every earlier entry of the partition's
+// Raft log that will ever commit. A purge may still be waiting in the metadata log, so it needs a
+// later purge (docs/contract.md).
 func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
 	confirmation := foreign.Append
 	if unknown.F == foreign.Purge {

@@ -115,8 +115,8 @@ func (c *client) superseded(r *reply) bool {
 	return true
 }
 
-// refusal returns the error to report for a valid request that failed. That is err if the failure
-// may be transient, and a target.Violation if the server definitely rejected the request.
+// refusal returns the error to report for a valid request that failed. If the failure may be transient,
+// it returns err unchanged. If the server definitely rejected the request, it returns a target.Violation.
 func refusal(what string, r *reply, err error) error {
 	if !r.final() {
 		return err

@@ -64,8 +64,9 @@ func (b *broker) Recreate(ctx context.Context) error {
 	return c.refusesLeftovers(ctx, old)
 }
 
-// collectLeftovers gets sessions and a position from a topic that is about to be deleted. Its
-// requests are not recorded, because that topic's history has ended.
+// collectLeftovers obtains sessions and a log position from a topic that is about to be deleted.
+// The probe later checks that the re-created topic rejects them. These requests are not recorded,
+// because the old topic's history has ended.
 func (c *client) collectLeftovers(ctx context.Context) (*leftovers, error) {
 	old := &leftovers{incarnation: c.incarnation.Load(), purger: session{purger: true}}
 	if err := errors.Join(c.register(ctx, &old.partition, c.insist), c.register(ctx, &old.purger, c.insist)); err != nil {

@@ -43,8 +43,9 @@ type session struct {
 	first  reply
 }
 
-// acquire returns the deduplication sessions for a new connection. It reuses idle ones that belong
-// to the partition's current incarnation, or else creates new ones.
+// acquire returns the sessions with which a newly connected client numbers its requests, so that
+// the server can deduplicate retries. It reuses those of a closed connection if they belong to the
+// partition's current incarnation. Otherwise it creates new ones.
 func (b *broker) acquire() *sessions {
 	b.mu.Lock()
 	defer b.mu.Unlock()

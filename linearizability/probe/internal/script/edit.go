@@ -46,9 +46,11 @@ func (s *Script) messages() (names []op.Payload) {
 	return names
 }
 
-// repaired makes s valid again after the shrinker derived it from original by removing steps or
-// messages. A step that refers to a removed message now refers to the next remaining message, or to
-// the position after the last, so that a purge up to there still removes the same remaining
+// repaired fixes the dangling references in s, a copy of the original script from which the
+// shrinker has removed steps or messages.
+//
+// Steps name log positions by message. If that message was removed, the step now names the next
+// remaining message, or the end of the log. A purge up to that position thus still covers the same
 // messages. Steps that no longer apply, such as an ack of a removed message, are dropped.
 func (s *Script) repaired(original *Script) *Script {
 	order := map[op.Payload]int{}
@@ -111,7 +113,8 @@ func (s *Script) sequential() *Script {
 	return c
 }
 
-// purgesFirst is like sequential, but puts each purge before the requests that it raced.
+// purgesFirst returns a copy of the script in which steps run one at a time, without waits. Each
+// purge is moved ahead of the requests that it used to overlap.
 func (s *Script) purgesFirst() *Script {
 	c, first := s.clone(), 0
 	for i, step := range s.Steps {
@@ -159,7 +162,8 @@ func (s *Script) withStep(i int, change func(*Step) bool) *Script {
 	return c.repaired(s)
 }
 
-// merged joins neighbouring appends of one subject, and neighbouring waits.
+// merged returns a shorter copy of the script. Consecutive append steps with the same subject
+// become one append, and consecutive wait steps become one wait.
 func (s *Script) merged() *Script {
 	c := s.clone()
 	c.Steps = c.Steps[:0]

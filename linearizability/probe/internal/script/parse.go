@@ -145,8 +145,9 @@ func (p *parser) step(number int, words []string) (err error) {
 	return nil
 }
 
-// mayRace reports whether step s may start while the last step of before is still in flight. Pulls
-// and acks cannot overlap each other, because they share one connection.
+// mayRace reports whether step s may start while the previous request of the script is still in
+// flight. The first argument holds the steps that precede s. A consumer's polls and acks cannot
+// overlap each other, because they share one connection.
 func mayRace(before []Step, s *Step) bool {
 	if !s.IsRequest() && !s.IsFault() {
 		return false
@@ -231,7 +232,8 @@ func (p *parser) request(s *Step, args []string) (err error) {
 	return nil
 }
 
-// requestFields lists the fields of a request, as a history names them, that an adapter sends.
+// requestFields lists the names that a request in a script may use in its NAME=VALUE arguments.
+// History files use the same names.
 var requestFields = []string{"key", "at", "max", "strategy", "auto_commit", "which", "subject", "keep", "timestamp"}
 
 func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {
@@ -246,7 +248,8 @@ func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {
 	return ops[0].Ask, nil
 }
 
-// message validates the name of a message that step s appends or acknowledges.
+// message validates a message name, such as m1, in step s of a script. The name is also the message's
+// payload. An append must use a new name, and an ack must name a message that was already appended.
 func (p *parser) message(s *Step, name op.Payload) error {
 	switch {
 	case !messageName.MatchString(string(name)):

@@ -189,8 +189,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 	return err
 }
 
-// connect connects a client for each of a group of concurrent requests, and returns their numbers.
-// A pull or an ack always gets client 0, which holds the unacknowledged messages.
+// connect connects one client for each of the concurrent requests in p.Steps[from:to], and returns
+// the client IDs in step order. A consumer's poll or ack always uses the client with ID 0, because
+// that client holds the unacknowledged messages.
 func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 	steps := p.Steps[from:to]
 	first := max(slices.IndexFunc(steps, func(s Step) bool { return s.isPull() || s.isAck() }), 0)

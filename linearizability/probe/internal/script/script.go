@@ -73,8 +73,9 @@ type Step struct {
 	Line int
 }
 
-// Reference is how a script writes a position or a timestamp, which can differ between replays: as
-// the position or timestamp of Message, plus Offset.
+// Reference is a log position or a timestamp in a script, expressed relative to a message because
+// absolute values differ between replays. A replay looks up the position or timestamp that the
+// broker gave to Message, and adds Offset.
 type Reference struct {
 	Message op.Payload
 	Offset  int64
@@ -110,8 +111,8 @@ func (s *Step) isRead() bool {
 	return s.Verb == foreign.Poll && !s.isPull() || s.Verb == foreign.ListOffsets || s.Verb == foreign.GetBookmark
 }
 
-// request returns the step's request, with 0 in place of each position or timestamp that refers to
-// a message.
+// request returns the step's request without executing the script. Positions and timestamps that
+// are relative to a message are known only during a replay, so they are set to 0.
 func (s *Step) request() foreign.Op {
 	o := foreign.Op{F: s.Verb, Ask: s.Ask}
 	if s.At.Message != "" {
@@ -220,7 +221,9 @@ func (s *Script) Clients() int {
 	return clients
 }
 
-// Purges lists the kinds of purge in the script, such as "purge keep subject", in sorted order.
+// Purges returns the distinct purge variants that the script uses, sorted. A variant is the
+// request's name followed by the names of its arguments. For example, a purge with a subject filter
+// is "purge subject".
 func (s *Script) Purges() (kinds []string) {
 	for i := range s.Steps {
 		if s.Steps[i].isPurge() {
@@ -230,8 +233,9 @@ func (s *Script) Purges() (kinds []string) {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
-// Outline lists the kinds of step that change the broker's state, other than appends, in the order
-// of their first occurrence: for example "pull", "purge", "racing kill".
+// Outline summarizes the script by the names of its faults and state-changing requests, in order of
+// first occurrence. It omits appends. A consumer's poll is named "pull". A step that overlaps the
+// previous one gets the prefix "racing", as in "racing kill".
 func (s *Script) Outline() (names []string) {
 	for i := range s.Steps {
 		step, name := &s.Steps[i], s.Steps[i].name()
@@ -249,8 +253,8 @@ func (s *Script) Outline() (names []string) {
 	return names
 }
 
-// Writes lists the kinds of the state-changing requests on the given lines, other than appends and
-// polls.
+// Writes returns the types of the state-changing requests, such as purges and acks, among the steps
+// that come from the given lines of the history file. It omits appends and polls.
 func (s *Script) Writes(lines []int) (kinds []string) {
 	for i := range s.Steps {
 		step := &s.Steps[i]
@@ -261,8 +265,8 @@ func (s *Script) Writes(lines []int) (kinds []string) {
 	return kinds
 }
 
-// MustPurge reports whether a replay of the script must observe a purge taking effect in order to
-// pass. It must if the script has a purge and none of its faults is concurrent with a request.
+// MustPurge reports whether a replay of the script can pass only if some purge visibly takes effect. That
+// is required of every script that has a purge, unless one of its faults overlaps a request.
 func (s *Script) MustPurge() bool {
 	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
 }

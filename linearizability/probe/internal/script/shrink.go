@@ -29,10 +29,12 @@ type Shrinker struct {
 	tries int
 }
 
-// Reproduce takes the script transcribed from a failed history, whole, and looks for a part of it
-// that shows the violation when replayed. It returns nil if it finds none. cited holds the history
-// lines that explain the violation. The cheapest candidates come first (one node, no faults, few
-// steps), and each is tried once per round in case the violation depends on timing.
+// Reproduce takes a script of all the steps of a failed history, and looks for a part of it that
+// shows the violation when replayed. It returns nil if it finds none. The slice cited holds the
+// numbers of the history lines that are evidence of the violation.
+//
+// The cheapest candidates come first (one node, no faults, few steps). Each is tried once per
+// round, in case the violation depends on timing.
 func (k *Shrinker) Reproduce(ctx context.Context, whole *Script, cited []int, rounds int) *Script {
 	starts := k.starts(whole, cited)
 	for round := range rounds {

@@ -71,7 +71,8 @@ func faultSteps(faults []nemesis.Event) (steps []timed) {
 	return steps
 }
 
-// stored is an acknowledged message.
+// stored holds the position and timestamp that the broker gave to an appended message. A script
+// expresses other positions and timestamps relative to such messages.
 type stored struct {
 	name op.Payload
 	at   *foreign.Position
@@ -138,8 +139,8 @@ func storedBy(o *foreign.Op) (messages []stored) {
 	return messages
 }
 
-// moved returns the position at plus offset. It returns nil if at is nil, or if at is an opaque ID
-// and offset is not 0.
+// moved returns the given log position advanced by offset messages. It returns nil if the position is
+// nil. It also returns nil for an opaque message ID, which allows no arithmetic, unless offset is 0.
 func moved(at *foreign.Position, offset int64) *foreign.Position {
 	if at == nil || at.Opaque() && offset != 0 {
 		return nil
@@ -149,7 +150,8 @@ func moved(at *foreign.Position, offset int64) *foreign.Position {
 	return &to
 }
 
-// distance returns the offset from one position to another, if they can be compared.
+// distance returns the second log position minus the first, in messages. It returns false if they
+// cannot be subtracted, for example because they are in different generations.
 func distance(from, to *foreign.Position) (int64, bool) {
 	if from == nil || from.Opaque() != to.Opaque() {
 		return 0, false
@@ -158,8 +160,9 @@ func distance(from, to *foreign.Position) (int64, bool) {
 	return offset, *moved(from, offset) == *to
 }
 
-// nearest expresses a position or a timestamp relative to the closest message. The function offset
-// gives its signed distance from each message. Of equally close messages, the newest is chosen.
+// nearest converts a log position or a timestamp into a reference to the closest message, so that
+// it stays meaningful when a script is replayed. The callback returns the value's signed distance
+// from a message. Of equally close messages, the newest is chosen.
 func nearest(messages []stored, offset func(stored) (int64, bool)) (best Reference) {
 	for _, m := range slices.Backward(messages) {
 		n, ok := offset(m)

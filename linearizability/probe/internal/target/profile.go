@@ -42,8 +42,9 @@ type Profile struct {
 // Has reports whether the broker supports a feature.
 func (p *Profile) Has(f Feature) bool { return slices.Contains(p.Features, f) }
 
-// Select sets p.Features to the features that the workload will use. It adds the features that
-// those in p.Features imply, and removes those named in p.Omitted or in the argument without.
+// Select narrows p.Features, the operations that the broker supports, to those that the workload
+// will use. It first adds the variants of each operation, such as naks for acks. It then removes
+// the names listed in its argument or in p.Omitted.
 func (p *Profile) Select(without []string) {
 	without = slices.Concat(without, p.Omitted)
 	var selected []Feature
@@ -123,8 +124,9 @@ const (
 	Channels Feature = "channels"
 )
 
-// These features come with another feature, as naks come with acks, so an adapter need not declare
-// them. They have their own names so that a user can exclude them from the workload.
+// These are variants of other operations, which an adapter need not declare: a broker that supports
+// acks, for example, is assumed to support naks. They have their own names so that a user can
+// exclude them from the workload.
 const (
 	Naks         Feature = "naks"
 	PurgeSubject Feature = "purge-subject"
@@ -132,8 +134,8 @@ const (
 	PurgeKeep    Feature = "purge-keep"
 )
 
-// Features that an adapter offers only if a broker setting enables them. A feature that stands for
-// an operation has the same name as that operation.
+// These are the operations and options that the workload uses only if a broker setting enables
+// them. The value of an operation's constant is its name in a history.
 const (
 	DeleteConsumer Feature = "delete-consumer"
 	CreateConsumer Feature = "create-consumer"
@@ -167,7 +169,8 @@ var Features = []Feature{
 	ListOffsets, Timestamps, DeleteRecords, Purge, Subjects, PurgeKey, PurgeBelow, PurgeKeep, Acks, Channels,
 }
 
-// Requests lists the features that stand for a kind of request.
+// Requests lists the broker features that are kinds of request which the workload can send, as
+// opposed to attributes of messages, such as subjects.
 var Requests = []Feature{
 	PollOffset, PollFirst, PollLast, PollNext, AutoCommit, Acks, Naks, Bookmarks, DeleteBookmark,
 	ListOffsets, Timestamps, DeleteRecords, Purge, PurgeSubject, PurgeBelow, PurgeKeep, PurgeKey,
@@ -177,7 +180,8 @@ var Requests = []Feature{
 // Keys lists the names of the consumers that the workload uses.
 var Keys = []string{"consumer-1", "consumer-2", "consumer-3"}
 
-// AllSubjects are the subjects of the workload's messages. Every consumer reads the first.
+// AllSubjects lists the subjects to which the workload publishes. Consumers may filter by subject,
+// but all of them receive the messages of subject "a".
 var AllSubjects = []string{"a", "b"}
 
 // CompactionKeys are additional message keys for compacted topics. They are used so rarely that

@@ -79,7 +79,8 @@ var RecreateSetting = Setting{
 	Values: []string{"fixed", "recreated"}, Rare: true,
 }
 
-// RecreatesTopic reports whether RecreateSetting is set.
+// RecreatesTopic reports whether the user's settings make a client delete and re-create the topic
+// while the workload runs.
 func (c *Config) RecreatesTopic() bool { return c.Settings[RecreateSetting.Name] != "" }
 
 // CheckRecreation refuses to re-create the topic in a cluster under faults, where a delayed request

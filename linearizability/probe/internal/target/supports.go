@@ -47,7 +47,8 @@ func (p *Profile) Supports(o *foreign.Op) error {
 	return nil
 }
 
-// features returns the features that a request needs, and the fields that it may have.
+// features returns the broker features that request o requires, and the names of the arguments that
+// this kind of request may have.
 func features(o *foreign.Op) (needs []Feature, fields []string) {
 	ask := &o.Ask
 	need := func(given bool, f Feature) {

@@ -79,7 +79,8 @@ type Login struct {
 	Mechanism             string // Kafka's SASL mechanism
 }
 
-// Broker manages the probe's topic.
+// Broker is the probe's handle on the broker under test. It creates and deletes the test topic, and
+// opens client connections.
 type Broker interface {
 	// Create creates the topic. The probe calls it again after an error.
 	Create(context.Context) (Profile, error)
@@ -101,8 +102,8 @@ type Electing interface {
 	Elect(ctx context.Context, node int) error
 }
 
-// Wiping is a Broker whose nodes cannot rejoin with an empty data directory, so the wipe fault
-// removes only the topic's files.
+// Wiping is an optional interface for a Broker that limits the wipe fault to the topic's files. That
+// fault normally empties a node's whole data directory, which some brokers cannot recover from.
 type Wiping interface {
 	// ReplicaFiles is the pattern of the topic's files in a data directory.
 	ReplicaFiles() string
@@ -123,8 +124,9 @@ type Transferring interface {
 	Transfers(context.Context) int
 }
 
-// Fencing is a Broker for which the probe can record fences: points in the history by which every
-// earlier request of unknown outcome has taken effect or never will.
+// Fencing is an optional interface for a Broker that can tell when a timed-out request can no
+// longer take effect. The probe records that time in the history as a fence. Without one, the
+// checker must assume that such a request may take effect at any later time.
 type Fencing interface {
 	// Resolver is called when all nodes are down, so a request of unknown outcome can survive only on
 	// their disks. The returned function receives each write that is sent after the restart and
@@ -133,7 +135,8 @@ type Fencing interface {
 	Resolver(unknown *foreign.Op) func(acknowledged *foreign.Op) bool
 }
 
-// Recreating is a Broker whose topic the probe deletes and creates again.
+// Recreating is an optional interface for a Broker that can delete the test topic and create it again
+// during a probe. The probe uses it to test that nothing of the old topic survives in the new one.
 type Recreating interface {
 	// Recreate tries until ctx is done. No client is connected during the call, and no
 	// earlier request may apply to the new topic.

@@ -47,8 +47,9 @@ func (d delivery) request(f string) foreign.Op {
 	return foreign.Op{F: f, Ask: foreign.Ask{Key: d.key, Payloads: []op.Payload{d.payload}}}
 }
 
-// sendAck sends an ack or a nak. If the broker does not reply to these, the operation stays open in
-// the history under its own process ID, and the client continues.
+// sendAck sends an ack or a nak. Some brokers never reply to these. The client then continues, and
+// the operation remains pending in the history. It gets a process ID of its own, because a process
+// can have only one pending operation.
 func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
 	if !c.profile.SilentAcks {
 		return c.do(ctx, &o)

@@ -17,13 +17,15 @@ const (
 	minLookPause, maxLookPause = time.Millisecond, 500 * time.Millisecond
 )
 
-// catchUp appends new messages, waits until the broker has applied all writes, and then marks in
-// the history that reads must be up to date from now on. It returns the last appended message. The
-// argument purged, if not empty, is a message that the latest purge should remove.
+// catchUp appends new messages and waits until the broker has applied all writes. It then records
+// an event in the history, after which the checker accepts no stale reads. It returns the last
+// appended message.
 //
-// No wait is needed if the broker's contract allows neither stale reads nor late purges. If the
-// broker is still behind after Options.SettleTimeout, the mark is written anyway, and the checker
-// judges the reads.
+// The payload argument, if not empty, is a message that the latest purge should remove. Its
+// disappearance shows that the purge has been applied.
+//
+// No wait is needed if the broker may neither serve stale reads nor delay purges. After
+// Options.SettleTimeout, the event is recorded even if the broker is still behind.
 func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message, err error) {
 	w := &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
 	if s.profile.LatePurges() {
@@ -61,10 +63,11 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 	return ctx.Err()
 }
 
-// awaitPurges waits until the broker has applied the purges that it acknowledged. It detects that
-// by reading until the message given as purged is gone. A purge of an empty log cannot be observed,
-// so it also waits for a fixed time after the last acknowledgement: Options.MaxPurgeDelay if set,
-// or else twice the longest delay seen.
+// awaitPurges waits until the broker has applied the purges that it acknowledged. It reads the log
+// until the given message, which the last purge should remove, is gone.
+//
+// A purge of an empty log cannot be observed, so it also waits for a fixed time after the last
+// acknowledgement. That time is Options.MaxPurgeDelay if set, or else twice the longest delay seen.
 func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
@@ -88,12 +91,13 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 	return nil
 }
 
-// awaitReads waits until readers and consumers can get the last message.
+// awaitReads waits until the last appended message is visible to readers and consumers.
 //
-// It avoids consuming messages, because the checker excuses stale reads during this wait and would
-// miss a consumer's bug. If the adapter cannot report the consumers' progress, it drains only one
-// consumer, a different one each time. Finally it sleeps for as long as it has waited, so that the
-// other consumers can catch up too.
+// It consumes as little as it can. Stale reads are allowed during this wait, so the checker would
+// miss a bug in the deliveries. It therefore asks the broker for the consumers' lag. If the broker
+// cannot report that, it polls just one consumer to the end, a different one on each call.
+//
+// Finally it sleeps for as long as it has waited, so that the other consumers can catch up too.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has := time.Now(), s.profile.Has
 	if has(target.PollOffset) || has(target.PollFirst) {
@@ -131,8 +135,8 @@ func (s *settling) ask(ctx context.Context, c target.Lagging) (bool, error) {
 	return ok, err
 }
 
-// wait is a deadline that consecutive waits for a lagging broker share, before a client reads the
-// broker's whole state.
+// wait limits the total time that the probe waits for a lagging broker to catch up. Several
+// conditions are awaited in turn, all against the same deadline.
 type wait struct {
 	deadline time.Time
 	expired  bool // the deadline passed before a condition held

@@ -7,18 +7,17 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// fencer finds the times by which requests of unknown outcome, such as those that timed out, have
-// taken effect or never will. Proving that for a request takes two steps.
+// fencer determines when a request of unknown outcome, such as one that timed out, can no longer
+// take effect. Two conditions must hold.
 //
-// First, the request must be in no process's memory. That holds once its client has given up, which
-// closes the connection, and all nodes have then been down at the same time. Socket buffers and the
-// proxy's connections end with the processes. The faults kill-all and power do that, as do kill-purge,
-// kill-bookmark and restart when they choose all nodes, and any kill or restart of a single server. The
-// other faults prove nothing: a node that survives a kill of its peer, a pause or a partition may hold
-// a request for any time, and the probe does not know what a user's command does.
+// First, no process may still have the request in memory. That holds once the client has closed its
+// connection, and all nodes have then been down at the same time. Socket buffers and the proxy's
+// connections end with the processes. So any kill, restart or power loss that hits every node is
+// enough. Other faults are not: a node that stays up may hold a request for any time, and the
+// effect of a user's fault command is unknown.
 //
-// Second, the request may be on a disk, in a log that has yet to commit or drop it. The adapter
-// says which later acknowledgements rule that out; see target.Fencing.
+// Second, the request must not be waiting on disk, in a log that has yet to commit or drop it. Later
+// acknowledged writes rule that out, by a rule that each broker's adapter defines; see target.Fencing.
 type fencer struct {
 	broker target.Fencing
 	// inFlight holds the call time of each process's current write.
@@ -38,8 +37,9 @@ type unknownWrite struct {
 
 func (f *fencer) invoked(o *foreign.Op) { f.inFlight[o.Process] = o.Call }
 
-// allDown notes that all of the broker's nodes were down at time now, so that no process still holds an
-// earlier request of unknown outcome in memory. Each such request keeps the first such time.
+// allDown records that all of the broker's nodes were down at the given time. Earlier requests of
+// unknown outcome can then survive only on disk, so writes sent afterwards can show that they are
+// no longer pending. For each request, only the first such outage counts.
 func (f *fencer) allDown(now int64) {
 	for i := range f.unknown {
 		if w := &f.unknown[i]; w.down == 0 {
@@ -48,9 +48,9 @@ func (f *fencer) allDown(now int64) {
 	}
 }
 
-// completed records that the write o has ended, and checks whether that resolves earlier writes of
-// unknown outcome. If it does, ok is true, and every write of unknown outcome that was called
-// before the returned time has taken effect or never will.
+// completed records that the write o has ended. Its acknowledgement may prove that earlier writes
+// of unknown outcome are no longer pending. In that case completed returns true and a cutoff time.
+// No write invoked before the cutoff can still take effect.
 func (f *fencer) completed(o *foreign.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
 	delete(f.inFlight, o.Process)
 	if unknown {

@@ -135,7 +135,8 @@ func (g *generator) appended() int {
 	return g.payloads
 }
 
-// bounds returns the log's start and end offsets as the clients last saw them, indexed by op.Which.
+// bounds returns the log's start and end offsets as the clients last saw them. The start is at
+// index op.EarliestOffset, and the end at op.LatestOffset.
 func (g *generator) bounds() [2]int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
