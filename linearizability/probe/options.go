@@ -46,7 +46,8 @@ func Faults() []string { return slices.Clone(nemesis.Names) }
 // Mechanisms lists Kafka's SASL mechanisms. The first is the default.
 func Mechanisms() []string { return slices.Clone(kafka.Mechanisms) }
 
-// Optional lists the requests that Options.Without can name: all but append.
+// Optional lists the kinds of request that a user can exclude from the workload with Options.Without.
+// Only append cannot be excluded.
 func Optional() (names []string) {
 	for _, f := range target.Requests {
 		names = append(names, string(f))

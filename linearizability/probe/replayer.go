@@ -70,8 +70,9 @@ func (r *replayer) remove(dir string) {
 	}
 }
 
-// check runs and checks one replay. Its error says why the recording is incomplete. Warnings about
-// resources that the replay left behind are added to the original, failed probe.
+// check runs p, a probe that replays a script to reproduce a violation, and checks its history. An
+// error says why the history is incomplete. If the replay leaves resources behind, the warnings go to
+// the probe that first found the violation (r.failed).
 func (r *replayer) check(ctx context.Context, p *probe) error {
 	if err := claimDirectory(p.Out, false); err != nil {
 		return err
@@ -96,8 +97,9 @@ func (r *replayer) fresh(ctx context.Context, s *script.Script) *bugReport {
 	return p.bugReport()
 }
 
-// shared replays a script on a broker that may have served other replays. It returns nil if
-// the script did not run.
+// shared replays a script of requests and returns the checked result. To save startup time, it reuses
+// a running broker from earlier replays if possible. It returns nil if the replay could not be set
+// up.
 func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
 	p := r.prepare(s)
 	if p == nil {
@@ -157,7 +159,8 @@ func (r *replayer) acquire(ctx context.Context, p *probe) (b idleBroker, err err
 	return b, err
 }
 
-// release keeps a healthy broker for later replays, in place of the one that has been idle longest.
+// release returns broker b to the pool of idle brokers that later replays reuse, or shuts it down if
+// it is not healthy. If the pool overflows, the broker that has been idle longest is shut down.
 func (r *replayer) release(b idleBroker, healthy bool) {
 	if healthy {
 		r.mu.Lock()

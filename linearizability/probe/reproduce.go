@@ -144,9 +144,9 @@ func (p *probe) reproduce(ctx context.Context) error {
 	return p.confirm(ctx, limited, replays, s.Renamed(), seen[s.Key()])
 }
 
-// confirm measures how often a script reproduces its violation on freshly started brokers, and
-// writes the script and the bug report. If some replays miss the violation, it runs a few more
-// rounds, unless the context limited is done.
+// confirm replays script s on freshly started brokers to measure how often it reproduces violation v.
+// It then writes the script and the bug report. If some replays miss the violation, it runs a few
+// more rounds. The second context is a time limit for starting those extra rounds.
 func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *script.Script, v check.Violation) error {
 	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
 	if p.target.SlowStart {

@@ -10,7 +10,8 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 )
 
-// designSetting is the setting of purgelabd that Server.Design also sets.
+// designSetting is the key in Options.Settings that selects purgelabd's purge design.
+// Options.Server.Design is another way to select it, and the two must agree.
 const designSetting = "design"
 
 // Setting is an option of a broker or of its topic.

@@ -88,8 +88,9 @@ func (c *collector) readCounterexample() {
 // numberedReplica matches the names that the models give their replicas.
 var numberedReplica = regexp.MustCompile(`^r(\d+)$`)
 
-// replicaNames returns the replicas of a TLC state: the domain of its variable rep. A model of one
-// replica has the variable mem instead.
+// replicaNames returns the names of the replicas in a state of a TLC counterexample. They are the
+// domain of the TLA+ variable "rep", which maps each replica to its state. A single-replica model
+// keeps that state in the variable "mem" instead, and its replica is named "replica".
 func replicaNames(s tlc.Step) []string {
 	if _, ok := s.Lookup("mem"); ok {
 		return []string{"replica"}
@@ -102,8 +103,9 @@ func replicaNames(s tlc.Step) []string {
 	return names
 }
 
-// splitState splits a model's state into cells: a variable indexed by replica goes to the
-// replicas' columns, and any other to the shared cells.
+// splitState lays out one state of a TLC counterexample for the HTML report, whose state table has a
+// column for each replica. A TLA+ variable that is indexed by replica is split across those columns.
+// Every other variable is shown once, as shared state.
 func (c *collector) splitState(s tlc.Step) modelState {
 	d := &c.data
 	state := modelState{map[string]map[string]string{}, map[string]string{}}
@@ -224,8 +226,9 @@ func plain(v tlc.Value) string {
 	return "{" + text + "}"
 }
 
-// parameterWords gives the word to print before each parameter of a counterexample's step. The keys
-// are fields of the TLA+ variable "last", which records the latest action and its parameters.
+// parameterWords labels the parameters of a TLA+ action when a counterexample is printed: n=3 becomes
+// "op 3". The keys are fields of the TLA+ variable "last", which records the latest action and its
+// parameters.
 var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
 
 func (c *collector) modelStep(number int, s tlc.Step) (step, int) {

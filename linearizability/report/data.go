@@ -96,7 +96,8 @@ const (
 	faultOverhead = 40
 )
 
-// tracedEvent is an event with the states of its partition's replicas after it.
+// tracedEvent is an event from the trace of a simulated run, together with the state of each of the
+// partition's replicas after that event.
 type tracedEvent struct {
 	observe.Event
 	states []*replicaState
@@ -144,8 +145,9 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 	}
 }
 
-// An invariant violation cites no operations, only a replica and a time. These patterns search the
-// text of its reason for further hints on what the page should highlight.
+// These patterns extract an op number and the kind of a served read from the message of an invariant
+// violation. Such a violation identifies only a replica and a time, so the HTML report needs these
+// details to highlight the operations involved.
 var (
 	opNumber   = regexp.MustCompile(`\bop (\d{1,9})\b`)
 	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
@@ -183,7 +185,7 @@ func newCollector(r *Run, budget int) *collector {
 	return c
 }
 
-// stream returns the iterator read or, if that is nil, an iterator over list.
+// stream returns its first argument if that is not nil, and otherwise an iterator over list.
 func stream[T any](read iter.Seq2[T, error], list []T) iter.Seq2[T, error] {
 	if read != nil {
 		return read
@@ -229,8 +231,9 @@ func (v *Violation) concerns(partition int) bool {
 	return v.Partition == partition || v.Partition == AnyPartition
 }
 
-// involvement returns the violations in which operation o takes part, as a map from the violation's
-// index to o's row in the table that the page shows for that violation; see opData.Involved.
+// involvement finds the violations in which operation o takes part. The HTML report shows each
+// violation with a table of its operations. The result maps a violation's index to o's row number in
+// that table, counted from 1, or to 0 if o is involved but not listed.
 func (c *collector) involvement(o *Operation) (rows map[int]int) {
 	for i := range c.run.Violations {
 		v, row := &c.run.Violations[i], -1

@@ -145,7 +145,7 @@ func retimed(s verdict.Shown, unit Unit, clock func(int64) int64) verdict.Shown 
 	return s
 }
 
-// recorded describes an operation of a history.
+// recorded converts operation x of history h into the form that the HTML report displays.
 func recorded(h *contract.History, x *foreign.Op, unit Unit, clock func(int64) int64) Operation {
 	outcome, code := x.Outcome, x.Answer.Code
 	o := Operation{

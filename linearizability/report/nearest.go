@@ -11,8 +11,9 @@ import (
 // If a run is too large for the page, the page keeps the operations and events closest to them.
 type anchors []int64
 
-// pinned is the distance given to an operation or event that the page should always show. When the
-// page is full, the items with the greatest distance from a point of interest are dropped first.
+// pinned marks an operation or event that the HTML report should always show. A report that is too
+// large first drops the items farthest in time from a point of interest, such as a violation. pinned
+// stands in for that distance, and is less than any real one.
 const pinned = -1
 
 // distance returns the time between the interval [from, to] and the nearest of the times in a.
@@ -28,8 +29,9 @@ func (a anchors) distance(from, to int64) int64 {
 	return d
 }
 
-// nearest keeps as many items of a stream as fit a size budget, preferring those closest in time to
-// the points of interest (anchors). It holds every item whose distance is less than radius.
+// nearest selects the operations or events that fit the size budget of the HTML report. It prefers
+// those closest in time to a point of interest, such as a violation. It keeps every item whose
+// distance in time is less than the radius field, which shrinks as items are dropped.
 type nearest[T any] struct {
 	budget, used int   // estimated bytes of JSON
 	radius       int64 // math.MaxInt64 until an item is dropped
@@ -47,8 +49,9 @@ func newNearest[T any](budget int) *nearest[T] {
 	return &nearest[T]{budget: budget, radius: math.MaxInt64}
 }
 
-// offer submits the next operation or event for the page, with its distance in time from the nearest
-// point of interest. It calls build to construct the item only if it is near enough to be kept.
+// offer considers an operation or event for inclusion in the HTML report. distance is its distance in
+// time from the nearest point of interest, such as a violation. The build callback constructs the
+// item, and is called only if the item is near enough to be included.
 func (n *nearest[T]) offer(distance int64, build func() (item T, size int)) {
 	if n.offered++; distance >= n.radius {
 		return
@@ -59,7 +62,8 @@ func (n *nearest[T]) offer(distance int64, build func() (item T, size int)) {
 	n.shrinkTo(n.budget)
 }
 
-// pin gives the matching items priority over all others, and reports whether any kept item matched.
+// pin marks the matching operations or events as the last to be dropped if the HTML report exceeds
+// its size budget. It reports whether any of those selected so far matched.
 func (n *nearest[T]) pin(match func(T) bool) (found bool) {
 	for i := range n.kept {
 		if match(n.kept[i].item) {
@@ -70,7 +74,9 @@ func (n *nearest[T]) pin(match func(T) bool) (found bool) {
 	return found
 }
 
-// shrinkTo drops the farthest items until the rest fit a new budget.
+// shrinkTo sets the size budget, in bytes, for the operations or events in the HTML report, and drops
+// items until the rest fit. Those farthest in time from any point of interest, such as a violation,
+// are dropped first.
 func (n *nearest[T]) shrinkTo(budget int) {
 	for n.budget = budget; n.used > budget; {
 		c := heap.Pop(&n.kept).(candidate[T])
@@ -78,13 +84,13 @@ func (n *nearest[T]) shrinkTo(budget int) {
 	}
 }
 
-// items returns what is kept, in the order of the stream.
+// items returns the operations or events selected for the HTML report, in their original order.
 func (n *nearest[T]) items() []candidate[T] {
 	return slices.SortedFunc(slices.Values(n.kept), func(a, b candidate[T]) int { return a.number - b.number })
 }
 
-// windows returns the time intervals in which every item was kept, or nil if no item was dropped at
-// all.
+// windows returns the time intervals that the HTML report shows in full, with no operation or event
+// dropped to save space. They are centered on the times in a. It returns nil if nothing was dropped.
 func (n *nearest[T]) windows(a anchors) [][2]int64 {
 	if n.radius == math.MaxInt64 {
 		return nil
@@ -101,8 +107,8 @@ func (n *nearest[T]) windows(a anchors) [][2]int64 {
 	return out
 }
 
-// farthestFirst is a heap of the items kept for a page. The item farthest in time from any point of
-// interest is on top.
+// farthestFirst is a heap of the operations or events selected for the HTML report. Its top is the
+// next to be dropped: the one farthest in time from any point of interest, such as a violation.
 type farthestFirst[T any] []candidate[T]
 
 func (h farthestFirst[T]) Len() int      { return len(h) }

@@ -68,7 +68,8 @@ func Promise(property string) string {
 	return "The property " + property + " holds, as the specification defines it."
 }
 
-// term is a word of this project, with the pattern that finds it in a text.
+// term is a glossary entry that the HTML report shows beside a violation. Its pattern detects whether
+// the violation's description uses the term.
 type term struct {
 	Name, Meaning string
 	pattern       *regexp.Regexp
@@ -85,8 +86,9 @@ var terms = []term{
 	{"i1:g2:5", "a position: incarnation 1, generation 2, offset 5", regexp.MustCompile(`\bi\d+:g\d+`)},
 }
 
-// termsOf returns the glossary entries to show with a violation: those whose terms occur in its
-// description, and those about purges that every simulated run needs.
+// termsOf returns the glossary entries for the terms that occur in the description of violation v.
+// For a simulated run, it always adds the entries that explain purge intents and positions such as
+// i1:g0:0.
 func termsOf(v Violation, simulated bool) []term {
 	const searched = 300 // bytes per text
 	text := shorten(v.Promise, searched) + " " + shorten(v.Reason, searched)

@@ -11,7 +11,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Limits on the memory used to reconstruct replica states from a trace.
+// The HTML report shows each replica's state, which it reconstructs from the run's trace. To bound
+// memory use, these constants limit the replicas, their consumer offsets, and the past versions of
+// those offsets that it tracks.
 const (
 	maxReplicas  = 99 // as in a trace's header
 	maxBookmarks = 16 // per replica
@@ -163,8 +165,9 @@ func (t *tracker) apply(s *replicaState, e *observe.Event) {
 	t.setBookmarks(e.Replica-1, s, b)
 }
 
-// setBookmarks stores the consumer offsets b in state s of replica i, and adds them to the replica's
-// list of earlier versions. It drops the versions from op b.since onwards, which b supersedes.
+// setBookmarks sets the consumer offsets in s, the state of replica i, to b. It also appends b to
+// that replica's history of consumer offsets, which is used to restore them after a reboot. b is
+// valid from log index b.since, so it replaces any history entries at or after that index.
 func (t *tracker) setBookmarks(i int, s *replicaState, b bookmarks) {
 	b.generation, s.bookmarks = s.generation, &b
 	list := t.versions[i]
@@ -191,9 +194,10 @@ func (t *tracker) boot(s *replicaState, e *observe.Event) {
 	t.setBookmarks(e.Replica-1, s, loaded)
 }
 
-// bookmarksAt returns the consumer offsets that a replica has when it boots. If the replica had
-// itself applied the log that far, they come from its own earlier states. Otherwise it must have
-// installed a snapshot, and they come from another replica that has applied that much.
+// bookmarksAt returns the consumer offsets that a replica has when it boots at log index
+// boot.Applied. If the replica had applied that index itself (it is at most ownProgress), they come
+// from its own earlier states. Otherwise it must have installed a snapshot, and they come from
+// another replica that has applied that index.
 func (t *tracker) bookmarksAt(boot *observe.Event, ownProgress op.Number) *bookmarks {
 	own := boot.Replica - 1
 	find := func(i int) *bookmarks {

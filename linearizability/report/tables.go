@@ -35,7 +35,8 @@ func share(n int, all []Counter) int {
 	return max(n*100/most, min(n, 1))
 }
 
-// groups splits counters by group, in the order in which groups first appear.
+// groups partitions the report's counts of faults and other events by their Group field. Each group
+// is drawn as one bar chart. Groups are in order of first appearance.
 func groups(all []Counter) [][]Counter {
 	var out [][]Counter
 	for _, c := range all {
@@ -67,7 +68,8 @@ type layer struct {
 	Listed               int
 }
 
-// Verdict returns the worst verdict among the checks in the group.
+// Verdict returns the worst verdict among the checks of one verification layer, such as model
+// checking or simulation.
 func (l layer) Verdict() string {
 	switch {
 	case l.Bad > 0:
@@ -78,7 +80,8 @@ func (l layer) Verdict() string {
 	return Pass
 }
 
-// Words summarizes how many checks in the group have each verdict.
+// Words summarizes the verdicts of one verification layer's checks as text, such as "1 fail · 27
+// pass".
 func (l layer) Words() string {
 	var parts []string
 	for _, p := range []struct {
@@ -92,8 +95,8 @@ func (l layer) Words() string {
 	return strings.Join(parts, " · ")
 }
 
-// layers counts the checks of each group that has a summary tile, in the order in which the groups
-// first appear.
+// layers counts the verdicts of the checks by verification layer, such as model checking or
+// simulation, for the summary at the top of the HTML report. Layers are in order of first appearance.
 func layers(checks []Check) []layer {
 	var out []layer
 	for _, c := range checks {

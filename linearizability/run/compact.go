@@ -22,9 +22,10 @@ func (s *Settings) Shape() (checkpoint, segment, journal int) {
 	return o.CheckpointOps, o.SegmentBytes, o.JournalBytes
 }
 
-// compact turns on journal compaction if CompactOps is set. The seed chooses small journal files
-// and chunks, so that a state transfer has many chunks. In the sweeps that test durability
-// policies, one run in eight compacts by size instead of by entry count.
+// compact configures compaction of the replicas' Raft logs (journals), if s.CompactOps is set. It
+// derives small journal file and snapshot chunk sizes from the seed, so that a state transfer needs
+// many chunks. Compaction is normally triggered by entry count. With the CompactOps value of the
+// durability policy tests, one seed in eight triggers it by size instead.
 func (s *Settings) compact(o *sim.Options) {
 	if s.CompactOps == 0 {
 		return
@@ -39,8 +40,8 @@ func (s *Settings) compact(o *sim.Options) {
 	o.Transfer = replica.TransferOptions{ChunkBytes: 100 << shape.IntN(4), Window: 1 + shape.IntN(3), Budget: 1 << (3 * shape.IntN(5))}
 }
 
-// byBytes reports whether the journal is compacted when it exceeds one file, regardless of
-// its op count.
+// byBytes reports whether this run compacts the Raft log by size instead of by entry count. The
+// threshold is then the size of one journal file.
 func (s *Settings) byBytes() bool {
 	return s.CompactOps == compactOps && sim.Split(s.Seed, "bytes").IntN(8) == 0
 }

@@ -64,8 +64,9 @@ func (r *Result) undecided() (property, reason string) {
 	return "", ""
 }
 
-// Execute is the Executor that runs seeds in this process, Jobs at a time. It uses only
-// the fields Settings, Jobs, Out, Traces and Observe, and saves no progress.
+// Execute simulates one run for each seed in this process, up to w.Jobs in parallel, and passes each
+// outcome to report. It is an Executor, and saves no progress for resuming. Of w's other fields it
+// uses only Settings, Out, Traces and Observe.
 func (w *Sweep) Execute(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error {
 	var (
 		mu      sync.Mutex

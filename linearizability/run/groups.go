@@ -81,9 +81,9 @@ func Groups(list []Red) []Group {
 	return out
 }
 
-// circumstances matches the parts of a normalized failure reason that vary between failures of the
-// same check: the replica or client and the time, the kind of crash after which recovery was
-// tested, details in brackets, file names, and the kind of request.
+// circumstances matches the incidental details in a failure message whose numbers have been replaced
+// by "#". Removing them lets failures of the same check be grouped. The details are the replica or
+// client, the time, the kinds of crash and request, file names, and text in brackets.
 var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
 	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
 	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
@@ -142,7 +142,8 @@ type runLine struct {
 	Millis     int64           `json:"simulatedMilliseconds"`
 }
 
-// bufferLine keeps a run's line for RunsFile in memory until the sweep next saves its state.
+// bufferLine buffers a one-line summary of a finished run. The summary is written to runs.jsonl when
+// the sweep next saves its progress.
 func (w *Sweep) bufferLine(o *Outcome) {
 	if w.Out == "" {
 		return
@@ -156,7 +157,7 @@ func (w *Sweep) bufferLine(o *Outcome) {
 	w.lines = append(w.lines, l)
 }
 
-// writeLines appends the buffered lines to RunsFile.
+// writeLines appends the buffered summaries of finished runs to runs.jsonl, one JSON line per run.
 func (w *Sweep) writeLines() error {
 	f, err := os.OpenFile(filepath.Join(w.Out, RunsFile), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
@@ -169,8 +170,8 @@ func (w *Sweep) writeLines() error {
 	return errors.Join(err, f.Close())
 }
 
-// dropLines removes from RunsFile the lines of runs that the sweep's saved state does not include,
-// because those runs will be repeated.
+// dropLines prepares runs.jsonl, which has one line per run, for resuming an interrupted sweep. It
+// removes the lines of seeds that sum does not mark as done, because those seeds will be run again.
 func (w *Sweep) dropLines(sum *Summary) error {
 	name := filepath.Join(w.Out, RunsFile)
 	text, err := os.ReadFile(name)

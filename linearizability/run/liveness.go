@@ -41,9 +41,10 @@ func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
 	})
 }
 
-// finishAlone keeps the quiescent cluster running, without new requests, until it has answered the
-// requests that clients abandoned and finished its background work. It does nothing unless the run
-// checks that replicas answer every request; see invariant.Audit.
+// finishAlone keeps the cluster running after the clients have stopped. It waits until the replicas
+// have answered the requests that clients abandoned, and finished their background work. It does
+// nothing unless the run has enabled invariant.Audit, the optional check that every request gets a
+// reply.
 func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
 	if m.audit == nil {
 		return "", nil

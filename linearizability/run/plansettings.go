@@ -9,8 +9,9 @@ import (
 	"purgelab/linearizability/faults"
 )
 
-// Kept decodes the run settings that a fault plan file stores so that it can reproduce a failure.
-// The stored settings omit default values and the plan itself.
+// Kept decodes the simulator settings that were saved in a fault plan file. The plan of a failed run
+// carries that run's settings in shows, so that the file alone reproduces the failure. The saved
+// settings omit default values and the plan itself.
 func Kept(shows *faults.Shows) (Settings, error) {
 	var s Settings
 	d := json.NewDecoder(bytes.NewReader(shows.Settings))
@@ -21,8 +22,8 @@ func Kept(shows *faults.Shows) (Settings, error) {
 	return s, nil
 }
 
-// KeptFlags returns the settings that are stored in a plan file as command-line arguments,
-// including the seed. It returns nil if the file has none.
+// KeptFlags reads the simulator settings that were saved in a fault plan file, and converts them to
+// command-line flags, including --seed. It returns nil if the file has no settings.
 func KeptFlags(file string) ([]string, error) {
 	f, err := os.Open(file)
 	if err != nil {

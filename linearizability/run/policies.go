@@ -17,7 +17,8 @@ import (
 // Policies is a set of sweeps (runs of many seeds) that tests the durability policies, which say
 // whether a write is fsynced before it is acknowledged. It has one sweep for each combination of
 // purge design ("ordered" or "advance"), cluster size, policy for messages, policy for consumer
-// offsets, and compaction on or off. Every event in PolicyTable.Met must occur in some sweep.
+// offsets, and compaction on or off. For coverage, certain events, such as an interrupted state
+// transfer, must each occur in at least one sweep.
 type Policies struct {
 	Settings Settings // shared; Design, Replicas, Messages, Bookmarks and CompactOps are overridden
 	From, To uint64   // seeds of each sweep
@@ -49,16 +50,17 @@ func (s *PolicySweep) Name() string {
 // transfers common.
 const compactOps = 6
 
-// PolicyTable is one table of results of the sweeps that test durability policies: either all
-// sweeps with journal compaction, or all without. Met lists the events, such as state transfers,
-// that must occur in at least one of them; otherwise some guarantee was never tested.
+// PolicyTable is a table of results from testing the durability (fsync) policies, with one sweep of
+// seeds per configuration. There is one table with Raft log compaction and one without. The Met field
+// names the events, such as state transfers, that at least one sweep must exercise.
 type PolicyTable struct {
 	Log    string // whole or compacted
 	Met    []string
 	Sweeps []PolicySweep
 }
 
-// Tables splits sweeps into those without compaction and those with it.
+// Tables splits the results of the durability policy tests into two tables: the configurations
+// without Raft log compaction, and those with it.
 func Tables(all []PolicySweep) []PolicyTable {
 	whole, compacted := PolicyTable{Log: "whole", Met: wholeLogEffects}, PolicyTable{Log: fmt.Sprintf("compacted to %d ops", compactOps), Met: compactedLogEffects()}
 	for _, s := range all {
@@ -76,11 +78,12 @@ var wholeLogEffects = []string{
 	"disks replaced", "foreign disks refused", "replicas of the plane rejoined",
 }
 
-// compactedLogEffects lists the events that sweeps with compaction must produce: each outcome of a
-// state transfer, and each reason for refusing a snapshot that is common among correct replicas.
-// The list omits two rare reasons: that the snapshot would roll back committed state, which takes a
-// bug, and that it is from a later incarnation of the partition, which is possible only during a
-// very short window.
+// compactedLogEffects lists the events that the durability policy tests must cover when Raft log
+// compaction is on. These are each outcome of a state transfer, and each common reason for refusing a
+// snapshot.
+//
+// Two reasons are too rare to require. A snapshot that would roll back committed state takes a bug.
+// One from a later incarnation of the partition is possible only during a very short window.
 func compactedLogEffects() []string {
 	out := []string{"transfers started", "transfers interrupted", "transfers resumed", "transfers resumed elsewhere", "transfers completed", "purges amid a transfer"}
 	for _, r := range []transfer.Reason{
@@ -92,7 +95,8 @@ func compactedLogEffects() []string {
 	return out
 }
 
-// Sweeps returns the sweeps in the order in which they run.
+// Sweeps returns the configurations to simulate, in execution order. There is one sweep of seeds for
+// each combination of log compaction, purge design, cluster size and durability policies.
 func (p *Policies) Sweeps() []PolicySweep {
 	var out []PolicySweep
 	for _, compact := range []int{0, compactOps} {
@@ -135,8 +139,8 @@ func (p *Policies) Run(ctx context.Context) ([]PolicySweep, error) {
 	return all, nil
 }
 
-// Clear removes the sweeps' directories from Out if all sweeps finished or if fresh is
-// true. Otherwise it leaves them to be resumed.
+// Clear deletes the output of an earlier test of the durability policies from the directory p.Out. If
+// that test is unfinished, Clear keeps the output so that it can resume, unless fresh is true.
 func (p *Policies) Clear(fresh bool) error {
 	for _, s := range p.Sweeps() {
 		if fresh {
@@ -175,7 +179,8 @@ func Sum(list []PolicySweep) (e sim.Effects) {
 	return e
 }
 
-// Unmet lists the events that the sweeps are required to exercise but did not.
+// Unmet lists the coverage gaps of the durability policy tests: required events, such as an
+// interrupted state transfer, that occurred in none of the runs.
 func Unmet(list []PolicySweep) []string {
 	var out []string
 	for _, t := range Tables(list) {
@@ -189,8 +194,8 @@ func Unmet(list []PolicySweep) []string {
 	return out
 }
 
-// VerdictOf returns the combined verdict of the sweeps. Finished sweeps fail if an event that they
-// are required to exercise never occurred.
+// VerdictOf returns the combined verdict of the durability policy tests. Even if all runs pass, the
+// verdict is a failure if they never covered a required event, such as an interrupted state transfer.
 func VerdictOf(list []PolicySweep) verdict.Verdict {
 	v := verdict.Pass
 	for i := range list {

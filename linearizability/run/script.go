@@ -139,7 +139,8 @@ func (s *script) Again(c *sim.Call) {
 }
 
 // Ending implements sim.Incarnations. It records in the history that the current incarnation of
-// partition p is ending, and what may be lost with it.
+// partition p is ending. The lose argument says which kinds of acknowledged write may be missing from
+// the next incarnation.
 func (s *script) Ending(at int64, p op.Partition, lose op.Losses) {
 	s.successions.End(&s.rec, at/sim.Millisecond, p, lose)
 }
@@ -150,11 +151,12 @@ func (s *script) Began(at int64, p op.Partition, reply op.Reply) {
 	s.successions.Begin(&s.rec, at/sim.Millisecond, p, reply)
 }
 
-// SequenceLost implements sim.Sequences. It is called when all machines have lost power and a
-// partition that acknowledges before fsync has restarted its log indexes. In the history, partition
-// number from then continues as partition number to. Under the new number, SequenceLost records the
-// last purge that survived, and then each unfinished purge with an unknown outcome, because those
-// may still take effect.
+// SequenceLost implements sim.Sequences. It is called when a partition that acknowledges before fsync
+// restarts its log indexes, after all machines have lost power.
+//
+// The history treats the restarted log as a new partition; the two op.Partition arguments are the old
+// and the new number. The new partition's history begins with g, the last purge that survived. Each
+// unfinished purge follows with an unknown outcome, because it may still take effect.
 func (s *script) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	if g > 0 {
 		s.rec.Invoke(succession.Process(to), at, &op.Request{Kind: op.Purge, Partition: to, Intent: g})

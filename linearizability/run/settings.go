@@ -184,9 +184,9 @@ func (s *Settings) Complete() error {
 	return nil
 }
 
-// volatile reports whether log indexes restart after a power loss, as they do in the purge design
-// "reset-record" if writes are acknowledged before fsync. With such settings, every power loss in a
-// fault plan must hit all machines.
+// volatile reports whether log indexes restart after a power loss. They do in the purge design
+// "reset-record" if writes are acknowledged before fsync. The simulator models that restart only for
+// the whole cluster at once, so every power loss in a fault plan must then hit all machines.
 func (s *Settings) volatile() bool {
 	return s.Design == "reset-record" && (s.Messages == "replicated" || s.Bookmarks == "replicated")
 }
@@ -331,8 +331,9 @@ func (s *Settings) Replay() string {
 	return s.command("run", "--seed", strconv.FormatUint(s.Seed, 10))
 }
 
-// ReplayOf returns the command that checks a property of this run again. For the property that TLC
-// accepts the run's trace, it is "purgelab sweep --traces" with a single seed.
+// ReplayOf returns the command that repeats this run and checks the given property again. The
+// property TraceAccepted needs trace validation by TLC, so its command is "purgelab sweep --traces"
+// with a single seed.
 func (s *Settings) ReplayOf(property string) string {
 	if property != TraceAccepted {
 		return s.Replay()

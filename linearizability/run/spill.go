@@ -72,8 +72,9 @@ type spill struct {
 // drainAt is how many trace events gather in memory before drain writes them.
 const drainAt = 4096
 
-// drain moves the recorded trace and workload from memory to the temporary files, once the trace
-// has at least the given number of events. It reports whether all writes have succeeded so far.
+// drain frees memory during a long simulation, by moving its trace events and generated requests to
+// temporary files. It does so only once the trace has at least the given number of events. It reports
+// whether all writes have succeeded so far.
 func (sp *spill) drain(m *simulation, events int) bool {
 	if len(m.trace.events) >= events && sp.err == nil {
 		for i := range m.trace.events {
@@ -100,7 +101,8 @@ func (sp *spill) finish(m *simulation, r *Result) error {
 	return nil
 }
 
-// operations reads the history back for the checker.
+// operations loads the client history from the temporary files to which a long simulation wrote it,
+// for the linearizability checker.
 func (sp *spill) operations() ([]history.Op, error) {
 	runtime.GC() // the history takes the place of the simulation, which is unreachable now
 	in, out := io.Pipe()

@@ -100,9 +100,10 @@ func (s *Summary) Verdict() verdict.Verdict {
 	return verdict.Pass
 }
 
-// stateFile holds a sweep's progress, so that an interrupted sweep can resume. It is rewritten at
-// the end and after every stateEvery runs, or after each percent of a longer sweep. maxRuns limits
-// the number of seeds in a sweep.
+// stateFile holds a sweep's progress, so that an interrupted sweep can resume. It is rewritten at the
+// end, and at intervals of stateEvery runs or 1% of the seeds, whichever is more.
+//
+// maxRuns is the maximum number of seeds in a sweep.
 const (
 	stateFile  = "sweep.json"
 	stateEvery = 50

@@ -68,10 +68,10 @@ func TuningNames() []string {
 	return names
 }
 
-// KeepToSpecification stops --vary from enabling write buffers, clean shutdowns or database
-// storage, which restricts a run to a subset of what the TLA+ specification models.
+// KeepToSpecification stops --vary from enabling write buffers, clean shutdowns or database storage.
 //
-// Deprecated: The specification models all three, so TLC accepts the traces of such runs.
+// Deprecated: Trace validation does not need this restriction. The TLA+ specification models all
+// three features, so TLC accepts the traces of runs that use them.
 func (s *Settings) KeepToSpecification() {
 	for _, name := range []string{"write-buffer", "clean-shutdown", "stores"} {
 		if !strings.Contains(s.Tune, name+"=") {
@@ -118,13 +118,15 @@ func parseTuning(text string) (tuning, error) {
 	return t, nil
 }
 
-// tuning returns the low-level parameters in s.Tune, which Complete must have validated.
+// tuning parses s.Tune, a list of name=value pairs that set simulator parameters such as fsync
+// latency. It ignores errors, so s.Complete must have validated the list.
 func (s *Settings) tuning() tuning {
 	t, _ := parseTuning(s.Tune)
 	return t
 }
 
-// String is the canonical form of Settings.Tune.
+// String formats the simulator parameters as comma-separated name=value pairs in a fixed order, such
+// as "async-fsync=1,fsync-ms=8". This is the syntax of Settings.Tune.
 func (t tuning) String() string {
 	var pairs []string
 	for _, p := range parameters {
@@ -135,8 +137,8 @@ func (t tuning) String() string {
 	return strings.Join(pairs, ",")
 }
 
-// drawn lets the seed choose the low-level parameters that t does not set. The result omits
-// parameters that have their default value.
+// drawn returns a copy of t in which unset simulator parameters, such as fsync latency, get random
+// values derived from the run's seed. The result omits parameters that have their default value.
 func (t tuning) drawn(s *Settings) tuning {
 	out := tuning{}
 	for _, p := range parameters {
@@ -169,7 +171,8 @@ func (s *Settings) mayDraw(name string) bool {
 }
 
 // audited reports whether the run must check each replica's replies against the requests that it
-// received; see invariant.Audit. The parameter "audit" turns that on, as do those that depend on it.
+// received; see invariant.Audit. That is so if the simulator parameter "audit" is set, or another
+// parameter that needs this check, such as "stray-requests".
 func (t tuning) audited() bool {
 	return t["audit"]+t["producers"]+t["stray-requests"]+t["topic-commands"]+t["plane-sessions"]+t["plane-commands"]+t["repairs"] > 0
 }

@@ -38,8 +38,8 @@ type traceBatch struct {
 	limit  int       // in events; 0 means firstBatchEvents
 }
 
-// put adds a run. It returns and clears the batch if that is full or older than
-// maxBatchDelay.
+// put adds run r to the batch of runs whose traces TLC will validate together. If the batch is now
+// full or older than maxBatchDelay, put empties it and returns its runs for validation.
 func (w *traceBatch) put(r *Result, now time.Time) []*Result {
 	if len(w.runs) == 0 {
 		w.since, w.limit = now, max(w.limit, firstBatchEvents)
@@ -110,9 +110,10 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 	r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
 }
 
-// separateTraceFailure returns a second failure to report for a run whose trace TLC did not accept,
-// if the given failure concerns another property. Otherwise it returns nil. Without it, a violation
-// that the purge design is known to have would hide the rejected trace.
+// separateTraceFailure keeps one failure of a run from hiding another: an expected violation of the
+// purge design could mask a trace that TLC did not accept. If the run has such a trace and the given
+// failure is about something else, it returns an additional failure for the trace. Otherwise it
+// returns nil.
 func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {

@@ -35,9 +35,9 @@ func (s *Settings) Draw() error {
 	return s.Complete()
 }
 
-// completeVaried validates the settings that the user fixed under --vary, and loads the files that
-// they name. It leaves the other settings zero. Every seed chooses those to be compatible with the
-// fixed ones, so it is enough to validate the choices of one seed.
+// completeVaried validates the settings under --vary, where each seed randomly chooses whatever the
+// user has not set. It loads the files that the user's settings name, and leaves the unset ones zero.
+// Random choices are always compatible with the user's, so it validates those of only one seed.
 func (s *Settings) completeVaried() error {
 	tune, err := parseTuning(s.Tune)
 	if err != nil {

@@ -79,9 +79,9 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	return total
 }
 
-// unanswered reports whether the history passed only because no request got a reply, as when the
-// only replica stops on corruption. The result then names no linearizability checker, since there
-// was nothing to check, and the liveness properties decide whether the run is acceptable.
+// unanswered reports whether the linearizability check passed vacuously, because no request got a
+// reply. That happens, for example, when the only replica stops on corruption. Such a history is not
+// reported as checked, and the liveness properties decide whether the run is acceptable.
 func unanswered(all []check.Result) bool {
 	return !slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
 }

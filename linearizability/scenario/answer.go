@@ -19,7 +19,8 @@ func newAnswerForm(pattern, example string) answerForm {
 	return answerForm{regexp.MustCompile(`^(` + pattern + `)$`), example}
 }
 
-// answerForms maps each request verb to the syntax of its successful answer, as replyWords prints it.
+// answerForms gives, for each kind of client request in a scenario file, the syntax of a successful
+// reply: a regular expression and an example.
 var answerForms = map[string]answerForm{
 	"register":        newAnswerForm(`ok`, "ok"),
 	"append":          newAnswerForm(`\d+(\.\.\d+)?`, "0..2"),
@@ -38,8 +39,9 @@ var (
 	rangePattern   = regexp.MustCompile(`^(\d+)(?:\.\.(\d+))?(?:: (.+))?$`)
 )
 
-// requestsAnswered lists the kinds of request whose reply a step can show. The steps "end" and
-// "repeat" show the reply to one of the client's earlier requests.
+// requestsAnswered returns the kinds of request, such as "append", to which the expected reply on a
+// scenario line may belong. Usually that is the line's own request. The commands "end" and "repeat"
+// instead get the reply to one of the client's earlier requests.
 func (s *Scenario) requestsAnswered(step *Step) []string {
 	if step.verb != "end" && step.verb != "repeat" {
 		return []string{step.verb}
@@ -57,8 +59,8 @@ func (s *Scenario) requestsAnswered(step *Step) []string {
 	return requests
 }
 
-// checkAnswer returns an error unless text, at the given column, is a well-formed
-// answer to the step.
+// checkAnswer validates the syntax of text, the expected reply on a line of a scenario file. It must
+// be a possible reply to that line's request. column locates text for the error message.
 func (s *Scenario) checkAnswer(r *reader, column int, step *Step, text string) error {
 	requests := s.requestsAnswered(step)
 	if len(requests) == 0 {

@@ -79,8 +79,9 @@ func (w *partition) begin(c *client, req *op.Request, via int, delayed bool) {
 	w.send(&call{client: c, req: req, via: via, asked: w.committed, incarnation: w.targetIncarnation(c, req), delayed: delayed})
 }
 
-// targetIncarnation returns the incarnation (lifetime) of the partition that a request addresses.
-// If the partition can restart after data loss, it also writes the incarnation into the request.
+// targetIncarnation returns the incarnation of the partition to which client c sends req. If the
+// scenario has a metadata plane, which can start new incarnations, it also sets an unset
+// req.Incarnation to the one that the client last saw.
 func (w *partition) targetIncarnation(c *client, req *op.Request) op.Incarnation {
 	if w.Plane == nil {
 		return w.latest
@@ -210,10 +211,12 @@ func (w *partition) end(c *client) string {
 	return w.words(k.req, k.reply)
 }
 
-// endStale records the end of a request to a partition that has since been deleted, or restarted
-// after data loss. The outcome is unknown if the request may still have had an effect, through an
-// earlier attempt or as a committed purge request. Otherwise the history gets the reply if that is
-// StaleIncarnation, and else a failure without effect.
+// endStale records in the history the outcome of a request whose partition has since been deleted, or
+// restarted after data loss. The outcome is:
+//
+//   - unknown, if an earlier attempt or a committed purge intent may still have had an effect;
+//   - otherwise the reply, if that is the error StaleIncarnation;
+//   - otherwise a failure with no effect.
 func (w *partition) endStale(c *client, k *call) {
 	if w.Plane != nil {
 		c.incarnation, c.session = max(c.incarnation, k.reply.Position.Incarnation), 0

@@ -66,7 +66,8 @@ type (
 	}
 )
 
-// contractSteps converts a behaviour of spec/Contract.tla into scenario steps.
+// contractSteps converts a TLC behaviour (a sequence of states) of spec/Contract.tla into a scenario:
+// a script of client requests and faults that runs against the Go replicas.
 type contractSteps struct {
 	design replica.Design
 	steps  []draftStep
@@ -121,8 +122,9 @@ func recode(from, to any) error {
 	return json.Unmarshal(text, to)
 }
 
-// keptBy looks ahead in a TLC behaviour for a data loss that rolls the partition back to its state
-// after the action acts[0]. It returns that NewIncarnation request, or nil if there is none.
+// keptBy looks ahead in a TLC behaviour for a data loss that rolls the partition back to its current
+// state. acts is the rest of the behaviour, and the current state is the one after its first action.
+// The result is the request of the NewIncarnation action that rolls back, or nil if there is none.
 func keptBy(acts []specAct) *specRequest {
 	for _, a := range acts[1:] {
 		if reflect.DeepEqual(a.Q.Kept, acts[0].after) {
@@ -142,8 +144,8 @@ func (k *contractSteps) do(texts ...string) {
 	}
 }
 
-// ask adds a scenario step with the expected answer want, which is empty if the specification does
-// not determine it.
+// ask appends a line to the scenario script being generated. text is the command, and want is its
+// expected output, or "" if the specification does not determine that.
 func (k *contractSteps) ask(text, want string) {
 	k.steps = append(k.steps, draftStep{text: text, want: want, act: k.act})
 }
@@ -153,9 +155,10 @@ func (k *contractSteps) elect(r string) {
 	k.ask("leader "+r, r)
 }
 
-// take adds the scenario steps for one action of the specification. If a request's outcome is
-// unknown to its client, the scenario sends it at the point where the specification lets it take
-// effect. Requests without a session use a different client in each incarnation.
+// take translates one action of the TLA+ specification into lines of a scenario script. A request
+// whose outcome is unknown to its client is sent at the point where the specification lets it take
+// effect. For requests that have no session, the script uses client A in the partition's first
+// incarnation, client B in the second, and so on.
 func (k *contractSteps) take(action string, a *specAct, was *specState) error {
 	who := a.S
 	if who == "NoSession" {
@@ -190,8 +193,9 @@ func (k *contractSteps) take(action string, a *specAct, was *specState) error {
 	return nil
 }
 
-// split adds steps that isolate replica r1 and elect r2, so that r1 keeps the state to which the
-// partition will later roll back.
+// split prepares for a later data loss in the generated scenario script. It adds commands that
+// isolate replica r1 and elect r2. r1 then misses all further writes, so that restarting the
+// partition from r1 rolls those writes back.
 func (k *contractSteps) split(next *specRequest) error {
 	if k.apart = maps.Clone(k.names); next.Q.F == "none" {
 		k.do("isolate r1")
@@ -208,8 +212,9 @@ func (k *contractSteps) split(next *specRequest) error {
 	return nil
 }
 
-// begin adds the scenario steps that start a new incarnation: all replicas lose power, and the
-// partition restarts with data loss. Further steps poll the positions of the lost messages.
+// begin adds commands to the generated scenario script that start a new incarnation: all replicas
+// lose power, and the partition restarts with data loss. It then adds a poll at the old offset of
+// each lost message.
 func (k *contractSteps) begin(who string, a *specAct, was *specState) {
 	k.names = k.apart
 	k.do("power-loss r1 keep=all at-once", "power-loss r2 at-once", "power-loss r3 at-once", "heal at-once", "restart all", "wait 1500")
@@ -267,8 +272,8 @@ var (
 	inner     = regexp.MustCompile(`\B[A-Z]`)
 )
 
-// reply renders a reply as the answer of a step, or returns "" if the client received
-// none.
+// reply formats r, the TLA+ specification's reply to request q, as the expected reply in a scenario
+// script. It returns "" if the client received no reply.
 func (k *contractSteps) reply(q specRequest, r specReply) string {
 	code, err := op.ParseCode(strings.ToLower(inner.ReplaceAllString(r.Code, "-$0")))
 	if r.Code == "none" {
@@ -284,11 +289,12 @@ func (k *contractSteps) reply(q specRequest, r specReply) string {
 	return replyWords(k.design, &op.Request{Kind: specKinds[q.F], Payloads: make([]op.Payload, len(q.Batch))}, &a)
 }
 
-// specKey translates a bookmark key of the models: k1 becomes the consumer c1.
+// specKey converts a consumer's name in the TLA+ models, such as k1, to its name in scenario scripts,
+// such as c1.
 func specKey(key string) string { return strings.Replace(key, "k", "c", 1) }
 
-// named returns the names that the scenario gives to the messages in list, which are consecutive and
-// start at the given generation and offset.
+// named returns the unique payloads, such as m1.2, that the generated scenario script uses for the
+// TLA+ records in list. The records are consecutive, and start at the given generation and offset.
 func (k *contractSteps) named(gen, offset int, list []specRecord) (names []string) {
 	for i, r := range list {
 		names = append(names, cmp.Or(k.names[message{gen, offset + i, r.P}], fmt.Sprintf("(%d, not appended there)", r.P)))
@@ -305,8 +311,8 @@ func (p specPosition) String() string {
 
 func (s *specState) end() int { return s.Start + len(s.Msgs) }
 
-// holds returns the expected answer of a "look" step, which prints a replica's contents, for a
-// replica in state s.
+// holds formats s, a state of the TLA+ specification, as the scenario command "look" would print a
+// replica in that state: its start and end offsets, messages and consumer offsets.
 func (k *contractSteps) holds(s *specState) string {
 	text := fmt.Sprintf("start %d, end %d: %s", s.Start, s.end(), cmp.Or(strings.Join(k.named(s.Gen, s.Start, s.Msgs), " "), "nothing"))
 	if s.Gen > 0 {

@@ -31,13 +31,14 @@ type Counterexample struct {
 }
 
 // Reproduced reports whether the Go replica agrees with the TLA+ model on the counterexample. No run
-// may be undecided, and the run without a defect may have only expected violations. The rest
-// depends on which field of c is set:
+// may be undecided, and the run with no defect enabled may have only expected violations. The rest
+// depends on what the counterexample shows:
 //
-//   - With Limit, the replica must follow the counterexample's steps and violate that property.
-//   - With Shows, it must follow the counterexample's steps.
-//   - With Defect, enabling the defect must cause an unexpected violation.
-//   - Otherwise the replica lacks the model's defect, and must deviate from the counterexample.
+//   - An inherent limit of the design (c.Limit): the replica must take the same steps and violate
+//     that property.
+//   - A reachable legal state (c.Shows): the replica must take the same steps.
+//   - A defect that the replica also has (c.Defect): enabling it must cause an unexpected violation.
+//   - A defect that only the model has: the replica must deviate from the counterexample.
 func (c *Counterexample) Reproduced() bool {
 	switch {
 	case c.Undecided() != "" || len(c.Calm.unlisted()) > 0:
@@ -60,10 +61,10 @@ func (c *Counterexample) Undecided() string {
 	return c.Calm.Undecided
 }
 
-// subjects returns the configurations under which to look up the scenario's expected violations in
-// the table of docs/guarantees.md. There is one for clients that send the generation with each
-// offset, and one for clients that send plain offsets. A scenario of TLA+ actions ("take" steps)
-// gets the second only if one of its actions uses a plain offset.
+// subjects returns the keys under which to look up the scenario's expected violations in
+// docs/guarantees.md. Those depend on whether clients send the generation with each offset or send
+// plain offsets, so there is normally a key for each case. The second is omitted if the scenario
+// consists of TLA+ actions and none of them uses a plain offset.
 func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	all := []string{"tagged", "bare"}
 	if s.driven && !slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.Bare(x.act) }) {
@@ -82,9 +83,9 @@ func (s *Scenario) subjects(way Way) (list []guarantee.Subject) {
 	return list
 }
 
-// list sets s.Listed, the scenario's expected violations, to those that occur with no defect
-// enabled and that docs/guarantees.md lists for the design. If the counterexample has a defect, it
-// omits the property that the defect violates.
+// list fills in s.Listed, the properties that scenario s is expected to violate. A property is
+// included if the run with no defect enabled violated it, and docs/guarantees.md says that the design
+// may. If c demonstrates a defect, the given property, which is blamed on that defect, is excluded.
 func (c *Counterexample) list(s *Scenario, property string) {
 	for _, x := range c.Calm.Red {
 		if (c.Defect == "" || x.Property != property) && slices.ContainsFunc(s.subjects(s.Ways()[0]), func(of guarantee.Subject) bool { return guarantee.Listed(of, x.Property) }) {
@@ -109,21 +110,24 @@ func inImplementation(name string) string {
 	return ""
 }
 
-// Some TLC models only show that a legal state is reachable. These strings mark them: the first
-// begins such a model's description in the list of models (manifest.json), and the second ends the
-// description of the scenario that is generated from it.
+// These strings mark TLC models that only show that a legal state is reachable. In manifest.json, the
+// description of such a model starts with "can be reached: ". The description of the scenario
+// generated from it ends with ", and nothing is violated".
 const (
 	reached = "can be reached: "
 	nothing = ", and nothing is violated"
 )
 
-// limited recognizes, by its description in manifest.json, a TLC model whose counterexample shows
-// an inherent limit of a purge design: a guarantee that fails even without a defect.
+// limited matches descriptions of the form "what ... cannot give: " in manifest.json, the list of TLC
+// models. Such a model shows an inherent limit of a purge design: a guarantee that fails even without
+// a defect.
 var limited = regexp.MustCompile(`^what .* cannot give: `)
 
 // FromCounterexample converts the TLC counterexample b, which violates property, into a scenario
-// and runs it on the Go replica. The argument name is the defect that the TLC model enables or, if
-// there is none, the model's name. The argument why is the model's description in manifest.json.
+// script and runs it on the Go replica. The other arguments describe the TLC model:
+//
+//   - name: the defect that the model enables or, if there is none, the model's name
+//   - why: the model's description in manifest.json
 func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, property, why string) (*Counterexample, error) {
 	c := &Counterexample{Name: "tlc-" + name}
 	c.Defect = inImplementation(name)
@@ -193,9 +197,12 @@ type draftStep struct {
 	act    int    // the index of the action that requires it
 }
 
-// steps converts the TLC behaviour b into scenario steps, and returns the durability policy to run
-// them under. If b describes replicas and not only what clients see, steps also replays it on the
-// Go replica, and stores the first deviation in c.Difference.
+// steps converts the TLC behaviour b into lines of a scenario script, and returns the durability
+// policy to run them under.
+//
+// Unless b comes from the client-level specification (Contract.tla), the conversion works by
+// replaying b on the Go replica. The first point at which the replica deviates is stored in
+// c.Difference.
 func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []draftStep, policy replica.Policy, err error) {
 	if b.OfContract() { // the replicated policy permits every loss that the contract allows
 		steps, err = stepsOfContract(b)
@@ -217,8 +224,9 @@ func (c *Counterexample) steps(b *behaviours.Behaviour) (steps []draftStep, poli
 	return steps, replay.PolicyOf(b), err
 }
 
-// render formats steps as lines of a scenario file, each with its expected answer. If a step's answer
-// with the defect enabled, in wrong, is different, it follows on a line that begins with "!!".
+// render formats steps as lines of a scenario file. answers[i] is the expected output of step i, and
+// wrong[i] is its output with the defect enabled. If they differ, wrong[i] follows on a line that
+// begins with "!!".
 func render(steps []draftStep, answers, wrong []string) string {
 	width := 0
 	for _, x := range steps {

@@ -54,8 +54,8 @@ func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {
 	return a, nil
 }
 
-// driven makes one replica perform a scenario's "take" steps, which are actions of the
-// specification, and checks its invariants.
+// driven runs a scenario that is a list of TLA+ actions against a single Go replica. It makes the
+// replica perform each action, and checks the replica's invariants.
 type driven struct {
 	*replay.Drive
 	r     *Result
@@ -76,15 +76,15 @@ func (d *driven) Observe(e observe.Event) {
 	d.watch.Observe(e)
 }
 
-// leaderShown reports whether the trace of a single-replica scenario must also include the events
-// of that replica's leader. It must if one of the scenario's TLA+ actions can be checked only
-// against those events.
+// leaderShown reports whether the scenario's trace needs a second replica, the leader. A scenario of
+// TLA+ actions may test only one replica, with the test harness supplying the leader. Some actions
+// can be validated only if the trace also has that leader's events.
 func (s *Scenario) leaderShown() bool {
 	return s.driven && slices.ContainsFunc(s.Steps, func(x Step) bool { return replay.NeedsLeader(x.act) })
 }
 
-// drive runs a scenario's "take" steps (actions of the specification) on a single replica, lets the
-// replica settle, and checks the result.
+// drive runs a scenario that is a list of TLA+ actions on a single Go replica. It then lets the
+// replica apply all committed entries, and checks the result.
 func (r *Result) drive(on defect.Set) {
 	r.seen = 1
 	leader := r.Scenario.leaderShown()
@@ -157,8 +157,9 @@ func (d *driven) take(a *behaviours.Act) string {
 	return d.holds()
 }
 
-// describeError returns the answer of a step that failed. An error in the test harness, as opposed
-// to one that stopped the replica, makes the result undecided.
+// describeError returns the text to show as the output of a scenario command that failed with err. If
+// err stopped the replica, the text gives the cause. Any other error comes from the test harness, and
+// makes the result undecided.
 func (r *Result) describeError(err error) string {
 	if replay.Stopped(err) {
 		return "stops: " + cause(err)
@@ -191,7 +192,8 @@ func (d *driven) inspect() {
 	d.watch.Stepped(d.now, 1, d.part, m)
 }
 
-// holds describes the replica's state, numbering log entries as the specification does.
+// holds returns a one-line summary of the replica: whether it is serving, its applied index and its
+// contents. The index is reduced by one to match the numbering in the TLA+ specification.
 func (d *driven) holds() string {
 	m := d.Member()
 	if m == nil {
@@ -205,8 +207,8 @@ func (d *driven) holds() string {
 	return fmt.Sprintf("%s, op %d, %s", words, max(v.Facts.Applied, 1)-1, contents(m, &v))
 }
 
-// settle boots the replica if necessary and lets it catch up. It returns why that failed,
-// or "".
+// settle boots the replica if necessary, and lets it apply all committed entries and finish any
+// purge. It returns the reason if that fails, or "" on success.
 func (d *driven) settle() string {
 	d.now++
 	err := d.Up()
@@ -226,8 +228,9 @@ func (d *driven) settle() string {
 	return ""
 }
 
-// sequences returns how many separate logs the scenario goes through: one, plus one for each step
-// that restarts the log indexes after data loss or re-creates the partition.
+// sequences returns how many times the partition's log starts afresh during the scenario. That is
+// once at the beginning, and again whenever data loss resets the log indexes or the partition is
+// re-created.
 func (r *Result) sequences() int {
 	n := 1
 	for _, x := range r.Scenario.Steps {
@@ -238,8 +241,8 @@ func (r *Result) sequences() int {
 	return n
 }
 
-// restartOpNumbers tells the invariant checker that the replica's log indexes start over, and
-// continues under a new partition number.
+// restartOpNumbers tells the invariant checker that the replica's log indexes start over. It
+// increments d.part, so that the restarted log is traced and checked as a separate partition.
 func (d *driven) restartOpNumbers() error {
 	g, err := d.PurgedTo()
 	d.watch.SequenceLost(d.now, d.part, d.part+1, g)
@@ -247,7 +250,8 @@ func (d *driven) restartOpNumbers() error {
 	return err
 }
 
-// DrivenTrace returns the trace of a scenario that consists of specification actions ("take" steps).
+// DrivenTrace returns the replicas' recorded events as a trace for TLC to validate. It is for
+// scenarios that are written as a list of TLA+ actions instead of client requests.
 func (r *Result) DrivenTrace() (*traces.Trace, error) {
 	var out bytes.Buffer
 	w := traces.NewWriter(&out, traces.Header{

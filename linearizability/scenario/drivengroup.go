@@ -28,8 +28,8 @@ import (
 // After the last step all replicas boot and settle, in a new incarnation if necessary. The
 // session client then retries its request and sends the next, and another client reads all.
 
-// drivenGroup makes a replica group perform a scenario's "take" steps, which are actions of the
-// specification. It checks the invariants and records the client history.
+// drivenGroup runs a scenario that is a list of TLA+ actions against a group of Go replicas. It makes
+// the replicas perform each action, checks their invariants, and records the client history.
 type drivenGroup struct {
 	*replay.GroupDrive
 	r          *Result
@@ -47,7 +47,9 @@ type drivenGroup struct {
 	agrees     bool // the group follows AgreedLog, where a replica can hold unacknowledged ops
 }
 
-// driveCall is a client request. A client with a session may send it several times.
+// driveCall tracks one client request and its reply while a replica group replays TLA+ actions, so
+// that both can be recorded in the history. A client with a session may send the request several
+// times.
 type driveCall struct {
 	process int
 	req     *op.Request
@@ -76,9 +78,10 @@ func (d *drivenGroup) Booted(id int, r *replica.Replica) {
 	d.watch.Booted(d.now, id, 0, r)
 }
 
-// Stepped implements replay.Watch. After a replica has processed an input, it runs the invariant
-// checker and records the replica's replies. The checker treats the replica as rebooted if it has a
-// new Raft member ID, or has finished copying the log from which the partition recovers.
+// Stepped implements replay.Watch, and is called after replica id has processed an input. It checks
+// the invariants and records the replica's replies. Two changes are reported to the invariant checker
+// as a reboot: the replica has a new Raft member ID, or it has finished copying another replica's log
+// after data loss.
 func (d *drivenGroup) Stepped(id int, r *replica.Replica, answers []replica.Answer) {
 	v := r.View()
 	if was := &d.booted[id]; was.Member != v.Member || was.Copying && !v.Copying {
@@ -93,8 +96,8 @@ func (d *drivenGroup) Stepped(id int, r *replica.Replica, answers []replica.Answ
 	}
 }
 
-// Served implements replay.Watch. It lets the invariant checker check a snapshot chunk that replica
-// id sends.
+// Served is called when replica id sends a snapshot chunk during a state transfer. It checks that the
+// chunk holds no message that the sender has already purged or deleted. It implements replay.Watch.
 func (d *drivenGroup) Served(id int, chunk []byte) { d.watch.Served(d.now, id, 0, chunk) }
 
 // Promised implements replay.Watch. It tells the invariant checker that replica id acknowledged its
@@ -122,8 +125,8 @@ func (d *drivenGroup) Asked(token uint64, req *op.Request) {
 	d.rec.Invoke(c.process, d.now, req)
 }
 
-// answered records a reply. After a retriable error, a write stays open in the history, because an
-// earlier attempt of it may have taken effect.
+// answered records a replica's reply in the client history. A retriable error in reply to a write is
+// not recorded. The write remains pending, because an earlier attempt may have taken effect.
 func (d *drivenGroup) answered(id int, a *replica.Answer, applied op.Number) {
 	c := d.asked[a.Token]
 	if c == nil || c.reply != nil || c.refused != "" {
@@ -159,8 +162,8 @@ func (d *drivenGroup) Forced() {
 	d.watch.Forced(0)
 }
 
-// driveGroup runs a scenario's "take" steps (actions of the specification) on a replica group, lets
-// the group settle, and checks the result.
+// driveGroup runs a scenario that is a list of TLA+ actions on a group of Go replicas. It then lets
+// all replicas catch up, and checks the result.
 func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.seen = r.Scenario.Replicas
 	const more = 8 // clients in addition to one per step: the registration and the final requests
@@ -198,8 +201,9 @@ func (r *Result) driveGroup(ctx context.Context, on defect.Set) {
 	r.judgeHistory(ctx, &d.rec)
 }
 
-// take performs an action of the specification. It returns the state of the replica that the action
-// names, or else that of the leader.
+// take makes the Go replicas perform a, an action of the TLA+ specification. It returns text to
+// compare with the scenario's expected output. That is usually a summary of the state of the action's
+// replica, or of the leader if the action names no replica.
 func (d *drivenGroup) take(a *behaviours.Act) string {
 	d.last = nil
 	err := d.Take(a)
@@ -252,8 +256,9 @@ func (d *drivenGroup) holds(m *replica.Replica) string {
 	return fmt.Sprintf("%s, op %d, %s", words, d.Op(v.Facts.Applied), contents(m, &v))
 }
 
-// settle lets the replicas catch up. It then sends each session's last request again and its next
-// one, and reads the log's start offset, end offset and messages.
+// settle ends a scenario by letting the replicas catch up and sending some final requests. To test
+// deduplication, each session resends its last request and then sends one with the next sequence
+// number. Last, settle reads the log's start offset, end offset and messages.
 func (d *drivenGroup) settle() error {
 	if err := d.Rest(); err != nil {
 		return err

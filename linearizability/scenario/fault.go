@@ -67,7 +67,8 @@ func (w *partition) stop(n *node, action observe.Action) {
 	sink{w, n.ID, w.shard}.Observe(observe.Event{Action: action})
 }
 
-// memberOf returns the answer of a "member" step: how many Raft member IDs the replica has had.
+// memberOf returns the output of the scenario command "member": the number of Raft member IDs that
+// replica n has had, or "down".
 func (w *partition) memberOf(n *node) string {
 	switch {
 	case n.Replica == nil:
@@ -78,7 +79,8 @@ func (w *partition) memberOf(n *node) string {
 	return fmt.Sprint(n.rejoins + 1)
 }
 
-// look returns the answer of a "look" step, which describes a replica's contents.
+// look returns the output of the scenario command "look": a one-line summary of replica n's contents,
+// or its status, such as "down".
 func (w *partition) look(n *node) string {
 	switch {
 	case n.refuses():

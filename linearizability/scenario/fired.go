@@ -4,7 +4,8 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// armedRule is a disk fault rule in force on a machine, and the line that added it.
+// armedRule is an active disk fault on a simulated machine, with the number of the line in the
+// scenario file that injected it.
 type armedRule struct {
 	rule faultfs.Rule
 	line int
@@ -32,8 +33,8 @@ func (w *partition) mend(n *node) string {
 	return ""
 }
 
-// unfired returns the indexes of the "arm" and "fault" steps whose injected fault never hit a disk
-// call.
+// unfired returns the indexes of the scenario steps whose injected fault never triggered. Such a step
+// is either "arm", which schedules a crash at a disk call, or "fault", which injects a disk fault.
 func (w *partition) unfired() []int {
 	var steps []int
 	for i, step := range w.s.Steps {

@@ -86,8 +86,9 @@ func completions(prefix string) []string {
 	return slices.Compact(found)
 }
 
-// checkLabel returns an error if no disk call's label begins with the given word. The error lists
-// the valid alternatives for the first unknown component.
+// checkLabel validates a label in a scenario file that says where to inject a fault. Each disk call
+// in the replica has a dot-separated name, and the label must be a prefix of one. If it is not, the
+// error lists the valid choices for the first part of the label that does not match.
 func (r *reader) checkLabel(label word) error {
 	if len(completions(label.text)) > 0 {
 		return nil

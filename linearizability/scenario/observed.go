@@ -61,8 +61,9 @@ func (r *Result) Observed() (events []history.Event, ok bool, err error) {
 	return events, ok, nil
 }
 
-// parseReply parses a reply in the syntax of scenarios. The argument came is the reply that was
-// really recorded, or nil. Fields that the text omits, such as the generation, are copied from it.
+// parseReply parses text as a reply to request q, in the syntax of scenario files. Fields that text
+// omits, such as the generation, are copied from the third argument: the reply that the run actually
+// recorded, or nil.
 func parseReply(text string, q *op.Request, came *op.Reply, stamps map[op.Payload]op.Timestamp) (*op.Reply, error) {
 	a := &op.Reply{Position: op.Position{Incarnation: 1}}
 	if came != nil {

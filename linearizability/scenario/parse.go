@@ -92,8 +92,10 @@ func Parse(file, text string) (*Scenario, error) {
 	return s, nil
 }
 
-// continuesHeader reports whether a line after a blank one is still a header field.
-// A client may have the name of a field, so "journal: append a" is a step.
+// continuesHeader reports whether a line that follows a blank line in a scenario file still belongs
+// to the file's header. Header fields and client requests both have the form "name: value". For
+// example, "journal: append a" is a request by a client named journal, although journal is also a
+// header field.
 func continuesHeader(line string, seen map[string]bool) bool {
 	name, value, _ := strings.Cut(line, ":")
 	words := strings.Fields(value)
@@ -104,8 +106,10 @@ func continuesHeader(line string, seen map[string]bool) bool {
 	return !isVerb || slices.Contains(requiredFields, name) && !seen[name]
 }
 
-// checkUnterminated adjusts err, the result of parsing a last line that has no newline. Such a line
-// may be cut off, so a malformed answer in it is an input error rather than an unmet expectation.
+// checkUnterminated handles a scenario file whose last line has no newline, and so may be truncated.
+// err is the result of parsing that line. The line's expected reply is also checked for syntax, so
+// that truncation is reported as bad input instead of a failed test. Parse errors get a note about
+// the missing newline.
 func (s *Scenario) checkUnterminated(r *reader, err error) error {
 	if err == nil && len(s.Steps) > 0 {
 		if step := &s.Steps[len(s.Steps)-1]; step.Line == r.line && step.asks {
@@ -311,8 +315,8 @@ func (s *Scenario) step(r *reader) error {
 	return nil
 }
 
-// wrong parses a line that begins with "!!". It gives the answer that the previous step is expected
-// to get when the scenario's defect is enabled.
+// wrong parses a "!!" line of a scenario file. Such a line states the output expected from the
+// previous step when the scenario's defect is enabled.
 func (s *Scenario) wrong(r *reader, text string) error {
 	at := strings.Index(r.text, "!!") + 1
 	switch {
@@ -329,8 +333,8 @@ func (s *Scenario) wrong(r *reader, text string) error {
 	return nil
 }
 
-// seen parses a line that begins with "~~". It gives the wrong answer to the previous step that a
-// bug report describes.
+// seen parses a "~~" line of a scenario file. Such a line follows a client request, and states the
+// incorrect reply that was observed in a bug report.
 func (s *Scenario) seen(r *reader, text string) error {
 	at := strings.Index(r.text, "~~") + 1
 	if len(s.Steps) == 0 || s.Steps[len(s.Steps)-1].Want == "" {

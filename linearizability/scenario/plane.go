@@ -37,8 +37,8 @@ func (c *cluster) follow() {
 	}
 }
 
-// recordEnds adds to the client history each incarnation (lifetime) of the partition that has ended
-// according to the metadata p.
+// recordEnds writes an end-of-incarnation event to the client history for each incarnation of the
+// partition that has newly ended. p is the partition's current metadata.
 func (w *partition) recordEnds(p *meta.Partition) {
 	w.latest = max(w.latest, p.Incarnation)
 	for range w.NewlyEnded(p) {
@@ -51,9 +51,10 @@ func (w *partition) recordEnds(p *meta.Partition) {
 	}
 }
 
-// started runs the invariant checker on a replica that has become ready, and removes the files of the
-// partition's earlier incarnations. It does nothing for a replica that is still copying another's log
-// after data loss, so it is called after a boot and again after each step of such a copy.
+// started is called when replica n may have become ready: after a boot, and after each step of
+// copying another replica's log to recover from data loss. It does nothing until such a copy is
+// complete. It then checks the replica's invariants, and deletes the files of the partition's earlier
+// incarnations.
 func (w *partition) started(n *node) {
 	if !n.Inspect() {
 		return

@@ -40,8 +40,9 @@ type Result struct {
 	places    []int // per step, the index of its reply in History, or -1
 }
 
-// Met reports whether the result matches the file: the answers are as expected, all faults
-// fired, and exactly the expected properties are violated.
+// Met reports whether the run went as its scenario file says. Every step must have the expected
+// output, every injected fault must have triggered, and exactly the expected properties must be
+// violated.
 func (r *Result) Met() bool { return r.Trouble() == "" }
 
 // Trouble describes the first way in which the run differs from what the scenario file expects, or
@@ -241,8 +242,8 @@ func (w *partition) atRest() string {
 	return ""
 }
 
-// mayRefuse reports whether the scenario expects the replica to refuse to start from a damaged
-// disk. That applies only while no defect is enabled.
+// mayRefuse reports whether replica n is allowed to refuse to start because its disk is damaged. The
+// scenario file lists such replicas. The list is ignored in runs with a defect enabled.
 func (w *partition) mayRefuse(n *node) bool {
 	return w.defects == 0 && w.Partition == 0 && slices.Contains(w.s.Refuses, n.ID)
 }

@@ -73,8 +73,9 @@ func readVia(r *reader, s *Scenario, of func(*reader) (func(*partition, *client)
 	return req, via, err
 }
 
-// readBegin returns the parser of a "begin" step, which sends a request without waiting for its reply.
-// If delayed is set, it parses a "delay" step, whose request is held back until an "arrive" step.
+// readBegin returns a parser for the scenario file command "begin", with which a client sends a
+// request without waiting for the reply. If delayed is true, the parser is for the command "delay"
+// instead. That is similar, but the network holds the request until a later "arrive" command.
 func readBegin(delayed bool) func(*reader, *Scenario, int) (func(*partition) string, error) {
 	return func(r *reader, s *Scenario, client int) (func(*partition) string, error) {
 		return readSent(r, s, client, delayed)

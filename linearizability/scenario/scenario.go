@@ -94,8 +94,8 @@ func (w Way) String() string {
 	return fmt.Sprintf("%s, messages %s, bookmarks %s", w.Design, m, b)
 }
 
-// checker returns an invariant checker for the design and durability policy. If the argument sound
-// is true, the checker assumes that no disk loses synced data.
+// checker returns an invariant checker for w's purge design and durability policy. With sound=true,
+// the checker assumes that no disk loses fsynced data.
 func (w Way) checker(replicas, partitions, clients int, sound bool) *invariant.Checker {
 	c := invariant.New(replicas, partitions, clients)
 	c.Design(w.Design)
@@ -107,7 +107,8 @@ func (w Way) checker(replicas, partitions, clients int, sound bool) *invariant.C
 	return c
 }
 
-// Ways returns all combinations of the scenario's designs and policies.
+// Ways returns the configurations under which the scenario runs: every combination of its purge
+// designs and its durability (fsync) policies.
 func (s *Scenario) Ways() []Way {
 	var out []Way
 	for _, d := range s.Designs {

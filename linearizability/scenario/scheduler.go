@@ -14,7 +14,8 @@ func (c *cluster) drain(done func() bool) bool {
 
 func never() bool { return false }
 
-// until advances time, by at most the given number of ticks, until done returns true.
+// until runs the simulated cluster for at most the given number of clock ticks. It stops as soon as
+// done() returns true, and reports whether that happened.
 func (c *cluster) until(ticks int, done func() bool) bool {
 	for range ticks {
 		if c.drain(done) {

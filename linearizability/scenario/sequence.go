@@ -7,10 +7,13 @@ import (
 	"purgelab/model/op"
 )
 
-// checkSequenceLoss is called after a power loss, and handles the case that log indexes restart. They
-// do so once all machines are off, if the purge design is "reset-record" and writes are acknowledged
-// before fsync. The history then continues under a new partition number, starting with the last purge
-// that is on disk. Messages in flight are lost, and open requests have unknown outcomes.
+// checkSequenceLoss is called after a power loss, to handle a restart of the log indexes. They
+// restart once all machines are off, if the purge design is "reset-record" and writes are
+// acknowledged before fsync. Messages in flight are then lost, and pending requests get unknown
+// outcomes.
+//
+// The history records the restarted log as a separate partition, so that it is checked on its own.
+// That partition's history begins with the last purge that is on disk.
 func (w *partition) checkSequenceLoss() {
 	if !host.Volatile(w.design, w.policy) {
 		return

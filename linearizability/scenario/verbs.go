@@ -151,8 +151,8 @@ func readCrash(power bool) func(*reader) (func(*partition, *node) string, error)
 	}
 }
 
-// failure returns a process crash or, if power is set, a power loss that preserves the unsynced
-// changes in kept.
+// failure returns the description of a machine failure to inject: a power loss if power is true, and
+// otherwise a process crash. The second argument selects which unsynced writes survive a power loss.
 func failure(power bool, kept crashfs.Image) host.Failure {
 	if power {
 		return host.PowerLoss(kept)
@@ -172,7 +172,8 @@ func (w *partition) restart(n *node) string {
 	return ""
 }
 
-// readArm parses an "arm" step, which schedules a crash at a disk call.
+// readArm parses the scenario file command "arm". The command makes a replica crash or lose power
+// just before or after a named disk operation.
 func readArm(r *reader) (func(*partition, *node) string, error) {
 	var power, after bool
 	w, err := r.next("crash or power-loss")
@@ -261,8 +262,9 @@ func readRot(r *reader) (func(*partition, *node) string, error) {
 	}, err
 }
 
-// readReplace returns the parser of a "replace-disk" step. It parses the step as v does, and also
-// notes that the scenario replaces disks, so that replicas may lose acknowledged writes.
+// readReplace returns a parser for the scenario file command "replace-disk". The parser wraps v.read.
+// It also marks the scenario as one that replaces disks, in which replicas may lose acknowledged
+// writes.
 func readReplace(v verb) func(*reader, *Scenario, int) (func(*partition) string, error) {
 	return func(r *reader, s *Scenario, client int) (func(*partition) string, error) {
 		s.replaces = true

@@ -2,9 +2,8 @@ package teeth
 
 import "regexp"
 
-// conditions maps each defect to a pattern that matches the rule of the specification which the
-// defect breaks. Trace validation counts as catching the defect only if its reason for rejecting a
-// trace matches the pattern.
+// conditions maps each defect to a pattern for the error message with which trace validation should
+// reject a run that has the defect. A rejection with any other message does not count as catching it.
 var conditions = compiled(map[string]string{
 	"apply-past-purge":                     `(does not match the agreed log), which has a purge`,
 	"bookmark-generation-ignored":          `bookmarks, but the disk holds`,
@@ -53,8 +52,9 @@ func compiled(list map[string]string) map[string]*regexp.Regexp {
 	return out
 }
 
-// condition returns the part of reason, the explanation of a rejected trace, that names the rule
-// which the defect is expected to break. It returns "" if reason does not name that rule.
+// condition matches reason, the error message for a rejected trace, against the message that the
+// given defect should cause. It returns the matching text, which names the broken rule of the
+// specification, or "" if there is no match.
 func condition(defect, reason string) string {
 	r := conditions[defect]
 	if r == nil {

@@ -14,10 +14,12 @@ import (
 // tried on a defect yet.
 const notRun = "not run"
 
-// Markdown renders the table of which checking methods caught which defects, as an update of old, an
-// earlier result of Markdown or "". A cell that was not checked or was interrupted keeps its old
-// text. Pass some=true if m covers only a subset of the defects: the other defects' rows, and the
-// results of the checks with no defect enabled, are then kept from old too.
+// Markdown renders the table of which checking methods caught which defects.
+//
+// The first argument is the previous output of Markdown, or "". A cell whose check was skipped or
+// interrupted keeps its previous text. The second argument says that m covers only a subset of the
+// defects. The previous rows of the other defects, and the previous results with no defect enabled,
+// are then kept too.
 func (m *Matrix) Markdown(old string, some bool) string {
 	table := batch.Table{Header: m.Header()}
 	rows := parseRows(old, table.Header)

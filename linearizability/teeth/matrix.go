@@ -74,8 +74,9 @@ type Matrix struct {
 	Controls []Control
 }
 
-// Verdict passes if each defect was caught by every method that must catch it, through a property
-// listed for the defect, and every method passed with no defect enabled.
+// Verdict reports whether the checking methods (model checking, trace validation and so on) detect
+// the known defects. It passes if each method caught every defect that it must, by finding a
+// violation that the defect is known to cause. Each method must also pass with no defect enabled.
 func (m *Matrix) Verdict() verdict.Verdict {
 	v := verdict.Pass
 	add := func(o Outcome) {
@@ -196,8 +197,9 @@ func (m *builder) searchSeeds(ctx context.Context) []*seedSearch {
 // that they then pass.
 const controlRuns = 10
 
-// controlRunLayers repeats simulated runs with their defects disabled, to confirm that the
-// invariants and the linearizability check then pass.
+// controlRunLayers is the control experiment for the invariant and linearizability checks. It takes
+// seeds that were simulated with a defect enabled, and reruns them without it. The result says
+// whether both checks then pass.
 func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Control {
 	control := Control{Of: "history, boot", Outcome: Holds}
 	var list []run.Settings
@@ -230,8 +232,9 @@ func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Con
 	return control
 }
 
-// traceLayer records in cells which defects trace validation catches. It returns the result of
-// validating traces with no defect enabled.
+// traceLayer tests whether trace validation catches each defect, and stores the result for defect i
+// in cells[i]. As a control, it also validates traces with no defect enabled, and returns that
+// result.
 func (m *builder) traceLayer(ctx context.Context, tool tlc.Tool, missing error, seeds []*seedSearch, cells []*Cell) Control {
 	if missing != nil {
 		return m.unavailable(Trace, missing, cells)

@@ -74,7 +74,8 @@ func (c *Control) String() string {
 	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), outcome)
 }
 
-// Sum counts the pairs of a defect and a checking method that must catch it, in total and by outcome.
+// Sum counts the required checks in the matrix, in total and by outcome. A check tests whether one
+// method, such as trace validation, catches one defect.
 func (m *Matrix) Sum() (must, caught, missed, undecided int) {
 	for i := range m.Rows {
 		for _, c := range m.Rows[i].Cells {

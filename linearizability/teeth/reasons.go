@@ -21,7 +21,8 @@ type classification struct {
 	why     string
 }
 
-// Classes of violation for which package judge has no constant.
+// Short names for classes of violation that the history checker reports. Package judge exports
+// constants for the other classes; these four are converted from package broker.
 const (
 	accepted    = judge.Class(broker.WrongAcceptance)
 	refused     = judge.Class(broker.WrongRefusal)
@@ -29,8 +30,9 @@ const (
 	unrequested = judge.Class(broker.UnrequestedPurge)
 )
 
-// reasons maps each defect that the history checker must catch to the classes of violation that it
-// may report. Any other class is a misclassification.
+// reasons maps each defect to the classes of violation, such as a lost append, that the history
+// checker may report when that defect is enabled. Any other class is a misclassification. Only
+// defects that the history checker must catch are listed.
 var reasons = map[string]classification{
 	"apply-past-purge":                  {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack, judge.RetriedTwice, judge.LatestRegressed}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
 	"bookmark-generation-ignored":       {[]judge.Class{judge.OldBookmark, judge.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
@@ -82,9 +84,10 @@ type Reasons struct {
 	Wrong string `json:"wrong,omitempty"`
 }
 
-// ReasonsOf collects how the history checker classifies the violations of each defect that it must
-// catch. The argument runs limits the simulated runs per defect, and failures is the number of
-// failed runs after which it stops early. It calls progress after each defect.
+// ReasonsOf tests the history checker's diagnoses. For each defect in list that the checker must
+// catch, it simulates runs with the defect and collects the reported classes of violation, such as a
+// lost append. The runs and failures arguments limit the total and the failed runs per defect. It
+// calls progress after each defect.
 func ReasonsOf(ctx context.Context, list []Tooth, runs, failures, jobs int, progress func(done, all int)) ([]Reasons, error) {
 	list = slices.DeleteFunc(slices.Clone(list), func(t Tooth) bool { return !t.must(History) })
 	out := make([]Reasons, len(list))
@@ -142,7 +145,9 @@ func (out *Reasons) note(c *check.Result, replay string) {
 	}
 }
 
-// Verdict fails on a misclassification, and is undecided if no violation was classified.
+// Verdict says whether the history checker diagnosed one defect correctly. It fails if the checker
+// reported a class of violation that the defect cannot cause, and is undecided if the checker
+// classified no violation at all.
 func (out *Reasons) Verdict() verdict.Verdict {
 	switch {
 	case out.Wrong != "":
@@ -153,7 +158,8 @@ func (out *Reasons) Verdict() verdict.Verdict {
 	return verdict.Pass
 }
 
-// ReasonTable renders the classes reported for each defect as Markdown.
+// ReasonTable renders a Markdown table of the classes of violation, such as a lost append, that the
+// history checker reported for each defect.
 func ReasonTable(list []Reasons) string {
 	table := batch.Table{Header: []string{"defect", "reported classes, with the number of failing histories", "why these classes fit"}}
 	failed, none := 0, 0

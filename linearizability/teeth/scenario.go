@@ -7,8 +7,9 @@ import (
 	"purgelab/linearizability/scenario"
 )
 
-// WithScenarios returns a copy of the defect table that also requires each defect to be caught by
-// the scenarios that enable it.
+// WithScenarios returns a copy of table, which lists the defects and the checking methods that must
+// catch each. In the copy, scripted scenarios are also a required method for every defect that a
+// scenario in list enables.
 func WithScenarios(table []Tooth, list []*scenario.Scenario) []Tooth {
 	out := slices.Clone(table)
 	for i := range out {
@@ -30,9 +31,10 @@ func scenariosOf(list []*scenario.Scenario, name string) []*scenario.Scenario {
 	return out
 }
 
-// scenarioLayer plays the scripted scenarios that enable each defect, and records in cells whether
-// they catch it. It returns the result of playing them with no defect enabled. In both cases, every
-// variant of a scenario must end as the scenario's file expects.
+// scenarioLayer tests whether the scripted scenarios written for each defect catch it, and stores the
+// result for teeth[i] in cells[i]. As a control, it also runs them with no defect enabled, and
+// returns that result. Every run, under each design and durability policy, must end as its scenario
+// file says.
 func (m *builder) scenarioLayer(ctx context.Context, teeth []Tooth, cells []*Cell) Control {
 	control := Control{Of: string(Scenario), Outcome: Holds}
 	for i, c := range cells {

@@ -32,11 +32,12 @@ func newSeedSearch(t Tooth, layers []Layer) *seedSearch {
 	return h
 }
 
-// searching reports whether the invariants or the history checker still have no result for the defect.
+// searching reports whether more seeds must be simulated with this search's defect enabled. That is
+// so until both the invariant check and the linearizability check have an outcome.
 func (h *seedSearch) searching() bool { return h.boot.Outcome == "" || h.history.Outcome == "" }
 
-// controlSeeds returns the seeds to repeat without the defect: the first few, and those
-// that caught it.
+// controlSeeds returns the seeds for the control runs, which repeat this search's simulations with
+// its defect disabled. They are the first few seeds, and those whose runs exposed the defect.
 func (h *seedSearch) controlSeeds() []uint64 {
 	var out []uint64
 	for seed := uint64(1); seed <= min(h.lastSeed, controlRuns); seed++ {
@@ -50,7 +51,8 @@ func (h *seedSearch) controlSeeds() []uint64 {
 	return out
 }
 
-// caughtAt returns the properties whose violation caught the defect under a seed.
+// caughtAt returns the properties that were violated in the run with the given seed, if that run is
+// the one that exposed this search's defect.
 func (h *seedSearch) caughtAt(seed uint64) []string {
 	var out []string
 	for _, c := range []Cell{h.boot, h.history} {
@@ -61,9 +63,10 @@ func (h *seedSearch) caughtAt(seed uint64) []string {
 	return out
 }
 
-// controlFailure checks a run that was repeated with its defect disabled, and returns why it fails,
-// or "". The run fails if it has a violation that is not expected of its design, or if it violates a
-// property in caught, which lists the violations that were blamed on the defect.
+// controlFailure checks a control run, which repeats a seed with the defect disabled. It returns why
+// the run fails, or "". The run may violate only properties that its design is expected to violate.
+// It also must not violate any property that was blamed on the defect; the second argument lists
+// those.
 func controlFailure(r *run.Result, caught []string) string {
 	of := guarantee.SubjectOf(&r.Settings)
 	for _, p := range r.Violated() {
@@ -122,9 +125,9 @@ func (h *seedSearch) record(r *run.Result) {
 	}
 }
 
-// invariantViolation returns the first property other than linearizability that run r violated, and
-// the reason. It skips properties that the design is expected to violate even without a defect,
-// unless defect t is known to violate them too.
+// invariantViolation returns the first violation in run r that counts as evidence of defect t, other
+// than one of linearizability. A violated property counts if t is known to violate it, or if the
+// design satisfies it when no defect is enabled.
 func invariantViolation(r *run.Result, t *Tooth) (property, reason string) {
 	of := guarantee.SubjectOf(&r.Settings)
 	counts := func(property string) bool { return t.lists(property) || !guarantee.Listed(of, property) }
@@ -141,8 +144,9 @@ func invariantViolation(r *run.Result, t *Tooth) (property, reason string) {
 	return "", ""
 }
 
-// finish sets the outcome for the checking methods that have not caught the defect yet. ended is
-// the context's error, if any.
+// finish ends the search for a seed that exposes the defect. Each check that has no outcome yet
+// becomes Missed, or Undecided if the search failed, was interrupted or had an undecided history. The
+// argument is the context's error, if any.
 func (h *seedSearch) finish(ended error) {
 	for _, c := range []*Cell{&h.boot, &h.history} {
 		switch {

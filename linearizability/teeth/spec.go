@@ -13,8 +13,9 @@ import (
 // specLimit is the time that TLC may take to check one model.
 const specLimit = 10 * time.Minute
 
-// WithModels returns a copy of the defect table that also requires TLC to catch every defect that
-// has a model. It adds rows for defects that exist only in the specification.
+// WithModels returns a copy of table, which lists the defects and the checking methods that must
+// catch each. In the copy, model checking is also a required method for every defect that a TLC model
+// in list enables. Defects that exist only in the TLA+ specification get new rows.
 func WithModels(table []Tooth, list []models.Model) []Tooth {
 	out := slices.Clone(table)
 	for _, m := range list {
@@ -43,7 +44,8 @@ func designOf(m models.Model) string {
 	return "ordered"
 }
 
-// modelOf returns the model that enables a defect.
+// modelOf returns the TLC model (a configuration of the TLA+ specification) in list that switches on
+// the named defect.
 func modelOf(name string, list []models.Model) (models.Model, bool) {
 	i := slices.IndexFunc(list, func(m models.Model) bool { return sameDefect(m.Defect, name) })
 	if i < 0 {
@@ -52,9 +54,10 @@ func modelOf(name string, list []models.Model) (models.Model, bool) {
 	return list[i], true
 }
 
-// controlModels selects models with no defect, to confirm that TLC passes when the defects are off.
-// The second argument holds the models with defects. For each TLA+ module that they use,
-// controlModels picks from list the fastest model that should pass.
+// controlModels selects defect-free TLC models for a control experiment, which confirms that TLC
+// passes when the defects are off. Its arguments are all available models, and the models with
+// defects that were checked. For each TLA+ module that the latter use, it selects the fastest model
+// that should pass.
 func controlModels(list, of []models.Model) []models.Model {
 	var out []models.Model
 	for _, m := range of {
@@ -71,8 +74,9 @@ func controlModels(list, of []models.Model) []models.Model {
 	return out
 }
 
-// specLayer records in cells which defects model checking catches. It returns the result of
-// checking models with no defect enabled.
+// specLayer tests whether model checking with TLC catches each defect, and stores the result for
+// teeth[i] in cells[i]. As a control, it also checks models with no defect enabled, and returns that
+// result.
 func (m *builder) specLayer(ctx context.Context, tool tlc.Tool, teeth []Tooth, cells []*Cell) Control {
 	control := Control{Of: string(Spec), Outcome: Holds}
 	var list []models.Model

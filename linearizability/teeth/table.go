@@ -2,9 +2,13 @@ package teeth
 
 import "purgelab/linearizability/faults"
 
-// These are the sets of checking methods (layers) that must catch a defect. A set omits Spec if the
-// defect has no TLC model, History if clients rarely observe it, and Trace if traces do not record
-// it. It omits Boot (the invariants, which compare replicas) if all replicas make the same mistake.
+// Each of these lists names the checking methods that must catch a defect. A method is left out if it
+// cannot reliably detect the defect:
+//
+//   - Spec (model checking), if the defect has no TLC model
+//   - History (linearizability), if clients rarely observe the defect
+//   - Trace (trace validation), if traces do not record its effect
+//   - Boot (invariants that compare replicas), if all replicas make the same mistake
 var (
 	specHistoryTraceBoot = []Layer{Spec, History, Trace, Boot}
 	specTraceBoot        = []Layer{Spec, Trace, Boot}

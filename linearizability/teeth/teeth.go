@@ -53,7 +53,8 @@ import (
 // Layer is one method of finding bugs, such as model checking or trace validation.
 type Layer string
 
-// The checking methods, in the order in which the matrix shows them.
+// The methods by which purgelab can detect a defect. They are in the column order of the table that
+// shows which method catches which defect.
 const (
 	// Spec: TLC finds a violation in the model that has the defect.
 	Spec Layer = "spec"
@@ -158,7 +159,8 @@ const (
 	NotExpected Outcome = "not expected"
 )
 
-// Cell is the result of one checking method for one defect, with its evidence.
+// Cell is one entry in the table of defects against checking methods, such as model checking or trace
+// validation. It says whether the method caught the defect, and gives the evidence.
 type Cell struct {
 	Defect  string  `json:"defect"`
 	Layer   Layer   `json:"layer"`
@@ -175,8 +177,9 @@ type Cell struct {
 	Replay string `json:"replay,omitempty"` // a command that reproduces the result
 }
 
-// newCell returns the initial result of checking method l for defect t. Its outcome is empty if the
-// check is still to be run, and NotExpected if l is not in layers or need not catch the defect.
+// newCell returns the initial table entry for whether checking method l catches defect t. The check
+// is to be run if l is among the selected layers and is required to catch t. The entry's Outcome is
+// then left empty. Otherwise it is NotExpected.
 func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	c := Cell{Defect: t.Name, Layer: l}
 	if !t.must(l) || !slices.Contains(layers, l) {
@@ -185,8 +188,9 @@ func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	return c
 }
 
-// violated records that the checking method found a violation of property. That counts as catching
-// the defect only if named is true, which means that the defect is known to violate this property.
+// violated records that a check found a violation of property while c's defect was enabled. The first
+// argument says whether the defect is known to violate that property. If so, the outcome is Caught.
+// Otherwise it is Other, which does not count as catching the defect.
 func (c *Cell) violated(named bool, property, reason, replay string) {
 	c.Outcome, c.Property, c.Reason, c.Replay = Caught, property, reason, replay
 	if !named {
@@ -194,14 +198,16 @@ func (c *Cell) violated(named bool, property, reason, replay string) {
 	}
 }
 
-// interrupted is the prefix of Cell.Reason if the check was interrupted.
+// interrupted begins the explanation (Cell.Reason) of a result that is undecided because the attempt
+// to catch a defect was canceled or timed out.
 const interrupted = "interrupted: "
 
 func (c *Cell) wasInterrupted() bool {
 	return c.Outcome == Undecided && strings.HasPrefix(c.Reason, interrupted)
 }
 
-// undecided marks the cell as undecided, for the given reason.
+// undecided records that it could not be determined whether c's checking method catches c's defect,
+// and why.
 func (c *Cell) undecided(reason string) {
 	c.Outcome, c.Reason = Undecided, reason
 }

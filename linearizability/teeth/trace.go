@@ -16,8 +16,8 @@ import (
 // traceLimit bounds one TLC process that validates traces.
 const traceLimit = 5 * time.Minute
 
-// failingRounds is how many traces trace validation tries per defect, from each of two sources. The
-// first is runs in which another check found a violation. The second is the runs with the lowest
+// failingRounds limits the traces that TLC validates in trying to catch one defect. It first tries
+// this many runs in which another check found a violation. It then tries as many runs with the lowest
 // seeds, failed or not, because a trace can show a defect that no other check sees.
 const failingRounds = 6
 
@@ -44,13 +44,15 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	return traces.Read(&b, r.Settings.Replay())
 }
 
-// corrupted reports whether a disk silently corrupted data during the traced run. The specification
-// does not model such a disk. If it rejects a replica's boot in such a trace, the cause may be the
-// disk and not the defect, so the trace is undecided and another run is used instead.
+// corrupted reports whether a disk silently corrupted data during the traced run. The TLA+
+// specification does not model such corruption. If TLC rejects a replica's boot in such a trace, the
+// cause may be the disk instead of the defect under test. The result is then undecided, and another
+// run is used.
 func corrupted(t *traces.Trace) bool { return len(t.Header.Silent) > 0 }
 
-// traceSearch chooses the traces with which trace validation tries to catch one defect. Validation
-// proceeds in rounds, each with one trace for every defect that has no result yet.
+// traceSearch iterates over simulated runs with one defect enabled, in search of a trace that TLC
+// rejects. All defects are searched together: each round validates one more trace for every defect
+// whose search is still going.
 type traceSearch struct {
 	seedSearch    *seedSearch
 	failing       int    // the number of failingSeeds already used
@@ -59,9 +61,10 @@ type traceSearch struct {
 	skipCorrupted bool
 }
 
-// next returns the trace of the next run with the defect for TLC to validate, or nil if no seed up
-// to limit is left. While round is below failingRounds it takes runs that failed another check, and
-// then the lowest seeds. If s.skipCorrupted is set, it skips runs with silent disk corruption.
+// next returns another trace of a run with the defect enabled, for TLC to validate. The first few
+// rounds (see failingRounds) use runs that failed another check. Later rounds use seeds 1, 2, and so
+// on. The limit argument bounds the seeds, and next returns nil when they are used up. If
+// s.skipCorrupted is set, it skips runs with silent disk corruption.
 func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace, error) {
 	for h := s.seedSearch; ctx.Err() == nil; {
 		if round < failingRounds {
@@ -85,9 +88,10 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 	return nil, nil
 }
 
-// rejected tests whether trace validation catches each defect that has no result in cells yet. It
-// validates traces of runs with the defect enabled, and the defect is caught only if TLC rejects
-// one. If TLC rejects none and reaches no verdict on one, the result is undecided.
+// rejected tests whether trace validation catches each defect, and stores the result for defect i in
+// cells[i], unless that is already set. TLC validates traces of runs with the defect enabled, and
+// must reject one to catch it. A defect that is not caught is undecided, instead of missed, if TLC
+// reached no verdict on some trace.
 func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*seedSearch, cells []*Cell) error {
 	searches := make([]traceSearch, len(seeds))
 	for i, h := range seeds {
@@ -147,9 +151,9 @@ func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*
 	return nil
 }
 
-// accepted checks that the specification accepts traces with the defects disabled. For each defect
-// it repeats two seeds without the defect: the first whose run had failed with it, and the one
-// whose trace had been rejected.
+// accepted is the control experiment for trace validation: TLC must accept traces of runs with no
+// defect enabled. For each defect, it reruns up to two seeds with the defect off. One is the first
+// seed that failed with the defect on. The other is the seed whose trace TLC rejected.
 func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*seedSearch) (Control, error) {
 	control := Control{Of: string(Trace), Outcome: Holds}
 	var settings []run.Settings
@@ -197,8 +201,9 @@ func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*
 	return control, nil
 }
 
-// uncorrupted returns the trace of the next seed after s.Seed that has no silent
-// corruption, or nil if none of the next limit seeds has one.
+// uncorrupted tries the seeds after s.Seed in order, and returns the trace of the first run without
+// silent disk corruption. The limit argument is the number of seeds to try. It returns nil if all of
+// those runs have corruption.
 func uncorrupted(ctx context.Context, s run.Settings, limit int) (*traces.Trace, error) {
 	for ; limit > 0 && ctx.Err() == nil; limit-- {
 		s.Seed++

@@ -98,8 +98,9 @@ type Shown struct {
 	ReturnTime  string `json:"return_time,omitempty"`
 }
 
-// Labels returns the operation's line, process, call time and return time as the history file
-// writes them.
+// Labels formats the columns that identify an operation in a violation report: its line number in the
+// history file, its client process, and its call and return times. Names and times appear as they are
+// written in that file.
 func (s Shown) Labels() (line, process, call, ret string) {
 	line, ret = fmt.Sprint(s.Line), "never"
 	if s.File != "" {

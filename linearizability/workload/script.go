@@ -74,9 +74,10 @@ func (s *Script) Play() *Player {
 	return p
 }
 
-// Next returns the client's next scripted operation, or false if it has none left. at is the current
-// time, from which Next computes the pause before the operation. A partition gets a new number when
-// it is re-created, so the callback now must map a script's partition number to the current one.
+// Next returns the client's next scripted operation, or false if it has none left. The second
+// argument is the current time, from which Next computes the pause before the operation. The third
+// maps a partition number in the script to the current one, which differs once the partition has been
+// re-created.
 func (p *Player) Next(client int, at int64, now func(op.Partition) op.Partition) (Choice, bool) {
 	if client >= len(p.left) || len(p.left[client]) == 0 {
 		return Choice{}, false
@@ -91,9 +92,9 @@ func (p *Player) Next(client int, at int64, now func(op.Partition) op.Partition)
 	return c, true
 }
 
-// Note converts operation c, which was generated for a client at the given time, into a step of a
-// Script, so that the run's workload can be replayed. Call it before the simulator modifies the
-// request to send it.
+// Note returns a record of generated operation c, with its client and send time, from which the run's
+// workload can be replayed later. The at argument is the time when c was generated. Call Note before
+// the simulator modifies the request to send it.
 func (w *Workload) Note(client int, at int64, c Choice) Step {
 	r := *c.Request
 	r.Partition = w.original(r.Partition)

@@ -100,8 +100,8 @@ func New(o Options, r *rand.Rand) *Workload {
 	return w
 }
 
-// Choice is one operation, with the pause before it (Think) and its timeout (Patience, 0
-// for none), both in microseconds.
+// Choice is a generated client request, together with how to send it. The Think field is the pause
+// before the request, and the Patience field is its timeout (0 for none). Both are in microseconds.
 type Choice struct {
 	Request         *op.Request
 	Think, Patience int64
@@ -135,7 +135,8 @@ type family struct {
 	sample     func(*Workload, *partition) *op.Request
 }
 
-// stores is the index, in the list families, of the operation that stores a bookmark.
+// stores is the index of the consumer offset commit in the table of request types below:
+// families[stores].
 const stores = 2
 
 var families = []family{
@@ -260,8 +261,9 @@ func (w *Workload) timeout(mutates bool) int64 {
 	return 5*ms + w.rand.Int64N(400*ms)
 }
 
-// noAck decides whether r is sent without waiting for a reply, as one in 24 appends and bookmark
-// changes is. The outcome of such a request is unknown, so Options.Unknown limits their number.
+// noAck randomly decides whether to send r without waiting for a reply. It picks one in 24 of the
+// requests that append or change a consumer offset. The outcome of such a request is unknown, so
+// Options.Unknown limits their number.
 func (w *Workload) noAck(r *op.Request) bool {
 	switch r.Kind {
 	case op.Append, op.StoreBookmark, op.DeleteBookmark:
@@ -273,10 +275,12 @@ func (w *Workload) noAck(r *op.Request) bool {
 	return false
 }
 
-// acknowledge chooses whether a purge is acknowledged when it is accepted or when it is applied. If
-// a conditional purge is acknowledged on acceptance, its client never learns whether the condition
-// held. That is chosen only for a purge with a timeout, which already counts towards
-// Options.Unknown, the limit on unknown outcomes.
+// acknowledge randomly decides whether purge c is acknowledged early, when its intent is committed,
+// instead of when the partition has applied it.
+//
+// An early reply to a conditional purge does not say whether the condition held, so the outcome is
+// unknown. Options.Unknown limits such outcomes. A conditional purge is therefore acknowledged early
+// only if it has a timeout, because it then counts towards that limit already.
 func (w *Workload) acknowledge(c *Choice) {
 	if w.rand.IntN(100) >= w.o.Accepted {
 		return
@@ -365,7 +369,8 @@ func (p *partition) current(at op.Position) bool {
 	return at.Generation == p.latest.Generation
 }
 
-// keep remembers a position so that a later request can name it, when it may be stale.
+// keep remembers a position for use in a later request. By then a purge may have made the position
+// stale, which tests how the broker handles stale positions.
 func (w *Workload) keep(p *partition, at op.Position) {
 	if len(p.old) < maxOld {
 		p.old = append(p.old, at)
@@ -411,8 +416,8 @@ func (w *Workload) position(p *partition) op.Position {
 	return at
 }
 
-// expected returns the expected position for a conditional purge or deletion: usually the last
-// known end of the log.
+// expected chooses the precondition for a conditional purge or deletion, which takes effect only if
+// the log ends at the returned position. It is usually the last known end of the log.
 func (w *Workload) expected(p *partition) *op.Position {
 	at := p.latest
 	at.Offset = p.end

@@ -104,8 +104,9 @@ func lastPosition(poll *foreign.Op) *foreign.Position {
 	return nil
 }
 
-// drain polls as a consumer until it gets no new message, and returns those that it got. It
-// acknowledges or commits them, except for the newest keep deliveries, which stay in c.held.
+// drain polls as the given consumer until no new message arrives, and returns the messages received.
+// It acknowledges or commits them. The keep argument is how many of the newest deliveries it leaves
+// unacknowledged in c.held.
 func (c *client) drain(ctx context.Context, key string, keep int) (got map[op.Payload]bool, err error) {
 	got = map[op.Payload]bool{}
 	for polls := c.maxPolls(); polls > 0 && c.profile.Has(target.PollNext); polls-- {

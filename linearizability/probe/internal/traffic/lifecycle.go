@@ -90,8 +90,9 @@ func (g *generator) label(ask *foreign.Ask) {
 	}
 }
 
-// settled makes the generator forget which consumers it deleted and whether it re-created the topic. It
-// is called when all consumers exist again, before a client reads the broker's whole state.
+// settled clears the request generator's list of deleted consumers, which all exist again by now, and
+// allows it to re-create the topic once more. It is called before a client reads back the whole log
+// and all consumer offsets.
 func (g *generator) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

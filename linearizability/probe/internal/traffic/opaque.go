@@ -30,8 +30,9 @@ func (g *generator) number(at *foreign.Position) int64 {
 	return int64(len(g.returned) - 1)
 }
 
-// name replaces a request's numeric offset with the nearest position that an append has returned,
-// if the broker's positions are opaque IDs. It returns false if no append has returned one yet.
+// name turns the numeric offset in a generated request into a real message ID, for brokers whose
+// positions are opaque IDs. It uses the offset as an index into the IDs that appends have returned,
+// clamped to that list. It returns false if it needs an ID and the list is still empty.
 func (g *generator) name(ask *foreign.Ask) bool {
 	switch {
 	case ask.At == nil || !g.profile.Opaque():

@@ -13,8 +13,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Player sends the requests of a script in place of the generator's. Calls of Send with
-// different clients may overlap; no other calls may.
+// Player sends a fixed script of requests to the broker, instead of randomly generated ones. Send may
+// be called concurrently for different clients. The other methods are not safe for concurrent use.
 type Player struct {
 	*Traffic
 	mu sync.Mutex
@@ -23,8 +23,9 @@ type Player struct {
 	period settling
 }
 
-// Player returns a Player for a script. Any extra messages that the player appends are numbered
-// from reserved+1, so that their names differ from the script's.
+// Player returns a Player, which sends a fixed script of requests to the broker. The script's own
+// messages may use the numbers 1 to reserved in their payloads. Any extra messages that the Player
+// appends get higher numbers, so that payloads stay unique.
 func (t *Traffic) Player(reserved int) *Player {
 	t.generator.payloads = reserved
 	return &Player{Traffic: t, period: settling{client: t.clients[0]}}
@@ -50,9 +51,9 @@ func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
 	return err
 }
 
-// Send sends one request of a script on a connected client, and records it. It fills in defaults: a
-// poll's limit and filter, and the subject of an append. It returns an error only if the request
-// could not be sent; the outcome of a request that was sent is in the history.
+// Send sends request o to the broker over the given client's connection, and records it in the
+// history. It first fills in defaults for a poll's message limit and subject filter, and for an
+// append's subject. It returns an error only if o could not be sent; the history has the outcome.
 func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 	c := p.clients[client]
 	if c.conn == nil {
@@ -93,8 +94,9 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 	return nil
 }
 
-// sent is called after each request of a script. It keeps track of the newest message, which
-// CatchUp waits for. If the request failed, it records that the broker may be lagging again.
+// sent updates the Player after it has sent request o. It remembers the newest appended message, so
+// that the Player can later wait until that message is readable. After a failed request, it records
+// that the broker can no longer be assumed to be up to date.
 func (p *Player) sent(o *foreign.Op, failure error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -145,8 +147,8 @@ func (p *Player) Recover(ctx context.Context) error {
 }
 
 // CatchUp marks in the history that reads must be up to date from now on. If the broker's contract
-// allows stale reads, it first waits until the newest message is readable, and appends one if there
-// is none to wait for.
+// allows stale reads, it first waits until the newest message is readable. If the script has left no
+// suitable message, CatchUp appends one and waits for that.
 func (p *Player) CatchUp(ctx context.Context) error {
 	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.LateReads()) })
 }
@@ -174,8 +176,9 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 	return s.beginPeriod(ctx, w, last)
 }
 
-// ReadBack ends a script. It reads the log as the script left it, lets the broker catch up with at
-// least one unpurged message in the log, and reads everything.
+// ReadBack performs the final reads after a script of requests. It first reads the log as the script
+// left it. It then makes sure that the log holds a message, and waits until the broker is up to date.
+// Finally it reads the log and the consumer offsets, and drains the consumers.
 func (p *Player) ReadBack(ctx context.Context) error {
 	return p.retry(ctx, func() error {
 		err := p.period.inspect(ctx, true)

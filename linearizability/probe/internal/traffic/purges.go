@@ -30,8 +30,9 @@ func (g *generator) partialPurge(below *foreign.Position) (foreign.Op, bool) {
 	return o, o.Ask.At != nil || o.Ask.Keep != nil || o.Ask.Subject != "" || has(target.Purge) && has(target.Subjects)
 }
 
-// purgeKinds returns one purge of each kind that the broker offers, with the given arguments. If
-// cutoff is nil, the kinds that need one are left out.
+// purgeKinds returns one request for each kind of purge that the broker supports. The kinds remove
+// all messages, those of one subject or consumer, those below the position cutoff, or all but a
+// number (keep) of the newest. If cutoff is nil, the kinds that need it are left out.
 func (g *generator) purgeKinds(subject string, cutoff *foreign.Position, keep uint32) (kinds []foreign.Op) {
 	add := func(needs target.Feature, f string, ask foreign.Ask) {
 		if g.profile.Has(needs) {
@@ -52,10 +53,11 @@ func (g *generator) purgeKinds(subject string, cutoff *foreign.Position, keep ui
 	return kinds
 }
 
-// edgePurge returns a purge whose arguments are boundary values. It is seldom a purge of
-// everything, and if possible of another kind than the previous one. Its position is 0, at or next
-// to the log's start or end, beyond the end, or anywhere in the log, even in a gap. The number of
-// messages to keep is near 0, near the size of the log, or half of that.
+// edgePurge generates a purge request with boundary values as arguments. It avoids repeating the
+// previous kind of purge, and seldom purges everything.
+//
+// A cutoff is 0, near the log's start or end, beyond the end, or any offset within the log, even a
+// removed one. A number of messages to keep is near 0, near the log's size, or half that size.
 func (g *generator) edgePurge() (foreign.Op, bool) {
 	has, size, last := g.profile.Has, max(g.end-g.start, 0), g.end-1
 	anyOf := func(values ...int64) int64 { return max(values[g.rand.IntN(len(values))], 0) }
@@ -86,9 +88,10 @@ func (g *generator) edgePurge() (foreign.Op, bool) {
 	return o, true
 }
 
-// settlingPurge returns the purge that Settle sends between its two full reads of the broker,
-// cycling through the kinds that the broker offers. A partial purge spares the last messages: as
-// many as the argument newest says, or those from cutoff on.
+// settlingPurge returns the purge to send in a quiet period, in which one client reads everything,
+// purges, and reads everything again. Successive calls cycle through the kinds of purge that the
+// broker supports. For a partial purge, cutoff is the first position to keep, and the second argument
+// is the number of messages to keep.
 func (g *generator) settlingPurge(cutoff *foreign.Position, newest uint32) (foreign.Op, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

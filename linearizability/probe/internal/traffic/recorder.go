@@ -23,7 +23,8 @@ import (
 // faults.
 const nemesis = `"nemesis"`
 
-// failureDelay limits how long AllDown waits for the clients' requests in flight to end.
+// failureDelay is how long the recorder waits for requests in flight to fail once all of the broker's
+// nodes are down.
 const failureDelay = 100 * time.Millisecond
 
 // Counts holds the numbers of operations and other events in a recorded history.
@@ -84,8 +85,9 @@ func (r *Recorder) Declare(d *history.Declaration) {
 	r.lines++
 }
 
-// Fault records the beginning of a fault and returns its time. From then on, the checker again
-// accepts the stale reads and late purges that the broker's contract allows.
+// Fault records the start of an injected fault in the history, and returns its time. A fault ends any
+// period in which the checker requires the broker to be up to date. If the broker's contract allows
+// it, reads may then be stale, and a purge may take effect after its acknowledgement.
 func (r *Recorder) Fault(name, note string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,14 +102,14 @@ func (r *Recorder) settled() {
 	r.line(nemesis, "info", "settled", nil, 0)
 }
 
-// Fence makes the recorder write fences: events that say that earlier requests of unknown outcome
-// have taken effect or never will. It must be called before the first request.
+// Fence makes the recorder write fence events to the history. A fence is a deadline for earlier
+// requests of unknown outcome: they cannot take effect after it. Call Fence before the first request.
 func (r *Recorder) Fence(b target.Fencing) { r.fencer = &fencer{broker: b, inFlight: map[int]int64{}} }
 
-// AllDown records that no node of the broker is running, and must be called while that is so. Such
-// an outage helps to prove that earlier writes of unknown outcome can no longer take effect. The
-// proof excludes writes still in flight, which could reach a restarted node, so AllDown first waits
-// briefly for them to fail.
+// AllDown records that all nodes of the broker are down, and must be called during that outage. The
+// recorder uses outages to establish that writes of unknown outcome can no longer take effect. A
+// write that is still in flight could reach a restarted node, so the outage says nothing about it.
+// AllDown therefore first waits briefly for such writes to fail.
 func (r *Recorder) AllDown() {
 	if r.fencer == nil {
 		return

@@ -140,9 +140,9 @@ func (c *client) leave(o *foreign.Op, answer foreign.Answer, err error) error {
 	return err
 }
 
-// connectsTo returns the history's partition number for a connection that is opened now; each
-// re-creation of the topic gets a new number. During a re-creation it returns the old number, so
-// that the client reconnects afterwards.
+// connectsTo returns the partition number under which the history records a new connection's
+// requests. Each re-creation of the topic gets a new number. A connection opened during a re-creation
+// might reach the old topic. It gets the old number, which makes the client reconnect afterwards.
 func (s *succession) connectsTo() op.Partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -95,7 +95,8 @@ func (s *settling) run(ctx context.Context) error {
 	return err
 }
 
-// append appends single messages, whose subjects alternate.
+// append sends n append requests with one message each, and returns the messages. It cycles through
+// the test's subjects (NATS-style routing keys).
 func (s *settling) append(ctx context.Context, n int) (messages []message, err error) {
 	s.settled = false
 	for i := range n {
@@ -108,8 +109,9 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 	return messages, nil
 }
 
-// readEverything reads the log and the consumer offsets, and drains the consumers. If the broker has
-// naks or an ack timeout, each consumer leaves its newest messages unacknowledged; park says how many.
+// readEverything reads the log and the consumer offsets, and polls each consumer until no new message
+// arrives. The park argument is how many of its newest deliveries each consumer leaves
+// unacknowledged. It is ignored if the broker has neither naks nor an ack timeout.
 func (s *settling) readEverything(ctx context.Context, park int) error {
 	if !s.profile.Has(target.Naks) && s.profile.AckWait == 0 {
 		park = 0
@@ -128,8 +130,9 @@ func (s *settling) readEverything(ctx context.Context, park int) error {
 	return nil
 }
 
-// redeliver makes the broker redeliver the messages that the client has left unacknowledged, with
-// naks or by letting the ack timeout pass. It leaves them unacknowledged again when they arrive.
+// redeliver tests redelivery of the client's unacknowledged messages. It naks them, or waits for the
+// ack timeout, and polls for them. It does not acknowledge them, so that they remain pending for
+// later steps of the test.
 func (s *settling) redeliver(ctx context.Context) error {
 	if len(s.parked) == 0 {
 		return nil
@@ -164,8 +167,8 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 	return nil
 }
 
-// purge creates state that a purge could mishandle, and then purges. It appends a backlog, commits
-// the position of the argument bookmark for each consumer, and naks some deliveries. It returns a
+// purge sets up state that a purge could mishandle, and then sends a purge. The setup appends a
+// backlog, commits bookmark.at as every consumer's offset, and naks some deliveries. The result is a
 // message that the purge should remove, or the zero value if no purge succeeded.
 func (s *settling) purge(ctx context.Context, bookmark message) (message, error) {
 	backlog, err := s.append(ctx, backlogMessages)

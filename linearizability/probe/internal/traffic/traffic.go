@@ -106,8 +106,9 @@ func (t *Traffic) ReadAll(ctx context.Context) error {
 	})
 }
 
-// Recreate deletes the topic, creates it again and reads it. The history continues with a new
-// partition. It must not be called during Run.
+// Recreate deletes the topic, creates it again, and reads the new topic's contents. The history
+// records the new topic under a new partition number, so that it is checked as a separate log.
+// Recreate must not be called during Run.
 func (t *Traffic) Recreate(ctx context.Context) error {
 	t.Close()
 	if err := t.broker.(target.Recreating).Recreate(ctx); err != nil {
@@ -118,8 +119,8 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 	return t.ReadAll(ctx)
 }
 
-// Overdue returns how often the wait for the broker to catch up timed out, so that a client read
-// the broker's whole state while it was still lagging.
+// Overdue returns the number of timeouts while waiting for the broker to catch up. After each one, a
+// client went on to read the log and the consumer offsets from a broker that was still lagging.
 func (t *Traffic) Overdue() int { return t.overdue }
 
 // Close closes all connections.
@@ -188,7 +189,8 @@ func (t *Traffic) AwaitCall(ctx context.Context, aim Aim) (call Call, ok bool) {
 	}
 }
 
-// announce wakes a caller of AwaitCall that is waiting for a write of the same kind as o.
+// announce signals that a client is sending write o, so that a fault can be injected during that
+// write. It wakes the fault injector if that is blocked in AwaitCall for this kind of write.
 func (t *Traffic) announce(o *foreign.Op, now time.Time) {
 	a := t.waiter.Load()
 	if a == nil || !mutates(o) {

@@ -19,8 +19,8 @@ type Sample struct {
 	foreign.Op
 }
 
-// Samples returns an example request for each feature of a profile, reads first. Those that need a
-// position use at.
+// Samples returns an example request for each feature that the broker supports according to p, with
+// the reads first. The at argument is the log position for requests that take one.
 func Samples(p *target.Profile, at *foreign.Position) []Sample {
 	key, acked := target.Keys[0], []op.Payload{"m1"}
 	request := func(f string, ask foreign.Ask) foreign.Op { return foreign.Op{F: f, Ask: ask} }
@@ -93,7 +93,8 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Featur
 	return t.ReadAll(ctx)
 }
 
-// sendSample sends a request. An ack or a nak is for the oldest delivery, if there is one.
+// sendSample sends o, an example request that tries out one feature of the broker. If o is an ack or
+// a nak, it is applied to the client's oldest unacknowledged message, or skipped if there is none.
 func (c *client) sendSample(ctx context.Context, o foreign.Op) error {
 	if o.F != foreign.Settle && o.F != foreign.Return {
 		return c.do(ctx, &o)

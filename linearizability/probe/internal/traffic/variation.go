@@ -76,7 +76,8 @@ func (c *client) awaitAppend(ctx context.Context) {
 	}
 }
 
-// announceAppend releases a purge that waits in awaitAppend.
+// announceAppend signals that this client is sending an append. Another client may be holding back a
+// purge until then (see awaitAppend), so that the two requests race.
 func (c *client) announceAppend() {
 	select {
 	case c.appending <- struct{}{}:
@@ -84,7 +85,8 @@ func (c *client) announceAppend() {
 	}
 }
 
-// shuffle puts deliveries in the order in which the client acknowledges them.
+// shuffle randomly reorders unacknowledged deliveries, so that the client acknowledges them out of
+// order. It does nothing unless this run's workload uses shuffled acks.
 func (g *generator) shuffle(held []delivery) {
 	if !g.shuffledAcks {
 		return
