@@ -21,7 +21,8 @@ const (
 	Backlog          Allowance = "backlog"
 )
 
-// With returns the rules with some allowances switched on or off.
+// With returns a copy of r with the given allowances switched on or off. An allowance waives one
+// guarantee, for example by permitting stale reads.
 func (r Rules) With(on bool, allowances ...Allowance) Rules {
 	for _, a := range allowances {
 		*r.rule(a) = on

@@ -23,9 +23,12 @@ type Evidence struct {
 	Excused map[Allowance][]int32
 }
 
-// Evidence measures how much a passing history tested, by walking its linearization, order. That
-// includes finding the replies that are valid only because one of the given guarantees is waived, or
-// because a purge took effect after its reply. If order is nil, it counts only messages and purges.
+// Evidence collects coverage statistics for a history that passed the linearizability check. The
+// order argument is the linearization that was found. If it is nil, only messages and purges are
+// counted.
+//
+// Otherwise Evidence also finds the replies that depend on weakened guarantees: on one of the given
+// allowances, such as stale reads, or on a purge that took effect after its acknowledgement.
 func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
 	var e Evidence
 	for _, m := range p.all {
@@ -71,9 +74,10 @@ func acknowledgedRemoval(o *foreign.Op) bool {
 	return o.Removes() && (granted(o) || o.Outcome == history.Accepted)
 }
 
-// effectWatch finds the purges whose effect a later reply shows. After each purge it continues the
-// linearization on a second state, in which that purge did nothing. If a reply contradicts the
-// second state before another purge takes effect, the effect was seen.
+// effectWatch finds the purges whose effect some later reply shows. For each purge in a
+// linearization, it replays the following operations on a copy of the state from before the purge. If
+// a reply is impossible on that copy, and no other purge has taken effect since, the reply shows the
+// purge's effect.
 type effectWatch struct {
 	*Partition
 	purge   int32

@@ -10,8 +10,9 @@ import (
 	"purgelab/model/search"
 )
 
-// Excerpt says which operations may have been left out of a history. Such a partial history may
-// begin in whatever state its operations need.
+// Excerpt is the kind of a partial history: Whole, Contiguous or Sparse. The kind determines which
+// operations may have been omitted. The checker does not assume that a partial history begins with an
+// empty log; it accepts any initial state that fits the operations.
 type Excerpt string
 
 const (
@@ -23,8 +24,9 @@ const (
 	Sparse Excerpt = "sparse"
 )
 
-// Weaken relaxes the rules and the recorded replies, so that a partial history of kind e is not
-// rejected merely because operations were left out.
+// Weaken prepares a partial history for checking, so that it is not rejected merely because
+// operations were omitted. It returns relaxed checker rules, and ops without the reply details that
+// depend on omitted operations. e says which operations may have been omitted.
 func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 	if e == Whole {
 		return rules, ops
@@ -55,7 +57,9 @@ func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 	return rules, ops
 }
 
-// dropRecords removes from a poll's reply the messages whose appends were left out of the history.
+// dropRecords adapts poll o to a partial history, which omits some appends. It removes the messages
+// of those appends from the reply, because the checker would take them for messages that nobody
+// wrote.
 func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
 	a := &o.Answer
 	if len(a.Records) == 0 {
@@ -82,10 +86,12 @@ func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
 	}
 }
 
-// Support completes an excerpt of a history, so that the excerpt can be checked alone. It returns
-// ops, sorted, with the operations that they depend on: the appends of the first and the last
-// message of each poll, the deliveries that a queue's consumer acks or nacks, and any start of a new
-// incarnation during ops.
+// Support extends an excerpt of a history, so that the excerpt can be checked alone. It takes the
+// indexes of the excerpt's operations, adds those that they depend on, and sorts the result. It adds:
+//
+//   - any start of a new incarnation during the excerpt
+//   - if e is Sparse, the appends of the first and the last message of each poll
+//   - if e is Sparse, the deliveries that a queue's consumer acks or nacks
 func (p *Partition) Support(ops []int32, e Excerpt) []int32 {
 	out := slices.Clone(ops)
 	first, last := p.window(ops)
@@ -122,8 +128,9 @@ func (p *Partition) window(ops []int32) (first, last int64) {
 	return first, last
 }
 
-// concerns returns a filter for the operations that can affect the given ones. It excludes those
-// of other consumers and those that had no effect.
+// concerns returns a predicate that reports whether operation i of the history could affect any of
+// the given operations. It is false if i had no effect, or only involves a consumer that none of the
+// given operations uses.
 func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	keys := map[string]bool{"": true}
 	for _, i := range ops {
@@ -135,9 +142,10 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	}
 }
 
-// Between lists the operations outside ops, such as purges, that may have changed the state while
-// ops ran. If e is Sparse, the kind of excerpt that may omit any append, it lists appends only if
-// they can trigger a retention limit on size.
+// Between takes the indexes of an excerpt's operations. It returns the history's other operations,
+// such as purges, that may have changed the state during the excerpt's time span. If e is Sparse, the
+// excerpt tolerates missing appends, so appends are returned only if they can trigger size-based
+// retention.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)
@@ -154,7 +162,8 @@ func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	return out
 }
 
-// MayOverlap reports whether a purge or a deletion may take effect during an operation.
+// MayOverlap reports whether p.Ops[removal], a purge or a deletion of records, may take effect
+// between the call and the return of p.Ops[i], and so may influence its reply.
 func (p *Partition) MayOverlap(removal, i int32) bool {
 	r, o := &p.Ops[removal], &p.Ops[i]
 	effective := r.Removes() && !refused(r) && r.Outcome != history.NoEffect

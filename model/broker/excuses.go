@@ -9,11 +9,11 @@ import (
 )
 
 // excuseWatch walks a linearization and finds the replies that are valid only because of an
-// allowance (a waived guarantee).
+// allowance: an exception to the broker's guarantees, such as permitting stale reads.
 //
-// A read may need an allowance at the instant at which the search placed it, and need none a little
-// later. A read therefore counts only if the strict contract rejects it in every state between its
-// call and its return.
+// A read may look stale at its place in this linearization, yet be correct at another instant. A read
+// is therefore reported only if it needs an allowance at every instant between its call and its
+// return.
 type excuseWatch struct {
 	*Partition
 	order      *search.Order
@@ -34,9 +34,9 @@ type excuseWatch struct {
 	counted   map[*message]bool // dropped messages of a queue
 }
 
-// floatingRead is a read, or the read-only part of a reply, that may take effect at any instant
-// between its call and return. It counts as needing a waived guarantee only if the strict contract
-// rejects it at all of those instants.
+// floatingRead is a read whose linearization point may be any instant between its call and return. It
+// may also be the read-only part of another operation. It is reported as relying on a weakened
+// guarantee, such as stale reads, only if it violates the full guarantees at all of those instants.
 type floatingRead struct {
 	execution
 	excuse Allowance // explains the read in the first state in which it was tried
@@ -71,8 +71,10 @@ func newExcuseWatch(p *Partition, order *search.Order, allowances []Allowance) *
 	return w
 }
 
-// floating returns the read-only part of operation i, if it has one: the whole of a read, or the
-// claim of a consumer's poll that no further message was available.
+// floating returns the part of operation i that changes no state, and so can be linearized at any
+// instant between call and return. For a plain read, that is the whole operation. For a consuming
+// poll that returned fewer messages than it asked for, it is the observation that no more were
+// available. The bool is false if there is no such part.
 func (w *excuseWatch) floating(i int32) (execution, bool) {
 	o := &w.Ops[i]
 	x := execution{Op: o, index: i, part: part{key: w.keys[o.Ask.Key]}}
@@ -90,7 +92,9 @@ func (w *excuseWatch) floating(i int32) (execution, bool) {
 	return x, isShort(o)
 }
 
-// fits reports whether the model would accept step x in state s under the given rules.
+// fits reports whether the sequential model of the broker allows operation x, with its recorded
+// reply, in state s. The given rules temporarily replace w.Rules as the guarantees that the model
+// enforces.
 func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	defer func(actual Rules) { w.Rules = actual }(w.Rules)
 	w.Rules = rules
@@ -100,8 +104,9 @@ func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	return len(w.model.apply(s, x, nil)) > 0
 }
 
-// excuse returns the allowance (waived guarantee) that makes a step valid although the strict
-// contract rejects it.
+// excuse takes an operation x whose reply violates the broker's full guarantees in state s. It
+// returns the allowed exception, such as stale reads, that makes the reply valid, or "" if it finds
+// none.
 func (w *excuseWatch) excuse(s search.State, x execution) Allowance {
 	for _, a := range w.allowances {
 		if w.fits(w.strict.With(true, a), s, x) {
@@ -122,7 +127,9 @@ func (w *excuseWatch) add(a Allowance, i int32) {
 	}
 }
 
-// step checks whether the next step of the linearization is valid only under a waived guarantee.
+// step examines the next operation of the linearization, given the model states before and after it.
+// If the operation is valid only because of an allowed exception to the guarantees, such as stale
+// reads, step records that in w.excused.
 func (w *excuseWatch) step(step int32, before, after search.State) {
 	x := w.execution(step)
 	if x.isInstant() {
@@ -144,9 +151,11 @@ func (w *excuseWatch) step(step int32, before, after search.State) {
 	}
 }
 
-// latePurges records the reply of x if it is valid only because a purge that was already
-// acknowledged has not taken effect yet. The linearizability search places such a purge as late as
-// it can, which would overstate this. latePurges therefore treats a purge as applied as soon as
+// latePurges adds operation x to w.excused if its reply is valid only because an acknowledged purge
+// has not taken effect yet.
+//
+// The linearizability search orders such a purge as late as possible, which would make too many
+// replies appear to depend on the delay. latePurges therefore regards a purge as done as soon as
 // applying it would change nothing.
 func (w *excuseWatch) latePurges(x execution, before search.State) {
 	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= x.Return; n++ {
@@ -168,9 +177,9 @@ func sameContents(a, b *logState) bool {
 	return a.end == b.end && a.start == b.start && (a.generation == b.generation || !a.model.tagged)
 }
 
-// stateExcuse returns the allowance (a waived guarantee) that explains a step's change of state,
-// such as retention if messages vanish without a request. Checking only the step's reply under
-// stricter rules would not detect such an allowance.
+// stateExcuse compares the model states before and after operation x, and returns the allowed
+// exception to the guarantees that explains the change, or "". For example, it returns Retention if
+// messages vanished without a request. Such exceptions cannot be detected from x's reply alone.
 func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allowance {
 	switch s := before.(type) {
 	case *logState:
@@ -190,8 +199,8 @@ func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allow
 	return ""
 }
 
-// undoes reports whether the reply of x shows that a deletion of records was undone: an earlier
-// reply showed the deletion's effect, and this one is valid only without it.
+// undoes reports whether operation x shows that deleted records have come back. That is so if an
+// earlier reply showed them as deleted, and x's reply is possible only if they still exist.
 func (w *excuseWatch) undoes(x execution, s *logState) bool {
 	other := *s
 	if other.unsure = 0; len(w.model.apply(&other, x, nil)) == 0 {
@@ -229,9 +238,10 @@ func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
 	return ""
 }
 
-// advance tests the reads that are in progress against s, the next state of the linearization. It
-// drops those that are valid there with no guarantee waived. A read that has returned without ever
-// being valid in that way is recorded as needing a waived guarantee.
+// advance checks the pending reads against s, the next model state in the linearization. A read that
+// satisfies the full guarantees in s is correct, and is no longer tracked. A read that returns
+// without satisfying them in any state is added to w.excused, as relying on an exception such as
+// stale reads.
 func (w *excuseWatch) advance(s search.State) {
 	if w.latest == nil {
 		return
@@ -254,8 +264,9 @@ func (w *excuseWatch) advance(s search.State) {
 	w.open = open
 }
 
-// next moves past one step of the linearization, and tests whether the reads in progress are valid
-// in the resulting state without a waived guarantee.
+// next moves to the model state after one step of the linearization, and rechecks the pending reads
+// there. The purpose is to find out whether each read is correct at some instant between its call and
+// return, or relies on an exception such as stale reads.
 func (w *excuseWatch) next(step int32, after search.State) {
 	w.taken, w.now = w.taken+1, max(w.now, w.Steps[step].Call)
 	w.advance(after)

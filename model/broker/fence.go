@@ -33,7 +33,8 @@ func (s *fencedState) Bytes() int {
 	return 0
 }
 
-// unfenced returns the model's own state, without the fencedState wrapper if s has one.
+// unfenced returns the broker model's state inside s. It removes the fencedState wrapper, if any,
+// which tracks the deadlines of requests of unknown outcome.
 func unfenced(s search.State) search.State {
 	if f, ok := s.(*fencedState); ok {
 		return f.State
@@ -41,8 +42,9 @@ func unfenced(s search.State) search.State {
 	return s
 }
 
-// addFences adds a search step for each fence: a time after which earlier requests of unknown
-// outcome can no longer take effect.
+// addFences enforces the deadlines (fences) after which requests of unknown outcome can no longer
+// take effect. It adds a pseudo-operation at each deadline, which the linearizability search must
+// order along with the real operations.
 func (p *Partition) addFences() {
 	added := map[int64]bool{}
 	for _, s := range slices.Clip(p.Steps) {

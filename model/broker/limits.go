@@ -10,10 +10,10 @@ import (
 // Limits are the retention limits, under which a broker may remove messages without a request. Zero
 // sets no limit.
 //
-// A stream enforces the size limits before it acknowledges an append (stream_limits.go). Expiry by
-// age, and all retention of a log, runs in the background and may be arbitrarily late. For those,
-// the history determines the earliest time at which each message may be removed. Each such time is
-// a search step, after which a reply may show that the message is gone.
+// A JetStream-style stream enforces its size limits before it acknowledges an append
+// (stream_limits.go). Expiry by age, and all retention in a Kafka-style log, runs in the background
+// and may be arbitrarily late. For those, the checker computes from the history the earliest time at
+// which each message may be removed. After that time, a reply may show that the message is gone.
 type Limits struct {
 	Messages, Bytes int64
 	// The size of a message is that of its payload, but at least PaddedTo, plus
@@ -48,9 +48,10 @@ func (l *Limits) exceededBy(v volume) bool { return l.reachedBy(v.minus(volume{1
 
 func volumeOf(m *message) volume { return volume{1, m.size} }
 
-// expiries lists the times from which retention may remove the oldest messages, each with the
-// position below which it may do so. A message without a known position may expire with its
-// predecessor, and a message without a recorded append may expire at any time.
+// expiries returns the earliest possible retention schedule, as pairs of a time and an offset. From
+// that time on, retention may remove the messages below that offset. A message at an unknown offset
+// may expire as early as the message before it. A message whose append is not in the history may
+// expire at any time.
 func (p *Partition) expiries() (list highWater) {
 	if p.Limits.Aged == nil && (p.Kind != Log || p.Limits.Messages == 0 && p.Limits.Bytes == 0) {
 		return nil
@@ -77,9 +78,10 @@ func (p *Partition) expiries() (list highWater) {
 	return list
 }
 
-// displacements returns, for each message of a log whose position is known, the earliest time at which
-// later messages may have filled a retention limit, or Forever. A leader also counts the messages that
-// it has not replicated yet, so an append counts from its call, even if it is lost afterwards.
+// displacements returns the earliest time at which size-based retention may remove each message whose
+// offset is known, or Forever. That is when enough newer messages have been sent to reach the limit.
+// An append counts from its call, even if it is later lost, because a leader also counts unreplicated
+// messages.
 func (p *Partition) displacements() []int64 {
 	due := slices.Repeat([]int64{search.Forever}, len(p.placed))
 	if p.Kind != Log {
@@ -117,9 +119,10 @@ func (p *Partition) displacements() []int64 {
 	return due
 }
 
-// addExpiries adds a search step for each time at which retention may remove more messages, up to
-// the last reply. Such a step permits the removal without forcing it. It thus invalidates no reply,
-// and the search can take it without branching.
+// addExpiries adds retention to the linearizability search. It inserts a pseudo-operation at each
+// time when more messages become eligible for removal, up to the last reply. After it, those messages
+// may be present or gone. It therefore never invalidates a reply, and the search can apply it without
+// backtracking.
 func (p *Partition) addExpiries() {
 	var last int64
 	for i := range p.Ops {
@@ -134,8 +137,8 @@ func (p *Partition) addExpiries() {
 	}
 }
 
-// noCause returns the words "no request removed", or "no request or limit removed" if retention
-// limits are set, for a report of a missing message. It appends object, such as " it", to them.
+// noCause builds a phrase for the report of a lost message. For example, noCause(" it") returns "no
+// request removed it", or "no request or limit removed it" if retention limits are set.
 func (p *Partition) noCause(object string) string {
 	if p.Limits.isSet() {
 		return "no request or limit removed" + object

@@ -61,7 +61,8 @@ type logState struct {
 	startBy, endBy, purgeBy, settledBy, registerBy int32
 }
 
-// logBounds holds the fields of a logState that can be compared with ==.
+// logBounds is the scalar part of the modeled log state (logState), such as the generation and the
+// start and end offsets. It is a separate struct so that it can be compared with ==.
 type logBounds struct {
 	generation, start span
 	end               int64
@@ -100,7 +101,8 @@ func (s *logState) Hash(key search.Key) uint64 {
 	return h
 }
 
-// selected returns the element of byKey that belongs to one consumer, or all of them for search.All.
+// selected takes a slice that is indexed by consumer, and returns the one-element subslice for
+// consumer key. The special key search.All selects the whole slice.
 func selected[T any](byKey []T, key search.Key) []T {
 	if key == search.All {
 		return byKey
@@ -185,8 +187,9 @@ func (m *logModel) deletes(o *foreign.Op) bool {
 
 func deletesAll(o *foreign.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
-// ranged reports whether o is a poll that failed with op.Gone, because its records were removed
-// before the reply was sent, and whose reply still says which range of offsets it had read.
+// ranged reports whether o is a failed poll that still reveals which offsets it read. Such a poll
+// fails with the error op.Gone, because its records were removed between the read and the reply, but
+// the reply includes their first offset and count.
 func (m *logModel) ranged(o *foreign.Op) bool {
 	a := &o.Answer
 	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
@@ -210,9 +213,10 @@ func (m *logModel) informative(o *foreign.Op) bool {
 	return answered(o) && (o.Answer.Position != nil || o.Answer.Found != nil)
 }
 
-// keyOf returns the consumer whose stored offset operation o uses, or search.Shared if there is none,
-// so that the search can order the operations of different consumers independently. If the history's
-// session sequence numbers matter, they link those operations, and the result is always Shared.
+// keyOf returns the consumer whose stored offset operation o uses. The linearizability search orders
+// the operations of different consumers independently. The result is search.Shared, which allows no
+// such independence, if o uses no consumer offset. It is also Shared if the history depends on
+// session sequence numbers, since those order requests across consumers.
 func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	keyed := consumes(o) || o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark || o.F == foreign.DeleteBookmark
 	if !keyed || len(m.sessions.sequenced) > 0 {
@@ -221,9 +225,10 @@ func (m *logModel) keyOf(o *foreign.Op) search.Key {
 	return m.keys[o.Ask.Key]
 }
 
-// classSuffix describes the session, sequence number and incarnation of a request of unknown
-// outcome, and whether it was resent, as far as they matter. The linearizability search treats two
-// such requests as interchangeable only if both their arguments and these descriptions are equal.
+// classSuffix returns a string that distinguishes requests of unknown outcome that have equal
+// arguments. The linearizability search treats two such requests as interchangeable only if their
+// strings are equal too. The string holds the session, sequence number, incarnation and resend flag,
+// omitting those that cannot affect this history.
 func (m *logModel) classSuffix(o *foreign.Op) string {
 	if !m.Protocol {
 		return ""
@@ -281,9 +286,10 @@ func (m *logModel) add(i int32) {
 	}
 }
 
-// pushWithRetries adds the search step of a request, and those of its resent copies. A request that
-// may be resent or uses a sequence number affects later steps even if it leaves the log unchanged,
-// so the search must not treat it as a pure read.
+// pushWithRetries adds a request and its retries to the operations that the linearizability search
+// must order. The search has shortcuts for operations that change no state. They are disabled for a
+// request that may be retried or has a sequence number, because it affects later operations even if
+// it leaves the log unchanged.
 func (m *logModel) pushWithRetries(s search.Step, x part) int32 {
 	if m.addRetries(&s) {
 		x.role = resent
@@ -294,7 +300,8 @@ func (m *logModel) pushWithRetries(s search.Step, x part) int32 {
 	return m.push(s, x)
 }
 
-// addSplitPoll adds separate search steps for a poll's read and for the auto-commit that follows.
+// addSplitPoll models a poll whose auto-commit is not atomic with its read. It adds the read and the
+// commit to the linearizability search as separate operations, in that order.
 func (m *logModel) addSplitPoll(s search.Step) {
 	o, commit := &m.Ops[s.Op], m.step(s.Op)
 	s.Flags |= search.Observes

@@ -18,11 +18,12 @@ type bookmark struct {
 	by   int32 // the operation that set it
 }
 
-// absent is the value of a bookmark that does not exist, and is lower than every real one. It is not
-// -1, because that is the bookmark of a consumer that has committed 0 as its next offset.
+// absent is the bookmark value of a consumer that has no stored offset. It is lower than every real
+// value. A bookmark is the last offset read, so -1 is a real value: the consumer resumes at offset 0.
 const absent = -2
 
-// The cases that the search tries for a poll that resumes at a consumer's stored offset.
+// The possible states of a consumer's stored offset when a poll resumes from it. The linearizability
+// checker tries each, because the history may not show which one holds.
 const (
 	inRange = iota
 	noBookmark
@@ -40,7 +41,9 @@ func (m *logModel) lastRead(recorded int64) int64 {
 	return recorded
 }
 
-// describeBookmark formats a range of consumer offsets in the history file's convention.
+// describeBookmark formats b, the possible values of a consumer's stored offset, for a violation
+// report. It prints the last offset read or the next offset to read, whichever the broker itself
+// stores.
 func (m *logModel) describeBookmark(b span) string {
 	if b.hi == absent {
 		return "no bookmark"
@@ -52,7 +55,9 @@ func (m *logModel) describeBookmark(b span) string {
 	return fmt.Sprintf("a bookmark of %s", span{b.lo + shift, b.hi + shift})
 }
 
-// bookmarkIn checks that the consumer's stored offset can lie in the range that a reply shows.
+// bookmarkIn checks a reply against the consumer's stored offset in the model. The argument is the
+// range of stored offsets that would explain the reply. bookmarkIn narrows the model's possible
+// values to that range, and returns false if none is left.
 func (x *logStep) bookmarkIn(shown span) bool {
 	if x.mark.narrow(shown) {
 		return true
@@ -110,8 +115,8 @@ func (x *logStep) commit(last span) {
 	}
 }
 
-// lateCommit applies an auto-commit that is a separate step after its read. A purge in between
-// cancels it.
+// lateCommit applies a poll's auto-commit to the model, for brokers that commit some time after the
+// read. If a purge has removed the poll's last message in between, nothing is committed.
 func (x *logStep) lateCommit() bool {
 	if i := x.locate(len(x.Answer.Records) - 1); i >= 0 {
 		x.commit(exactly(x.entries[i].offset))
@@ -131,9 +136,10 @@ func (m *logModel) lowering(key string) activity {
 	return a
 }
 
-// queuedUntil returns the latest time at which a write that operation o left in the broker's queue
-// can take effect. The queue is first in, first out, so that write is done once any write called
-// after o's return is acknowledged. If none is, the result is the end of the history.
+// queuedUntil returns the latest time at which an asynchronous write triggered by operation o, such
+// as an auto-commit, can take effect. The broker applies writes in FIFO order. The deadline is
+// therefore the first acknowledgement of a write that was sent after o returned, or else the end of
+// the history.
 func (m *logModel) queuedUntil(o *foreign.Op) int64 {
 	if m.writes == nil {
 		var end int64
@@ -183,9 +189,9 @@ func (x *logStep) deleteBookmark() bool {
 	return true
 }
 
-// bookmarkOutOfRange reports whether the consumer's stored offset can be outside the log: below its
-// start or beyond its end, whichever case the search is trying (x.variant). The state holds such
-// offsets as ranges of possible values, which this narrows to fit.
+// bookmarkOutOfRange reports whether the consumer's stored offset can be outside the log. x.variant
+// selects the side to test: below the start or beyond the end. The model tracks a range of possible
+// values for each offset, and this call narrows the ranges to those that fit.
 func (x *logStep) bookmarkOutOfRange() bool {
 	if x.variant == aboveEnd {
 		return x.mark.narrow(atLeast(x.end))
@@ -193,8 +199,9 @@ func (x *logStep) bookmarkOutOfRange() bool {
 	return x.variant == belowStart && x.mark.narrow(span{absent + 1, max(x.start.hi, x.unsure) - 2}) && x.startFits(atLeast(x.mark.lo+2))
 }
 
-// resumesIn checks that the consumer's bookmark, or else its reset policy, can make the poll start
-// at an offset in the range from.
+// resumesIn reports whether a consumer's poll can start at one of the offsets in the given span. A
+// poll starts after the consumer's stored offset. If that is missing or out of range, the reset
+// policy applies, as with Kafka's auto.offset.reset.
 func (x *logStep) resumesIn(from span) bool {
 	switch {
 	case x.variant == inRange:
@@ -211,9 +218,10 @@ func (x *logStep) resumesIn(from span) bool {
 	return x.Ask.Reset == op.Earliest && x.startFits(from)
 }
 
-// blindPoll applies an auto-commit poll whose records the history does not show. The search tries
-// two cases, which x.variant selects: the poll was answered and read nothing (0), or it read
-// messages and committed the last one's offset (1).
+// blindPoll applies an auto-commit poll to the model when the history does not say which records it
+// returned, as after a timeout. The linearizability checker tries both possibilities. With x.variant
+// 0, the poll got a reply and read nothing. With x.variant 1, it read messages and committed the last
+// one's offset.
 func (x *logStep) blindPoll() bool {
 	if x.variant != 1 {
 		return x.variant == 0 && answered(x.Op)

@@ -12,7 +12,8 @@ import (
 
 func isTagged(at *foreign.Position) bool { return at != nil && at.Incarnation != 0 }
 
-// neededEnd returns the range in which the log's end must lie when an operation takes effect.
+// neededEnd infers from the request and reply of operation i what the log's end offset can have been
+// when it took effect. For example, an append at offset 5 requires the end offset to be exactly 5.
 func (m *logModel) neededEnd(i int32) span {
 	o := &m.Ops[i]
 	at, asked := offsetOf(o.Answer.Position), offsetOf(o.Ask.At)
@@ -93,10 +94,10 @@ func (m *logModel) neededStart(i int32) span {
 	return span{0, at}
 }
 
-// canWait reports whether the linearizability search can skip trying one step (optional) before
-// another (required), because trying it afterwards is enough. That holds if optional is an append of
-// unknown outcome that no poll read, and required does not need a longer log, either itself or
-// through another request of unknown outcome.
+// canWait prunes the linearizability search. It takes two steps, A (optional) and B (required), and
+// reports whether the order A, B can be skipped because trying B, A is enough. That holds if A is an
+// append of unknown outcome whose messages no poll read, and B does not depend on the log being
+// longer. B must not depend on that indirectly either, through another request of unknown outcome.
 func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	if m.endMatters || m.compacts() || !m.Steps[optional].Is(search.Forced) {
 		return false
@@ -130,9 +131,9 @@ func (h highWater) at(time int64) int64 {
 	return 0
 }
 
-// findWritten computes, for each time, an upper bound on the end of the leader's log from the
-// appends called so far. It counts each append without a known position, even a failed one, as if it
-// were stored after all the others.
+// findWritten fills m.written with upper bounds on the leader's log end offset over time. It adds one
+// bound at the call time of each append, which covers all appends sent up to then. An append whose
+// offset is unknown, even a failed one, is assumed to be stored after all the others.
 func (m *logModel) findWritten() {
 	var appends []int32
 	for i := range int32(len(m.Ops)) {
@@ -186,9 +187,9 @@ func (m *logModel) findNamed() {
 	m.named = slices.Compact(m.named)
 }
 
-// namedAbove lists the offsets above end at which the search should try to place an append whose
-// offset was not recorded, if the broker may skip offsets. Only offsets that some operation mentions
-// need to be tried.
+// namedAbove lists candidate offsets, greater than end, for an append whose offset the history does
+// not show. A broker that skips offsets could have stored it at any of them. The linearizability
+// checker only needs to try offsets that some operation mentions.
 func (m *logModel) namedAbove(end int64) []int64 {
 	first, _ := slices.BinarySearch(m.named, end+1)
 	last := len(m.named)

@@ -8,9 +8,10 @@ import (
 	"purgelab/model/search"
 )
 
-// These constants index a search.Clock, a vector of quantities that never decrease, such as the end
-// and start offsets of a log or a stream. The search uses them to rule out orders of operations. One
-// more index, timeClock, is declared separately.
+// These constants name the elements of a search.Clock, which summarizes a model state as counters
+// that never decrease, such as the log's end and start offsets. The linearizability search compares
+// the counters with each operation's bounds to skip impossible orders. One more index, timeClock, is
+// declared separately.
 const (
 	endClock   = 0
 	startClock = 1
@@ -25,9 +26,10 @@ const (
 
 const anyGeneration = math.MaxUint32
 
-// pack combines a phase of the history e, a major value such as a generation, and a minor value such
-// as an offset into one number that sorts as the triple does. Values that are too large saturate,
-// which makes a bound on that number weaker but not wrong.
+// pack encodes the triple (e, major, minor) as one int64 that sorts in the same order. Typically
+// major is a generation and minor is an offset; e advances when the partition starts a new
+// incarnation. Values that are too large are clamped. The linearizability search then prunes less,
+// but stays correct.
 func (e era) pack(major, minor int64) int64 {
 	const eraMax, majorMax, minorMax = 1<<9 - 1, 1<<22 - 1, 1<<32 - 1
 	switch {
@@ -53,8 +55,9 @@ func (e era) first() logPoint                   { return e.at(0, 0, 0) }
 func (e era) through(generation int64) logPoint { return e.at(generation, infinite, infinite) }
 func (e era) last() logPoint                    { return e.through(anyGeneration) }
 
-// clock encodes the end and start offsets of log state p as two numbers that never decrease, as the
-// search needs them (search.Clock), even if a purge or a new incarnation resets the offsets.
+// clock returns the end and start offsets of log state p in a form that never decreases, which the
+// linearizability search needs for pruning. If a purge or a new incarnation can reset offsets, it
+// puts the incarnation's era and the generation in their high bits.
 func (m *logModel) clock(p logPoint) (end, start int64) {
 	if m.monotone {
 		return p.end, p.start
@@ -73,9 +76,9 @@ func (s *logState) Clock() search.Clock {
 	return c
 }
 
-// between tells the search that step s can take effect only between the log states lo and hi. It
-// drops the parts of lo that the model may know only as a range, such as the start offset, because a
-// lower bound on those could exclude a valid state.
+// between sets s.Lo and s.Hi, so that the linearizability search tries operation s only while the
+// log's generation and offsets are between lo and hi. It omits the lower bound for any value that the
+// model may know only as a range, such as the start offset, because that could exclude a valid state.
 func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 	s.Lo, s.Hi = search.Clock{}, search.Unbounded
 	if !m.monotone && !m.tagged {
@@ -95,8 +98,8 @@ func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 	}
 }
 
-// shownPosition returns a position in the generation in which an operation took effect, or
-// nil if the history does not show one.
+// shownPosition returns a log position that reveals in which generation operation i took effect, such
+// as the position in its reply. It returns nil if the history has none.
 func (m *logModel) shownPosition(i int32) *foreign.Position {
 	o := &m.Ops[i]
 	at := o.Answer.Position
@@ -124,7 +127,9 @@ func (m *logModel) shownPosition(i int32) *foreign.Position {
 	return at
 }
 
-// bound tells the search between which log states a step can take effect (Step.Lo and Step.Hi).
+// bound infers from an operation's request and reply the lowest and highest generation and offsets
+// that the log can have had when it took effect. It stores them in s.Lo and s.Hi. The linearizability
+// search tries the operation only within those bounds.
 func (m *logModel) bound(s *search.Step) {
 	o := &m.Ops[s.Op]
 	if s.Is(search.Optional) && !m.beginsGeneration(o) || m.late(o) && o.F != foreign.Purge {
@@ -167,7 +172,9 @@ func (m *logModel) bound(s *search.Step) {
 	}
 }
 
-// boundRequest tells the search between which log states a step's request can change the log.
+// boundRequest infers from an operation's request alone the generations and offsets at which it can
+// change the log, and stores those bounds in s.Lo and s.Hi to prune the linearizability search. It is
+// for operations whose outcome is unknown, or that may take effect after their reply.
 func (m *logModel) boundRequest(s *search.Step) {
 	o := &m.Ops[s.Op]
 	e, known := m.eraOf(o.Ask.Incarnation)
